@@ -1,6 +1,7 @@
 /**
- * Extracts archives to a temporary directory, because logs are read in time order rather than
- * archive order, and a member may itself be compressed.
+ * Extracts tar and zip archives to a temporary directory. Their files (members) cannot be read in
+ * place: logs are read in time order rather than archive order, and a member may itself be
+ * compressed.
  */
 import { createWriteStream, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -87,7 +88,10 @@ export async function writeTempFile(pieces: AsyncIterable<Uint8Array>): Promise<
 
 let folder: string | undefined;
 
-/** Generates a name, since member names could escape the directory. */
+/**
+ * Returns a new path in the temporary directory. Member names are not used, because a name such as
+ * `../x` would escape the directory.
+ */
 function createTempPath(index: number): string {
   if (folder === undefined) {
     folder = mkdtempSync(join(tmpdir(), "lokits-archive-"));

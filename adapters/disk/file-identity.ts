@@ -1,7 +1,7 @@
 /**
  * File fingerprints, which let the agent recognise a log file after it was renamed or copied. A
  * fingerprint is saved with the read offset, in the format
- * `device:inode:trail:birth:head:copied[:finished]`.
+ * `device:inode:trail:bornMs:head:copiedMs[:finished]`.
  */
 import { type Stats, statSync } from "node:fs";
 
@@ -17,7 +17,7 @@ export interface FileFingerprint {
    * record it.
    */
   readonly bornMs: number;
-  /** Creation time of the last copy made before truncation; 0 if unknown. */
+  /** For copy-and-truncate log rotation, the creation time of the latest copy, or 0 if unknown. */
   readonly copiedMs: number;
   /** True if the file is no longer at its path and the agent need not look for it elsewhere. */
   readonly isFinished?: boolean;
@@ -34,7 +34,10 @@ export function formatFileFingerprint({
   return `${identity}:${trail.toString(16)}:${bornMs}:${head.toString(16)}:${copiedMs}${isFinished ? ":finished" : ""}`;
 }
 
-/** Returns undefined for other sources' positions and for promtail's, which have no fingerprint. */
+/**
+ * Parses a saved fingerprint. Returns undefined if the text is not one, as in a position saved by
+ * promtail or by a source other than a file.
+ */
 export function parseFileFingerprint(text: string): FileFingerprint | undefined {
   const [device, inode, trail = "", born, head = "", copied, finished] = text.split(":");
   if (copied === undefined) return undefined;
@@ -62,8 +65,9 @@ export function matchesFileId(
 ): boolean {
   if (bornMs > 0 && stat.birthtimeMs === bornMs) return identity.endsWith(`:${stat.ino}`);
   // Some systems without birth times report ctime instead.
-  const isUnknown = bornMs === 0 || stat.birthtimeMs === 0 || stat.birthtimeMs === stat.ctimeMs;
-  return isUnknown && identity === formatFileId(stat);
+  const isBirthTimeUnknown =
+    bornMs === 0 || stat.birthtimeMs === 0 || stat.birthtimeMs === stat.ctimeMs;
+  return isBirthTimeUnknown && identity === formatFileId(stat);
 }
 
 /** Returns undefined if the path is missing or inaccessible. */

@@ -3,7 +3,10 @@ import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { Unavailable } from "../../core/model/errors.ts";
 
-/** Per directory, the running sync and the next one, which later callers share. */
+/**
+ * The syncs of each directory. Callers that arrive during the `running` sync all wait for the same
+ * `next` one.
+ */
 const syncing = new Map<string, { running: Promise<void>; next: Promise<void> | undefined }>();
 
 /** Syncs a directory so that its entries survive a crash. Concurrent calls are coalesced. */

@@ -1,6 +1,7 @@
 /**
  * Follows a file like `tail -F`. A rotated file is read to its end before the new one; a truncated
- * file is read from its start.
+ * file is read from its start. The agent, which must resume after a restart, uses tailed-file.ts
+ * instead.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats, statSync } from "node:fs";
 import type { ByteStream, LogFile } from "../../core/ports/log-file.ts";
@@ -21,10 +22,10 @@ export interface FollowedFile {
  * Opens a file for following, split into its existing and future lines. Throws if the file does not
  * exist.
  */
-export function followedFile(path: string, signal: AbortSignal): FollowedFile {
+export function openFollowedFile(path: string, signal: AbortSignal): FollowedFile {
   const { mtimeMs: modifiedMs } = statSync(path);
   const file = openSync(path, "r");
-  const end = endOfLines(file);
+  const end = findLastLineEnd(file);
   const past = async (): Promise<ByteStream> => {
     let at = 0;
     const read = (into: Uint8Array) => {
@@ -43,7 +44,7 @@ export function followedFile(path: string, signal: AbortSignal): FollowedFile {
 }
 
 /** Returns the offset after the last newline. */
-function endOfLines(file: number): number {
+function findLastLineEnd(file: number): number {
   const piece = new Uint8Array(PIECE_BYTES);
   for (let end = fstatSync(file).size; end > 0; end -= PIECE_BYTES) {
     const from = Math.max(0, end - PIECE_BYTES);

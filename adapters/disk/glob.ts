@@ -132,17 +132,18 @@ function expandBraces(pattern: string): string[] {
 const REGEX_CACHE = new Map<string, RegExp>();
 const MAX_REGEX_CACHE = 10_000;
 
+/** Compiles one path segment of a glob, such as `*.log`, to a regular expression. */
 function compileSegment(part: string): RegExp {
-  let test = REGEX_CACHE.get(part);
-  if (test === undefined) {
+  let regex = REGEX_CACHE.get(part);
+  if (regex === undefined) {
     // Collapse consecutive stars. They match the same names as one star, but cause backtracking.
     const source = part.replace(/\*+/g, "*").replace(/\\?[\s\S]/g, translateChar);
     const classes = source.replace(/\\\[(!|\\\^)?((?:[^\\\]]|\\[^\]])+)\\\]/g, formatCharClass);
-    test = new RegExp(`^${classes}$`, "su");
+    regex = new RegExp(`^${classes}$`, "su");
     if (REGEX_CACHE.size >= MAX_REGEX_CACHE) REGEX_CACHE.clear();
-    REGEX_CACHE.set(part, test);
+    REGEX_CACHE.set(part, regex);
   }
-  return test;
+  return regex;
 }
 
 function translateChar(char: string): string {
@@ -152,6 +153,6 @@ function translateChar(char: string): string {
   return char.replace(/[\\^$.+()[\]{}|/]/, "\\$&");
 }
 
-function formatCharClass(_: string, not: string | undefined, inside: string): string {
-  return `[${not === undefined ? "" : "^"}${inside}]`;
+function formatCharClass(_: string, negation: string | undefined, inside: string): string {
+  return `[${negation === undefined ? "" : "^"}${inside}]`;
 }

@@ -48,7 +48,7 @@ export async function logFilesAt(path: string, name = path): Promise<LogFile[]> 
  * Opens standard input. It can be read more than once only if it is redirected from an uncompressed
  * file or holds an archive.
  */
-export async function standardInput(): Promise<LogFile[]> {
+export async function openStandardInput(): Promise<LogFile[]> {
   const name = "standard input";
   const stat = fstatSync(0);
   if (stat.isFile()) {
@@ -93,8 +93,9 @@ export async function spoolToTempFile(
 const RECORDED_MEMORY_BYTES = 16 << 20;
 
 /**
- * Records a pipe while it is read, and replays that when it is opened again. The start is kept in
- * memory; with `all`, a longer input moves to a temporary file.
+ * Makes a pipe readable more than once: the first `open` records it, and later ones replay the
+ * recording. With the extent "start", only about the first 16 MiB are recorded, in memory. With
+ * "all", a longer input is recorded in full, in a temporary file.
  */
 export function recordPipe(pipe: LogFile, extent: "start" | "all"): LogFile {
   const pieces: Uint8Array[] = [];

@@ -20,19 +20,19 @@ import type {
 import { readRange, syncFolder, syncNewFolders, undefinedOn, wrapDiskErrors } from "./files.ts";
 
 /**
- * The suffix of temporary files. Keys may not end in it, though directories may, and listings skip
- * such files.
+ * The suffix of temporary files, which listings skip. An object's key must not end in it, but a
+ * directory name may.
  */
 const TEMP_SUFFIX = ".partial";
 
 /** A temporary file older than this is assumed to be left over from a crash, and is deleted. */
-const TEMP_AGE_MAX_MS = 3_600_000;
+const MAX_TEMP_AGE_MS = 3_600_000;
 
 /** The maximum number of concurrent stat calls in a listing. */
-const STATS_AT_ONCE = 64;
+const STAT_CONCURRENCY = 64;
 
 /** Error codes that mean the object does not exist. */
-const ABSENT = ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"];
+const NOT_FOUND_CODES = ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"];
 
 export class DiskObjectStore implements ObjectStore {
   readonly #root: string;
@@ -45,7 +45,10 @@ export class DiskObjectStore implements ObjectStore {
     options.signal?.throwIfAborted();
     const path = this.#path(key);
     const { offset, size } = options.range ?? {};
-    return wrapDiskErrors(path, undefinedOn(ABSENT, readRange(path, offset, size, options.shared)));
+    return wrapDiskErrors(
+      path,
+      undefinedOn(NOT_FOUND_CODES, readRange(path, offset, size, options.shared)),
+    );
   }
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
@@ -103,7 +106,7 @@ export class DiskObjectStore implements ObjectStore {
       if (!(key.startsWith(prefix) || (name.endsWith("/") && prefix.startsWith(key)))) continue;
       if (!name.endsWith("/")) {
         files.push(key);
-        if (files.length < STATS_AT_ONCE) continue;
+        if (files.length < STAT_CONCURRENCY) continue;
       }
       options.signal?.throwIfAborted();
       yield* await this.#statObjects(files);
@@ -131,7 +134,7 @@ export class DiskObjectStore implements ObjectStore {
 
   /** Stats the objects, skipping those deleted meanwhile. */
   async #statObjects(keys: readonly string[]): Promise<ObjectInfo[]> {
-    const infos = await mapConcurrent(keys, STATS_AT_ONCE, async (key) => {
+    const infos = await mapConcurrent(keys, STAT_CONCURRENCY, async (key) => {
       const path = join(this.#root, key);
       const found = await wrapDiskErrors(key, undefinedOn(["ENOENT"], stat(path)));
       return found && { key, size: found.size, modifiedMs: Math.floor(found.mtimeMs) };
@@ -155,23 +158,23 @@ export class DiskObjectStore implements ObjectStore {
 
 async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean): Promise<boolean> {
   const folder = dirname(target);
-  const source = join(folder, `.${crypto.randomUUID()}${TEMP_SUFFIX}`);
+  const tempPath = join(folder, `.${crypto.randomUUID()}${TEMP_SUFFIX}`);
   try {
-    await writeSynced(source, bytes);
+    await writeSynced(tempPath, bytes);
     // link() fails if the target exists, which implements `ifAbsent`. rename() overwrites the
     // target.
     if (ifAbsent) {
       const linked = await undefinedOn(
         ["EEXIST"],
-        link(source, target).then(() => true),
+        link(tempPath, target).then(() => true),
       );
-      await removeTempFile(source);
+      await removeTempFile(tempPath);
       if (linked === undefined) return false;
     } else {
-      await rename(source, target);
+      await rename(tempPath, target);
     }
   } catch (error) {
-    await removeTempFile(source);
+    await removeTempFile(tempPath);
     throw error;
   }
   await syncFolder(folder);
@@ -207,6 +210,6 @@ async function openInFolder(path: string): Promise<Awaited<ReturnType<typeof ope
 
 async function removeIfOld(path: string): Promise<void> {
   const found = await stat(path).catch(() => undefined);
-  if (found === undefined || Date.now() - found.mtimeMs < TEMP_AGE_MAX_MS) return;
+  if (found === undefined || Date.now() - found.mtimeMs < MAX_TEMP_AGE_MS) return;
   await rm(path, { force: true }).catch(() => {});
 }

@@ -1,6 +1,7 @@
 /**
- * Tails a log file from an offset. The inode and the bytes before the offset reveal a rename,
- * truncation or replacement, whatever the new size.
+ * Tails a log file for the agent, from a saved offset. A changed inode shows that the file was
+ * replaced. A changed checksum of the bytes just before the offset (the `trail`) shows that it was
+ * truncated, even if it has grown again since.
  */
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { crc32c } from "../../core/lib/bytes/crc32c.ts";
@@ -19,7 +20,7 @@ const MAX_LINE_BYTES = 4 << 20;
  * The size of the parts into which an overlong line is split. It is below the server's default line
  * limit.
  */
-const CUT_BYTES = 250_000;
+const LONG_LINE_PART_BYTES = 250_000;
 /**
  * The maximum number of trailing zeros to scan when looking for the end of the data in a
  * preallocated file.
@@ -39,7 +40,7 @@ export interface Piece {
 }
 
 /** Returns the byte length of the complete lines at the start of `text`, or 0 if there are none. */
-export type LineEnd = (text: Uint8Array) => number;
+export type LineEndFinder = (text: Uint8Array) => number;
 
 /** Thrown when the path no longer refers to the file that is being tailed. */
 export class FileMoved extends Error {}
@@ -55,10 +56,13 @@ export class TailedFile implements FileFingerprint {
   offset = 0;
   /** The size at the last poll. */
   size: number;
-  /** The state of the path at the last poll. A truncated file yields no more data. */
+  /**
+   * What has happened to the file. "emptied" means truncated, after which it yields no more data.
+   * "replaced" means that another file is at the path, and "gone" that none is.
+   */
   change: "same" | "emptied" | "replaced" | "gone" = "same";
   /** Where lines end, for encodings in which a newline is not one byte. */
-  lineEnd: LineEnd | undefined;
+  lineEnd: LineEndFinder | undefined;
   /** The file descriptor, or undefined while the file is closed. */
   #file: number | undefined;
   #mtimeMs = 0;
@@ -141,7 +145,9 @@ export class TailedFile implements FileFingerprint {
         isLast && !isMore ? text.length : (this.lineEnd?.(text) ?? text.lastIndexOf(10) + 1);
       const isCut = end === 0 && isMore;
       if (isCut && !this.#isInLongLine && buffer.length < MAX_LINE_BYTES) continue;
-      if (isCut) end = this.lineEnd === undefined ? runeStart(text, CUT_BYTES) : CUT_BYTES;
+      if (isCut)
+        end =
+          this.lineEnd === undefined ? runeStart(text, LONG_LINE_PART_BYTES) : LONG_LINE_PART_BYTES;
       // Keep reading a preallocated file on every poll, because writes through mmap may change
       // neither its size nor its mtime.
       this.#isCaughtUp = !isMore && !isPadded;
@@ -186,7 +192,10 @@ export class TailedFile implements FileFingerprint {
     return this.#file === undefined;
   }
 
-  /** An open file stays readable after a rename or unlink. Throws FileMoved. */
+  /**
+   * Opens the file if necessary, and returns its descriptor, which stays readable after a rename or
+   * unlink. Throws FileMoved if the file was closed and is no longer at its path.
+   */
   open(): number {
     if (this.#file !== undefined) return this.#file;
     try {

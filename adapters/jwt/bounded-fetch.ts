@@ -7,8 +7,8 @@ import { Unavailable } from "../../core/model/errors.ts";
 const MAX_BYTES = 1 << 20;
 
 /**
- * Like fetch, but buffers the body. If the request fails or the body exceeds 1 MiB, it rejects with
- * Unavailable, which an invalid token never causes. A TimeoutError is passed through.
+ * Like fetch, but buffers the body. Throws Unavailable if the request fails or the body exceeds 1
+ * MiB, so that callers can tell an outage from an invalid token. A TimeoutError is passed through.
  */
 export async function fetchBounded(
   url: string,

@@ -1,6 +1,6 @@
 /**
- * Fetches and caches an identity provider's JWKS. Agents push constantly and the provider may be
- * down for a while, so keys that cannot be refreshed stay trusted for a day. Token expiry still
+ * Fetches and caches an identity provider's signing keys (JWKS). Keys that cannot be refreshed stay
+ * trusted for a day, so that an outage of the provider does not block pushes. Token expiry still
  * applies.
  */
 
@@ -10,13 +10,16 @@ import { fetchBounded } from "./bounded-fetch.ts";
 
 const FETCH_TIMEOUT_MS = 5_000;
 /** Keys are refreshed at this age, or when a token names an unknown key. */
-const AGE_MAX_MS = 10 * 60_000;
+const REFRESH_AGE_MS = 10 * 60_000;
 /** The minimum interval between refreshes, even with unknown keys or failures. */
 const COOLDOWN_MS = 30_000;
-/** The wait after a failure without usable keys. It is short because no token is accepted meanwhile. */
+/**
+ * The delay before a failed fetch is retried when no usable keys are cached. It is short because no
+ * token is accepted meanwhile.
+ */
 export const NO_KEYS_COOLDOWN_MS = 1000;
 /** How long keys stay trusted when they cannot be refreshed. */
-const STALE_MAX_MS = 24 * 60 * 60_000;
+const MAX_STALE_MS = 24 * 60 * 60_000;
 
 export interface RemoteKeysOptions {
   readonly fetch?: Fetch | undefined;
@@ -49,7 +52,7 @@ export class RemoteKeys {
   }
 
   readonly getKey: JWTVerifyGetKey = async (header, token) => {
-    if (this.#ageMs() > AGE_MAX_MS) await this.#refresh();
+    if (this.#ageMs() > REFRESH_AGE_MS) await this.#refresh();
     try {
       return await this.#jwks(header, token);
     } catch (error) {
@@ -67,7 +70,7 @@ export class RemoteKeys {
 
   /** Does nothing during the cooldown. Throws if no usable keys remain. */
   async #refresh(): Promise<void> {
-    const isUsable = this.#ageMs() <= STALE_MAX_MS;
+    const isUsable = this.#ageMs() <= MAX_STALE_MS;
     const nowMs = this.#options.nowMs();
     if (isUsable && nowMs - this.#lastAttemptMs < COOLDOWN_MS) return;
     if (!isUsable && nowMs - this.#failedMs < NO_KEYS_COOLDOWN_MS) throw this.#failure;

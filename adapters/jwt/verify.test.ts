@@ -191,7 +191,11 @@ test("oversized JWKS and discovery responses are rejected", async () => {
   oversized.close();
 });
 
-/** Starts a verifier whose JWKS server and clock the test controls. */
+/**
+ * Starts a verifier whose JWKS server and clock the test controls. `setUp(false)` takes the server
+ * down, `advance` takes minutes, and `stale` counts failed refreshes that left the cached keys in
+ * use.
+ */
 async function startRotationTest() {
   let body = jwks;
   let isUp = true;

@@ -136,7 +136,8 @@ async function discover(
 }
 
 /**
- * Names the failed check without quoting the token. Returns undefined if the keys are unavailable.
+ * Explains why a token was rejected, without quoting it. Returns undefined if the error means that
+ * the keys are unavailable, not that the token is invalid.
  */
 function describeRejection(error: unknown): string | undefined {
   if (error instanceof errors.JWTExpired) return "the token has expired";

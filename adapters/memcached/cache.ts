@@ -26,32 +26,32 @@ export class MemcachedCache implements Cache {
   }
 
   async get(keys: readonly string[]): Promise<(Uint8Array | undefined)[]> {
-    const names = keys.map(encodeKey);
+    const encodedKeys = keys.map(encodeKey);
     const byServer = new Map<ServerConnection, Set<string>>();
-    for (const name of names) {
-      const server = this.#pickServer(name);
+    for (const encodedKey of encodedKeys) {
+      const server = this.#pickServer(encodedKey);
       if (server === undefined) continue;
-      const wanted = byServer.get(server);
-      if (wanted === undefined) byServer.set(server, new Set([name]));
-      else wanted.add(name);
+      const serverKeys = byServer.get(server);
+      if (serverKeys === undefined) byServer.set(server, new Set([encodedKey]));
+      else serverKeys.add(encodedKey);
     }
     const { batchKeys } = this.#options;
-    const requests = [...byServer].flatMap(([server, wanted]) => {
-      const all = [...wanted];
+    const requests = [...byServer].flatMap(([server, serverKeys]) => {
+      const all = [...serverKeys];
       const count = Math.ceil(all.length / batchKeys);
       return Array.from({ length: count }, (_, batch) =>
         server.get(all.slice(batch * batchKeys, (batch + 1) * batchKeys)),
       );
     });
     const found = new Map((await Promise.all(requests)).flatMap((values) => [...values]));
-    return names.map((name) => found.get(name));
+    return encodedKeys.map((encodedKey) => found.get(encodedKey));
   }
 
   async put(key: string, value: Uint8Array): Promise<void> {
     const { itemBytesMax, expirationSeconds } = this.#options;
     if (itemBytesMax > 0 && value.length > itemBytesMax) return;
-    const name = encodeKey(key);
-    await this.#pickServer(name)?.set(name, value, expirationSeconds);
+    const encodedKey = encodeKey(key);
+    await this.#pickServer(encodedKey)?.set(encodedKey, value, expirationSeconds);
   }
 
   close(): void {
@@ -59,10 +59,10 @@ export class MemcachedCache implements Cache {
   }
 
   /** Picks the server with the highest hash of address and key (rendezvous hashing). */
-  #pickServer(name: string): ServerConnection | undefined {
+  #pickServer(encodedKey: string): ServerConnection | undefined {
     let best: { readonly address: string; readonly score: number } | undefined;
     for (const address of this.#options.servers()) {
-      const score = fnv1(Buffer.from(`${address} ${name}`));
+      const score = fnv1(Buffer.from(`${address} ${encodedKey}`));
       if (best === undefined || score > best.score) best = { address, score };
     }
     if (best === undefined) return undefined;

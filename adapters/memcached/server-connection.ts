@@ -122,7 +122,8 @@ export class ServerConnection {
   }
 
   /**
-   * The timeout is counted in steps, so that a stall of this process is not blamed on the server.
+   * Restarts the timeout, which runs as several short timers in a row. A stall of this process then
+   * uses up only one of them, and is not mistaken for a silent server.
    */
   #resetTimeout(stepsLeft = TIMEOUT_STEPS): void {
     clearTimeout(this.#timer);

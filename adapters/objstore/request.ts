@@ -1,4 +1,4 @@
-/** Sends one request and buffers the response, or throws RemoteFailure. It never retries. */
+/** The HTTP request helper that the fetch-based object store drivers share. */
 
 import type { Fetch } from "../../core/lib/net/transport.ts";
 import { readBody } from "../../core/storage/objstore/body.ts";
@@ -18,6 +18,10 @@ export interface BufferedResponse {
 
 const EMPTY = new Uint8Array(0);
 
+/**
+ * Sends one request, without retries, and buffers the response whatever its status. Calls
+ * `progress` as data arrives. Throws RemoteFailure if no complete response arrives.
+ */
 export async function request(
   url: URL,
   { signal, progress }: Pick<Attempt, "signal" | "progress">,

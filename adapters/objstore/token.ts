@@ -69,8 +69,8 @@ export async function isReachable(
 export const TOKEN_TIMEOUT_MS = 30_000;
 
 /**
- * Calls a token service. A thrown credential failure contains nothing from the request. `transient`
- * lists statuses to retry besides 408, 429 and 5xx.
+ * Calls a token service and returns the response body. Errors never quote the request, which may
+ * hold secrets. `transient` lists statuses to mark as retryable besides 408, 429 and 5xx.
  */
 export async function fetchText(
   { fetch }: { readonly fetch?: Fetch | undefined },

@@ -1,4 +1,8 @@
-/** Runs the store contract against SQLite, plus SQLite-specific cases. */
+/**
+ * Tests the SQLite store of delete requests: the shared contract, compatibility with Loki's tables,
+ * and durability. `foreign()` lists the requests that Loki wrote and `adopt()` has not yet
+ * imported.
+ */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -41,8 +45,8 @@ test("the database has Loki's tables and uses WAL mode", async () => {
     chunksRewritten: 1,
   };
   await store.process("t" as Tenant, "0000000a", 0, receipt);
-  const raw = openSqlite(path);
-  assert.deepEqual(raw.query("SELECT * FROM requests").all(), [
+  const rawDb = openSqlite(path);
+  assert.deepEqual(rawDb.query("SELECT * FROM requests").all(), [
     {
       id: "0000000a",
       user_id: "t",
@@ -55,32 +59,32 @@ test("the database has Loki's tables and uses WAL mode", async () => {
       processed_shards: 1,
     },
   ]);
-  assert.deepEqual(raw.query("SELECT * FROM shards").all(), [
+  assert.deepEqual(rawDb.query("SELECT * FROM shards").all(), [
     { id: "0000000a", user_id: "t", start_time: 10, end_time: 19 },
   ]);
-  assert.deepEqual(raw.query("SELECT typeof(gen_num) AS type FROM cache_gen").all(), [
+  assert.deepEqual(rawDb.query("SELECT typeof(gen_num) AS type FROM cache_gen").all(), [
     { type: "integer" },
   ]);
-  assert.deepEqual(raw.query("PRAGMA journal_mode").get(), { journal_mode: "wal" });
+  assert.deepEqual(rawDb.query("PRAGMA journal_mode").get(), { journal_mode: "wal" });
   await store.process("t" as Tenant, "0000000a", 1, { ...receipt, processedMs: 60 });
-  assert.deepEqual(raw.query("SELECT completed_at, processed_shards FROM requests").all(), [
+  assert.deepEqual(rawDb.query("SELECT completed_at, processed_shards FROM requests").all(), [
     { completed_at: 60, processed_shards: 2 },
   ]);
-  raw.close();
+  rawDb.close();
   await store.close();
 });
 
 test("adopt() imports pending and processed requests from Loki's database", async () => {
   const path = newPath();
   await open(path).close();
-  const raw = openSqlite(path);
-  const insert = raw.query("INSERT INTO requests VALUES (?, 'fake', ?, ?, ?, ?, ?, ?, '{}')");
+  const rawDb = openSqlite(path);
+  const insert = rawDb.query("INSERT INTO requests VALUES (?, 'fake', ?, ?, ?, ?, ?, ?, '{}')");
   insert.run("aaaaaaaa", 1, null, 0, 29, 3, 1);
   insert.run("bbbbbbbb", 2, 99, 0, 29, 3, 3);
-  const shard = raw.query("INSERT INTO shards VALUES ('aaaaaaaa', 'fake', ?, ?)");
+  const shard = rawDb.query("INSERT INTO shards VALUES ('aaaaaaaa', 'fake', ?, ?)");
   shard.run(20, 29);
   shard.run(10, 19);
-  raw.close();
+  rawDb.close();
   const store = open(path);
   assert.deepEqual(await store.list(), []);
   assert.equal(store.foreign().length, 3);
@@ -138,10 +142,10 @@ test("a first-release database is migrated, and a newer version is rejected", as
   }
   const readVersion = (file: SqliteFile) =>
     (file.query("PRAGMA user_version").get() as { user_version: number }).user_version;
-  for (const found of [0, 1]) {
-    const raw = openSqlite(path);
-    assert.equal(readVersion(raw), found);
-    raw.close();
+  for (const expectedVersion of [0, 1]) {
+    const rawDb = openSqlite(path);
+    assert.equal(readVersion(rawDb), expectedVersion);
+    rawDb.close();
     const store = open(path);
     const list = await store.list();
     assert.deepEqual(
@@ -154,18 +158,18 @@ test("a first-release database is migrated, and a newer version is rejected", as
     );
     await store.close();
   }
-  const raw = openSqlite(path);
-  raw.exec("PRAGMA user_version = 99");
-  raw.close();
+  const rawDb = openSqlite(path);
+  rawDb.exec("PRAGMA user_version = 99");
+  rawDb.close();
   assert.throws(() => open(path), { message: "it is of version 99, this release knows 1" });
 });
 
 test("opening a database with a missing column throws Corrupt", async () => {
   const path = newPath();
   await open(path).close();
-  const raw = openSqlite(path);
-  raw.exec("ALTER TABLE lokits_parts DROP COLUMN chunks_rewritten");
-  raw.close();
+  const rawDb = openSqlite(path);
+  rawDb.exec("ALTER TABLE lokits_parts DROP COLUMN chunks_rewritten");
+  rawDb.close();
   assert.throws(() => open(path), { name: "Corrupt", message: /chunks_rewritten/ });
 });
 

@@ -1,6 +1,9 @@
 /**
- * Stores delete requests in SQLite. There is one writer, and each commit is synced before the call
- * resolves, so a crash loses no acknowledged request.
+ * Stores delete requests in SQLite. Each commit is synced before the call resolves, so a crash
+ * loses no acknowledged request.
+ *
+ * A request is split by time range into parts. Our `parts` table holds all of them, and Loki's
+ * `shards` table mirrors the unprocessed ones.
  */
 
 import { and, asc, count, eq, isNull, sql } from "drizzle-orm";
@@ -13,7 +16,7 @@ import { assert, BadRequest } from "../../core/model/errors.ts";
 import { literalTenant, type Tenant } from "../../core/model/tenant.ts";
 import type { Clock } from "../../core/ports/clock.ts";
 import type { DeleteRequestList } from "../../core/ports/delete-requests.ts";
-import type { SqliteFile, Tables } from "./driver.ts";
+import type { DrizzleDatabase, SqliteFile } from "./driver.ts";
 import { openDatabase, translateErrors } from "./open.ts";
 import { cacheGen, parts, requests, shards } from "./tables.ts";
 
@@ -23,7 +26,7 @@ export interface SqliteDeleteRequestsOptions {
 
 export class SqliteDeleteRequests implements DeleteRequestList {
   readonly #file: SqliteFile;
-  readonly #db: Tables;
+  readonly #db: DrizzleDatabase;
   readonly #clock: Clock;
 
   /**
@@ -79,7 +82,10 @@ export class SqliteDeleteRequests implements DeleteRequestList {
     );
   }
 
-  /** Always empty: a corrupt file makes the constructor or `list` fail instead. */
+  /**
+   * Returns the unreadable requests. There are never any, because a corrupt file makes the
+   * constructor or `list` fail instead.
+   */
   unread(): readonly UnreadableDeleteRequest[] {
     return [];
   }
@@ -139,7 +145,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
     });
   }
 
-  #pendingParts(db: Writer, tenant: Tenant, id: string, part?: number) {
+  #pendingParts(db: DbHandle, tenant: Tenant, id: string, part?: number) {
     return db
       .select({ part: parts.part })
       .from(parts)
@@ -157,7 +163,7 @@ export class SqliteDeleteRequests implements DeleteRequestList {
 
   /** Updates the request row from its parts, or deletes it if none remain. */
   #updateRequestRow(
-    db: Writer,
+    db: DbHandle,
     id: string,
     { completedAt, newlyProcessed }: { completedAt: number; newlyProcessed: number },
   ): void {
@@ -181,8 +187,11 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       .run();
   }
 
-  /** Sets the generation to the current time, keeping it strictly increasing. */
-  #bumpGeneration(db: Writer, tenant: Tenant): void {
+  /**
+   * Advances the tenant's cache generation, which invalidates its cached query results. The new
+   * value is the current time, or the old value plus one if that is larger.
+   */
+  #bumpGeneration(db: DbHandle, tenant: Tenant): void {
     const before = BigInt(readGeneration(db, tenant) || 0);
     const now = this.#clock.now();
     const genNum = sql`CAST(${`${now > before ? now : before + 1n}`} AS INTEGER)`;
@@ -192,15 +201,15 @@ export class SqliteDeleteRequests implements DeleteRequestList {
       .run();
   }
 
-  #transact<T>(work: (db: Writer) => T): T {
+  #transact<T>(work: (db: DbHandle) => T): T {
     return translateErrors(() => this.#db.transaction(work, { behavior: "immediate" }));
   }
 }
 
 /** The database, or a transaction on it. */
-type Writer = Pick<Tables, "select" | "insert" | "update" | "delete">;
+type DbHandle = Pick<DrizzleDatabase, "select" | "insert" | "update" | "delete">;
 
-function readGeneration(db: Writer, tenant: Tenant): string {
+function readGeneration(db: DbHandle, tenant: Tenant): string {
   const text = sql<string>`CAST(${cacheGen.genNum} AS TEXT)`;
   const row = db.select({ text }).from(cacheGen).where(eq(cacheGen.userId, tenant)).get();
   return row?.text ?? "";
@@ -240,7 +249,7 @@ export interface LokiRequestPart {
   readonly part: typeof parts.$inferSelect;
 }
 
-function readLokiParts(db: Pick<Tables, "select">): LokiRequestPart[] {
+function readLokiParts(db: Pick<DrizzleDatabase, "select">): LokiRequestPart[] {
   return db
     .select()
     .from(requests)
@@ -258,20 +267,27 @@ function readLokiParts(db: Pick<Tables, "select">): LokiRequestPart[] {
       // Loki keeps only a count of the processed shards.
       const first = request.processedShards ?? 0;
       const rows = pending.map((shard, index) => ({
-        ...EMPTY,
+        ...UNPROCESSED_PART,
         id,
         part: first + index,
         startTime: shard.startTime,
         endTime: shard.endTime,
       }));
       if (rows.length === 0 && completedAt !== null) {
-        rows.push({ ...EMPTY, id, part: 0, startTime, endTime, processedAt: completedAt });
+        rows.push({
+          ...UNPROCESSED_PART,
+          id,
+          part: 0,
+          startTime,
+          endTime,
+          processedAt: completedAt,
+        });
       }
       return rows.map((part) => ({ request, part }));
     });
 }
 
-const EMPTY: Omit<typeof parts.$inferSelect, "id" | "part" | "startTime" | "endTime"> = {
+const UNPROCESSED_PART: Omit<typeof parts.$inferSelect, "id" | "part" | "startTime" | "endTime"> = {
   processedAt: null,
   linesMatched: null,
   linesRemoved: null,

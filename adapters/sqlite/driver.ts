@@ -35,7 +35,7 @@ export interface SqliteFile {
   close(): void;
 }
 
-export type Tables = BaseSQLiteDatabase<"sync", void>;
+export type DrizzleDatabase = BaseSQLiteDatabase<"sync", void>;
 
 /** Opens or creates the file; its directory must exist. */
 export function openSqlite(path: string): SqliteFile {
@@ -43,7 +43,8 @@ export function openSqlite(path: string): SqliteFile {
   if (bunSqlite !== undefined) {
     const file = new bunSqlite.Database(path, { create: true });
     const close = file.close.bind(file, true);
-    // Without `true` Bun keeps the file open until the last of drizzle's statements is collected as garbage.
+    // `close` is bound to `true` above. Otherwise Bun would keep the file open until all of
+    // Drizzle's statements had been garbage collected.
     return Object.assign(file, { close }) as unknown as SqliteFile;
   }
   const nodeSqlite = loadBuiltin("node:sqlite");
@@ -53,10 +54,10 @@ export function openSqlite(path: string): SqliteFile {
 }
 
 /** Builds the Drizzle instance by hand, because Drizzle's factory imports `bun:sqlite`. */
-export function createDrizzle(file: SqliteFile): Tables {
+export function createDrizzle(file: SqliteFile): DrizzleDatabase {
   const dialect = new SQLiteSyncDialect();
   const session = new SQLiteBunSession(file as never, dialect, undefined);
-  return new BaseSQLiteDatabase("sync", dialect, session as never, undefined) as Tables;
+  return new BaseSQLiteDatabase("sync", dialect, session as never, undefined) as DrizzleDatabase;
 }
 
 interface Builtins {

@@ -13,7 +13,7 @@ const FILE = "lokits.lock";
  */
 export type FolderLock = { readonly release: () => void } | "taken" | "none";
 
-/** The directory must exist. */
+/** Tries to lock an existing directory, without waiting. */
 export function lockFolder(folder: string): FolderLock {
   let file: SqliteFile | undefined;
   try {

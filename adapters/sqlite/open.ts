@@ -2,14 +2,14 @@
 import { getTableColumns, getTableName } from "drizzle-orm";
 import { UnknownVersion } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt, Unavailable } from "../../core/model/errors.ts";
-import { createDrizzle, openSqlite, type SqliteFile, type Tables } from "./driver.ts";
+import { createDrizzle, type DrizzleDatabase, openSqlite, type SqliteFile } from "./driver.ts";
 import { cacheGen, parts, requests, SCHEMA, shards } from "./tables.ts";
 
 /** How long a writer waits for another process's transaction. */
 const BUSY_TIMEOUT_MS = 5000;
 
 /** Opens and migrates the database. Commits are synced to disk before they return. */
-export function openDatabase(path: string): { file: SqliteFile; db: Tables } {
+export function openDatabase(path: string): { file: SqliteFile; db: DrizzleDatabase } {
   return translateErrors(() => {
     const file = openSqlite(path);
     try {

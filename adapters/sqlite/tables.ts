@@ -27,8 +27,9 @@ export const shards = sqliteTable("shards", {
 });
 
 /**
- * The generation is a 64-bit integer, too large for a JavaScript number, so it is read and written
- * as text.
+ * Each tenant's cache generation, which changes with its delete requests to invalidate cached
+ * results. It is a 64-bit integer, too large for a JavaScript number, so it is read and written as
+ * text.
  */
 export const cacheGen = sqliteTable("cache_gen", {
   userId: text("user_id").primaryKey(),

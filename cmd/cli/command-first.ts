@@ -8,7 +8,7 @@ import { COMMANDS } from "./commands.ts";
 import { LINE_ARGS, STORE_ARGS } from "./query/query-flags.ts";
 
 /** Built-in flags of kingpin, logcli's parser, that map to commands. */
-const LEGACY_FLAGS: Readonly<Record<string, readonly string[]>> = {
+const COMMAND_BY_BUILTIN_FLAG: Readonly<Record<string, readonly string[]>> = {
   "--completion-script-bash": ["completion", "bash"],
   "--completion-script-zsh": ["completion", "zsh"],
   "--help-man": ["man"],
@@ -22,7 +22,7 @@ const GLOBAL_FLAGS: ArgsDef = { ...CLIENT_ARGS, ...STORE_ARGS, ...LINE_ARGS };
  * flag or the command is unknown.
  */
 export function commandFirst(args: readonly string[]): string[] {
-  const words = LEGACY_FLAGS[args[0] ?? ""];
+  const words = COMMAND_BY_BUILTIN_FLAG[args[0] ?? ""];
   if (words !== undefined) return [...words, ...args.slice(1)];
   let position = 0;
   while (args[position]?.startsWith("-")) {

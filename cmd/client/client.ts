@@ -19,7 +19,7 @@ const DEFAULT_ADDR = "http://localhost:3100";
 /** Maximum characters of an error response to show. */
 const MAX_ERROR_BODY = 4096;
 
-/** nginx limits the request line to 8 KiB. */
+/** A longer GET is sent as a POST, because nginx limits the request line to 8 KiB. */
 const MAX_URL_LENGTH = 7000;
 
 /** The prefix of logcli's final error message, which depends on the command. */
@@ -117,7 +117,7 @@ export class Client {
       if (response.ok) return response;
       const { status } = response;
       const body = (await response.text()).trim().slice(0, MAX_ERROR_BODY);
-      // Only transient failures are retried.
+      // A `final` failure is not retried. Only 429 and 5xx are transient.
       const final = status < 500 && status !== 429;
       const message = `Error response from server: ${body} (${status})`;
       const hint = authHint(status, body);

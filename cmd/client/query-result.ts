@@ -68,7 +68,8 @@ export function parseQueryResult(body: unknown): QueryResult {
       };
     case "scalar": {
       const [time, value] = result as [number, string];
-      // Loki sends milliseconds for scalars only. Seconds are accepted too.
+      // Loki sends a scalar's timestamp in milliseconds, unlike those of other samples. Accept
+      // seconds too.
       const timeMs = time < MAX_SECONDS ? time * 1000 : time;
       return { kind: "scalar", timeMs, value: parseSampleValue(value) };
     }

@@ -8,7 +8,7 @@ const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 const BOUNDS = { start: "1795416600000000000", end: "1795417200000000000" };
 
-const vector = () =>
+const emptyVectorResponse = () =>
   Response.json({ status: "success", data: { resultType: "vector", result: [] } });
 
 test("each command sends logcli's parameters, sorted as in Go", async () => {
@@ -20,16 +20,18 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
       if (path.endsWith("query_range")) return streamsJson();
       if (path.endsWith("index/stats"))
         return Response.json({ bytes: 0, chunks: 0, streams: 0, entries: 0 });
-      return path.endsWith("query") || path.includes("index") ? vector() : Response.json({});
+      return path.endsWith("query") || path.includes("index")
+        ? emptyVectorResponse()
+        : Response.json({});
     },
     async (addr, received) => {
       const assertRequest = async (
-        line: string[],
+        args: string[],
         path: string,
         params: Record<string, string>,
       ) => {
         const from = received.length;
-        const run = await lokits([...line, ...addr, "-q"]);
+        const run = await lokits([...args, ...addr, "-q"]);
         assert.equal(run.code, 0, run.stderr);
         const [request, ...extraRequests] = received.slice(from) as RecordedRequest[];
         assert.deepEqual(
@@ -40,8 +42,8 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         assert.equal(request!.search, `?${new URLSearchParams(sorted)}`);
       };
       const selector = '{a="b"}';
-      const lines = { direction: "BACKWARD", limit: "30", query: selector, ...BOUNDS };
-      await assertRequest(["query", selector, ...WINDOW], "query_range", lines);
+      const logQueryParams = { direction: "BACKWARD", limit: "30", query: selector, ...BOUNDS };
+      await assertRequest(["query", selector, ...WINDOW], "query_range", logQueryParams);
       await assertRequest(
         [
           "query",
@@ -56,11 +58,11 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
           "5000",
         ],
         "query_range",
-        { ...lines, direction: "FORWARD", step: "90", interval: "0.5", limit: "1000" },
+        { ...logQueryParams, direction: "FORWARD", step: "90", interval: "0.5", limit: "1000" },
       );
       const rate = 'rate({a="b"}[1m])';
       await assertRequest(["query", rate, ...WINDOW, "--step=30s"], "query_range", {
-        ...lines,
+        ...logQueryParams,
         query: rate,
         step: "30",
       });

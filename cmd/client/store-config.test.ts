@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { replaceSchemaConfig } from "../../core/config/replace-schema-config.ts";
 import { inFolder, lokits } from "../testing/process.ts";
 
-const period = (prefix: string) => `configs:
+const schemaWithIndexPrefix = (prefix: string) => `configs:
   - from: 2020-01-01
     store: tsdb
     object_store: filesystem
@@ -22,10 +22,10 @@ test("--store-config overrides LOKI_ADDR, and --remote-schema reads the schema f
     const storage = `storage_config: {filesystem: {directory: ${join(cwd, "bucket")}}}\n`;
     const config = async (name: string, schema: string) =>
       await writeFile(join(cwd, name), replaceSchemaConfig(storage, schema));
-    await config("right.yaml", period("right_"));
-    await config("stale.yaml", period("stale_"));
+    await config("right.yaml", schemaWithIndexPrefix("right_"));
+    await config("stale.yaml", schemaWithIndexPrefix("stale_"));
     await mkdir(join(cwd, "bucket"));
-    const run = async (...line: string[]) => await lokits(line, { cwd, stdin: "one\n" });
+    const run = async (...args: string[]) => await lokits(args, { cwd, stdin: "one\n" });
     const store = ["--store", `file://${join(cwd, "bucket")}`, "--config.file", "right.yaml"];
     const sent = await run("ingest", "--label", "app=a", ...store);
     assert.equal(sent.code, 0, sent.stderr);
@@ -33,22 +33,30 @@ test("--store-config overrides LOKI_ADDR, and --remote-schema reads the schema f
     const { LOKI_ADDR: savedAddr } = process.env;
     process.env["LOKI_ADDR"] = "http://127.0.0.1:1";
     try {
-      const lines = ["query", '{app="a"}', "-q", "-o", "raw"];
-      const right = await run(...lines, "--store-config", "right.yaml");
+      const queryArgs = ["query", '{app="a"}', "-q", "-o", "raw"];
+      const right = await run(...queryArgs, "--store-config", "right.yaml");
       assert.equal(right.stdout, "one\n", right.stderr);
       assert.equal((await run("labels", "app", "--store-config=right.yaml")).stdout, "a\n");
       const stale = ["--store-config", "stale.yaml", "--remote-schema"];
-      const none = await run(...lines, ...stale);
-      assert.deepEqual([none.code, none.stdout], [2, ""]);
-      assert.match(none.stderr, /neither fake-schemaconfig.yaml nor schemaconfig.yaml is in /);
-      await writeFile(join(cwd, "bucket/schemaconfig.yaml"), period("right_"));
-      assert.equal((await run(...lines, ...stale)).stdout, "one\n");
+      const withoutRemoteSchema = await run(...queryArgs, ...stale);
+      assert.deepEqual([withoutRemoteSchema.code, withoutRemoteSchema.stdout], [2, ""]);
+      assert.match(
+        withoutRemoteSchema.stderr,
+        /neither fake-schemaconfig.yaml nor schemaconfig.yaml is in /,
+      );
+      await writeFile(join(cwd, "bucket/schemaconfig.yaml"), schemaWithIndexPrefix("right_"));
+      assert.equal((await run(...queryArgs, ...stale)).stdout, "one\n");
       assert.equal((await run("labels", "app", ...stale)).stdout, "a\n");
-      // The tenant's schema takes precedence over the global one.
+      // The schema of the default tenant, "fake", takes precedence over the global one, so making
+      // it invalid fails the query.
       await writeFile(join(cwd, "bucket/fake-schemaconfig.yaml"), "configs: 3\n");
-      const wrong = await run(...lines, ...stale);
-      assert.deepEqual([wrong.code, /configs/.test(wrong.stderr)], [1, true], wrong.stderr);
-      assert.equal((await run(...lines, ...stale, "--org-id", "../x")).code, 1);
+      const withInvalidSchema = await run(...queryArgs, ...stale);
+      assert.deepEqual(
+        [withInvalidSchema.code, /configs/.test(withInvalidSchema.stderr)],
+        [1, true],
+        withInvalidSchema.stderr,
+      );
+      assert.equal((await run(...queryArgs, ...stale, "--org-id", "../x")).code, 1);
     } finally {
       if (savedAddr === undefined) delete process.env["LOKI_ADDR"];
       else process.env["LOKI_ADDR"] = savedAddr;

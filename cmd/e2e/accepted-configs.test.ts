@@ -1,6 +1,6 @@
 /**
- * Regression tests for configuration files that Loki accepts: each must start and log the expected
- * message.
+ * Regression tests for unusual configuration files that Loki accepts, and for the defaults that
+ * depend on whether a file is given.
  */
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
@@ -46,7 +46,7 @@ test("-verify-config accepts the keys that Loki supports but does not document",
 });
 testStarts("hidden-config-keys/frontend.address.yaml", /lokits started/);
 
-test("Logs Drilldown labels and patterns are on without a configuration file, and with -compatibility=3", async () => {
+test("the Logs Drilldown features are enabled only without a configuration file or with -compatibility=3", async () => {
   await inFolder(async (cwd) => {
     const listFeatures = async (...args: string[]) => {
       const server = await startServer(args, { cwd });
@@ -63,11 +63,11 @@ test("Logs Drilldown labels and patterns are on without a configuration file, an
       const names = Object.keys(stream).sort().join(" ");
       return patterns?.data === undefined ? names : `${names}, patterns`;
     };
-    const all = "app detected_level service_name, patterns";
-    assert.equal(await listFeatures(), all);
-    assert.equal(await listFeatures(), all);
+    const allFeatures = "app detected_level service_name, patterns";
+    assert.equal(await listFeatures(), allFeatures);
+    assert.equal(await listFeatures(), allFeatures);
     const file = `-config.file=${join(FIXTURE_DIR, "retention-silent/config.yaml")}`;
     assert.equal(await listFeatures(file), "app");
-    assert.equal(await listFeatures(file, "-compatibility=3"), all);
+    assert.equal(await listFeatures(file, "-compatibility=3"), allFeatures);
   });
 });

@@ -15,8 +15,9 @@ import {
   startServer,
 } from "../testing/process.ts";
 
-const now = () => BigInt(Date.now()) * 1_000_000n;
+const nowNs = () => BigInt(Date.now()) * 1_000_000n;
 
+/** Defines a test that starts a server with `args` in a temporary folder and runs `check` on it. */
 async function testWithServer(
   name: string,
   args: readonly string[],
@@ -36,6 +37,7 @@ async function get({ url }: RunningServer, path: string, accept = "*/*") {
   return { status: response.status, text: await response.text() };
 }
 
+/** Returns the members of the ring at `path`. The page's JSON calls them `shards`. */
 async function fetchMembers(server: RunningServer, path: string) {
   return JSON.parse((await get(server, path, "application/json")).text).shards;
 }
@@ -110,6 +112,7 @@ testWithServer(
   },
 );
 
+/** A POST to this route writes the shutdown marker, a file that makes the next shutdown flush. */
 const PREPARE_SHUTDOWN_PATH = "/ingester/prepare_shutdown";
 
 test("prepare_shutdown survives a kill, flushes at the next stop and is then cleared", async () => {
@@ -126,7 +129,7 @@ test("prepare_shutdown survives a kill, flushes at the next stop and is then cle
     assert.equal(existsSync(marker), false);
     assert.equal(await send("DELETE"), 204);
     assert.equal(await send("POST"), 204);
-    await pushLines(first.url, { app: "a" }, [[now(), "kept"]]);
+    await pushLines(first.url, { app: "a" }, [[nowNs(), "kept"]]);
     await first.stop("SIGKILL");
     assert.ok(existsSync(marker));
 
@@ -160,7 +163,7 @@ test("the shutdown marker survives flush=false and is removed by flush=true", as
 test("without a shutdown marker, lines stay in the WAL", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
-    await pushLines(server.url, { app: "a" }, [[now(), "kept"]]);
+    await pushLines(server.url, { app: "a" }, [[nowNs(), "kept"]]);
     assert.equal((await get(server, PREPARE_SHUTDOWN_PATH)).text, "unset");
     assert.equal(await server.stop(), 0);
     assert.equal(existsSync(join(cwd, "lokits-data/chunks/fake")), false);

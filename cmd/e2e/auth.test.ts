@@ -21,15 +21,19 @@ import {
 const PASSWORD = "correct horse";
 const TOKEN = "token-".padEnd(40, "x");
 
-const hash = await Bun.password.hash(PASSWORD, { algorithm: "bcrypt", cost: 4 });
+const passwordHash = await Bun.password.hash(PASSWORD, { algorithm: "bcrypt", cost: 4 });
 const sha256 = (text: string) => createHash("sha256").update(text).digest("hex");
 
+/**
+ * Two users and a token. The tests pass it as `more`, the YAML that `withServer` appends to its
+ * base configuration.
+ */
 const AUTH_CONFIG = `querier: {multi_tenant_queries_enabled: true}
 auth:
   failures_max: 5
   users:
-    - {name: anna, password_hash: '${hash}', read: [acme], write: [acme]}
-    - {name: root, password_hash: '${hash}', admin: ['*']}
+    - {name: anna, password_hash: '${passwordHash}', read: [acme], write: [acme]}
+    - {name: root, password_hash: '${passwordHash}', admin: ['*']}
   tokens:
     - {name: agent, sha256: ${sha256(TOKEN)}, write: [acme]}
 `;
@@ -77,13 +81,13 @@ test("all invalid credentials get the same 401, and /ready and /metrics stay ope
       basic("nobody", PASSWORD),
       basic("", ""),
       basic("", PASSWORD),
-      basic("anna", hash),
+      basic("anna", passwordHash),
       basic("agent", TOKEN),
       `Basic ${btoa("anna")}`,
       "Basic",
       "Basic !!!",
       bearer(PASSWORD),
-      bearer(hash),
+      bearer(passwordHash),
       bearer(sha256(TOKEN)),
       bearer(""),
       `Token ${TOKEN}`,
@@ -97,7 +101,7 @@ test("all invalid credentials get the same 401, and /ready and /metrics stay ope
         assert.equal((await sendRequest(`${url}/${page}`, { authorization })).status, 200);
       }
     }
-    assert.ok(!log().includes(hash) && !log().includes(TOKEN) && !log().includes(PASSWORD));
+    assert.ok(!log().includes(passwordHash) && !log().includes(TOKEN) && !log().includes(PASSWORD));
     const rejected = await fetch(`${url}/loki/api/v1/labels`);
     const challenge = 'Basic realm="lokits", charset="UTF-8", Bearer realm="lokits"';
     assert.equal(rejected.headers.get("www-authenticate"), challenge);

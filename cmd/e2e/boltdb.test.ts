@@ -26,6 +26,7 @@ const MIXED_CONFIG = await readFile(MIXED_CONFIG_PATH, "utf8");
 const BOLT_CONFIG = MIXED_CONFIG.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
 
 const NS_PER_MS = 1_000_000n;
+/** One minute before midnight, so that a short stream spans two daily index tables. */
 const OLD_MS = Date.UTC(2023, 5, 1, 23, 59);
 
 /** Lists the stored index files, sorted, as paths relative to the index directory. */

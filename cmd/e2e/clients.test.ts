@@ -24,7 +24,7 @@ import {
   startServer,
 } from "../testing/process.ts";
 
-const CLIENTS = resolve(import.meta.dirname, "../../fixtures/clients");
+const FIXTURE_DIR = resolve(import.meta.dirname, "../../fixtures/clients");
 
 async function withRunningServer(
   use: (server: RunningServer, folder: string) => Promise<void>,
@@ -49,13 +49,15 @@ async function queryLines(url: string, query: string): Promise<string[]> {
 const buildFiveLines = (text: (index: number) => string) =>
   Array.from({ length: 5 }, (_, index) => text(index));
 
-/** Copies a fixture and fills in its placeholders. */
+/**
+ * Copies a fixture into `folder`, replaces each `@NAME@` with its value, and returns the new path.
+ */
 async function renderFixture(
   name: string,
   folder: string,
   values: Record<string, string>,
 ): Promise<string> {
-  let text = await readFile(join(CLIENTS, name), "utf8");
+  let text = await readFile(join(FIXTURE_DIR, name), "utf8");
   for (const [placeholder, value] of Object.entries(values))
     text = text.replaceAll(`@${placeholder}@`, value);
   const path = join(folder, name);
@@ -67,7 +69,7 @@ test("python-logging-loki pushes lines and labels", {
   skip: withoutPython("import logging_loki"),
 }, async () => {
   await withRunningServer(async ({ url }) => {
-    await run(PYTHON, [join(CLIENTS, "loki_handler.py"), url]);
+    await run(PYTHON, [join(FIXTURE_DIR, "loki_handler.py"), url]);
     const expected = buildFiveLines((index) => `python line ${index} ünïcode`);
     assert.deepEqual((await queryLines(url, '{app="python"}')).sort(), expected);
     assert.equal((await queryLines(url, '{app="python", step="1", logger="orders"}')).length, 2);
@@ -81,7 +83,7 @@ test("OpenTelemetry's Python SDK pushes lines and attributes", {
   ),
 }, async () => {
   await withRunningServer(async ({ url }) => {
-    await run(PYTHON, [join(CLIENTS, "otel_logs.py"), url]);
+    await run(PYTHON, [join(FIXTURE_DIR, "otel_logs.py"), url]);
     const expected = buildFiveLines((index) => `otel line ${index}`);
     assert.deepEqual((await queryLines(url, '{service_name="otel-python"}')).sort(), expected);
     const filteredQuery =
@@ -90,17 +92,19 @@ test("OpenTelemetry's Python SDK pushes lines and attributes", {
   });
 });
 
-const JARS = join(homedir(), ".cache/lokits/logback");
-const skipWithoutJars = existsSync(JARS) ? false : `no jars in ${JARS} (.ci/run fetches them)`;
+const JAR_DIR = join(homedir(), ".cache/lokits/logback");
+const skipWithoutJars = existsSync(JAR_DIR)
+  ? false
+  : `no jars in ${JAR_DIR} (.ci/run fetches them)`;
 
 test("loki-logback-appender pushes JSON and protobuf", {
   skip: skipIfMissing("java", "javac") || skipWithoutJars,
 }, async () => {
   await withRunningServer(async ({ url }, folder) => {
-    const logback = join(CLIENTS, "logback");
-    await run("javac", ["-cp", `${JARS}/*`, "-d", folder, join(logback, "Main.java")]);
+    const logback = join(FIXTURE_DIR, "logback");
+    await run("javac", ["-cp", `${JAR_DIR}/*`, "-d", folder, join(logback, "Main.java")]);
     const config = `-Dlogback.configurationFile=${join(logback, "logback.xml")}`;
-    await run("java", [`-Dloki.url=${url}`, config, "-cp", `${JARS}/*:${folder}`, "Main"]);
+    await run("java", [`-Dloki.url=${url}`, config, "-cp", `${JAR_DIR}/*:${folder}`, "Main"]);
     const expected = buildFiveLines((index) => `logback line ${index}`);
     for (const form of ["json", "proto"]) {
       const query = `{app="logback", form="${form}", level="INFO"} |= "logback line"`;

@@ -29,15 +29,15 @@ async function assertRoundTrip(
   const cluster = new TestCluster({ ...options, settings: { ...LIMITS, ...options.settings } });
   try {
     await cluster.start();
-    const writer = cluster.url(options.roles[0]!);
-    const reader = cluster.url(options.roles.at(-1)!);
+    const writerUrl = cluster.url(options.roles[0]!);
+    const readerUrl = cluster.url(options.roles.at(-1)!);
     const lines = recordedCorpus();
     const values = lines.map(({ labels, time, line }) => ({
       stream: Object.fromEntries(labels),
       values: [[`${time}`, line]],
     }));
     await eventually(async () => {
-      const pushed = await fetch(`${writer}/loki/api/v1/push`, {
+      const pushed = await fetch(`${writerUrl}/loki/api/v1/push`, {
         method: "POST",
         headers: { "Content-Type": "application/json" },
         body: JSON.stringify({ streams: values }),
@@ -48,7 +48,7 @@ async function assertRoundTrip(
     const getData = async (path: string, params: Record<string, string>) => {
       const window = { start: `${lines[0]!.time}`, end: `${lines.at(-1)!.time + 1n}` };
       const query = new URLSearchParams({ ...window, ...params });
-      const url = `${reader}/loki/api/v1/${path}?${query}`;
+      const url = `${readerUrl}/loki/api/v1/${path}?${query}`;
       let response = await fetch(url);
       // A querier discovers the ingesters shortly after it becomes ready.
       for (let tries = 0; response.status === 503 && tries < 100; tries++) {
@@ -70,15 +70,15 @@ async function assertRoundTrip(
     };
     const expected = lines.map(({ time, line }) => `${time} ${line}`).sort();
     assert.deepEqual((await queryLines()).sort(), expected);
-    const counts = 'sum(count_over_time({cluster="myeks"}[10m]))';
-    const { result } = await getData("query_range", { query: counts, step: "600" });
+    const countQuery = 'sum(count_over_time({cluster="myeks"}[10m]))';
+    const { result } = await getData("query_range", { query: countQuery, step: "600" });
     const total = result[0].values.reduce(
       (sum: number, [, n]: [number, string]) => sum + Number(n),
       0,
     );
     assert.equal(total, lines.length);
     assert.deepEqual(await getData("label/stream/values", {}), ["stdout"]);
-    const invalidQueryResponse = await fetch(`${reader}/loki/api/v1/query_range?query={`);
+    const invalidQueryResponse = await fetch(`${readerUrl}/loki/api/v1/query_range?query={`);
     assert.equal(invalidQueryResponse.status, 400);
     await extraChecks(cluster);
   } finally {

@@ -67,6 +67,7 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
   return { args, requests, request, settings: (await loadSettings(args)) as AppSettings };
 }
 
+/** Pushes 100 lines. The last 50 contain a password and match the delete requests of `setUp`. */
 function push(url: string, app: string): Promise<void> {
   const line = (index: number) =>
     index < 50 ? "this one stays" : "login with the password swordfish failed";
@@ -91,9 +92,12 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
     await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
     await request("00000001", "wal");
     await request("00000002", "other");
-    const ready = await createCliFlushBarrier(settings, NOOP_LOGGER)(await requests.list());
+    const readyToProcess = await createCliFlushBarrier(
+      settings,
+      NOOP_LOGGER,
+    )(await requests.list());
     assert.deepEqual(
-      ready.map(({ id }) => id),
+      readyToProcess.map(({ id }) => id),
       ["00000002"],
     );
     // Simulate a compactor on another machine, which cannot see this WAL.
@@ -107,10 +111,10 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
 
     const server = await startServer([...args, "-compactor.compaction-interval=200ms"], { cwd });
     try {
-      const patterns = async (app: string) =>
+      const fetchPatterns = async (app: string) =>
         (await fetch(`${server.url}/loki/api/v1/patterns?query={app="${app}"}`)).text();
       await push(server.url, "memory");
-      assert.match(await patterns("memory"), /swordfish/);
+      assert.match(await fetchPatterns("memory"), /swordfish/);
       await request("00000003", "memory");
       await until("all delete requests are processed", async () =>
         (await requests.list()).every(({ receipt }) => receipt),
@@ -119,8 +123,8 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
         (await requests.list()).map(({ receipt }) => receipt?.linesRemoved).sort(),
         [0, 0, 50, 50],
       );
-      assert.doesNotMatch(await patterns("memory"), /swordfish/);
-      assert.match(await patterns("memory"), /this one stays/);
+      assert.doesNotMatch(await fetchPatterns("memory"), /swordfish/);
+      assert.match(await fetchPatterns("memory"), /this one stays/);
       await until(
         "the sweep is done",
         async () => !(await isOnDisk(cwd, "swordfish").catch(() => true)),
@@ -131,7 +135,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
         `${server.url}/loki/api/v1/delete?query={app="pending"}&start=${Math.floor(FIRST_LINE_MS / 1000)}`,
         { method: "POST" },
       );
-      assert.match(await patterns("pending"), /"data":\[\]/);
+      assert.match(await fetchPatterns("pending"), /"data":\[\]/);
     } finally {
       await server.stop();
     }
@@ -148,18 +152,18 @@ test("without a compactor address, frontend and querier compute the same cache g
       meter: metrics,
       signal: new AbortController().signal,
     };
-    const seen = new Set<string>();
+    const generations = new Set<string>();
     for (const id of ["00000001", "00000002", "00000003"]) {
-      const frontend = await (await openCacheGenerationLookup(settings, telemetry))!([
+      const frontendGeneration = await (await openCacheGenerationLookup(settings, telemetry))!([
         SINGLE_TENANT,
       ]);
       assert.equal(
         await (await openRemoteDeletes(settings, telemetry)).generation?.([SINGLE_TENANT]),
-        frontend,
+        frontendGeneration,
       );
-      seen.add(frontend);
+      generations.add(frontendGeneration);
       await request(id, "a");
     }
-    assert.equal(seen.size, 3);
+    assert.equal(generations.size, 3);
   });
 });

@@ -18,7 +18,7 @@ compactor: {working_directory: ./data/compactor, retention_enabled: true, delete
 
 const nowSeconds = () => Math.floor(Date.now() / 1000);
 
-test("a delete applies immediately, survives a kill and disk loss, also applies to direct store queries, and can be cancelled", async () => {
+test("a delete request hides lines from server and store queries until it is cancelled, even after a kill or disk loss", async () => {
   await inFolder(async (cwd) => {
     await writeFile(join(cwd, "loki.yaml"), CONFIG);
     const start = () => startServer(["-config.file=loki.yaml"], { cwd });

@@ -15,7 +15,7 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const AGES_HOURS = [0, 30, 72, 150];
 
-function config(cwd: string, from: string): string {
+function buildConfig(cwd: string, from: string): string {
   return `
 auth_enabled: false
 server: {http_listen_address: 127.0.0.1}
@@ -42,7 +42,7 @@ for (const days of [0, 1]) {
   test(`old lines survive a flush when the only schema period begins ${days === 0 ? "today" : "tomorrow"}`, async () => {
     await inFolder(async (cwd) => {
       const file = join(cwd, "config.yaml");
-      await writeFile(file, config(cwd, from));
+      await writeFile(file, buildConfig(cwd, from));
       const lines = AGES_HOURS.map((hours) => `${hours} hours old`).sort();
       const first = await startServer([`-config.file=${file}`], { cwd });
       for (const hours of AGES_HOURS) {
@@ -53,18 +53,19 @@ for (const days of [0, 1]) {
       await first.stop();
       await writeFile(
         join(cwd, "flush.yaml"),
-        `${config(cwd, from)}ingester: {wal: {flush_on_shutdown: true}}`,
+        `${buildConfig(cwd, from)}ingester: {wal: {flush_on_shutdown: true}}`,
       );
       await (await startServer(["-config.file=flush.yaml"], { cwd })).stop();
       const second = await startServer([`-config.file=${file}`], { cwd });
       assert.deepEqual(await queryLines(second), lines);
       await second.stop();
 
-      // An earlier release stored such chunks without indexing them.
-      const tables = join(cwd, "chunks/index");
-      const old = (await readdir(tables)).sort().slice(0, -1);
-      assert.equal(old.length, 3);
-      for (const table of old) await rm(join(tables, table), { recursive: true });
+      // An earlier release did not index chunks older than the first period. Simulate that by
+      // removing their tables, then repair the index.
+      const indexDir = join(cwd, "chunks/index");
+      const oldTables = (await readdir(indexDir)).sort().slice(0, -1);
+      assert.equal(oldTables.length, 3);
+      for (const table of oldTables) await rm(join(indexDir, table), { recursive: true });
       const verified = await lokits(["compact", "verify", "--config.file", file]);
       assert.equal(verified.code, 1);
       assert.equal(verified.stdout.match(/^orphaned .*no index file names it/gm)?.length, 3);

@@ -41,12 +41,12 @@ function startStubRole(name: string) {
   });
 }
 
-const roles = new Map<string, ReturnType<typeof startStubRole>>();
+const stubsByRole = new Map<string, ReturnType<typeof startStubRole>>();
 before(() => {
-  for (const name of ROLES) roles.set(name, startStubRole(name));
+  for (const name of ROLES) stubsByRole.set(name, startStubRole(name));
 });
 after(async () => {
-  for (const role of roles.values()) await role.stop(true);
+  for (const role of stubsByRole.values()) await role.stop(true);
 });
 
 /**
@@ -59,7 +59,7 @@ async function withBothGateways(
     const port = await freePort();
     let text = await readFile(NGINX_FILE, "utf8");
     text = text.replace("listen 8080", `listen 127.0.0.1:${port}`);
-    for (const [name, { port }] of roles) {
+    for (const [name, { port }] of stubsByRole) {
       text = text.replace(
         new RegExp(`(upstream ${name} \\{ server )[^;]+`),
         (_, start: string) => `${start}127.0.0.1:${port}`,
@@ -71,7 +71,7 @@ async function withBothGateways(
     });
     let ours: RunningServer | undefined;
     try {
-      const flags = [...roles].map(
+      const flags = [...stubsByRole].map(
         ([name, { port }]) => `-gateway.${name}-url=http://127.0.0.1:${port}`,
       );
       const loopbackFlag = "-server.http-listen-address=127.0.0.1";
@@ -113,7 +113,7 @@ test("the gateway routes every path as nginx does, preserving method, tenant and
             const body = method === "POST" ? { body: `a body for ${path}` } : {};
             const response = await fetch(url + path, { method, headers, ...body });
             const text = await response.text();
-            // The 404 bodies differ.
+            // nginx and lokits word their 404 pages differently, so only that status is compared.
             return [response.status, response.status === 404 ? "" : text];
           }),
         );
@@ -192,7 +192,7 @@ test("300 unfinished queries do not delay a push, and end when their clients lea
   const flags = [
     "-target=gateway",
     `-gateway.query-frontend-url=${frontend.url}`,
-    `-gateway.distributor-url=${roles.get("distributor")!.url}`,
+    `-gateway.distributor-url=${stubsByRole.get("distributor")!.url}`,
   ];
   await withServer(flags, async (url) => {
     const queries = Array.from({ length: 300 }, () => get(`${url}/loki/api/v1/labels`));

@@ -14,7 +14,10 @@ import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts"
 
 const CHART_CONFIG = resolve(import.meta.dirname, "../../fixtures/config/seed-rendered.yaml");
 
-/** The targets of Loki's charts: monolithic, simple scalable and microservices. */
+/**
+ * The targets of Loki's monolithic, simple scalable and microservices charts, each as `[target,
+ * ...flags]`.
+ */
 const TARGETS: readonly (readonly string[])[] = [
   ...["all", "read", "write", "distributor", "ingester", "querier", "query-frontend"],
   ...["query-scheduler", "compactor", "ruler", "index-gateway", "table-manager"],

@@ -10,6 +10,7 @@ import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { inFolder, type RunningServer, startServer } from "../testing/process.ts";
 
+/** The line and label value of the tenant "victim". No other tenant may see it. */
 const SECRET = "sesame";
 
 const CONFIG = `
@@ -34,7 +35,8 @@ schema_config:
 `;
 
 /**
- * Runs a server in a subfolder of `outer`, so that files escaping its data root can be detected.
+ * Runs a server that holds the victim's line. The server works in a subfolder of `outer`, so a test
+ * can detect files written outside its data root.
  */
 async function withNestedServer(
   run: (server: RunningServer, outer: string) => Promise<void>,

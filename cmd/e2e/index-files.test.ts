@@ -22,9 +22,9 @@ import {
 process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
 
-const SECOND = 1_000_000_000n;
+const SECOND_NS = 1_000_000_000n;
 /** The start of the second (S3) schema period, in nanoseconds. */
-const BOUNDARY = BigInt(Date.UTC(2023, 10, 15)) * 1_000_000n;
+const BOUNDARY_NS = BigInt(Date.UTC(2023, 10, 15)) * 1_000_000n;
 
 function buildConfig(folder: string, s3: S3Service): string {
   const period = (from: string, store: string) =>
@@ -47,8 +47,8 @@ storage_config:
 
 async function queryLines(server: RunningServer, extraParams = ""): Promise<Response> {
   const query = encodeURIComponent('{app=~".+"}');
-  const start = BOUNDARY - 7200n * SECOND;
-  const end = BOUNDARY + 7200n * SECOND;
+  const start = BOUNDARY_NS - 7200n * SECOND_NS;
+  const end = BOUNDARY_NS + 7200n * SECOND_NS;
   const url = `${server.url}/loki/api/v1/query_range?query=${query}&start=${start}&end=${end}${extraParams}`;
   return await fetch(url);
 }
@@ -72,8 +72,8 @@ test("queries span filesystem and S3 periods, cache remote index files and repor
     await writeFile(join(cwd, "config.yaml"), buildConfig(cwd, s3));
     const args = ["-config.file=config.yaml"];
     let server = await startServer(args, { cwd });
-    await pushLines(server.url, { app: "old" }, [[BOUNDARY - 3600n * SECOND, "before"]]);
-    await pushLines(server.url, { app: "new" }, [[BOUNDARY + 3600n * SECOND, "after"]]);
+    await pushLines(server.url, { app: "old" }, [[BOUNDARY_NS - 3600n * SECOND_NS, "before"]]);
+    await pushLines(server.url, { app: "new" }, [[BOUNDARY_NS + 3600n * SECOND_NS, "after"]]);
     await fetch(`${server.url}/flush`, { method: "POST" });
     const listS3Keys = async () =>
       (await Array.fromAsync(objects.list(""), ({ key }) => key)).filter(

@@ -31,7 +31,10 @@ interface TokenOptions {
   readonly kid?: string;
 }
 
-/** Starts a stub identity provider. */
+/**
+ * Starts a stub identity provider. `publish` replaces its public keys, and after `goDown` it
+ * responds with 503.
+ */
 async function startProvider() {
   let keys: object[] = [];
   let isUp = true;
@@ -69,6 +72,9 @@ async function startProvider() {
   };
 }
 
+/**
+ * Returns the `auth` block. `withServer` appends it to the configuration through its `more` option.
+ */
 const buildAuthConfig = (issuer: string, extraSettings = "") =>
   `auth: {failures_max: 0, jwt: {issuer: '${issuer}', audience: [lokits], algorithms: [RS256]${extraSettings}}}\n`;
 
@@ -104,7 +110,8 @@ test("a valid JWT grants its tenants, and any invalid JWT is rejected", async ()
 
     const now = Math.floor(Date.now() / 1000);
     const claims = { sub: "ci", tenants: ["acme"], iss: idp.url, aud: "lokits", exp: now + 300 };
-    // Algorithm confusion: anyone could sign with the public key as an HMAC secret.
+    // Algorithm confusion: this token uses the public key as an HMAC secret, so anyone could forge
+    // it.
     const hmacToken = await new SignJWT(claims)
       .setProtectedHeader({ alg: "HS256", kid: "k1" })
       .sign(new TextEncoder().encode(await exportSPKI(firstKeyPair.publicKey)));

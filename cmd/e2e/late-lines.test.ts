@@ -1,6 +1,6 @@
 /**
- * Tests that a server with the default configuration accepts lines of any age in any order, and
- * that queries find all of them.
+ * Tests that the default server accepts lines of any age in any order. The lines are queried at
+ * three stages: in memory, after a WAL replay, and in the store after a flush.
  */
 import assert from "node:assert/strict";
 import { readdir } from "node:fs/promises";
@@ -11,9 +11,9 @@ const DAY_NS = 86_400_000_000_000n;
 
 test("out-of-order old lines stay in one stream across a crash and a flush, and only days with lines get an index table", () =>
   inFolder(async (cwd) => {
-    const newest = BigInt(Date.UTC(2024, 4, 14, 12)) * 1_000_000n;
-    const lines = [0, 4, 400, 0, 4, 90, 400].map((days, index): [bigint, string] => [
-      newest - BigInt(days) * DAY_NS + BigInt(index),
+    const newestNs = BigInt(Date.UTC(2024, 4, 14, 12)) * 1_000_000n;
+    const lines = [0, 4, 400, 0, 4, 90, 400].map((ageDays, index): [bigint, string] => [
+      newestNs - BigInt(ageDays) * DAY_NS + BigInt(index),
       `line ${index}`,
     ]);
     const expected = lines.map(([time, line]) => [String(time), line]).sort();

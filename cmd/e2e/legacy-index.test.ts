@@ -8,12 +8,12 @@ import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const CONFIG = resolve(
+const CONFIG_PATH = resolve(
   import.meta.dirname,
   "../../fixtures/serving/boltdb-past-period/config.yaml",
 );
 /** `boltdb` is the original local-only index, which Loki never uploaded. */
-const CONFIG_TEXT = (await readFile(CONFIG, "utf8")).replace("boltdb-shipper", "boltdb");
+const CONFIG_TEXT = (await readFile(CONFIG_PATH, "utf8")).replace("boltdb-shipper", "boltdb");
 
 test("a past boltdb period is logged once, and queries that reach it get a warning", async () => {
   await inFolder(async (cwd) => {
@@ -81,13 +81,13 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
     await mkdir(table);
     await writeFile(join(table, "ingester-0.db"), "bolt");
 
-    const boltdb = await writeConfig("old.yaml", old);
-    const tsdb = await writeConfig("new.yaml", rebuiltPeriod);
+    const boltdbConfigFlag = await writeConfig("old.yaml", old);
+    const tsdbConfigFlag = await writeConfig("new.yaml", rebuiltPeriod);
     const rebuilt = await lokits(["compact", "rebuild", "--config.file", "old.yaml"], { cwd });
     assert.equal(rebuilt.code, 0, rebuilt.stderr);
     for (const [config, warning] of [
-      [boltdb, "lines before 2024-01-01"],
-      [tsdb, ""],
+      [boltdbConfigFlag, "lines before 2024-01-01"],
+      [tsdbConfigFlag, ""],
     ] as const) {
       const server = await startServer([config], { cwd });
       const query = new URLSearchParams({ query: '{app="a"}', start: "2023-06-01T00:00:00Z" });

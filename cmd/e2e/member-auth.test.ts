@@ -23,6 +23,7 @@ import { memberSettings, mergeSettings, type Settings } from "../testing/member-
 import { flush, lokits, type RunningServer, startServer } from "../testing/process.ts";
 
 const secret = "s".repeat(32);
+/** The permissions of each caller. A caller's name is also its bearer token. */
 const GRANTS = {
   ops: { read: ["*"], write: ["*"], admin: ["*"] },
   reader: { read: ["shop"] },
@@ -66,16 +67,19 @@ function startMember(
   roles: string[],
   ...settings: Settings[]
 ): Promise<RunningServer> {
-  const placeOf = (role: string) => ({ host: "127.0.0.1", port: port + 5 * roles.indexOf(role) });
+  const getAddress = (role: string) => ({
+    host: "127.0.0.1",
+    port: port + 5 * roles.indexOf(role),
+  });
   const file = join(folder, `${name}.yaml`);
   mkdirSync(join(folder, "store"), { recursive: true });
   writeFileSync(
     file,
     JSON.stringify(
-      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, getAddress: placeOf })),
+      settings.reduce(mergeSettings, memberSettings(name, { folder, roles, getAddress })),
     ),
   );
-  return start(`-config.file=${file}`, `-server.http-listen-port=${placeOf(name).port}`);
+  return start(`-config.file=${file}`, `-server.http-listen-port=${getAddress(name).port}`);
 }
 
 /**
@@ -92,12 +96,14 @@ async function requestOverGrpc(
   );
   const metadata =
     key === "" ? {} : { [MEMBER_HEADER]: new ClusterSecret(key, { nowMs: Date.now }).token() };
-  const sent = Object.entries({ "X-Scope-OrgID": "shop", ...headers }).map(([key, value]) => ({
-    key,
-    values: [value],
-  }));
+  const grpcHeaders = Object.entries({ "X-Scope-OrgID": "shop", ...headers }).map(
+    ([key, value]) => ({
+      key,
+      values: [value],
+    }),
+  );
   return (
-    await call(peer, HTTP.handle, { method, url, headers: sent }, { metadata }).finally(() =>
+    await call(peer, HTTP.handle, { method, url, headers: grpcHeaders }, { metadata }).finally(() =>
       peer.close(),
     )
   ).code;
@@ -116,9 +122,9 @@ async function assertMemberPortsClosed(): Promise<void> {
     dialTimeoutMs: 60_000,
     writeTimeoutMs: 60_000,
   });
-  const plain = { envelope: new Envelope({ label: "" }), compress: true, clock: systemClock };
+  const unencrypted = { envelope: new Envelope({ label: "" }), compress: true, clock: systemClock };
   await assert.rejects(
-    fetchMemberState(transport, `127.0.0.1:${port + 2}`, plain),
+    fetchMemberState(transport, `127.0.0.1:${port + 2}`, unencrypted),
     /does not answer/,
   );
 }

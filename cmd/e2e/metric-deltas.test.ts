@@ -1,6 +1,6 @@
 /**
- * Tests how each operation changes `/metrics`. Every changed series is asserted, so unexpected
- * changes fail too.
+ * Tests how each operation changes `/metrics`. Every deterministic series is compared, so
+ * unexpected changes fail too.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -61,6 +61,7 @@ async function measureDeltas(
   return deltas;
 }
 
+/** The changes expected from one HTTP request. `ws` marks a WebSocket upgrade. */
 const requestDeltas = (
   method: string,
   route: string,
@@ -79,6 +80,9 @@ const receivedDeltas = (lines: number, bytes: number): SeriesDeltas => ({
   loki_bytes_per_line_count: lines,
   loki_bytes_per_line_sum: bytes,
 });
+/**
+ * The changes expected when the distributor forwards a push. `status` is "success" or an HTTP code.
+ */
 const forwardedDeltas = (status: string): SeriesDeltas => ({
   'loki_distributor_ingester_appends_total{ingester="self"}': 1,
   [`loki_ingester_client_request_duration_seconds_count{operation="/logproto.Pusher/Push",status_code="${status === "success" ? "2xx" : `${status[0]}xx`}"}`]: 1,

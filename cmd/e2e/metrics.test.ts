@@ -133,6 +133,7 @@ const BUCKETS: Readonly<Record<string, string>> = {
 /** Ignores promtool's naming advice for Loki's metrics, whose names dashboards depend on. */
 const IGNORED_PROMTOOL_ADVICE = /^(loki|cortex|logql)_\w+ (?!no help text)/;
 
+/** Pushes to, tails, queries and flushes a new server, then passes its `/metrics` text to `run`. */
 async function withExercisedServer(
   run: (text: string, url: string) => void | Promise<void>,
 ): Promise<void> {

@@ -61,8 +61,8 @@ for (const [name, Exporter] of Object.entries(EXPORTERS)) {
       };
       assert.equal(await queryFiltered('| severity_text="INFO"'), "first line\n");
       assert.equal(await queryFiltered('| user_id="7" | nested_deep="true"'), "second line\n");
-      const all = '| host_name="h1" | scope_name="my.lib" | scope_version="1.2.3"';
-      assert.equal((await queryFiltered(all)).split("\n").length, 4);
+      const sharedMetadataFilter = '| host_name="h1" | scope_name="my.lib" | scope_version="1.2.3"';
+      assert.equal((await queryFiltered(sharedMetadataFilter)).split("\n").length, 4);
       assert.equal(await server.stop(), 0);
     });
   });
@@ -85,24 +85,24 @@ test("OTLP accepts compressed bodies and returns errors as google.rpc.Status", a
       const responseBody = new Uint8Array(await response.arrayBuffer());
       if (responseBody.length === 0) return String(response.status);
       assert.equal(response.headers.get("content-type"), "application/octet-stream");
-      const field = new ProtoReader(responseBody);
-      assert.ok(field.next() && field.number === 2);
-      return `${response.status} ${field.string()}`;
+      const reader = new ProtoReader(responseBody);
+      assert.ok(reader.next() && reader.number === 2);
+      return `${response.status} ${reader.string()}`;
     };
-    const encoded = (encoding: string) => ({ "Content-Encoding": encoding });
+    const encodingHeader = (encoding: string) => ({ "Content-Encoding": encoding });
     assert.equal(await push(body, {}), "204");
-    assert.equal(await push(gzipSync(body), encoded("gzip")), "204");
-    assert.equal(await push(zstdCompressSync(body), encoded("zstd")), "204");
-    assert.equal(await push(lz4Frame(body, 4), encoded("lz4")), "204");
+    assert.equal(await push(gzipSync(body), encodingHeader("gzip")), "204");
+    assert.equal(await push(zstdCompressSync(body), encodingHeader("zstd")), "204");
+    assert.equal(await push(lz4Frame(body, 4), encodingHeader("lz4")), "204");
     assert.equal(
-      await push(body, encoded("br")),
+      await push(body, encodingHeader("br")),
       "400 unsupported content encoding br: only gzip, lz4 and zstd are supported",
     );
     assert.equal(
       await push(body, { "Content-Type": "text/plain" }),
       "400 content type: text/plain is not supported",
     );
-    assert.match(await push(body, encoded("gzip")), /^400 gzip: invalid header/);
+    assert.match(await push(body, encodingHeader("gzip")), /^400 gzip: invalid header/);
     assert.match(await push(body, { "Content-Type": "application/x-protobuf" }), /^400 proto: /);
     assert.equal(await server.stop(), 0);
   });
@@ -138,8 +138,8 @@ runtime_config: {file: ${cwd}/overrides.yaml}
 `,
     );
     const server = await startServer([`-config.file=${file}`], { cwd });
-    const text = (key: string) => ({ key, value: { stringValue: key } });
-    const attributes = ["service.name", "team", "internal.ip"].map(text);
+    const stringAttribute = (key: string) => ({ key, value: { stringValue: key } });
+    const attributes = ["service.name", "team", "internal.ip"].map(stringAttribute);
     const logRecords = [{ body: { stringValue: "mine" }, severityText: "WARN" }];
     const body = JSON.stringify({
       resourceLogs: [{ resource: { attributes }, scopeLogs: [{ logRecords }] }],

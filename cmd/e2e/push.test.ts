@@ -1,4 +1,7 @@
-/** Tests stalled, aborted and oversized pushes over real connections. */
+/**
+ * Tests pushes over real connections: stalled, aborted and oversized bodies, duplicate tenant
+ * headers, and stream sharding.
+ */
 import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { test } from "node:test";
@@ -149,14 +152,14 @@ test("shard_streams splits a fast stream into labelled shards without losing lin
     const now = BigInt(Date.now()) * 1_000_000n;
     let count = 0;
     const get = async (path: string) => (await fetch(`${server.url}/loki/api/v1/${path}`)).json();
-    const shards = async () => {
+    const countShards = async () => {
       const { data = [] } = (await get("label/__stream_shard__/values")) as { data?: string[] };
       return data.length;
     };
-    while ((await shards()) < 2) {
+    while ((await countShards()) < 2) {
       const lines = Array.from({ length: 10 }, (_, index) => `${count + index} ${"x".repeat(500)}`);
-      const times = lines.map((line, index) => [now + BigInt(count + index), line] as const);
-      await pushLines(server.url, { app: "fast" }, times);
+      const entries = lines.map((line, index) => [now + BigInt(count + index), line] as const);
+      await pushLines(server.url, { app: "fast" }, entries);
       count += lines.length;
       await new Promise((resolve) => setTimeout(resolve, 100));
     }

@@ -7,8 +7,8 @@ import { after, before, test } from "node:test";
 import { stringify } from "yaml";
 import { lokits, type RunningServer, startServer } from "../testing/process.ts";
 
-const START = Date.parse("2024-03-05T10:00:00Z") / 1000;
-const timestampAt = (seconds: number) => `${START + seconds}000000000`;
+const START_SECONDS = Date.parse("2024-03-05T10:00:00Z") / 1000;
+const timestampAt = (seconds: number) => `${START_SECONDS + seconds}000000000`;
 const buildEntries = (count: number, entry: (index: number) => unknown[]) =>
   Array.from({ length: count }, (_, index) => [timestampAt(index + 1), ...entry(index)]);
 
@@ -82,7 +82,7 @@ async function push(target: RunningServer): Promise<void> {
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), "lokits-test-"));
   const writer = await start("all");
-  // After a restart the lines are in the bucket and its index, and nowhere else.
+  // Stopping the writer flushes its lines, so the queries below must read them from the bucket.
   await push(writer).finally(() => writer.stop());
   const indexed = await lokits(["compact", "skip-files", "--store", join(folder, "chunks")]);
   assert.equal(indexed.code, 0, indexed.stderr);

@@ -12,6 +12,9 @@ import { inFolder, lokits, type RunningServer, startServer } from "../testing/pr
 import { rawRequest } from "../testing/raw-request.ts";
 
 const START_MS = 1_699_999_200_000;
+/**
+ * The keys under which a record holds Loki's responses. "both" means that the two versions agreed.
+ */
 const VERSIONS = ["both", "2.9.1", "3.7.6"] as const;
 
 /**
@@ -90,6 +93,7 @@ function assertKnownDifferences(
 /** The first record holds the data to push. */
 type Records<T> = [T, ...T[]];
 
+/** A request from the recording of HTTP edge cases, with Loki's responses. */
 interface EdgeRecord extends Partial<Record<(typeof VERSIONS)[number], Recorded>> {
   readonly data?: PushBody;
   readonly method: string;
@@ -254,7 +258,8 @@ function diffCommand(
   const expected = want.stdout.split("{{time}}");
   const isSeries = want.args.includes("series");
   const [wantOut, gotOut] = [expected.join(""), got.stdout].map((text) =>
-    // Series order is unspecified, and a {{time}} placeholder matches any time.
+    // Series order is unspecified. If the output has a {{time}} placeholder, only its last 30
+    // characters are compared.
     isSeries ? text.split("\n").sort().join("\n") : text.slice(expected.length > 1 ? -30 : 0),
   );
   return wantOut === gotOut

@@ -15,7 +15,7 @@ import {
 } from "../testing/corpus.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
-const RECORDED = resolve(GOLDEN, "boltdb");
+const RECORDED_DIR = resolve(GOLDEN, "boltdb");
 const SINGLE_TENANT_CORPUS = { seed: 41, lines: 1500, pods: 2 };
 const MULTI_TENANT_CORPORA = {
   "team-a": { seed: 41, lines: 800, pods: 1 },
@@ -34,7 +34,7 @@ const BUCKETS: Readonly<Record<string, Readonly<Record<string, CorpusOptions>>>>
 for (const [name, tenants] of Object.entries(BUCKETS)) {
   test(`${name} reads back line for line without a configuration`, async () => {
     for (const [tenant, corpus] of Object.entries(tenants)) {
-      const store = `file://${RECORDED}/buckets/${name}`;
+      const store = `file://${RECORDED_DIR}/buckets/${name}`;
       const read = await lokits([
         ...QUERY_ALL_ARGS,
         "--store",
@@ -49,8 +49,8 @@ for (const [name, tenants] of Object.entries(BUCKETS)) {
   });
 }
 
-const PERIOD = "object_store: filesystem, index: {prefix: loki_index_, period: 24h}";
-const BOLTDB = `{from: 2020-01-01, store: boltdb-shipper, schema: v11, ${PERIOD}}`;
+const COMMON_PERIOD_FIELDS = "object_store: filesystem, index: {prefix: loki_index_, period: 24h}";
+const BOLTDB_PERIOD = `{from: 2020-01-01, store: boltdb-shipper, schema: v11, ${COMMON_PERIOD_FIELDS}}`;
 
 function buildConfig(periods: readonly string[]): string {
   return `auth_enabled: false
@@ -84,8 +84,8 @@ test("a server on BoltDB buckets returns Loki's recorded responses", async () =>
     ["boltdb-v11-deletes", "boltdb-v11-deletes"],
   ] as const) {
     await inFolder(async (cwd) => {
-      await cp(join(RECORDED, "buckets", name), join(cwd, "bucket"), { recursive: true });
-      await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB]));
+      await cp(join(RECORDED_DIR, "buckets", name), join(cwd, "bucket"), { recursive: true });
+      await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB_PERIOD]));
       assert.match(await replayAndScore(cwd, recording), /\n74 passed, 0 failed/);
     });
   }
@@ -93,9 +93,11 @@ test("a server on BoltDB buckets returns Loki's recorded responses", async () =>
 
 test("mixed BoltDB and TSDB periods match Loki, except where 2.9 omits a line", async () => {
   await inFolder(async (cwd) => {
-    await cp(join(RECORDED, "buckets/boltdb-then-tsdb"), join(cwd, "bucket"), { recursive: true });
-    const tsdb = `{from: 2023-10-29, store: tsdb, schema: v12, ${PERIOD}}`;
-    await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB, tsdb]));
+    await cp(join(RECORDED_DIR, "buckets/boltdb-then-tsdb"), join(cwd, "bucket"), {
+      recursive: true,
+    });
+    const tsdb = `{from: 2023-10-29, store: tsdb, schema: v12, ${COMMON_PERIOD_FIELDS}}`;
+    await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB_PERIOD, tsdb]));
     // When the limit is exceeded, Loki 2.9 returns the wrong lines because its heap is not
     // initialized.
     const expectedScores =
@@ -106,15 +108,16 @@ test("mixed BoltDB and TSDB periods match Loki, except where 2.9 omits a line", 
 
 test("after migration to TSDB, query results are unchanged and sizes become available", async () => {
   await inFolder(async (cwd) => {
-    await cp(join(RECORDED, "buckets/boltdb-v11"), join(cwd, "bucket"), { recursive: true });
-    await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB]));
+    await cp(join(RECORDED_DIR, "buckets/boltdb-v11"), join(cwd, "bucket"), { recursive: true });
+    await writeFile(join(cwd, "loki.yaml"), buildConfig([BOLTDB_PERIOD]));
     const args = ["compact", "migrate", "--index", "tsdb", "--config.file", "loki.yaml", "--quiet"];
     const migrated = await lokits(args, { cwd });
     assert.equal(migrated.code, 0, migrated.stderr);
     const period = /^ {4}- (.*)$/m.exec(migrated.stdout)?.[1];
     await writeFile(join(cwd, "loki.yaml"), buildConfig([period!]));
-    // For an hour without lines, TSDB returns no labels, while BoltDB returned those of the whole
-    // day.
+    // The recording is from BoltDB, so some differences are expected. Only TSDB knows sizes, which
+    // changes stats and volumes. For an hour without lines, TSDB returns no labels, while BoltDB
+    // returned those of the whole day.
     const expectedScores =
       /select 22\/22 {2}series 13\/13 {2}stats 3\/11 {2}volume 3\/12 {2}metric 4\/4 {2}labels 2\/3 {2}values 8\/9/;
     assert.match(await replayAndScore(cwd, "boltdb-v11"), expectedScores);

@@ -15,7 +15,7 @@ import { loadConfig } from "../../core/config/load.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 const SEED = 20_260_101;
-const BASE = `auth_enabled: false
+const BASE_CONFIG = `auth_enabled: false
 common: {path_prefix: ./data, replication_factor: 1, instance_addr: 127.0.0.1}
 ingester: {lifecycler: {ring: {kvstore: {store: inmemory}}}}
 storage_config: {filesystem: {directory: ./data/chunks}}
@@ -23,12 +23,12 @@ schema_config:
   configs: [{from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}]
 `;
 
-type Tree = { [name: string]: unknown };
+type ConfigTree = { [name: string]: unknown };
 
-function setPath(root: Tree, path: string, value: unknown): void {
+function setPath(root: ConfigTree, path: string, value: unknown): void {
   const names = path.split(".");
   let block = root;
-  for (const name of names.slice(0, -1)) block = (block[name] ??= {}) as Tree;
+  for (const name of names.slice(0, -1)) block = (block[name] ??= {}) as ConfigTree;
   block[names.at(-1)!] = value;
 }
 
@@ -38,9 +38,12 @@ const SECRET_FORMATS: Readonly<Record<string, (secret: string) => unknown>> = {
   sha256: (secret) => Buffer.from(secret.padEnd(32)).toString("hex").slice(0, 64),
 };
 
-/** Builds a configuration with `next()` in every secret, and returns those secrets too. */
-function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] } {
-  const root: Tree = {};
+/**
+ * Builds a configuration with a generated value in every secret setting, and returns those values
+ * too.
+ */
+function buildSecretConfig(nextSecret: () => string): { root: ConfigTree; secrets: string[] } {
+  const root: ConfigTree = {};
   const secrets: string[] = [];
   const recordSecret = (text: string) => {
     secrets.push(text);
@@ -49,20 +52,20 @@ function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] 
   const secretValue = ({ path, type }: Pick<Key, "path" | "type">): unknown => {
     // The path of a webhook is its secret.
     if (type === "secret" && path.endsWith("_url"))
-      return `https://localhost/${recordSecret(next())}`;
+      return `https://localhost/${recordSecret(nextSecret())}`;
     if (type === "secret") {
       const shape = SECRET_FORMATS[path.split(".").at(-1)!] ?? ((text: string) => text);
-      return recordSecret(String(shape(next())));
+      return recordSecret(String(shape(nextSecret())));
     }
-    if (type === "url") return `https://user:${recordSecret(next())}@localhost/x`;
+    if (type === "url") return `https://user:${recordSecret(nextSecret())}@localhost/x`;
     // Tokens appear in URLs as the user name and as a query parameter.
     if (type === "string" && path.endsWith("_url")) {
-      return `https://${recordSecret(encodeURIComponent(next()))}@localhost/x?token=${recordSecret(encodeURIComponent(next()))}`;
+      return `https://${recordSecret(encodeURIComponent(nextSecret()))}@localhost/x?token=${recordSecret(encodeURIComponent(nextSecret()))}`;
     }
     return undefined;
   };
-  const buildItem = (rows: readonly KeyDefinition[]): Tree => {
-    const item: Tree = {};
+  const buildItem = (rows: readonly KeyDefinition[]): ConfigTree => {
+    const item: ConfigTree = {};
     for (const key of keysIn(buildKeyTree(rows))) {
       const value = secretValue(key);
       if (value !== undefined) setPath(item, key.path, value);
@@ -86,26 +89,28 @@ function buildSecretConfig(next: () => string): { root: Tree; secrets: string[] 
   setPath(root, "auth.users", [
     {
       name: "u",
-      password_hash: recordSecret(String(SECRET_FORMATS["password_hash"]!(next()))),
+      password_hash: recordSecret(String(SECRET_FORMATS["password_hash"]!(nextSecret()))),
       ...grants,
     },
   ]);
   setPath(root, "auth.tokens", [
-    { sha256: recordSecret(String(SECRET_FORMATS["sha256"]!(next()))), ...grants },
+    { sha256: recordSecret(String(SECRET_FORMATS["sha256"]!(nextSecret()))), ...grants },
   ]);
   setPath(root, "auth.jwt.issuer", "https://issuer.example");
   setPath(root, "auth.jwt.audience", ["a"]);
   setPath(root, "ruler.remote_write.clients", {
     one: {
-      url: `http://u:${recordSecret(next())}@h/`,
-      basic_auth: { password: recordSecret(next()) },
+      url: `http://u:${recordSecret(nextSecret())}@h/`,
+      basic_auth: { password: recordSecret(nextSecret()) },
     },
   });
-  setPath(root, "storage_config.azure", { account_key: recordSecret(next()) });
-  setPath(root, "storage_config.swift", { password: recordSecret(next()) });
-  setPath(root, "storage_config.gcs", { service_account: recordSecret(next()) });
-  setPath(root, "kafka_config", { sasl_password: recordSecret(next()) });
-  setPath(root, "chunk_store_config.chunk_cache_config.redis", { password: recordSecret(next()) });
+  setPath(root, "storage_config.azure", { account_key: recordSecret(nextSecret()) });
+  setPath(root, "storage_config.swift", { password: recordSecret(nextSecret()) });
+  setPath(root, "storage_config.gcs", { service_account: recordSecret(nextSecret()) });
+  setPath(root, "kafka_config", { sasl_password: recordSecret(nextSecret()) });
+  setPath(root, "chunk_store_config.chunk_cache_config.redis", {
+    password: recordSecret(nextSecret()),
+  });
   return { root, secrets };
 }
 
@@ -121,21 +126,24 @@ function assertHidden(text: string, secrets: readonly string[], where: string): 
   }
 }
 
-const SECRET = fc.stringMatching(/^[A-Za-z0-9*&!%@`|>#?:,{}[\]"'-][A-Za-z0-9+/=*&%]{16,24}$/);
+/** Generates secrets that may start with a character that is special in YAML. */
+const SECRET_ARBITRARY = fc.stringMatching(
+  /^[A-Za-z0-9*&!%@`|>#?:,{}[\]"'-][A-Za-z0-9+/=*&%]{16,24}$/,
+);
 
 test("printed configurations and errors redact secrets", async () => {
   await fc.assert(
     fc.asyncProperty(
-      fc.infiniteStream(SECRET),
+      fc.infiniteStream(SECRET_ARBITRARY),
       fc.constantFrom("", "servr: {a: 1}\n", "server: {log_level: loud}\n", "target: [1]\n"),
       fc.constantFrom("quoted", "raw"),
       async (stream, invalidYaml, form) => {
         const { root, secrets } = buildSecretConfig(() => stream.next().value);
-        let text = BASE + invalidYaml;
-        // Merge instead of concatenating, because both have some of the same blocks.
-        text = stringify(merge(parseBase(text), root), { lineWidth: 0 });
-        // Unquoted, many secrets are invalid YAML or another type. Those errors must not leak them
-        // either.
+        let text = BASE_CONFIG + invalidYaml;
+        // The base and the secret configuration share some blocks, so they cannot be concatenated.
+        text = stringify(merge(parseYaml(text), root), { lineWidth: 0 });
+        // Without quotes, many secrets are invalid YAML or parse as another type. The resulting
+        // errors must not leak them.
         if (form === "raw") text = text.replace(/: "([^"\\]*)"$/gm, ": $1");
         try {
           const loaded = await loadConfig({
@@ -164,7 +172,7 @@ test("a running server leaks no secret in pages, logs or error responses", async
   const { root, secrets } = buildSecretConfig(() => texts.pop()!);
   await inFolder(async (cwd) => {
     const file = join(cwd, "c.yaml");
-    await Bun.write(file, stringify(merge(parseBase(BASE), root), { lineWidth: 0 }));
+    await Bun.write(file, stringify(merge(parseYaml(BASE_CONFIG), root), { lineWidth: 0 }));
     const flags = ["-print-config-stderr", "-log-config-reverse-order", "-log.level=debug"];
     const args = [`-config.file=${file}`, "-server.http-listen-address=127.0.0.1", ...flags];
     const verified = await lokits(["serve", ...args, "-verify-config"], { cwd });
@@ -215,19 +223,19 @@ test("a running server leaks no secret in pages, logs or error responses", async
   });
 });
 
-function parseBase(text: string): Tree {
-  return Bun.YAML.parse(text) as Tree;
+function parseYaml(text: string): ConfigTree {
+  return Bun.YAML.parse(text) as ConfigTree;
 }
 
 /** Deep-merges `right` over `left`. */
-function merge(left: Tree, right: Tree): Tree {
+function merge(left: ConfigTree, right: ConfigTree): ConfigTree {
   const out = { ...left };
   for (const [name, value] of Object.entries(right)) {
     const existing = out[name];
     const areBothObjects = [existing, value].every(
       (side) => typeof side === "object" && side !== null && !Array.isArray(side),
     );
-    out[name] = areBothObjects ? merge(existing as Tree, value as Tree) : value;
+    out[name] = areBothObjects ? merge(existing as ConfigTree, value as ConfigTree) : value;
   }
   return out;
 }
@@ -246,7 +254,7 @@ test("errors from an unreachable store do not leak the secrets in its URL", asyn
   const secrets = [secret, token, signature, requestToken, proxy, flag];
   await inFolder(async (cwd) => {
     const file = join(cwd, "c.yaml");
-    const base = parseBase(BASE.replace("object_store: filesystem", "object_store: s3"));
+    const base = parseYaml(BASE_CONFIG.replace("object_store: filesystem", "object_store: s3"));
     const overrides = {
       storage_config: {
         aws: {

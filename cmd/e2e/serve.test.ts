@@ -13,19 +13,19 @@ import LokiTransport from "winston-loki";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { flush, inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const now = () => BigInt(Date.now()) * 1_000_000n;
+const nowNs = () => BigInt(Date.now()) * 1_000_000n;
 
 test("serve without a configuration keeps pushed lines across a kill and a restart", async () => {
   await inFolder(async (cwd) => {
     const first = await startServer([], { cwd });
     assert.match(first.log(), /keeps its data in \.\/lokits-data/);
-    await pushLines(first.url, { app: "hello" }, [[now(), "it works"]]);
+    await pushLines(first.url, { app: "hello" }, [[nowNs(), "it works"]]);
     const found = await lokits(["query", '{app="hello"}', "--addr", first.url, "--output", "raw"]);
     assert.deepEqual([found.stdout, found.code], ["it works\n", 0]);
     assert.equal(await first.stop("SIGKILL"), -1);
 
     const second = await startServer([], { cwd });
-    await pushLines(second.url, { app: "hello" }, [[now(), "still here"]]);
+    await pushLines(second.url, { app: "hello" }, [[nowNs(), "still here"]]);
     assert.equal(await second.stop(), 0);
 
     const third = await startServer([], { cwd });
@@ -47,7 +47,7 @@ test("serve without a configuration keeps pushed lines across a kill and a resta
 test("flush writes chunks and an index that can be queried without the server", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
-    const time = now();
+    const time = nowNs();
     await pushLines(server.url, { app: "a" }, [
       [time, "one"],
       [time + 1n, "two"],
@@ -62,8 +62,16 @@ test("flush writes chunks and an index that can be queried without the server", 
     assert.equal(compacted.code, 0, compacted.stderr);
     const [table] = await readdir(join(chunks, "index"));
     assert.deepEqual(await readdir(join(chunks, "index", table!)), ["fake"]);
-    const again = await lokits(["query", '{app="a"}', "--store", store, "--forward", "-o", "raw"]);
-    assert.equal(again.stdout, "one\ntwo\n", again.stderr);
+    const afterCompaction = await lokits([
+      "query",
+      '{app="a"}',
+      "--store",
+      store,
+      "--forward",
+      "-o",
+      "raw",
+    ]);
+    assert.equal(afterCompaction.stdout, "one\ntwo\n", afterCompaction.stderr);
     // The server's cached listing still names the index file that the compaction deleted.
     const served = await lokits([
       "query",
@@ -82,7 +90,7 @@ test("flush writes chunks and an index that can be queried without the server", 
 test("tail follows a query over WebSocket", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer([], { cwd });
-    await pushLines(server.url, { app: "a" }, [[now(), "past"]]);
+    await pushLines(server.url, { app: "a" }, [[nowNs(), "past"]]);
     const socket = new WebSocket(
       `${server.url.replace("http", "ws")}/loki/api/v1/tail?query=${encodeURIComponent('{app="a"} != "no"')}`,
     );
@@ -99,9 +107,9 @@ test("tail follows a query over WebSocket", async () => {
     });
     await until("the tail delivers the existing line", () => lines.length > 0);
     await pushLines(server.url, { app: "a" }, [
-      [now(), "live"],
-      [now() + 1n, "no"],
-      [now() + 2n, "last"],
+      [nowNs(), "live"],
+      [nowNs() + 1n, "no"],
+      [nowNs() + 2n, "last"],
     ]);
     await done;
     socket.close();
@@ -132,10 +140,10 @@ test("lines pushed by pino-loki and winston-loki can be queried", async () => {
     logger.info("from winston");
     const found = async (query: string) =>
       (await lokits(["query", query, "--addr", server.url, "-o", "raw"])).stdout;
-    const wait = (query: string, text: RegExp) =>
+    const waitForLine = (query: string, text: RegExp) =>
       until(`${query} finds ${text}`, async () => text.test(await found(query)));
-    await wait('{app="pino"}', /from pino/);
-    await wait('{app="winston"}', /from winston/);
+    await waitForLine('{app="pino"}', /from pino/);
+    await waitForLine('{app="winston"}', /from winston/);
     transport.end();
     logger.close();
     await server.stop();

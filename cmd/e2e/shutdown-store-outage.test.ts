@@ -12,9 +12,14 @@ import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { bucketConfig } from "../testing/bucket-config.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
+/** The probability of each fault that the proxy can inject. */
 const NO_FAULTS = { slowDown: 0, silence: 0, reset: 0, flip: 0 };
 
-/** Starts a server, injects the store fault and waits until a flush is in progress. */
+/**
+ * Starts a server, makes the store fail and calls `run` once a flush is stuck. With "slowDown" the
+ * store throttles every request, and with "silence" it never responds.
+ * `linesAfterwards` repairs the store, restarts the server and returns the lines that it finds.
+ */
 async function withStalledFlush(
   kind: "slowDown" | "silence",
   flags: readonly string[],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const now = () => BigInt(Date.now()) * 1_000_000n;
+const nowNs = () => BigInt(Date.now()) * 1_000_000n;
 
 test("after SIGTERM, /ready fails while pushes are still served during shutdown_delay", async () => {
   await inFolder(async (cwd) => {
@@ -18,7 +18,7 @@ test("after SIGTERM, /ready fails while pushes are still served during shutdown_
     const exited = server.stop();
     while ((await ready())[0] === 200) await Bun.sleep(10);
     assert.deepEqual(await ready(), [503, "Application is stopping\n"]);
-    await pushLines(server.url, { app: "a" }, [[now(), "still taken"]]);
+    await pushLines(server.url, { app: "a" }, [[nowNs(), "still taken"]]);
     assert.equal(await exited, 0);
     assert.match(server.log(), /msg="lokits stopped"/);
   });
@@ -45,15 +45,15 @@ test("the log is logfmt with Loki's keys, or JSON when the configuration says so
     const server = await startServer([], { cwd });
     await server.stop();
     const line = server.log().match(/^level=.*stopping.*$/m)?.[0] ?? "";
-    // The caller is either the source file or the bundle.
+    // The `caller` field names the source file, or the bundle when a build is tested.
     assert.match(
       line,
       /^level=info ts=\d{4}-\S+Z caller=(serve\.ts|lokits\.js):\d+ msg=stopping delay_ms=0$/,
     );
 
-    const json = await startServer(["-log.format=json"], { cwd });
-    await json.stop();
-    const lines = json
+    const jsonServer = await startServer(["-log.format=json"], { cwd });
+    await jsonServer.stop();
+    const lines = jsonServer
       .log()
       .split("\n")
       .filter((text) => text.startsWith("{"));
@@ -73,7 +73,7 @@ test("SIGHUP stops a server gracefully", async () => {
 test("a failed flush on shutdown is logged and loses nothing", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer(["-ingester.flush-on-shutdown=true"], { cwd });
-    await pushLines(server.url, { app: "a" }, [[now(), "kept"]]);
+    await pushLines(server.url, { app: "a" }, [[nowNs(), "kept"]]);
     const chunks = join(cwd, "lokits-data/chunks");
     await rm(chunks, { recursive: true });
     await writeFile(chunks, "");

@@ -56,6 +56,7 @@ async function push({ url }: RunningServer, tenant: string, lines: [number, stri
   assert.equal(response.status, 204, tenant);
 }
 
+/** Returns `[sorted lines, warnings]`. */
 async function queryLines({ url }: RunningServer, tenant: string): Promise<unknown> {
   const query = "query_range?query=%7Bapp%3D~%22.%2B%22%7D&since=240h";
   const response = await fetch(`${url}/loki/api/v1/${query}`, {
@@ -69,9 +70,13 @@ async function queryLines({ url }: RunningServer, tenant: string): Promise<unkno
   return [lines.sort(), warnings ?? []];
 }
 
-async function assertLinesSurvive(cwd: string, text: string): Promise<void> {
+/**
+ * Pushes an old and a new line for every tenant. Asserts that both survive a restart, and that
+ * retention removes only the old one.
+ */
+async function assertLinesSurvive(cwd: string, configYaml: string): Promise<void> {
   const file = join(cwd, "config.yaml");
-  await writeFile(file, text);
+  await writeFile(file, configYaml);
   const first = await startServer([`-config.file=${file}`], { cwd });
   const now = Date.now();
   for (const tenant of TENANTS) {

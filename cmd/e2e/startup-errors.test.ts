@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-const SCHEMA = `common: {path_prefix: data, storage: {filesystem: {chunks_directory: data/chunks}}}
+const BASE_CONFIG = `common: {path_prefix: data, storage: {filesystem: {chunks_directory: data/chunks}}}
 schema_config:
   configs:
     - {from: 2020-10-24, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
@@ -14,12 +14,12 @@ schema_config:
 
 const ANY_PORT = "-server.http-listen-port=0";
 
-const now = () => BigInt(Date.now()) * 1_000_000n;
+const nowNs = () => BigInt(Date.now()) * 1_000_000n;
 
 test("a second server on the same WAL fails to start, and the first keeps running", async () => {
   await inFolder(async (cwd) => {
     const first = await startServer([], { cwd });
-    await pushLines(first.url, { app: "a" }, [[now(), "before"]]);
+    await pushLines(first.url, { app: "a" }, [[nowNs(), "before"]]);
     const second = await lokits(["serve", ANY_PORT], { cwd });
     assert.equal(second.code, 1);
     assert.deepEqual((await readdir(join(cwd, "lokits-data/wal"))).sort(), [
@@ -30,7 +30,7 @@ test("a second server on the same WAL fails to start, and the first keeps runnin
       second.stderr,
       /level=error .*ingester\.wal\.dir .*lokits-data\/wal is in use by another/,
     );
-    await pushLines(first.url, { app: "a" }, [[now(), "after"]]);
+    await pushLines(first.url, { app: "a" }, [[nowNs(), "after"]]);
     assert.equal(await first.stop("SIGKILL"), -1);
     const third = await startServer([], { cwd });
     const query = ["query", '{app="a"}', "--addr", third.url, "--forward", "-o", "raw"];
@@ -78,7 +78,7 @@ test("an invalid chunk directory is reported with its setting", async () => {
 
 test("a missing file is reported with its setting, also by -verify-config", async () => {
   await inFolder(async (cwd) => {
-    const config = `${SCHEMA}runtime_config: {file: no.yaml}\n`;
+    const config = `${BASE_CONFIG}runtime_config: {file: no.yaml}\n`;
     await writeFile(join(cwd, "c.yaml"), config);
     const start = ["serve", ANY_PORT, "-config.file=c.yaml"];
     const started = await lokits(start, { cwd });
@@ -99,14 +99,14 @@ test("a mismatched TLS key is reported with its file, also by -verify-config", a
     }
     const tls = "http_tls_config: {cert_file: a.crt, key_file: b.key}";
     const auth = 'auth: {tokens: [{name: x, token_file: no.token, read: ["*"]}]}';
-    await writeFile(join(cwd, "c.yaml"), `server: {${tls}}\n${SCHEMA}`);
-    await writeFile(join(cwd, "d.yaml"), `${auth}\n${SCHEMA}`);
-    const logged = async (...more: string[]) =>
-      (await lokits(["serve", ANY_PORT, ...more], { cwd })).stderr;
-    const wrong =
+    await writeFile(join(cwd, "c.yaml"), `server: {${tls}}\n${BASE_CONFIG}`);
+    await writeFile(join(cwd, "d.yaml"), `${auth}\n${BASE_CONFIG}`);
+    const logged = async (...extraArgs: string[]) =>
+      (await lokits(["serve", ANY_PORT, ...extraArgs], { cwd })).stderr;
+    const keyMismatch =
       /server\.http_tls_config \(cert_file a\.crt, key_file b\.key\): the key does not match the certificate/;
-    assert.match(await logged("-config.file=c.yaml"), wrong);
-    assert.match(await logged("-config.file=c.yaml", "-verify-config"), wrong);
+    assert.match(await logged("-config.file=c.yaml"), keyMismatch);
+    assert.match(await logged("-config.file=c.yaml", "-verify-config"), keyMismatch);
     assert.match(
       await logged("-config.file=d.yaml", "-verify-config"),
       /a start would fail: auth: ENOENT.*no\.token/,
@@ -125,7 +125,7 @@ test("startup fails if the data directory is a file", async () => {
 
 test("-verify-config finds startup problems without creating files", async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "c.yaml"), SCHEMA);
+    await writeFile(join(cwd, "c.yaml"), BASE_CONFIG);
     await writeFile(join(cwd, "file"), "");
     const before = await readdir(cwd);
     const verify = ["serve", "-config.file=c.yaml", "-verify-config"];

@@ -10,6 +10,7 @@ import { inFolder, pushLines, type RunningServer, startServer } from "../testing
 interface QueryOutcome {
   readonly status: number;
   readonly lines: readonly string[];
+  /** The response's warnings, or its error text if the query failed. */
   readonly warnings: readonly string[];
 }
 
@@ -59,6 +60,7 @@ const createOutage = (fault: MockS3["fault"]) => ({
   begin: (s3: MockS3): unknown => Object.assign(s3, { fault }),
   end: (s3: MockS3): unknown => Object.assign(s3, { fault: () => undefined }),
 });
+/** How to begin and end each kind of outage. With the "silence" fault, the mock never responds. */
 const OUTAGES: Readonly<Record<string, ReturnType<typeof createOutage>>> = {
   "refuses connections": { begin: (s3) => s3.close(), end: (s3) => s3.listen() },
   hangs: createOutage(() => "silence"),

@@ -14,8 +14,8 @@ import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 import { openS3 } from "../stores/s3.ts";
 import { inFolder, lokits, type RunningServer, startServer } from "../testing/process.ts";
 
-const STORED = join(import.meta.dirname, "../../fixtures/stored");
-const FORMATS = (await readdir(STORED)).filter((name) => /^format-\d+$/.test(name));
+const FIXTURE_DIR = join(import.meta.dirname, "../../fixtures/stored");
+const FORMATS = (await readdir(FIXTURE_DIR)).filter((name) => /^format-\d+$/.test(name));
 
 process.env["AWS_ACCESS_KEY_ID"] = TEST_KEYS.accessKeyId;
 process.env["AWS_SECRET_ACCESS_KEY"] = TEST_KEYS.secretAccessKey;
@@ -26,7 +26,7 @@ const IDLE_COMPACTOR_SETTING = "compaction_interval: 100h";
 for (const format of FORMATS) {
   test(`a folder of ${format} gives the recorded results`, async () => {
     await inFolder(async (folder) => {
-      await cp(join(STORED, format, "folder"), folder, { recursive: true });
+      await cp(join(FIXTURE_DIR, format, "folder"), folder, { recursive: true });
       await assertCompatible({ folder }, await readExpected(`${format}/folder.json`));
     });
   });
@@ -39,7 +39,7 @@ for (const format of FORMATS) {
     }
     await s3.makeBucket("stored");
     const { objects } = await openS3(`s3://stored?endpoint=${s3.endpoint}&region=us-east-1`);
-    const bucket = join(STORED, format, "bucket");
+    const bucket = join(FIXTURE_DIR, format, "bucket");
     for (const item of await readdir(bucket, { recursive: true, withFileTypes: true })) {
       if (!item.isFile()) continue;
       const path = join(item.parentPath, item.name);
@@ -48,7 +48,7 @@ for (const format of FORMATS) {
     }
     const expected = await readExpected(`${format}/bucket.json`);
     await inFolder(async (folder) => {
-      await cp(join(STORED, format, "bucket-folder"), folder, { recursive: true });
+      await cp(join(FIXTURE_DIR, format, "bucket-folder"), folder, { recursive: true });
       await assertCompatible({ folder, endpoint: s3.endpoint }, expected);
     });
     // A new node without local state must load the delete requests from the bucket.
@@ -62,8 +62,9 @@ for (const format of FORMATS) {
 }
 
 /**
- * Checks the results after startup, a flush, a compaction with deletes, and unconfirmed shorter
- * retention.
+ * Asserts that queries give the recorded results after startup, after a flush and after a
+ * compaction that applies deletes. A shorter retention period must remove nothing until it is
+ * confirmed.
  */
 async function assertCompatible(location: FixtureLocation, expected: Expected): Promise<void> {
   await withServer(location, async ({ url }) => {
@@ -101,13 +102,15 @@ interface Expected {
    * fallback to scanning chunks would give the same results.
    */
   readonly hasSegments: boolean;
+  /** The recorded list of delete requests. */
   readonly deletes: unknown;
+  /** The recorded query results. */
   readonly answers: unknown;
 }
 
 async function readExpected(name: string): Promise<Expected> {
-  const hasSegments = existsSync(join(STORED, dirname(name), "bucket/lokits/segments"));
-  return { ...JSON.parse(await readFile(join(STORED, name), "utf8")), hasSegments };
+  const hasSegments = existsSync(join(FIXTURE_DIR, dirname(name), "bucket/lokits/segments"));
+  return { ...JSON.parse(await readFile(join(FIXTURE_DIR, name), "utf8")), hasSegments };
 }
 
 async function writeConfig(location: FixtureLocation): Promise<string> {

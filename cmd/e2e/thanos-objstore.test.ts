@@ -7,7 +7,7 @@ import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
-function config(cwd: string, store: string, block: string): string {
+function buildConfig(cwd: string, store: string, storeYaml: string): string {
   return `auth_enabled: false
 server: {http_listen_address: 127.0.0.1}
 common: {path_prefix: ${cwd}/data, replication_factor: 1, ring: {kvstore: {store: inmemory}}}
@@ -17,14 +17,14 @@ schema_config:
     - {from: 2024-01-01, store: tsdb, object_store: ${store}, schema: v13, index: {prefix: index_, period: 24h}}
 storage_config:
   use_thanos_objstore: true
-  object_store: {storage_prefix: logs, ${block}}
+  object_store: {storage_prefix: logs, ${storeYaml}}
 `;
 }
 
 /** Pushes a line, stops with a flush, and reads the line from the store alone. */
-async function assertFlushes(cwd: string, store: string, block: string): Promise<string> {
+async function assertFlushes(cwd: string, store: string, storeYaml: string): Promise<string> {
   const file = join(cwd, "c.yaml");
-  await writeFile(file, config(cwd, store, block));
+  await writeFile(file, buildConfig(cwd, store, storeYaml));
   const server = await startServer([`-config.file=${file}`], { cwd });
   await pushLines(server.url, { app: "a" }, [[BigInt(Date.now()) * 1_000_000n, "kept"]]);
   assert.equal(await server.stop(), 0);

@@ -30,6 +30,10 @@ const PASSWORD = "correct horse";
 const buildTlsConfig = (mode: string, extraSettings = "") =>
   `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${mode}}${extraSettings}`;
 
+/**
+ * Holds the certificates for all tests. Two of them claim to be anna but are invalid: "mallory" is
+ * signed by a foreign CA, and "late" has expired.
+ */
 const certificateDir = mkdtempSync(join(tmpdir(), "lokits-tls-"));
 after(() => rmSync(certificateDir, { recursive: true, force: true }));
 if (hasOpenssl) {
@@ -50,6 +54,10 @@ interface Fixture {
   readonly clientTls: (name?: string) => object;
 }
 
+/**
+ * Runs a TLS server whose `client_auth_type` is `mode`. `more` extends the `server` block, and
+ * `auth` is YAML to append to the configuration file.
+ */
 async function withTlsServer(
   {
     mode = "RequireAndVerifyClientCert",

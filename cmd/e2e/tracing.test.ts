@@ -17,13 +17,14 @@ interface Span {
   }[];
 }
 
-interface Export {
+interface ExportRequest {
   readonly resourceSpans: readonly {
     readonly resource: { readonly attributes: Span["attributes"] };
     readonly scopeSpans: readonly { readonly spans: readonly Span[] }[];
   }[];
 }
 
+/** Starts a stub trace collector, which records each request as "<path> <body>". */
 async function startReceiver() {
   const bodies: string[] = [];
   const server = createServer((request, response) => {
@@ -61,26 +62,28 @@ test("requests become spans of the client's trace", async () => {
     await server.stop();
     assert.match(server.log(), new RegExp(`traceID=${TRACE_ID}`));
   });
-  const exports = bodies.map((text) => JSON.parse(text.slice("/v1/traces ".length)) as Export);
+  const exports = bodies.map(
+    (text) => JSON.parse(text.slice("/v1/traces ".length)) as ExportRequest,
+  );
   const resources = exports.flatMap(({ resourceSpans }) => resourceSpans);
   const spans = resources.flatMap(({ scopeSpans }) => scopeSpans.flatMap(({ spans }) => spans));
-  const value = (span: { attributes: Span["attributes"] }, key: string) =>
+  const getAttribute = (span: { attributes: Span["attributes"] }, key: string) =>
     Object.values(span.attributes.find((attribute) => attribute.key === key)?.value ?? {})[0];
-  assert.equal(value(resources[0]!.resource, "service.name"), "lokits-all");
+  assert.equal(getAttribute(resources[0]!.resource, "service.name"), "lokits-all");
 
   const findSpans = (name: string) => spans.filter((span) => span.name === name);
-  const [push] = findSpans("POST loki_api_v1_push");
-  assert.equal(value(push!, "http.response.status_code"), 204);
-  assert.equal(push!.kind, 2); // SPAN_KIND_SERVER.
-  assert.ok(!push!.parentSpanId);
+  const [pushSpan] = findSpans("POST loki_api_v1_push");
+  assert.equal(getAttribute(pushSpan!, "http.response.status_code"), 204);
+  assert.equal(pushSpan!.kind, 2); // SPAN_KIND_SERVER.
+  assert.ok(!pushSpan!.parentSpanId);
   // The client marked the second request as not sampled.
-  const [range, ...others] = findSpans("GET loki_api_v1_query_range");
+  const [rangeQuerySpan, ...others] = findSpans("GET loki_api_v1_query_range");
   assert.deepEqual(
-    [range!.traceId, range!.parentSpanId, others.length],
+    [rangeQuerySpan!.traceId, rangeQuerySpan!.parentSpanId, others.length],
     [TRACE_ID, PARENT_SPAN_ID, 0],
   );
   const [invalidQuerySpan] = findSpans("GET loki_api_v1_query");
-  assert.equal(value(invalidQuerySpan!, "http.response.status_code"), 400);
+  assert.equal(getAttribute(invalidQuerySpan!, "http.response.status_code"), 400);
   assert.notEqual(invalidQuerySpan!.traceId, TRACE_ID);
   assert.doesNotMatch(bodies.join(), /app=/);
   close();

@@ -32,7 +32,7 @@ const ARGON2_MESSAGE =
   "auth.users has an argon2 hash, which needs more memory than a worker has; replace it using lokits hash-password --algorithm bcrypt";
 
 /** Long enough not to be guessed. */
-const TOKEN_LENGTH_MIN = 20;
+const MIN_TOKEN_LENGTH = 20;
 
 export interface EdgeAuthDeps {
   readonly config: Config;
@@ -41,7 +41,10 @@ export interface EdgeAuthDeps {
   readonly meter: Meter;
 }
 
-/** Throws BadRequest if no authentication is configured and LOKITS_OPEN is not set. */
+/**
+ * Creates the worker's auth middleware. Throws BadRequest if no authentication is configured,
+ * unless LOKITS_OPEN=true allows unauthenticated access.
+ */
 export async function createEdgeAuth(
   bindings: Bindings,
   deps: EdgeAuthDeps,
@@ -51,9 +54,9 @@ export async function createEdgeAuth(
   const isOpen = token === undefined && !hasAuthentication(config);
   if (isOpen && getTextBinding(bindings, "LOKITS_OPEN") !== "true")
     throw new BadRequest(NO_AUTH_MESSAGE);
-  if (token !== undefined && token.length < TOKEN_LENGTH_MIN) {
+  if (token !== undefined && token.length < MIN_TOKEN_LENGTH) {
     throw new BadRequest(
-      `LOKITS_TOKEN has ${token.length} characters, want at least ${TOKEN_LENGTH_MIN}`,
+      `LOKITS_TOKEN has ${token.length} characters, want at least ${MIN_TOKEN_LENGTH}`,
     );
   }
   const read = createBindingReader(bindings);

@@ -27,6 +27,7 @@ export function runInRequest<T>(context: Context | undefined, work: () => T): T 
   return contexts.run(context, work);
 }
 
+/** Tracks the pending async operations of all requests in one worker instance. */
 export class InFlight {
   readonly #clock: Clock;
   /** The start time of each operation that the platform could drop, oldest first. */
@@ -37,8 +38,8 @@ export class InFlight {
   }
 
   /**
-   * Whether an operation is old enough to have been dropped anyway. Any state that may wait on it
-   * must then be discarded.
+   * Whether an operation has outlasted the platform's `waitUntil` limit, and so may have been
+   * cancelled. The caller must then discard any state that could be waiting for it.
    */
   get mayBeDropped(): boolean {
     const [oldestMs] = this.#startTimes.values();
@@ -46,8 +47,8 @@ export class InFlight {
   }
 
   /**
-   * Resolves when the current operations settle. A request waits for this because it may share
-   * another's work.
+   * Resolves once all current operations have settled, including those of other requests, whose
+   * results the calling request may depend on.
    */
   async settled(): Promise<void> {
     if (this.#startTimes.size === 0) return;

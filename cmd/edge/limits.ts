@@ -15,8 +15,8 @@ export const PAGE_BYTES = 64 * MB;
 /** The maximum size of a push. Concurrent pushes may total twice as much. */
 export const PUSH_BYTES = 4 * MB;
 
-const QUERY_BYTES_READ = 512 * MB;
-const QUERY_MEMORY = 32 * MB;
+const DEFAULT_MAX_QUERY_BYTES_READ = 512 * MB;
+const MAX_QUERY_MEMORY_BYTES = 32 * MB;
 
 /**
  * Wraps the configured tenant limits, capping query memory and adding a default limit on the bytes
@@ -28,8 +28,8 @@ export class EdgeLimits implements LimitsProvider {
   readonly #cache = new WeakMap<Limits, Limits>();
 
   /**
-   * The configuration is loaded before a schema is discovered, so it may allow structured metadata
-   * that the bucket's chunk format would drop. Such pushes must be rejected.
+   * `discovered` is the schema detected in the bucket, if none was configured. Unless it is v13,
+   * structured metadata is disallowed, because older chunk formats would drop it.
    */
   constructor(limits: LimitsProvider, discovered?: Schema) {
     this.#storesMetadata = discovered === undefined || discovered.at(-1)?.schema === "v13";
@@ -47,8 +47,11 @@ export class EdgeLimits implements LimitsProvider {
       adjusted = {
         ...configured,
         allowStructuredMetadata: configured.allowStructuredMetadata && this.#storesMetadata,
-        maxQueryBytesRead: configured.maxQueryBytesRead || QUERY_BYTES_READ,
-        maxQueryMemoryBytes: Math.min(configured.maxQueryMemoryBytes || Infinity, QUERY_MEMORY),
+        maxQueryBytesRead: configured.maxQueryBytesRead || DEFAULT_MAX_QUERY_BYTES_READ,
+        maxQueryMemoryBytes: Math.min(
+          configured.maxQueryMemoryBytes || Infinity,
+          MAX_QUERY_MEMORY_BYTES,
+        ),
       };
       this.#cache.set(configured, adjusted);
     }
@@ -61,8 +64,8 @@ export const PREFETCH_LIMITS = { spans: 6, bytes: 8 * MB };
 /** The memory budget for open index files. */
 export const INDEX_BYTES = 16 * MB;
 /**
- * The budget of one scheduled run. A trigger has 30 s of CPU time and by default 10,000
- * subrequests: two per push and one per chunk.
+ * The most work that one cron run takes on. Cloudflare allows a run 30 s of CPU time and, by
+ * default, 10,000 subrequests. Each staged push costs two subrequests, and each chunk costs one.
  */
 export const RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
 /**

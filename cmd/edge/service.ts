@@ -57,6 +57,7 @@ export interface Edge {
   runJobs(options: { readonly compacts: boolean }): Promise<void>;
 }
 
+/** Builds the service from the worker's bindings: its variables, secrets and attached bucket. */
 export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<Edge> {
   const { loaded, schema } = await loadEdgeConfig(bindings);
   const { config } = loaded;
@@ -102,11 +103,11 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   const discoveredSchema = schema === undefined ? await discoverSchema(schemaless) : undefined;
   const bucket = schemaless.withSchema(schema ?? discoveredSchema!);
   const limits = new EdgeLimits(tenantLimits, discoveredSchema);
-  const requests = new BucketDeleteRequests({ objects: store, clock, logger });
+  const deleteRequests = new BucketDeleteRequests({ objects: store, clock, logger });
   const sharedDeps = { limits, clock, logger, metrics };
   const activeDeletes = new ActiveDeletes({
     ...sharedDeps,
-    requests,
+    requests: deleteRequests,
     meter: metrics,
     search: bunSearch,
   });
@@ -119,7 +120,14 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     taskBytes: PREFETCH_LIMITS.bytes / 2,
     workers: inlineExchange({ codecs, search: bunSearch, clock }),
   });
-  const jobs = new ScheduledJobs({ config, bucket, requests, limits, logger, meter: metrics });
+  const jobs = new ScheduledJobs({
+    config,
+    bucket,
+    requests: deleteRequests,
+    limits,
+    logger,
+    meter: metrics,
+  });
   const services: Services = {
     ...sharedDeps,
     codecs,
@@ -155,7 +163,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
     },
   };
   const routes = deleteRoutes({
-    requests,
+    requests: deleteRequests,
     active: (tenant) => activeDeletes.listOf(tenant),
     changed: () => activeDeletes.changed(),
     intervalMaxMs: config.ms("compactor.delete_max_interval"),

@@ -26,12 +26,15 @@ import { type Bindings, getBucketBinding, getTextBinding } from "./bindings.ts";
 const NO_BUCKET_MESSAGE =
   "a worker requires a bucket: bind an R2 bucket as LOKITS_BUCKET, or set LOKITS_STORE to s3://bucket, gs://bucket or azure://container";
 
-/** Throws BadRequest for invalid settings. */
+/**
+ * Opens the bucket that the worker's bindings (its variables and secrets) name. Throws BadRequest
+ * if they are invalid.
+ */
 export async function openStore(bindings: Bindings, logger: Logger): Promise<ObjectStore> {
-  const bound = getBucketBinding(bindings);
+  const r2Bucket = getBucketBinding(bindings);
   const address = getTextBinding(bindings, "LOKITS_STORE") ?? "";
-  if (bound !== undefined)
-    return bucketView(new R2ObjectStore(bound, clock), normalizePrefix(address));
+  if (r2Bucket !== undefined)
+    return bucketView(new R2ObjectStore(r2Bucket, clock), normalizePrefix(address));
   const deps = { clock, random, logger };
   if (/^s3:/i.test(address)) return await openS3(address, bindings, deps);
   if (/^gs:/i.test(address)) return await openGcs(address, bindings, deps);

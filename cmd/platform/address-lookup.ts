@@ -7,7 +7,7 @@ const GRPC_PORT = 9095;
 
 /**
  * Returns a function that resolves names such as `dns:///frontend:9095` or
- * `dnssrv+_grpc._tcp.frontend` to `host:port`.
+ * `dnssrv+_grpc._tcp.frontend` to `host:port` addresses. `port` applies to names without one.
  */
 export function addressLookup(
   names: string,

@@ -31,6 +31,10 @@ const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
 });
 let lastBuildId = 0;
 
+/**
+ * Starts building an index segment from about `expectedKb` of input, on the builder thread unless
+ * the input is small.
+ */
 export function startSegmentBuild(expectedKb: number): SegmentBuild {
   if (!HAS_THREADS || expectedKb < INLINE_BUILD_KB)
     return startInlineBuild(runtime.codecs, runtime.clock);

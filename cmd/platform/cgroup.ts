@@ -37,8 +37,8 @@ export function cpuLimit(read: ReadText = readIfPresent, cores = availableParall
 }
 
 /**
- * Returns the directories of this process's group and its ancestors. A container sees its group as
- * the root; a systemd service lies deeper. `controller` is "" for version 2.
+ * Returns the directories of this process's cgroup and all its ancestors, any of which may set a
+ * limit. `controller` is a v1 controller such as "cpu", or "" for v2.
  */
 function listCgroupFolders(controller: string, read: ReadText): string[] {
   const lines = [...(read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(.*)$/gm)];

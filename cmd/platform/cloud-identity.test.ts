@@ -14,7 +14,7 @@ import { inFolder, lokits } from "../testing/process.ts";
 after(isolateAwsEnvironment());
 
 const denied = () => new Response("denied", { status: 403 });
-const profile = (name: string, id: string) =>
+const formatProfile = (name: string, id: string) =>
   `[${name}]\naws_access_key_id=${id}\naws_secret_access_key=s\n`;
 
 /**
@@ -22,10 +22,10 @@ const profile = (name: string, id: string) =>
  * and Azure CLI.
  */
 function listLabels(store: string, home: string, env: Record<string, string>) {
-  const hidden = Object.keys(process.env).filter((name) =>
+  const hiddenVariables = Object.keys(process.env).filter((name) =>
     /^(AZURE|GOOGLE|IDENTITY|STORAGE)_|_proxy$/i.test(name),
   );
-  const blank = Object.fromEntries(hidden.map((name) => [name, ""]));
+  const blank = Object.fromEntries(hiddenVariables.map((name) => [name, ""]));
   return lokits(["labels", "--store", store], {
     env: { ...blank, HOME: home, PATH: home, ...env },
   });
@@ -34,7 +34,7 @@ function listLabels(store: string, home: string, env: Record<string, string>) {
 test("AWS: environment keys take precedence over web identity, which takes precedence over profiles", () =>
   inFolder(async (home) => {
     const file = join(home, "credentials");
-    writeFileSync(file, profile("default", "DEFAULT") + profile("work", "PROFILE"));
+    writeFileSync(file, formatProfile("default", "DEFAULT") + formatProfile("work", "PROFILE"));
     await using sts = await startTokenServer(({ fields }) =>
       stsResponse(fields["Action"]!, "ROLE"),
     );
@@ -65,10 +65,10 @@ for (const client of ["auto", "sdk"])
   test(`AWS, client ${client}: the credentials file is read again after ExpiredToken`, () =>
     inFolder(async (home) => {
       const file = join(home, "credentials");
-      writeFileSync(file, profile("default", "OLD"));
+      writeFileSync(file, formatProfile("default", "OLD"));
       await using s3 = await startTokenServer(({ headers }) => {
         if (String(headers["authorization"]).includes("=NEW/")) return denied();
-        writeFileSync(file, profile("default", "NEW"));
+        writeFileSync(file, formatProfile("default", "NEW"));
         return new Response("<Error><Code>ExpiredToken</Code></Error>", { status: 400 });
       });
       await listLabels(`s3://logs?region=us-east-1&endpoint=${s3.url}`, home, {

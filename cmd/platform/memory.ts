@@ -12,7 +12,7 @@ import { cgroupMemory, readIfPresent } from "./cgroup.ts";
 export function memoryLimit(
   readText: (path: string) => string | undefined = readIfPresent,
 ): number {
-  return Math.min(totalmem(), addressSpaceLeft(readText), cgroupMemory(readText));
+  return Math.min(totalmem(), memoryAllowedByUlimit(readText), cgroupMemory(readText));
 }
 
 /**
@@ -28,7 +28,7 @@ export function processMemory(): ProcessMemory {
 }
 
 /** Returns the resident bytes plus the address space that `ulimit -v` still allows. */
-function addressSpaceLeft(readText: (path: string) => string | undefined): number {
+function memoryAllowedByUlimit(readText: (path: string) => string | undefined): number {
   const bytes = /^Max address space +(\d+)/m.exec(readText("/proc/self/limits") ?? "")?.[1];
   if (bytes === undefined) return Number.POSITIVE_INFINITY;
   const status = readText("/proc/self/status") ?? "";

@@ -78,7 +78,10 @@ async function fetchNativeOrFallback(
   }
 }
 
-/** Keeps Bun from applying the proxy variables by its own rules. */
+/**
+ * Returns Bun's `proxy` option in a form that stops Bun from also consulting HTTP_PROXY and
+ * NO_PROXY.
+ */
 function bunProxy({ proxy }: Transport): Bun.FetchProxyOption {
   return proxy === undefined ? false : { url: proxy, respectNoProxy: false };
 }

@@ -68,6 +68,10 @@ function meteredHandler(route: string, handler: RpcHandler, meter: Meter): RpcHa
   };
 }
 
+/**
+ * Returns the `status_code` label of a failed call. A code of 400 or more is an HTTP status, which
+ * Loki's components send in place of a gRPC code.
+ */
 function failureStatus(error: unknown, { signal }: ServerCallContext): string {
   if (signal.aborted) return "cancel";
   return error instanceof RpcFailure && error.code >= 400 ? String(error.code) : "error";

@@ -111,7 +111,10 @@ test("a server stops gracefully after its log pipe is closed", async () => {
   });
 });
 
-/** Runs a command through the launcher and sends SIGINT to the process group once it is working. */
+/**
+ * Runs a command through the launcher, and sends SIGINT to its process group as soon as `isAtWork`
+ * reports that the command is under way.
+ */
 async function runAndInterrupt(
   args: readonly string[],
   { stdin = "", isAtWork }: { stdin?: string; isAtWork: () => boolean },

@@ -38,7 +38,8 @@ export function onStop(signals: readonly StopSignal[], stop: () => void): () => 
 }
 
 /**
- * launch.mjs may be killed before it can forward a signal, so its exit counts as a stop request.
+ * Calls `onExit` once the parent process, launch.mjs, has exited, since it may be killed before it
+ * can forward a signal. LOKITS_LAUNCHER holds its process ID.
  */
 function watchLauncher(onExit: () => void): ReturnType<typeof setInterval> | undefined {
   const launcher = process.env["LOKITS_LAUNCHER"];

@@ -4,7 +4,9 @@
  */
 
 /**
- * Matches colours, CRLF, control characters except tab and newline, and bidirectional overrides.
+ * Matches the single characters to escape: bidirectional overrides, and control characters except
+ * tab and newline. It also matches whole colour sequences and CRLF, so that those longer matches
+ * can be kept.
  */
 const CONTROL_SEQUENCE =
   /\x1b\[[\d;:]*m|\r\n|[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g;

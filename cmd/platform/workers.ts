@@ -28,6 +28,10 @@ const QUERY_NICENESS = 11;
 
 const NEVER_ABORTED = new AbortController().signal;
 
+/**
+ * Creates the runner of query tasks. With one CPU or without thread support, every task runs on the
+ * main thread. `width` is the number of tasks that can run in parallel.
+ */
 export function queryWorkers(deps: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = NEVER_ABORTED) => runTask(task, deps, signal);
   const threads = canStartThreads()

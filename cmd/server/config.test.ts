@@ -71,7 +71,7 @@ test("without a configuration file, all data is in one local directory", async (
   assert.deepEqual([allowStructuredMetadata, rejectOldSamples, volumeEnabled], [true, false, true]);
 });
 
-test("the chart's configuration is checked without opening its store", async () => {
+test("-verify-config checks the Helm chart's configuration without opening its store", async () => {
   const settings = await loadSettings([
     `-config.file=${fixture("seed-rendered.yaml")}`,
     "-verify-config",

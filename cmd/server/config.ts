@@ -137,8 +137,8 @@ function listS3CompatibleStores(config: Config): readonly string[] {
 export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
   const { config } = loaded;
   const id = config.text("ingester.lifecycler.id");
-  // An unreadable period without an end would be written to, so it is an error rather than a
-  // warning.
+  // Warn only about unreadable periods that have an end. An open-ended one would receive writes,
+  // which is an error rather than a warning.
   const endedPeriods = findUnreadablePeriods(config).filter(({ endMs }) => Number.isFinite(endMs));
   const advice = suggestTsdbMigration(config, runtime.clock.nowMs());
   const isStoreSet = loaded.isSet("ingester.lifecycler.ring.kvstore.store");

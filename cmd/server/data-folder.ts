@@ -20,8 +20,8 @@ const MARKER_FILE = "begun.json";
 const CURRENT_DEFAULTS = "3";
 
 /**
- * Whether the directory is empty or has the newer defaults. Throws if the marker is corrupt or from
- * a later release.
+ * Whether the directory is empty or was created with the Loki 3 defaults. Throws if the marker is
+ * corrupt or from a later release.
  */
 export async function usesCurrentDefaults(folder: string): Promise<boolean> {
   return await withKeysInError(`common.path_prefix ${folder}`, async () => {

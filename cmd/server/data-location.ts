@@ -56,6 +56,10 @@ export async function abandonedChunkWarnings({
   ];
 }
 
+/**
+ * Whether a directory with these entries has been a server's data directory: it has a WAL or the
+ * defaults marker.
+ */
 function isServerDirectory(names: readonly string[]): boolean {
   return names.includes("wal") || names.includes("begun.json");
 }

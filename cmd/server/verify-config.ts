@@ -15,7 +15,7 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { findRingBackend } from "../../core/server/settings/ring-settings.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
-import { openNamed } from "../stores/named-store.ts";
+import { openNamedStore } from "../stores/named-store.ts";
 import { openConfigured } from "../stores/store-config.ts";
 import { getClusterAuth } from "./auth/cluster-auth.ts";
 import { CredentialLoader } from "./auth/credentials.ts";
@@ -67,7 +67,7 @@ export async function findStartProblems(settings: CheckedSettings): Promise<Star
  */
 async function checkDeleteStore(config: Config): Promise<void> {
   const name = config.text("compactor.delete_request_store");
-  if (config.bool("compactor.retention_enabled") && name !== "") await openNamed(config, name);
+  if (config.bool("compactor.retention_enabled") && name !== "") await openNamedStore(config, name);
 }
 
 async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<void> {
@@ -125,7 +125,10 @@ async function assertWritable(folder: string): Promise<void> {
   await access(folder, constants.W_OK | constants.X_OK);
 }
 
-/** Checks the nearest existing ancestor. */
+/**
+ * Checks that the nearest existing ancestor is writable. The error has the code ENOENT, so that the
+ * folder is reported as missing instead of failing the check.
+ */
 async function assertCreatable(folder: string): Promise<void> {
   const parent = dirname(folder);
   if (!(await exists(parent))) return await assertCreatable(parent);

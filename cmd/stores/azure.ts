@@ -14,8 +14,11 @@ import { azureCredentials } from "../platform/cloud-identity.ts";
 import type { Env } from "../platform/env.ts";
 import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
-import type { ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
+import type { RemoteOpener, SettingReader, StoreTelemetry } from "./remote-opener.ts";
 
+/**
+ * Opens a container from a `--store` URL (`byAddress`) or from the configuration (`bySettings`).
+ */
 export const AZURE: RemoteOpener = {
   byAddress: async (address) => {
     const { bucket, prefix, parameters } = parseBucketAddress(address, [
@@ -47,7 +50,7 @@ export const AZURE: RemoteOpener = {
   },
 };
 
-function readAzureOptions(read: ReadKey): AzureOptions {
+function readAzureOptions(read: SettingReader): AzureOptions {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;
   const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;

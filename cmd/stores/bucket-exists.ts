@@ -1,6 +1,6 @@
 /**
- * Checks that an address is a bucket, so that a mistyped path does not pass as a healthy, empty
- * one.
+ * Checks that a `--store` address holds Loki data, so that a mistyped path is an error instead of
+ * looking like an empty bucket.
  */
 import { existsSync } from "node:fs";
 import { stat } from "node:fs/promises";
@@ -45,7 +45,9 @@ export async function assertCanBeWritten(stores: readonly PeriodStore[]): Promis
   }
 }
 
-/** A store with this many objects is accepted even if no chunk was among them. */
+/**
+ * The search for a chunk stops after this many objects, and the store is then assumed to be valid.
+ */
 const MAX_LISTED_OBJECTS = 20_000;
 const NO_FOLDER = "no such folder";
 

@@ -27,7 +27,7 @@ import {
   type PeriodStore,
 } from "./store-config.ts";
 
-export interface BucketAddress {
+export interface OpenBucketOptions {
   /** The value of `--store`: a path or a bucket URL. */
   readonly store: string | undefined;
   /** The path of the configuration file. */
@@ -40,7 +40,7 @@ export interface BucketAddress {
 }
 
 /** Opens a single bucket. Throws UsageError if the configuration has several stores. */
-export async function openBucket(address: BucketAddress): Promise<Bucket> {
+export async function openBucket(address: OpenBucketOptions): Promise<Bucket> {
   const { stores, schema } = await openStores(address);
   if (stores.length > 1) {
     const names = stores.map(({ name }) => name).join(", ");
@@ -52,7 +52,7 @@ export async function openBucket(address: BucketAddress): Promise<Bucket> {
 /**
  * Opens one bucket per store. Throws UsageError if neither a store nor a configuration is given.
  */
-export async function openBuckets(address: BucketAddress): Promise<Buckets> {
+export async function openBuckets(address: OpenBucketOptions): Promise<Buckets> {
   const { stores, schema, unread, usesSegments } = await openStores(address);
   return new Buckets(
     stores.map((store) => createCommandBucket(store, schema, address, usesSegments)),
@@ -60,9 +60,9 @@ export async function openBuckets(address: BucketAddress): Promise<Buckets> {
   );
 }
 
-/** Returns each bucket with its name for messages. */
+/** Opens one bucket per store, each paired with a name to show in messages. */
 export async function openNamedBuckets(
-  address: BucketAddress,
+  address: OpenBucketOptions,
 ): Promise<{ readonly name: string; readonly bucket: Bucket }[]> {
   const { stores, schema } = await openStores(address);
   return stores.map((store) => ({
@@ -73,7 +73,7 @@ export async function openNamedBuckets(
 
 /** Opens the buckets for writing, discovering the schema if none is configured. */
 export async function openWritableBuckets(
-  address: BucketAddress,
+  address: OpenBucketOptions,
 ): Promise<{ buckets: Buckets; schema: Schema }> {
   const { all, schema } = await openBuckets(address);
   if (schema !== undefined) return { buckets: new Buckets(all), schema };
@@ -87,7 +87,7 @@ export interface ServerBucketDeps {
   readonly meter?: Meter;
   /** Identifies this process in the names of the index files that it uploads. */
   readonly uploader: string;
-  /** Queries fail fast on an unreachable store and continue without its data. */
+  /** If true, queries fail fast on an unreachable store and continue without its data. */
   readonly impatient?: boolean;
   readonly segments?: SegmentSettings;
   readonly memory?: MemoryCache;
@@ -114,6 +114,7 @@ async function withSchema(bucket: Bucket): Promise<{ bucket: Bucket; schema: Sch
 }
 
 interface Stores {
+  /** Whether the configuration enables index segments, which let queries skip chunks. */
   readonly usesSegments?: boolean;
   readonly stores: readonly PeriodStore[];
   readonly schema?: Schema;
@@ -121,7 +122,7 @@ interface Stores {
   readonly unread?: readonly UnsupportedPeriod[];
 }
 
-async function openStores(address: BucketAddress): Promise<Stores> {
+async function openStores(address: OpenBucketOptions): Promise<Stores> {
   const opened = await resolveStores(address);
   if (address.mustExist === true) await assertBucketExists(opened.stores);
   else await assertCanBeWritten(opened.stores);
@@ -133,7 +134,7 @@ export async function resolveStores({
   store,
   config,
   readConfig,
-}: Pick<BucketAddress, "store" | "config" | "readConfig">): Promise<Stores> {
+}: Pick<OpenBucketOptions, "store" | "config" | "readConfig">): Promise<Stores> {
   if (config !== undefined) return await openStoresFromConfigFile(config, store, readConfig);
   if (store === undefined) throw new UsageError("--store or --config.file is required");
   return { stores: [{ ...(await openStore(store)), indexPrefix: "index/" }] };
@@ -142,7 +143,7 @@ export async function resolveStores({
 function createCommandBucket(
   store: PeriodStore,
   schema: Schema | undefined,
-  { logger }: BucketAddress,
+  { logger }: OpenBucketOptions,
   usesSegments = true,
 ) {
   const uploader = `lokits-${runtime.clock.now()}`;

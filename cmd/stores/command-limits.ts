@@ -3,7 +3,10 @@
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 
-/** Commands run on the user's own machine, so only memory and the number of points are bounded. */
+/**
+ * A value of 0 disables a limit. Commands run on the user's own machine, so only memory and the
+ * number of points are bounded.
+ */
 const LIMITS: Limits = {
   ...DEFAULT_LIMITS,
   maxEntriesLimitPerQuery: 0,

@@ -19,6 +19,7 @@ import { parseBucketAddress } from "./bucket-address.ts";
 import { createRemoteStoreDeps } from "./remote-deps.ts";
 import type { RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
 
+/** Opens a bucket from a `--store` URL (`byAddress`) or from the configuration (`bySettings`). */
 export const GCS: RemoteOpener = {
   byAddress: async (address) => {
     const { bucket, prefix, parameters } = parseBucketAddress(address, ["endpoint"]);
@@ -83,8 +84,8 @@ function withScheme(host: string): string {
 }
 
 /**
- * Reads the file that the environment names, or gcloud's. Undefined means that the metadata server
- * is used.
+ * Reads the credentials in GOOGLE_APPLICATION_CREDENTIALS, or else those that gcloud saved. Returns
+ * undefined if there are none, in which case the metadata server is used.
  */
 async function findCredentials(env: Env): Promise<Readonly<Record<string, unknown>> | undefined> {
   const credentialsPath = env["GOOGLE_APPLICATION_CREDENTIALS"];

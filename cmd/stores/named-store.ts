@@ -7,7 +7,7 @@ import type { Item } from "../../core/config/value.ts";
 import { BadRequest } from "../../core/model/errors.ts";
 import { OBJECT_STORES } from "../../core/model/object-stores.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
-import { REMOTE_TYPES, type RemoteType } from "./providers.ts";
+import { STORE_PROVIDERS, type StoreProvider } from "./providers.ts";
 import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
@@ -16,15 +16,15 @@ const FILESYSTEM = "filesystem";
 /** Returns the error message for an unsupported store name, using Loki's text where it has one. */
 export function checkStoreName(config: Config, name: string): string | undefined {
   const isLocal = name === FILESYSTEM || findNamedStore(config, FILESYSTEM, name) !== undefined;
-  if (isLocal || findRemoteType(config, name) !== undefined) return undefined;
+  if (isLocal || findProvider(config, name) !== undefined) return undefined;
   if (OBJECT_STORES.includes(name))
     return `not implemented: ${name} store, use its S3 API through object_store: s3 with storage_config.aws`;
   return `Unrecognized storage client ${name}, choose one of: ${OBJECT_STORES.join(", ")}`;
 }
 
 /** Finds the remote provider for a built-in type name or for an entry of `named_stores`. */
-function findRemoteType(config: Config, name: string): RemoteType | undefined {
-  return REMOTE_TYPES.find(
+function findProvider(config: Config, name: string): StoreProvider | undefined {
+  return STORE_PROVIDERS.find(
     ({ names, block }) => names.includes(name) || findNamedStore(config, block, name) !== undefined,
   );
 }
@@ -35,7 +35,7 @@ function findNamedStore(config: Config, kind: string, name: string): Item | unde
 }
 
 /** Opens the store with this name. Throws BadRequest if it is unsupported or misconfigured. */
-export async function openNamed(
+export async function openNamedStore(
   config: Config,
   name: string,
   telemetry: StoreTelemetry = {},
@@ -45,16 +45,16 @@ export async function openNamed(
   const trimmed = config.text("storage_config.object_prefix").replace(/^\/+|\/+$/g, "");
   const prefix = trimmed === "" ? "" : `${trimmed}/`;
   const namedDirectory = findNamedStore(config, FILESYSTEM, name)?.["directory"];
-  const type = namedDirectory === undefined ? findRemoteType(config, name) : undefined;
-  if (type !== undefined) {
-    const named = findNamedStore(config, type.block, name);
+  const provider = namedDirectory === undefined ? findProvider(config, name) : undefined;
+  if (provider !== undefined) {
+    const named = findNamedStore(config, provider.block, name);
     const read = (key: string) =>
-      named === undefined ? config.value(`storage_config.${type.block}.${key}`) : named[key];
+      named === undefined ? config.value(`storage_config.${provider.block}.${key}`) : named[key];
     const {
       objects: bucket,
       remote,
       chunkDelimiter,
-    } = await (await type.load()).bySettings(read, telemetry);
+    } = await (await provider.load()).bySettings(read, telemetry);
     const objects = bucketView(bucket, prefix, chunkDelimiter);
     return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
   }

@@ -3,7 +3,7 @@
  */
 import type { RemoteOpener } from "./remote-opener.ts";
 
-export interface RemoteType {
+export interface StoreProvider {
   /**
    * The values of a schema period's `object_store` that select this provider. The first is
    * canonical.
@@ -17,7 +17,7 @@ export interface RemoteType {
   readonly load: () => Promise<RemoteOpener>;
 }
 
-export const REMOTE_TYPES: readonly RemoteType[] = [
+export const STORE_PROVIDERS: readonly StoreProvider[] = [
   {
     names: ["s3", "aws"],
     block: "aws",

@@ -11,13 +11,16 @@ export interface RemoteOpener {
   /**
    * Opens from a configuration block. Throws BadRequest with Loki's messages for invalid settings.
    */
-  bySettings(read: ReadKey, telemetry: StoreTelemetry): Promise<RemoteBucket>;
+  bySettings(read: SettingReader, telemetry: StoreTelemetry): Promise<RemoteBucket>;
 }
 
 /** Reads one setting from the provider's configuration block. */
-export type ReadKey = (key: string) => Value | undefined;
+export type SettingReader = (key: string) => Value | undefined;
 
-/** Receives request metrics, and logs of features that the service lacks. */
+/**
+ * Where a store client reports request metrics, and warnings about features that the service lacks.
+ * It also carries a retry override.
+ */
 export interface StoreTelemetry {
   readonly meter?: Pick<Meter, "observe">;
   readonly logger?: Logger;

@@ -6,8 +6,9 @@ import { type Flags, UsageError } from "../terminal/flags.ts";
 import { resolveStores } from "./bucket.ts";
 
 /**
- * Returns a reader that substitutes the remote schema, or undefined without the flag. Throws
- * UsageError if the schema is missing.
+ * Returns a function that reads a configuration file and replaces its `schema_config` with the one
+ * in the bucket. Returns undefined without `--remote-schema`. Throws UsageError if the bucket has
+ * no schema.
  */
 export async function configReader(
   flags: Flags,
@@ -16,11 +17,11 @@ export async function configReader(
   if (!flags.on("remote-schema")) return undefined;
   if (location.config === undefined)
     throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
-  const schema = await remoteSchema(flags, location);
+  const schema = await fetchRemoteSchema(flags, location);
   return async (path) => replaceSchemaConfig(await readFile(path, "utf8"), schema);
 }
 
-async function remoteSchema(
+async function fetchRemoteSchema(
   flags: Flags,
   location: { readonly store: string | undefined; readonly config: string | undefined },
 ): Promise<string> {

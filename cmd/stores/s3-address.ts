@@ -33,8 +33,8 @@ export function readS3Address(address: string): S3Address {
   if (/^inmemory:/i.test(address)) {
     return { options: { s3: address.toLowerCase() }, prefix: "", name: "inmemory" };
   }
-  // Only URLs with credentials count as Loki's form; otherwise an empty host is a missing bucket
-  // name.
+  // A URL with credentials is in Loki's form, whose host is a region or endpoint. In any other URL,
+  // the host is the bucket.
   if (/^s3:\/\/[^?]*@/i.test(address)) {
     return { options: { s3: address }, prefix: "", name: address.replace(/\/\/.*@/, "//") };
   }
@@ -42,7 +42,8 @@ export function readS3Address(address: string): S3Address {
     address.match(/^s3:\/\/([^/?]+)\/?([^?]*)\??(.*)$/i) ?? [];
   if (bucket === "") throw new UsageError("--store names no bucket, want s3://bucket/prefix");
   const parameters = new URLSearchParams(query);
-  // Custom endpoints rarely have a DNS name per bucket.
+  // With a custom endpoint, default to path-style URLs, since it rarely has a DNS name for each
+  // bucket.
   let options: S3Options = { bucketnames: bucket, s3forcepathstyle: parameters.has("endpoint") };
   for (const [name, value] of parameters) {
     const read = PARAMETERS[name];

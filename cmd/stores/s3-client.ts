@@ -22,6 +22,10 @@ import type { StoreTelemetry } from "./remote-opener.ts";
 
 const loadSdk = () => import("../../adapters/objstore/s3-sdk/object-store.ts");
 
+/**
+ * Resolves the region, credentials, TLS settings and proxy, and creates the store with a suitable
+ * driver.
+ */
 export async function connectS3(
   configured: S3Settings,
   env: Env,
@@ -30,7 +34,7 @@ export async function connectS3(
   const region = configured.region ?? (await findRegion(configured, env)) ?? "us-east-1";
   const settings = { ...configured, region };
   const { keys, stsEndpoint, http, buckets } = settings;
-  const pathStyle = settings.pathStyle || !HOST_NAME.test(buckets[0]!);
+  const pathStyle = settings.pathStyle || !DNS_SAFE_BUCKET.test(buckets[0]!);
   const url = buildUrl({ ...settings, pathStyle }, region, { bucket: buckets[0]!, key: "" }, {});
   const tls = readTls(http);
   const proxy = resolveProxy(url, env);
@@ -49,7 +53,7 @@ export async function connectS3(
   return makeFetchS3Store(settings, { ...deps, fetch: pooledFetch(transport, http.idleMs) });
 }
 
-const HOST_NAME = /^[a-z0-9][a-z0-9.-]+[a-z0-9]$/;
+const DNS_SAFE_BUCKET = /^[a-z0-9][a-z0-9.-]+[a-z0-9]$/;
 /** Regions whose endpoint is `s3.REGION.amazonaws.com`. */
 const PLAIN_REGION = /^(us-gov|[a-z]{2})-[a-z]+-\d+$/;
 /** ARNs, directory buckets and Outposts have endpoints and signatures of their own. */
@@ -73,7 +77,9 @@ export function needsSdk(
   if (choice !== "auto" && choice !== "sdk")
     throw new BadRequest(`LOKITS_S3_CLIENT is "${choice}", want auto or sdk`);
   if (choice === "sdk" || globalThis.Bun?.FetchSession === undefined) return true;
-  if (buckets.some((name) => SPECIAL_BUCKET.test(name) || !(pathStyle || HOST_NAME.test(name))))
+  if (
+    buckets.some((name) => SPECIAL_BUCKET.test(name) || !(pathStyle || DNS_SAFE_BUCKET.test(name)))
+  )
     return true;
   if (endpoint !== undefined) return false;
   return (
@@ -84,9 +90,9 @@ export function needsSdk(
 }
 
 /**
- * Asks the SDK for the region, which it takes from the AWS profiles or the EC2 instance. The
- * instance's region is irrelevant to other providers, so for them the SDK is asked only if a
- * profile sets a region.
+ * Asks the SDK for the region in the AWS profiles or, failing that, the EC2 instance's region. For
+ * a non-AWS endpoint, the instance's region is irrelevant, so the SDK is asked only if a profile
+ * sets one.
  */
 async function findRegion({ endpoint }: S3Settings, env: Env): Promise<string | undefined> {
   const isAws = endpoint === undefined || endpoint.includes(".amazonaws.com");

@@ -1,18 +1,18 @@
 /**
- * Providers that have their own client in Loki, and are accessed here through their S3-compatible
- * API.
+ * Opens the object stores of Baidu (BOS), Alibaba (OSS) and IBM (COS). Loki has a separate client
+ * for each. lokits translates their settings and uses their S3-compatible APIs.
  */
 import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
 import { UsageError } from "../terminal/flags.ts";
-import type { ReadKey, RemoteOpener } from "./remote-opener.ts";
+import type { RemoteOpener, SettingReader } from "./remote-opener.ts";
 import { formatS3Location, openS3Options, readS3Options } from "./s3.ts";
 
 /** Translates a provider's block to `storage_config.aws` options. */
-type Translate = (read: ReadKey) => S3Options;
+type ToS3Options = (read: SettingReader) => S3Options;
 
-const textReader = (read: ReadKey) => (key: string) => String(read(key) ?? "");
+const textReader = (read: SettingReader) => (key: string) => String(read(key) ?? "");
 
-function readKeys(read: ReadKey): S3Options {
+function readAccessKeys(read: SettingReader): S3Options {
   const text = textReader(read);
   return {
     access_key_id: text("access_key_id"),
@@ -21,10 +21,10 @@ function readKeys(read: ReadKey): S3Options {
 }
 
 /** Options for Baidu Object Storage, whose S3 endpoint is the native one prefixed with `s3.`. */
-export const bosOptions: Translate = (read) => {
+export const bosOptions: ToS3Options = (read) => {
   const host = parseHost(textReader(read)("endpoint") || "bj.bcebos.com");
   return {
-    ...readKeys(read),
+    ...readAccessKeys(read),
     bucketnames: textReader(read)("bucket_name"),
     endpoint: `https://${host.startsWith("s3.") ? host : `s3.${host}`}`,
     region: host.replace(/^s3\./, "").split(".")[0]!,
@@ -36,10 +36,10 @@ export const bosOptions: Translate = (read) => {
  * Options for Alibaba Cloud OSS, whose native endpoint also serves S3, in virtual-hosted style
  * only.
  */
-export const ossOptions: Translate = (read) => {
+export const ossOptions: ToS3Options = (read) => {
   const host = parseHost(textReader(read)("endpoint"));
   return {
-    ...readKeys(read),
+    ...readAccessKeys(read),
     bucketnames: textReader(read)("bucket"),
     endpoint: `https://${host}`,
     region: host.split(".")[0]!,
@@ -47,7 +47,7 @@ export const ossOptions: Translate = (read) => {
 };
 
 /** Options for IBM Cloud Object Storage, whose settings mostly have the same names as S3's. */
-export const cosOptions: Translate = (read) => ({
+export const cosOptions: ToS3Options = (read) => ({
   ...readS3Options(read),
   s3forcepathstyle: read("forcepathstyle") === true,
 });
@@ -56,7 +56,11 @@ function parseHost(endpoint: string): string {
   return endpoint.replace(/^https?:\/\//, "").replace(/\/$/, "");
 }
 
-export function createS3CompatibleOpener(name: string, translate: Translate): RemoteOpener {
+/**
+ * Creates the opener for the provider `name`. It opens a store only from the configuration; with
+ * `--store`, the user must give an `s3://` URL instead.
+ */
+export function createS3CompatibleOpener(name: string, toS3Options: ToS3Options): RemoteOpener {
   return {
     byAddress: async () => {
       throw new UsageError(
@@ -64,7 +68,7 @@ export function createS3CompatibleOpener(name: string, translate: Translate): Re
       );
     },
     bySettings: async (read, telemetry) => {
-      const options = translate(read);
+      const options = toS3Options(read);
       const objects = await openS3Options(options, process.env, telemetry);
       return { objects, remote: formatS3Location(options) };
     },

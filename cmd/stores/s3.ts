@@ -9,10 +9,11 @@ import {
 } from "../../core/storage/objstore/s3-settings.ts";
 import { bucketView } from "../../core/storage/store/objects/chunk-delimiter.ts";
 import type { Env } from "../platform/env.ts";
-import type { OpenedStore, ReadKey, RemoteOpener, StoreTelemetry } from "./remote-opener.ts";
+import type { OpenedStore, RemoteOpener, SettingReader, StoreTelemetry } from "./remote-opener.ts";
 import { readS3Address } from "./s3-address.ts";
 import { connectS3 } from "./s3-client.ts";
 
+/** Opens a bucket from a `--store` URL (`byAddress`) or from the configuration (`bySettings`). */
 export const S3: RemoteOpener = {
   byAddress: openS3,
   bySettings: async (read, telemetry) => {
@@ -33,7 +34,10 @@ export async function openS3(address: string, env: Env = process.env): Promise<O
   return { objects, form: "plain", name, ...(remote && { remote: remote + prefix }) };
 }
 
-/** Throws BadRequest with Loki's messages for invalid settings. */
+/**
+ * Opens a store from the options of Loki's `storage_config.aws` block. Throws BadRequest, with
+ * Loki's message, if they are invalid.
+ */
 export async function openS3Options(
   options: S3Options,
   env: Env = process.env,
@@ -67,7 +71,7 @@ export function formatS3Location(options: S3Options, env: Env = process.env): st
 const LOKI_TRIES = 5;
 
 /** Reads the S3 options from a configuration block, converting durations to milliseconds. */
-export function readS3Options(read: ReadKey): S3Options {
+export function readS3Options(read: SettingReader): S3Options {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;
   const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;

@@ -1,6 +1,6 @@
 /**
- * Builds the settings for index segments, the search indexes that let queries skip data, for CLI
- * commands and for servers.
+ * Builds the index segment settings of CLI commands and of servers. Index segments are the search
+ * indexes that let queries skip data.
  */
 import type { Config } from "../../core/config/config.ts";
 import type { SegmentSettings } from "../../core/storage/store/bucket.ts";

@@ -21,8 +21,8 @@ import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupport
 import type { StoreCallTracker } from "../../core/storage/store/objects/shutdown-timeout.ts";
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
-import { checkStoreName, openNamed } from "./named-store.ts";
-import { REMOTE_TYPES } from "./providers.ts";
+import { checkStoreName, openNamedStore } from "./named-store.ts";
+import { STORE_PROVIDERS } from "./providers.ts";
 import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
 import { openStore } from "./store.ts";
 
@@ -101,7 +101,9 @@ function checkStores(config: Config): string | undefined {
   return names.find((problem) => problem !== undefined);
 }
 
-/** Throws BadRequest for a store that cannot be opened. */
+/**
+ * Opens the stores of all schema periods. Throws BadRequest if one is unsupported or misconfigured.
+ */
 export async function openConfigured(
   config: Config,
   retryOptions: Pick<StoreTelemetry, "triesMax"> = {},
@@ -120,7 +122,7 @@ export async function openConfigured(
   const opened = new Map<string, OpenedStore>();
   const open = async (name: string) => {
     const openedStore =
-      opened.get(canonicalName(name)) ?? (await openNamed(config, name, telemetry));
+      opened.get(canonicalName(name)) ?? (await openNamedStore(config, name, telemetry));
     opened.set(canonicalName(name), openedStore);
     return openedStore;
   };
@@ -155,20 +157,24 @@ export async function openConfigured(
 
 /** Resolves aliases, such as `aws` for `s3`. */
 function canonicalName(name: string): string {
-  return REMOTE_TYPES.find(({ names }) => names.includes(name))?.names[0] ?? name;
+  return STORE_PROVIDERS.find(({ names }) => names.includes(name))?.names[0] ?? name;
 }
 
 const INDEX_PREFIX = "index/";
 
-/** Returns the key of the shipper block for the period's index type. */
+/**
+ * Returns the configuration key of the period's shipper, which is Loki's name for the component
+ * that uploads index files.
+ */
 function getShipperKey(period: Item | undefined): string {
   const name = period?.["store"] === "boltdb-shipper" ? "boltdb_shipper" : "tsdb_shipper";
   return `storage_config.${name}`;
 }
 
 /**
- * Loki 3.x sets the prefix in the period, and 2.9.1 in the shipper. Folders in the table prefix are
- * appended.
+ * Returns the key prefix of a period's index tables. Loki 3.x configures it in the period, and Loki
+ * 2.9 in the shipper block. If the table prefix contains folders, like `loki/` in `loki/index_`,
+ * they are appended.
  */
 function resolveIndexPrefix(config: Config, period: Item | undefined): string {
   const target = period?.["index.path_prefix"];

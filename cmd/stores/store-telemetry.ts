@@ -12,7 +12,10 @@ const OPERATIONS: Readonly<Record<Operation, string>> = {
   list: "List",
 };
 
-/** `kind` is in the name of the metric: `loki_s3_request_duration_seconds`. */
+/**
+ * Returns the client's logger, and a callback that records each request in
+ * `loki_<kind>_request_duration_seconds`.
+ */
 export function createStoreTelemetry(
   kind: "s3" | "gcs" | "azure_blob",
   { meter, logger }: StoreTelemetry,

@@ -6,14 +6,14 @@ import { isAbsolute, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import { UsageError } from "../terminal/flags.ts";
-import { REMOTE_TYPES } from "./providers.ts";
+import { STORE_PROVIDERS } from "./providers.ts";
 import type { OpenedStore } from "./remote-opener.ts";
 
 export async function openStore(address: string): Promise<OpenedStore> {
   const scheme = address.match(/^([a-z0-9+.-]+):\/\//i)?.[1]?.toLowerCase();
   if (scheme === undefined) return openDiskStore(isAbsolute(address) ? address : resolve(address));
   if (scheme === "file") return openDiskStore(fileURLToPath(relativeFile(address)));
-  const type = REMOTE_TYPES.find(({ schemes }) => schemes.includes(scheme));
+  const type = STORE_PROVIDERS.find(({ schemes }) => schemes.includes(scheme));
   if (type !== undefined) return await (await type.load()).byAddress(address);
   throw new UsageError(
     `--store has the scheme "${scheme}", want file:///path/of/bucket or s3://bucket/prefix?region=…`,

@@ -1,7 +1,7 @@
 /**
- * Parses subcommand flags. node:util tokenizes the command line, and this file checks it against
- * the citty definitions: unknown flags are rejected and repeated ones collected. Errors use
- * logcli's wording, which scripts rely on.
+ * Parses subcommand flags, which are defined in the format of citty, the CLI framework. node:util
+ * tokenizes the command line; this file rejects unknown flags and collects repeated ones. Errors
+ * use logcli's wording, which scripts rely on.
  */
 import { parseArgs } from "node:util";
 import type { ArgsDef } from "citty";
@@ -150,7 +150,8 @@ function parse(rawArgs: readonly string[], options: Options): Parsed {
         throw new UsageError(`flag '${rawName}' is "${value}", want true or false`);
       values.set(name, value !== "false");
     } else {
-      // A value that looks like a flag counts as one, unless it is attached with "=".
+      // In `--limit --quiet`, the second word is a flag, not a value. Such a value must be attached
+      // with "=".
       const isFlag =
         inlineValue === false && /^-./.test(value ?? "") && !RELATIVE_TIME.test(value!);
       if (value === undefined || isFlag)

@@ -24,7 +24,10 @@ export function formatAnnotation({ labels, line, number }: OutputEntry): string 
   );
 }
 
-/** The result is one line, and no value can end its property or start another command. */
+/**
+ * Formats `::command name=value::message`. Values are escaped, so the result is one line and cannot
+ * inject another command.
+ */
 export function formatWorkflowCommand(
   command: string,
   values: Readonly<Record<string, string | number | undefined>>,

@@ -6,12 +6,12 @@ import { DETECTED_LEVEL } from "../../core/model/levels.ts";
 import type { OutputEntry } from "./output.ts";
 
 /** Lines with more characters than this are printed without highlighting. */
-const MAX_LINE = 10_000;
+const MAX_LINE_LENGTH = 10_000;
 
 const RED = 31;
 const YELLOW = 33;
 const GREY = 90;
-const COLOURS = new Map([
+const LEVEL_COLOURS = new Map([
   ["critical", RED],
   ["fatal", RED],
   ["error", RED],
@@ -29,12 +29,15 @@ export class Highlighter {
     this.#patterns = patterns.map((pattern) => compileRegex(pattern));
   }
 
-  /** Adds ANSI colours to the line, unless it already contains escape sequences. */
+  /**
+   * Adds ANSI colours to the line, unless it already contains escape sequences. A context line
+   * (`match` is false) gets only its level's colour.
+   */
   paint({ line, labels, match }: OutputEntry): string {
-    if (line.length > MAX_LINE || line.includes("\x1b")) return line;
+    if (line.length > MAX_LINE_LENGTH || line.includes("\x1b")) return line;
     const marked = match === false ? line : this.#highlightMatches(line);
     const level = labelValue(labels, DETECTED_LEVEL) || labelValue(labels, "level");
-    const colour = COLOURS.get(level.toLowerCase());
+    const colour = LEVEL_COLOURS.get(level.toLowerCase());
     return colour === undefined ? marked : `\x1b[${colour}m${marked}\x1b[39m`;
   }
 

@@ -36,10 +36,10 @@ export function* formatMetricLines(result: MetricResult): Generator<string> {
       timestamp: result.timeMs / 1000,
       value: formatFloat(result.value),
     });
-  } else yield* metricLines(result);
+  } else yield* formatSeriesLines(result);
 }
 
-function* metricLines(result: MatrixResult | VectorResult): Generator<string> {
+function* formatSeriesLines(result: MatrixResult | VectorResult): Generator<string> {
   if (result.kind === "vector") {
     for (const { labels, timeMs, value } of result.samples) {
       yield JSON.stringify({

@@ -35,7 +35,7 @@ const MAX_STEPS = 12;
 
 /**
  * Formats a table with one column per timestamp. Returns undefined if it would have too many
- * columns or be too wide.
+ * columns or be too wide. The leading space in a title right-aligns its column.
  */
 function formatStepTable(
   { series }: MatrixResult,

@@ -25,8 +25,8 @@ export interface OutputEntry {
   /** The 1-based line number in the file, if requested. */
   readonly number?: number;
   /**
-   * The previous page printed this entry. Here it only affects the common labels and the label
-   * width.
+   * Set if the previous page already printed this entry. It is not printed again, but still counts
+   * towards the common labels and the label width.
    */
   readonly isPrinted?: true;
 }

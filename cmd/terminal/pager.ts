@@ -5,7 +5,9 @@ import { delimiter, join } from "node:path";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
 import { closedPipe } from "./output.ts";
 
-/** Returns undefined if stdout is not interactive or no pager is available. */
+/**
+ * Returns the pager's command, or undefined if stdout is not interactive or no pager is available.
+ */
 export function findPager(): string | undefined {
   const { TERM, PAGER = "less" } = process.env;
   // A pseudo-terminal that reports no size is being recorded, and has no user to operate a pager.

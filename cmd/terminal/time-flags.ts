@@ -15,6 +15,10 @@ export interface Window {
   readonly end: bigint | undefined;
 }
 
+/**
+ * Reads the time range from the flags. `--since` counts back from the end, and is ignored if
+ * `--from` is set.
+ */
 export function parseWindow(flags: Flags, now: bigint): Window {
   const to = flags.text("to");
   const from = flags.text("from");

@@ -18,6 +18,7 @@ export interface ServerOptions {
   readonly prepare?: (cwd: string) => void | Promise<void>;
 }
 
+/** Runs a server in a temporary folder until `run` completes. */
 export async function withServer(
   { server = "http_listen_address: 127.0.0.1", more, prepare }: ServerOptions,
   run: (server: RunningServer, cwd: string) => Promise<void>,

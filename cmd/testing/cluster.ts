@@ -17,7 +17,9 @@ import { program } from "./process.ts";
 export interface ClusterOptions {
   /** The directory for the members' data, configuration files and logs. */
   readonly folder: string;
-  /** The base port. Each role uses five ports; free ones are chosen by default. */
+  /**
+   * The first port. Each member reserves five consecutive ports. By default, free ones are chosen.
+   */
   readonly port?: number;
   /** Member names. A member's target is its name without the numeric suffix. */
   readonly roles: readonly string[];
@@ -48,6 +50,9 @@ export const ALL_ROLES = [
 
 const READY_TIMEOUT_MS = 120_000;
 
+/**
+ * The member processes. `start` and `stop` act on all of them, while `run` and `end` act on one.
+ */
 export class TestCluster {
   readonly members = new Map<string, Member>();
   readonly #options: ClusterOptions;

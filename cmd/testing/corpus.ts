@@ -46,7 +46,7 @@ export function corpusEntries({ meta = false, ...options }: CorpusOptions): stri
     .sort();
 }
 
-/** Converts `--output jsonl` to the same comparable form. */
+/** Converts the output of `--output jsonl` to the form that `corpusEntries` returns. */
 export function printedEntries(jsonl: string): string[] {
   return jsonl
     .split("\n")
@@ -68,6 +68,7 @@ export function nanoseconds(timestamp: string): string {
   return String(BigInt(Date.parse(`${whole}Z`)) * 1_000_000n + BigInt(fraction.padEnd(9, "0")));
 }
 
+/** Encodes an entry as a string that does not depend on the order of its labels. */
 export function entryText(labels: Record<string, string>, time: string, line: string): string {
   return JSON.stringify([Object.entries(labels).sort(), time, line]);
 }

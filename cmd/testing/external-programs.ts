@@ -46,12 +46,12 @@ export async function withBackgroundProcess<T>(
  * Retries `attempt` every 200 ms until it succeeds. Rethrows its last error once the retries are
  * used up.
  */
-export async function eventually<T>(attempt: () => Promise<T>, tries = 100): Promise<T> {
-  for (let left = tries; ; left--) {
+export async function eventually<T>(attempt: () => Promise<T>, maxRetries = 100): Promise<T> {
+  for (let retriesLeft = maxRetries; ; retriesLeft--) {
     try {
       return await attempt();
     } catch (error) {
-      if (left <= 0) throw error;
+      if (retriesLeft <= 0) throw error;
       await new Promise((resolve) => setTimeout(resolve, 200));
     }
   }

@@ -37,11 +37,14 @@ export async function withFakeLoki<T>(
   }
 }
 
-/** Builds a Loki `streams` response. */
+/**
+ * Builds a Loki `streams` response. Each argument is a stream, such as `[{ app: "a" }, [1n,
+ * "line"]]`.
+ */
 export function streamsJson(
-  ...list: readonly (readonly [Record<string, string>, ...(readonly [bigint, string])[]])[]
+  ...streams: readonly (readonly [Record<string, string>, ...(readonly [bigint, string])[]])[]
 ): Response {
-  const result = list.map(([stream, ...values]) => {
+  const result = streams.map(([stream, ...values]) => {
     return { stream, values: values.map(([time, line]) => [String(time), line]) };
   });
   return Response.json({ status: "success", data: { resultType: "streams", result } });

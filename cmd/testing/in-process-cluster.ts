@@ -16,7 +16,7 @@ const TEST_SETTINGS = {
   server: { log_level: "error", graceful_shutdown_timeout: "5s" },
   memberlist: { gossip_interval: "50ms", leave_timeout: "100ms" },
 };
-const MESSAGE_BYTES = 4 << 20;
+const MAX_MESSAGE_BYTES = 4 << 20;
 
 /**
  * Prepares a cluster without starting any member. `roles` lists member names such as `ingester-0`;
@@ -60,8 +60,8 @@ export async function inProcessCluster(roles: readonly string[], settings: Setti
     },
     dial(name: string): RpcPeer {
       const dialer = new GrpcDialer({
-        receiveBytesMax: MESSAGE_BYTES,
-        sendBytesMax: MESSAGE_BYTES,
+        receiveBytesMax: MAX_MESSAGE_BYTES,
+        sendBytesMax: MAX_MESSAGE_BYTES,
       });
       peers.push(dialer.connect(`127.0.0.1:${getAddress(name).port + 1}`));
       return peers.at(-1)!;

@@ -12,7 +12,7 @@ export interface Command {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** A sentinel that no command uses as its exit code. */
+/** `process.exitCode` holds this value until the command finishes. No command exits with it. */
 const RUNNING = 99;
 
 /**

@@ -26,6 +26,10 @@ const PERIOD = {
   index: { prefix: "index_", period: "24h" },
 };
 
+/**
+ * Returns the configuration of the member `name`, such as "ingester-0". All members share one
+ * store, and join the gossip cluster through two seed members.
+ */
 export function memberSettings(
   name: string,
   { folder, roles, getAddress }: ClusterLayout,
@@ -33,8 +37,8 @@ export function memberSettings(
   const { host, port } = getAddress(name);
   const dataDir = `${folder}/${name}`;
   /** Returns a role's `host:port`, by default for gRPC, or "" if the cluster has no such role. */
-  const address = (role: string, offset = 1) =>
-    roles.includes(role) ? `${getAddress(role).host}:${getAddress(role).port + offset}` : "";
+  const address = (role: string, portOffset = 1) =>
+    roles.includes(role) ? `${getAddress(role).host}:${getAddress(role).port + portOffset}` : "";
   const url = (role: string) => address(role) && `http://${address(role, 0)}`;
   const scheduler_address = address("query-scheduler");
   const ring = { instance_id: name };

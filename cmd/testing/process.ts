@@ -53,7 +53,10 @@ export interface RunningServer {
   readonly child: ChildProcess;
   /** Returns everything that the server has written to stderr so far. */
   log(): string;
-  /** Sends the server a signal (SIGTERM by default) and returns its exit code. */
+  /**
+   * Sends a signal (SIGTERM by default). Returns the exit code, or -1 if the signal killed the
+   * server.
+   */
   stop(signal?: NodeJS.Signals): Promise<number>;
 }
 
@@ -107,6 +110,7 @@ export async function inFolder<T>(run: (folder: string) => Promise<T>): Promise<
   }
 }
 
+/** Pushes one stream, with times in Unix nanoseconds. Throws unless the server accepts it. */
 export async function pushLines(
   url: string,
   labels: Record<string, string>,
@@ -121,11 +125,11 @@ export async function pushLines(
   if (response.status !== 204) throw new Error(`push: ${response.status} ${await response.text()}`);
 }
 
-/** Flushes the server and waits until an index file appears in the `chunks` folder. */
-export async function flush(url: string, chunks: string): Promise<void> {
+/** Flushes the server and waits until a TSDB index file appears in its chunks directory. */
+export async function flush(url: string, chunksDir: string): Promise<void> {
   await fetch(`${url}/flush`, { method: "POST" });
   await until("an index file is stored", async () => {
-    const files = await readdir(join(chunks, "index"), { recursive: true }).catch(() => []);
+    const files = await readdir(join(chunksDir, "index"), { recursive: true }).catch(() => []);
     return files.some((name) => name.endsWith(".tsdb.gz"));
   });
 }

@@ -15,6 +15,7 @@ export interface RawResponse {
   readonly text: string;
 }
 
+/** Sends the request on a new connection and reads until the server closes it. */
 export async function rawRequest(url: string, request: RawRequest): Promise<RawResponse> {
   const { hostname, port, host } = new URL(url);
   const { method, path, headers = {}, body = "" } = request;
@@ -35,15 +36,18 @@ export async function rawRequest(url: string, request: RawRequest): Promise<RawR
 }
 
 function parseResponse(bytes: Buffer): RawResponse {
-  const end = bytes.indexOf("\r\n\r\n");
-  const [statusLine = "", ...lines] = bytes.subarray(0, end).toString("latin1").split("\r\n");
+  const headersEnd = bytes.indexOf("\r\n\r\n");
+  const [statusLine = "", ...lines] = bytes
+    .subarray(0, headersEnd)
+    .toString("latin1")
+    .split("\r\n");
   const headers = new Headers(
     lines.map((line) => {
       const colon = line.indexOf(":");
       return [line.slice(0, colon), line.slice(colon + 1).trim()];
     }),
   );
-  const body = bytes.subarray(end + 4);
+  const body = bytes.subarray(headersEnd + 4);
   const isChunked = headers.get("transfer-encoding")?.toLowerCase() === "chunked";
   const text = (isChunked ? decodeChunked(body) : body).toString("utf8");
   return { status: Number(statusLine.split(" ")[1]), headers, text };
@@ -52,11 +56,11 @@ function parseResponse(bytes: Buffer): RawResponse {
 function decodeChunked(chunked: Buffer): Buffer {
   const buffers: Buffer[] = [];
   for (let offset = 0; offset < chunked.length; ) {
-    const line = chunked.indexOf("\r\n", offset);
-    const size = Number.parseInt(chunked.subarray(offset, line).toString("latin1"), 16);
+    const sizeLineEnd = chunked.indexOf("\r\n", offset);
+    const size = Number.parseInt(chunked.subarray(offset, sizeLineEnd).toString("latin1"), 16);
     if (!(size > 0)) break;
-    buffers.push(chunked.subarray(line + 2, line + 2 + size));
-    offset = line + 2 + size + 2;
+    buffers.push(chunked.subarray(sizeLineEnd + 2, sizeLineEnd + 2 + size));
+    offset = sizeLineEnd + 2 + size + 2;
   }
   return Buffer.concat(buffers);
 }

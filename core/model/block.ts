@@ -21,9 +21,7 @@ export interface Block {
   readonly starts: Uint32Array;
   /** Offset in `text` just past the last byte of each line. */
   readonly ends: Uint32Array;
-  /**
-   * True if `starts` is not ascending, so a scan of `text` cannot advance through the rows in step.
-   */
+  /** True if the lines are not stored in row order in `text`, so that `starts` is not ascending. */
   readonly scattered?: boolean;
   readonly metadata?: MetadataColumn;
 }
@@ -65,9 +63,15 @@ export interface StreamBlock {
  */
 export interface StreamId {
   readonly labels: Labels;
-  /** XXH64 of the labels (without `__name__`), or the number that a collision was mapped to. */
+  /**
+   * The XXH64 hash of the labels without `__name__`, or a substitute value if that hash collides
+   * with another stream's.
+   */
   readonly fingerprint: bigint;
-  /** The number that `StreamNumbering` caches here, shared by equal streams; 0 if unassigned. */
+  /**
+   * A small integer ID that `StreamNumbering` caches here. Equal streams get the same one; 0 means
+   * unassigned.
+   */
   cachedNumber?: number;
 }
 

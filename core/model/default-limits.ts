@@ -1,4 +1,7 @@
-/** The default per-tenant limits. */
+/**
+ * The default per-tenant limits. limits.ts describes the fields; for most of them, 0 means
+ * unlimited.
+ */
 import type { Limits } from "./limits.ts";
 
 /** The OTLP resource attributes that become stream labels by default. */

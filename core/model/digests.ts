@@ -7,7 +7,10 @@ export interface Digests {
   /** The width of a cell, a power of two. Cell c starts at c × widthMs. */
   readonly widthMs: number;
   readonly firstCell: number;
-  /** Prefix sums: for each cell boundary, the two halves of the digest of all earlier cells. */
+  /**
+   * Running totals: `sums[2i]` and `sums[2i + 1]` are the two halves of the digest of the first i
+   * cells.
+   */
   readonly sums: Int32Array;
 }
 

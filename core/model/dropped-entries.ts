@@ -1,11 +1,14 @@
-/** The entries that a tail drops for a slow client: a bounded list, and a count of the rest. */
+/**
+ * Records the entries that a live tail drops for a slow client. They are listed individually up to
+ * a limit. Further ones are "unlisted", and only counted.
+ */
 export class DroppedEntries<T> {
-  readonly #listedMax: number;
+  readonly #maxListed: number;
   #listed: T[] = [];
   #unlisted = 0;
 
-  constructor(listedMax: number) {
-    this.#listedMax = listedMax;
+  constructor(maxListed: number) {
+    this.#maxListed = maxListed;
   }
 
   get isEmpty(): boolean {
@@ -13,7 +16,7 @@ export class DroppedEntries<T> {
   }
 
   add(drop: T): void {
-    if (this.#listed.length < this.#listedMax) this.#listed.push(drop);
+    if (this.#listed.length < this.#maxListed) this.#listed.push(drop);
     else this.#unlisted++;
   }
 

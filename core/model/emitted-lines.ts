@@ -1,7 +1,7 @@
 /**
- * Remembers the lines that a read has emitted, so that a following read that overlaps it at one
- * timestamp can skip them. Occurrences are counted, because a log may contain identical lines: each
- * emitted line suppresses only one repeat.
+ * Remembers which lines have been emitted, so that the next read can skip them when it resumes at
+ * the same timestamp. Occurrences are counted because a log may contain identical lines: a line
+ * that was emitted twice is skipped twice.
  */
 export class EmittedLines {
   readonly #counts = new Map<string, number>();

@@ -58,6 +58,7 @@ export class Unavailable extends Error {
 
 /** Concurrent work has left too little memory for an allocation. */
 export class MemoryExhausted extends Unavailable {
+  /** The size of the allocation that failed, in bytes. */
   readonly wanted: number;
 
   constructor(wanted: number) {

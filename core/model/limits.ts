@@ -54,7 +54,9 @@ export interface Limits {
   readonly maxQueryParallelism: number;
   /** The number of queriers that may serve the tenant; 0 means all. */
   readonly maxQueriersPerTenant: number;
-  /** The index gateways that serve the tenant; 0 means the replication factor. */
+  /**
+   * The number of index gateways that serve the tenant; 0 means as many as the replication factor.
+   */
   readonly indexGatewayShardSize: number;
   readonly tsdbMaxQueryParallelism: number;
   /** The target bytes per shard. Larger queries are sharded; 0 disables sharding. */
@@ -65,7 +67,7 @@ export interface Limits {
   readonly maxConcurrentTailRequests: number;
   readonly maxEntriesLimitPerQuery: number;
   readonly maxChunksPerQuery: number;
-  /** The days before today whose index is preloaded; 0 means none. */
+  /** The number of past days whose index is preloaded; 0 means none. */
   readonly queryReadyIndexDays: number;
   readonly queryTimeoutMs: number;
   readonly splitQueriesByIntervalMs: number;
@@ -77,7 +79,7 @@ export interface Limits {
   /** Label and series results are cached in splits of this length. */
   readonly splitMetadataQueriesByIntervalMs: number;
   readonly maxQueryBytesRead: number;
-  /** The limit for one split of `splitQueriesByIntervalMs` at a querier. */
+  /** The most bytes that a querier may read for one time split of a query. */
   readonly maxQuerierBytesRead: number;
   readonly volumeEnabled: boolean;
   readonly volumeMaxSeries: number;

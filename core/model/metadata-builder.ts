@@ -1,6 +1,9 @@
 import type { MetadataColumn } from "./block.ts";
 
-/** Builds the structured metadata of a block, row by row. */
+/**
+ * Builds a block's structured metadata column. Call `add` for each of a row's pairs, and then
+ * `endRow`. MetadataColumn in block.ts describes the layout.
+ */
 export class MetadataBuilder {
   readonly #symbols = new Map<string, number>();
   readonly #firsts = [0];

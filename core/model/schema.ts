@@ -23,8 +23,9 @@ export interface SchemaPeriod {
   /** The number of row shards in a BoltDB index; 16 by default. */
   readonly rowShards?: number;
   /**
-   * For a BoltDB period: where earlier releases, which lacked BoltDB support, indexed its late
-   * lines.
+   * Set only for a BoltDB period. Earlier lokits releases could not write BoltDB, so they indexed
+   * lines that arrived late for such a period in separate TSDB tables. Those tables are named with
+   * `indexPrefix`, and use the settings of the TSDB period `home`.
    */
   readonly late?: { readonly indexPrefix: string; readonly home: SchemaPeriod };
 }
@@ -35,8 +36,8 @@ export type Schema = readonly SchemaPeriod[];
 export const DAY_MS = 86_400_000;
 
 /**
- * Returns the half-open time range of a period. The first is unbounded in the past, because a line
- * older than the whole schema is acknowledged and must have a table.
+ * Returns a period's time range, [fromMs, endMs). The first period has no lower bound, because
+ * lines older than the whole schema are still accepted and need an index table.
  */
 export function periodRange(schema: Schema, index: number): { fromMs: number; endMs: number } {
   return {

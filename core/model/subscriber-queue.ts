@@ -7,7 +7,7 @@ import { DroppedEntries } from "./dropped-entries.ts";
 
 const MAX_QUEUED_BYTES = 8 << 20;
 /** The number of dropped entries that are listed individually. Further ones are only counted. */
-const MAX_DROPS = 50_000;
+const MAX_LISTED_DROPS = 50_000;
 
 interface Dropped {
   readonly stream: StreamId;
@@ -17,7 +17,7 @@ interface Dropped {
 export class SubscriberQueue {
   #rows: StreamBlock[] = [];
   #bytes = 0;
-  readonly #dropped = new DroppedEntries<Dropped>(MAX_DROPS);
+  readonly #dropped = new DroppedEntries<Dropped>(MAX_LISTED_DROPS);
   #wake: (() => void) | undefined;
 
   /** `bytes` is the memory that the rows retain. */
@@ -31,7 +31,10 @@ export class SubscriberQueue {
     this.#wake?.();
   }
 
-  /** Drains the queue without waiting. Both lists may be empty. */
+  /**
+   * Drains the queue without waiting. Both lists may be empty. `droppedMore` counts the dropped
+   * entries beyond those listed in `dropped`.
+   */
   take(): { rows: StreamBlock[]; dropped: Dropped[]; droppedMore: number } {
     const { listed: dropped, unlistedCount: droppedMore } = this.#dropped.take();
     const batch = { rows: this.#rows, dropped, droppedMore };

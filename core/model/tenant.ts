@@ -38,8 +38,8 @@ const MAX_FOLDER_NAME = 255;
 const LITERAL = /^[ -.0-[\]-~]+$/;
 
 /**
- * Accepts an id literally, including `a|b`, as Loki 2.9.1 does without multi-tenant queries. Throws
- * BadRequest if it is not a safe folder name.
+ * Validates an ID without treating `|` as a separator: `a|b` is one tenant, as in Loki 2.9.1 with
+ * multi-tenant queries off. Throws BadRequest if the ID is not a safe folder name.
  */
 export function literalTenant(id: string): Tenant {
   if (id === "." || id === ".." || !LITERAL.test(id)) throw new BadRequest("invalid tenant ID");

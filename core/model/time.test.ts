@@ -11,7 +11,7 @@ const TIMES: readonly (readonly [bigint, string])[] = [
   [1_700_000_001_000_000_000n, "2023-11-14T22:13:21Z"],
 ];
 
-test("printNanos() writes RFC 3339 without trailing zeros, regardless of its cached second", () => {
+test("printNanos() writes RFC 3339 without trailing zeros, whichever time it formatted before", () => {
   for (const [previous] of TIMES) {
     for (const [time, text] of TIMES) {
       printNanos(previous);

@@ -47,7 +47,10 @@ const COARSER_UNITS = [
   ["microseconds", 1000n],
 ] as const;
 
-/** Returns a hint if a very old timestamp would be recent in a coarser unit; otherwise "". */
+/**
+ * Returns a hint for an error message if `time` seems to be in the wrong unit, and otherwise "".
+ * For example, 1700000000 is in 1970 as nanoseconds, but recent as seconds.
+ */
 export function unitHint(time: bigint, now: bigint): string {
   const isRecent = (ns: bigint) => ns > now - 20n * YEAR_NS && ns < now + YEAR_NS;
   const unit = COARSER_UNITS.find(([, factor]) => isRecent(time * factor))?.[0];

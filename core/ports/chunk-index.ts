@@ -77,8 +77,9 @@ export interface RowGroup {
   /** A superset of the rows that have this metadata pair. */
   searchMetadata(name: string, value: string, access: IndexAccess): Promise<RowSet>;
   /**
-   * A superset of the rows whose line has a `\uXXXX` escape of one of `A-Z a-z 0-9 _ . : -`. Only
-   * there can a parsed value contain a run of those characters that the line does not.
+   * Returns a superset of the rows whose line has a `\uXXXX` escape for one of `A-Z a-z 0-9 _ . :
+   * -`. A text search can miss parsed values in those rows: `"\u0061bc"` parses to `abc`, which is
+   * not in the line.
    */
   escapedRows(access: IndexAccess): Promise<RowSet>;
 }
@@ -92,10 +93,11 @@ export interface Timestamps {
 /** One unsigned integer per row. */
 export type Codes = Uint8Array | Uint16Array | Uint32Array;
 
-/** The row has no value. */
+/** The column code for a row that has no value. */
 export const ABSENT = 0;
-/** The index does not know the row's value, or whether it has one. */
+/** The column code for a row whose value, if it has one, is not in the index. */
 export const UNKNOWN = 1;
+/** The lowest column code that stands for a value. Codes 0 and 1 are reserved above. */
 export const FIRST_VALUE = 2;
 
 /**

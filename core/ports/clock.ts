@@ -14,7 +14,7 @@ export interface Clock {
    * 0 lets due timers and ready sockets run first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
-  /** Absent in simulations, and where requests must not wait in a shared queue. */
+  /** Absent in simulations and in the serverless worker, whose requests must not share a queue. */
   readonly scheduler?: Scheduler;
 }
 
@@ -29,7 +29,7 @@ export interface Job {
 
 /** Shares the event loop's time among jobs. Callers use it through a `Pacer`. */
 export interface Scheduler {
-  /** Whether this iteration of the loop has used its time slice, whichever jobs ran in it. */
+  /** Whether the jobs in the current event loop iteration have together used up its time slice. */
   isSliceOver(ticksMs: number): boolean;
   /** Resolves when the job is granted a slice. */
   yield(job: Job): Promise<void>;

@@ -10,7 +10,10 @@ const NAMES = Object.keys(ENCODINGS) as EncodingName[];
 const EMPTY_OUTPUT_ENCODINGS: readonly EncodingName[] = ["none", "snappy", "zstd"];
 
 export interface ContractOptions {
-  /** The encodings that this implementation compresses: all by default. All are decompressed. */
+  /**
+   * The encodings that this implementation can compress, and that are therefore tested. The default
+   * is all.
+   */
   readonly writes?: readonly EncodingName[];
   /**
    * Encodings without a checksum, for which a runtime may return partial output from truncated
@@ -70,7 +73,7 @@ export function codecsContract(
       }
     });
 
-    test(`${name}: ${encoding} throws no error but Corrupt for damaged input`, async () => {
+    test(`${name}: ${encoding} throws only Corrupt errors for damaged input`, async () => {
       const compressed = await codecs.compress(encodingId, samples().short);
       for (let bit = 0; bit < 8 * compressed.length; bit++) {
         const damaged = compressed.slice();

@@ -19,6 +19,7 @@ export type Counts = TopValues | FieldCounts | LineCounts;
 export interface TopValues {
   /** The number of lines that have the field. */
   readonly lines: number;
+  /** The number of distinct values of the field. */
   readonly distinct: number;
   readonly values: readonly { readonly value: string; readonly lines: number }[];
 }
@@ -45,6 +46,7 @@ export interface LineCounts {
 }
 
 export interface CountSeries {
+  /** The value of the request's `by` label. */
   readonly value: string;
   readonly level: string;
   /** Pairs of a step's start in Unix milliseconds and its number of lines. */

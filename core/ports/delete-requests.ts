@@ -16,7 +16,10 @@ import type { Tenant } from "../model/tenant.ts";
 export type RewrittenRequest = DeleteRequest & { readonly receipt: DeleteReceipt };
 
 export interface DeleteRequests extends DeleteRequestList {
-  /** Records that a part's chunks are replaced, at `receipt.processedMs`. The first record is kept. */
+  /**
+   * Records that a part's chunks were rewritten at `receipt.processedMs`. Later calls for the same
+   * part are ignored.
+   */
   markRewritten(request: DeleteRequest, receipt: DeleteReceipt): Promise<void>;
 
   rewritten(tenant?: Tenant): Promise<RewrittenRequest[]>;
@@ -25,7 +28,7 @@ export interface DeleteRequests extends DeleteRequestList {
   isCancelled(request: DeleteRequest): Promise<boolean>;
 }
 
-/** The subset of the interface that a node's local store also implements. */
+/** The basic operations, which both the bucket store and a node's SQLite store implement. */
 export interface DeleteRequestList {
   /** Durably stores the parts of a new request. Rejects with BadRequest if the id exists. */
   add(parts: readonly DeleteRequest[]): Promise<void>;

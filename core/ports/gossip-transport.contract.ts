@@ -6,12 +6,19 @@ import type { GossipStream, GossipTransport } from "./gossip-transport.ts";
 
 export type OpenTransport = () => Promise<GossipTransport & { readonly address: string }>;
 
-/** `sizeMax` is the size in bytes of the largest packet that is reliably delivered. */
-export function gossipTransportContract(name: string, open: OpenTransport, sizeMax: number): void {
+/**
+ * Registers the tests. `maxPacketBytes` is the size of the largest packet that is reliably
+ * delivered.
+ */
+export function gossipTransportContract(
+  name: string,
+  open: OpenTransport,
+  maxPacketBytes: number,
+): void {
   test(`${name} delivers packets intact, with the sender's address`, async () => {
     const sender = await open();
     const receiver = await open();
-    for (const size of [1, sizeMax]) {
+    for (const size of [1, maxPacketBytes]) {
       const received = new Promise<[string, Uint8Array]>((resolve) => {
         receiver.listen({ packet: (...packet) => resolve(packet), stream: () => {} });
       });

@@ -13,8 +13,8 @@ export interface ListenOptions {
   /** The maximum size of a request body in bytes. */
   readonly bodyBytesMax: number;
   /**
-   * Timeouts for an idle connection, and for a client that stops reading a response. 0 disables
-   * one.
+   * `idleMs` is the timeout for an idle connection, and `writeMs` for a client that stops reading a
+   * response. 0 disables a timeout.
    */
   readonly idleMs?: number;
   readonly writeMs?: number;
@@ -39,6 +39,7 @@ export interface ServerSocket {
   ping(): void;
   /** With ABNORMAL_CLOSURE, drops the connection without a close frame. */
   close(code: number, reason: string): void;
+  /** Aborts when the connection closes. */
   readonly gone: AbortSignal;
 }
 
@@ -71,7 +72,10 @@ export const ABNORMAL_CLOSURE = 1006;
 /** The bytes buffered for a client before `send` applies backpressure. */
 export const MAX_SEND_BUFFER_BYTES = 1 << 20;
 
-/** The limit on a request's URL and headers, as in Go and Loki. Grafana sends queries by GET. */
+/**
+ * The limit on a request's URL and headers, as in Loki. It must be large, because Grafana sends
+ * whole queries in the URL.
+ */
 export const MAX_HEAD_BYTES = 1 << 20;
 
 /** The limit on incoming WebSocket frames, which are ignored anyway. */

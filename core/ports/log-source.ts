@@ -15,6 +15,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type { ChunkIndex, ChunkKey } from "./chunk-index.ts";
 import type { Encoding } from "./codecs.ts";
 
+/** A request to a source: which streams and time range to read, plus optional hints. */
 export interface Select {
   readonly tenant: Tenant;
   /** A stream must satisfy all matchers. An empty list selects every stream. */
@@ -30,7 +31,10 @@ export interface Select {
   readonly wholeKb?: boolean;
   /** Only chunks in uploaded index files; ingesters count the rest. */
   readonly uploadedOnly?: boolean;
-  /** A source may leave out a line unless it contains one literal of each list. */
+  /**
+   * A filter hint. The query needs only lines that contain at least one literal from every list, so
+   * a source may omit the rest. `[["a", "b"], ["c"]]` means (a or b) and c.
+   */
   readonly literals?: readonly (readonly string[])[];
   /**
    * Returns the query's encoded pipeline, so that a remote source can omit the rows that it would
@@ -48,14 +52,20 @@ export interface Select {
   readonly allowsPushdown?: boolean;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
-  /** Blocks are invalid once this lease has ended. Without one they stay valid. */
+  /**
+   * The returned blocks may use pooled buffers, and are valid only until this lease ends. Without a
+   * lease, they stay valid.
+   */
   readonly loan?: ReadLease;
 }
 
 export interface LogSource {
   /** The matching streams that may have entries in the range, with their spans, in any order. */
   streams(select: Select): Promise<StreamSpans[]>;
-  /** Sorted label names of matching series (matchers may be empty). Bounds are inclusive here. */
+  /**
+   * Returns the sorted label names of the matching streams. For this method, `select.through` is
+   * inclusive.
+   */
   labelNames(select: Select): Promise<string[]>;
   /** Sorted values of one label. */
   labelValues(select: Select, name: string): Promise<string[]>;
@@ -129,7 +139,10 @@ export interface RemoteSpan extends BaseSpan {
   readonly slice?: number | undefined;
   /** Digests for detecting duplicate spans; undefined if unavailable. */
   readonly digests?: (() => Promise<Digests | undefined>) | undefined;
-  /** The process that can aggregate these lines in place, and its number for their stream. */
+  /**
+   * Lets a query aggregate these lines remotely instead of fetching them. `stream` is the number by
+   * which `reader` knows their stream.
+   */
   readonly pushdown?: { readonly reader: RemoteReader; readonly stream: number } | undefined;
 }
 
@@ -165,7 +178,10 @@ export function isFilling(span: Span): boolean {
 
 /** A snapshot of another process's lines, taken when it listed their spans. Failures are ReaderLost. */
 export interface RemoteReader {
-  /** Partially aggregates these windows. core/query/engine/exchange/pushdown.ts encodes the plan and decodes the result. */
+  /**
+   * Runs a partial aggregation over the windows in the remote process. `work` is the encoded plan;
+   * core/query/engine/exchange/pushdown.ts encodes it and decodes the result.
+   */
   collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array>;
   /** A span of all lines in the window; `bytes` is their estimated size. */
   windowSpan(window: StreamWindow, bytes: number): RemoteSpan;

@@ -58,8 +58,8 @@ export interface ObjectInfo {
 export interface GetOptions extends CallOptions {
   readonly range?: { readonly offset: number; readonly size: number };
   /**
-   * The object is referenced and should exist, so an eventually consistent store is retried on a
-   * miss.
+   * Set if something else, such as an index, names this object, so that it should exist. A miss is
+   * then retried, in case the store is eventually consistent.
    */
   readonly named?: boolean;
   /** Requests the bytes in shared memory, for a worker thread, if that needs no extra copy. */

@@ -1,7 +1,8 @@
 /** The memory of this process, as reported by the runtime and the operating system. */
 export interface ProcessMemory {
   /**
-   * The available bytes: the smallest of the cgroup limit, the address space and physical memory.
+   * The most bytes that the process may use: the smallest of the cgroup limit, the address space
+   * limit and physical memory.
    */
   readonly limit: number;
   /** The bytes in use now. */

@@ -7,7 +7,8 @@ import type { Tenant } from "../model/tenant.ts";
 
 export interface Pusher {
   /**
-   * Set if the rows are never read after the push settles, so their buffers can be reused at once.
+   * Set if this pusher never reads the rows after `push` settles, so that the caller can reuse
+   * their buffers at once.
    */
   readonly returnsRows?: true;
   /**

@@ -102,7 +102,10 @@ export type QueryRequest = (RangeRequest | InstantRequest) & QueryHints;
 
 /** Options that accompany a query, mostly from request headers. */
 export interface QueryHints {
-  /** Over the series limit, return the first series with a warning instead of an error. */
+  /**
+   * If the series limit is exceeded, return the series up to the limit with a warning, instead of
+   * an error.
+   */
   readonly partialSeries?: boolean;
   /** The query that this one was split from. Limits on time and bytes apply to the whole. */
   readonly pieceOf?: { readonly query: string; readonly start: bigint; readonly end: bigint };
@@ -131,14 +134,15 @@ export interface RangeRequest {
   readonly limit: number;
   readonly direction: Direction;
   /**
-   * Resumes a log query after this cursor and requests the next one; "" starts from the beginning.
+   * Enables pagination of a log query. It is "" for the first page, and then the previous page's
+   * `cursor`.
    */
   readonly cursor?: string;
   /** Context lines of the same stream before and after each match. */
   readonly around?: ContextSize;
 }
 
-/** `limit` may be infinite. */
+/** A request to stream log lines. Its `limit` may be Infinity. */
 export type LinesRequest = RangeRequest & Pick<QueryHints, "tags">;
 
 /**

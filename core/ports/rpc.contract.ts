@@ -14,7 +14,7 @@ import {
 export interface RpcTestNetwork extends RpcDialer {
   /** Listens at an address that the transport chooses. */
   listen(handlers: RpcHandlers): Promise<RpcListener>;
-  /** Advances time. */
+  /** Lets `ms` milliseconds pass, on the real or the simulated clock. */
   pass(ms: number): Promise<void>;
   close(): Promise<void>;
 }

@@ -105,7 +105,10 @@ export class RpcFailure extends Error {
   }
 }
 
-/** Users see this when a member hangs, so it must not read as if they had cancelled the query. */
+/**
+ * The error of calls that are in flight when their peer is closed. Users see it when a cluster
+ * member hangs, so its text must not suggest that they cancelled the query.
+ */
 export const PEER_CLOSED = new RpcFailure(
   RPC_CODES.unavailable,
   "the connection was closed: the member is unresponsive or no longer needed",

@@ -19,7 +19,7 @@ export interface RuleApi {
   alerts(tenant: Tenant, signal: AbortSignal): Promise<string>;
 }
 
-/** An empty list matches everything. */
+/** Selects the rules to return. An empty `files`, `groups` or `names` list matches everything. */
 export interface RuleFilter {
   readonly type: "alert" | "record" | undefined;
   readonly files: readonly string[];

@@ -17,7 +17,7 @@ export interface StreamRate {
 }
 
 export interface StreamRateSource {
-  /** Returns each stream that was pushed to since the previous call, once. */
+  /** Returns one rate for each stream that has received a push since the previous call. */
   streamRates(): Promise<readonly StreamRate[]>;
 }
 

@@ -5,7 +5,9 @@ export interface TailRequest {
   readonly query: string;
   /** The earliest timestamp of past entries to include, in Unix nanoseconds. */
   readonly start: bigint;
+  /** The maximum number of past entries to send before the live ones. */
   readonly limit: number;
+  /** How long live entries are held back before they are sent. */
   readonly delayMs: number;
 }
 

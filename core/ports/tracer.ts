@@ -16,6 +16,6 @@ export interface TraceSpan {
   /** 32 hex digits, for logging; undefined if the span is not sampled. */
   readonly traceId: string | undefined;
   set(name: string, value: string | number): void;
-  /** Only the fact of a failure is recorded, since an error message may contain a secret. */
+  /** Ends the span. A failure is recorded without its error message, which may contain a secret. */
   end(failed?: boolean): void;
 }

@@ -75,8 +75,8 @@ export class SimClock implements Clock {
   }
 
   /**
-   * Advances time. Each woken task runs until it waits for this clock or for real I/O. If it sleeps
-   * again within the span, it wakes again.
+   * Advances time by `ms`. Each woken task runs until it waits for this clock or for real I/O.
+   * Timers that it sets also fire, if they are due within those `ms`.
    */
   async advance(ms: number): Promise<void> {
     const end = this.#elapsedMs + ms;

@@ -11,7 +11,10 @@ import { Random } from "./random.ts";
 interface SimFile {
   bytes: Uint8Array<ArrayBuffer>;
   size: number;
-  /** The length that survives a power loss; undefined if even the directory entry may not. */
+  /**
+   * The number of bytes that are sure to survive a power loss. It is undefined if the file was
+   * never synced, and so may vanish entirely.
+   */
   synced: number | undefined;
 }
 
@@ -23,7 +26,7 @@ export class SimDisk implements WalDisk {
   readonly faults: Faults;
   readonly #capacity: number | undefined;
   /** Counts restarts, which invalidate open files. */
-  #boot = 0;
+  #bootCount = 0;
   #stopped = false;
 
   /** A write beyond `capacity` bytes stores what fits and then fails. */
@@ -35,7 +38,7 @@ export class SimDisk implements WalDisk {
 
   /** Simulates a crash and a restart. It also revives a disk that a fault has stopped. */
   crash(kind: "process" | "power"): void {
-    this.#boot++;
+    this.#bootCount++;
     this.#stopped = false;
     if (kind === "power") this.#losePower();
     this.#removed.clear();
@@ -43,7 +46,7 @@ export class SimDisk implements WalDisk {
   }
 
   async list(folder: string): Promise<string[]> {
-    this.#check("list", folder);
+    this.#throwIfFault("list", folder);
     const prefix = folder === "" ? "" : `${folder}/`;
     const names = new Set<string>();
     for (const path of this.#files.keys()) {
@@ -53,19 +56,19 @@ export class SimDisk implements WalDisk {
   }
 
   async size(path: string): Promise<number> {
-    this.#check("size", path);
+    this.#throwIfFault("size", path);
     return this.#files.get(path)?.size ?? 0;
   }
 
   async read(path: string, offset: number, size: number): Promise<Uint8Array> {
-    this.#check("read", path);
+    this.#throwIfFault("read", path);
     const file = this.#files.get(path);
     if (file === undefined) throw new Unavailable(`ENOENT: read ${path}`);
     return file.bytes.slice(offset, Math.min(file.size, offset + size));
   }
 
   async space(): Promise<{ total: number; free: number } | undefined> {
-    this.#check("space", "");
+    this.#throwIfFault("space", "");
     return this.#capacity === undefined ? undefined : { total: this.#capacity, free: this.#free };
   }
 
@@ -76,14 +79,14 @@ export class SimDisk implements WalDisk {
   }
 
   async append(path: string): Promise<WalFile> {
-    this.#check("append", path);
+    this.#throwIfFault("append", path);
     const file = this.#files.get(path) ?? { bytes: new Uint8Array(64), size: 0, synced: undefined };
     this.#files.set(path, file);
     return this.#open(path, file);
   }
 
   async rename(source: string, target: string): Promise<void> {
-    this.#check("rename", source);
+    this.#throwIfFault("rename", source);
     const moved = [...this.#files].filter(([path]) => isWithin(path, source));
     if (moved.length === 0) throw new Unavailable(`ENOENT: rename ${source}`);
     for (const [path, file] of moved) {
@@ -93,7 +96,7 @@ export class SimDisk implements WalDisk {
   }
 
   async remove(path: string): Promise<void> {
-    this.#check("remove", path);
+    this.#throwIfFault("remove", path);
     for (const [name, file] of this.#files) {
       if (!isWithin(name, path)) continue;
       this.#files.delete(name);
@@ -110,9 +113,9 @@ export class SimDisk implements WalDisk {
   }
 
   #open(path: string, file: SimFile): WalFile {
-    const boot = this.#boot;
+    const boot = this.#bootCount;
     const check = (op: string) => {
-      if (boot !== this.#boot) throw new Unavailable(`EBADF: ${op} ${path}`);
+      if (boot !== this.#bootCount) throw new Unavailable(`EBADF: ${op} ${path}`);
     };
     return {
       write: async (bytes) => {
@@ -132,7 +135,7 @@ export class SimDisk implements WalDisk {
       sync: async () => {
         check("sync");
         const size = file.size;
-        this.#check("sync", path);
+        this.#throwIfFault("sync", path);
         // Other tasks run during a sync, and their writes are not covered by it.
         await undefined;
         check("sync");
@@ -142,7 +145,7 @@ export class SimDisk implements WalDisk {
     };
   }
 
-  #check(op: string, path: string): void {
+  #throwIfFault(op: string, path: string): void {
     if (this.#stopped) throw stoppedError(op, path);
     const fault = this.faults.match(op, path);
     if (fault === undefined) return;

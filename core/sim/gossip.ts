@@ -1,4 +1,7 @@
-/** A simulated memberlist network. The link state is evaluated for each packet and each dial. */
+/**
+ * A simulated network for the memberlist gossip protocol. For each packet and dial, `link` says
+ * whether the path is "open", "silent" (traffic is lost) or "refused" (as by a closed port).
+ */
 import { Unavailable } from "../model/errors.ts";
 import type { GossipHandler, GossipStream, GossipTransport } from "../ports/gossip-transport.ts";
 import type { SimClock } from "./clock.ts";

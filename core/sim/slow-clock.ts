@@ -1,4 +1,7 @@
-/** A clock that advances on every read, to test yielding independently of the machine's speed. */
+/**
+ * A clock whose `ticksMs` advances on every read. Work then appears slow, so tests can check that
+ * it yields to the event loop, whatever the machine's speed.
+ */
 import { SimClock } from "./clock.ts";
 
 export class SlowClock extends SimClock {

@@ -41,14 +41,17 @@ export class MemoryObjectStore implements ObjectStore {
 
   async get(key: string, options: GetOptions = {}): Promise<Uint8Array | undefined> {
     options.signal?.throwIfAborted();
-    this.#check("get", key);
+    this.#throwIfFault("get", key);
     const stored = this.#objects.get(key);
     if (stored === undefined) return undefined;
     const { offset, size } = options.range ?? { offset: 0, size: stored.bytes.length };
     return stored.bytes.slice(offset, offset + size);
   }
 
-  /** A failed put leaves the old object, or the new one if the fault has `part: 1`. */
+  /**
+   * An injected fault normally leaves the object unchanged. With `part: 1`, the object is written
+   * and the call still fails, as if the response were lost.
+   */
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const fault = this.#matchFault("put", key);
@@ -62,7 +65,7 @@ export class MemoryObjectStore implements ObjectStore {
 
   async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
     options.signal?.throwIfAborted();
-    this.#check("list", prefix);
+    this.#throwIfFault("list", prefix);
     const keys = (this.#keys ??= [...this.#objects.keys()].sort(compareText));
     for (const key of keys) {
       options.signal?.throwIfAborted();
@@ -75,7 +78,7 @@ export class MemoryObjectStore implements ObjectStore {
 
   async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     options?.signal?.throwIfAborted();
-    this.#check("folders", prefix);
+    this.#throwIfFault("folders", prefix);
     const folders = new Set<string>();
     const objects: ObjectInfo[] = [];
     for (const key of [...this.#objects.keys()].sort(compareText)) {
@@ -89,11 +92,11 @@ export class MemoryObjectStore implements ObjectStore {
 
   async delete(key: string, options?: CallOptions): Promise<void> {
     options?.signal?.throwIfAborted();
-    this.#check("delete", key);
+    this.#throwIfFault("delete", key);
     if (this.#objects.delete(key)) this.#keys = undefined;
   }
 
-  #check(op: string, key: string): void {
+  #throwIfFault(op: string, key: string): void {
     const fault = this.#matchFault(op, key);
     if (fault !== undefined) throw faultError(fault, op, key);
   }

@@ -25,17 +25,17 @@ import { snappyDecodeBlock } from "../../core/lib/compress/snappy.ts";
 import { lineBytes } from "../../core/model/block.ts";
 import { Random } from "../../core/sim/random.ts";
 
-const number = (value: number) => ({ type: "string", default: String(value) }) as const;
+const numberOption = (value: number) => ({ type: "string", default: String(value) }) as const;
 const {
   values,
   positionals: [scenario = "follow"],
 } = parseArgs({
   allowPositionals: true,
   options: {
-    files: number(1000),
-    rate: number(50_000),
-    seconds: number(30),
-    mb: number(1000),
+    files: numberOption(1000),
+    rate: numberOption(50_000),
+    seconds: numberOption(30),
+    mb: numberOption(1000),
     stages: { type: "string", default: "" },
   },
 });
@@ -75,18 +75,18 @@ await inFolder(async (folder) => {
   const waitAndReport = async (what: string, condition: () => boolean) => {
     while (!condition() && agent.exitCode === null) await Bun.sleep(20);
     const [user, system] = readFileSync(`/proc/${agent.pid}/stat`, "utf8").split(" ").slice(13);
-    const kb = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${agent.pid}/status`, "utf8"))![1];
+    const peakKb = /VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${agent.pid}/status`, "utf8"))![1];
     const seconds = ((performance.now() - startMs) / 1000).toFixed(1);
     console.log(
-      `${what}: ${seconds} s, processor ${(Number(user) + Number(system)) / 100} s, at most ${Math.round(Number(kb) * 0.001024)} MB`,
+      `${what}: ${seconds} s, processor ${(Number(user) + Number(system)) / 100} s, at most ${Math.round(Number(peakKb) * 0.001024)} MB`,
     );
   };
   try {
-    // Every file is found before the first is read.
+    // The agent discovers all files before it reads any, so this measures the discovery.
     await waitAndReport(`first lines of ${paths.length} files`, () => received.lines > 0);
     if (scenario === "follow") await appendAtRate(paths);
-    const all = `${written.lines} lines, ${Math.round(written.bytes / 1e6)} MB`;
-    await waitAndReport(all, () =>
+    const totals = `${written.lines} lines, ${Math.round(written.bytes / 1e6)} MB`;
+    await waitAndReport(totals, () =>
       scenario === "line" ? received.bytes >= written.bytes : received.lines >= written.lines,
     );
     if (scenario === "find")

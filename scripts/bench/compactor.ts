@@ -64,16 +64,16 @@ if (values.work !== undefined) await runScenario(positionals[0]!, values.work);
 else await main();
 
 async function main(): Promise<void> {
-  for (const kind of positionals.length > 0 ? positionals : ["compact", "retention"]) {
+  for (const scenario of positionals.length > 0 ? positionals : ["compact", "retention"]) {
     const folder = values.keep ?? mkdtempSync(join(tmpdir(), "lokits-bench-"));
-    const bucket = join(folder, kind);
+    const bucket = join(folder, scenario);
     try {
-      if (!existsSync(bucket)) await (kind === "compact" ? fillCompact : fillRetention)(bucket);
+      if (!existsSync(bucket)) await (scenario === "compact" ? fillCompact : fillRetention)(bucket);
       // Run on a copy, so that a bucket saved with --keep can be reused.
       const copy = `${bucket}-copy`;
       rmSync(copy, { recursive: true, force: true });
       spawnSync("cp", ["-r", bucket, copy]);
-      const args = [import.meta.filename, kind, "--work", copy];
+      const args = [import.meta.filename, scenario, "--work", copy];
       if (values.watch) args.push("--watch");
       spawnSync(process.execPath, args, { stdio: "inherit" });
       rmSync(copy, { recursive: true, force: true });
@@ -83,7 +83,7 @@ async function main(): Promise<void> {
   }
 }
 
-async function runScenario(kind: string, folder: string): Promise<void> {
+async function runScenario(scenario: string, folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const nowMs = Date.now();
   const options: PassOptions = {
@@ -108,11 +108,11 @@ async function runScenario(kind: string, folder: string): Promise<void> {
   };
   const before = readMemory();
   const { live, watch } = sampleHeap();
-  if (kind === "compact") {
+  if (scenario === "compact") {
     const { filesIn, filesOut, bytes, failures } = await runCompaction(options);
     if (failures.length > 0) throw failures[0]!.error;
     printTiming(
-      `compact: ${filesIn} files of ${SERIES} series to ${filesOut} of ${mb(bytes)}`,
+      `compact: ${filesIn} files of ${SERIES} series to ${filesOut} of ${formatMib(bytes)}`,
       nowMs,
     );
   } else {
@@ -129,7 +129,7 @@ async function runScenario(kind: string, folder: string): Promise<void> {
   clearInterval(watch);
   const { peak } = readMemory();
   console.log(
-    `memory: ${mb(peak)} at most, ${mb(before.now)} of it before the work, ${mb(live.bytes)} of it live at most`,
+    `memory: ${formatMib(peak)} at most, ${formatMib(before.now)} of it before the work, ${formatMib(live.bytes)} of it live at most`,
   );
 }
 
@@ -141,7 +141,9 @@ function sampleHeap() {
     const { heapUsed, external } = process.memoryUsage();
     live.bytes = Math.max(live.bytes, heapUsed + external);
     if (!values.watch || count++ % 10 > 0) return;
-    console.log(`  ${mb(readMemory().now)}, of it live ${mb(heapUsed)} + ${mb(external)}`);
+    console.log(
+      `  ${formatMib(readMemory().now)}, of it live ${formatMib(heapUsed)} + ${formatMib(external)}`,
+    );
   }, 200);
   return { live, watch };
 }
@@ -161,10 +163,14 @@ function readMemory(): { now: number; peak: number } {
   return { now: readField("VmRSS"), peak: readField("VmHWM") };
 }
 
-function mb(bytes: number): string {
+function formatMib(bytes: number): string {
   return `${(bytes / 2 ** 20).toFixed(0)} MiB`;
 }
 
+/**
+ * Returns a series. `labels` includes the tenant label, as in an ingester's index file, and `own`
+ * does not.
+ */
 function createSeries(number: number) {
   const labels = createLabels({
     app: `app-${number % 200}`,
@@ -193,7 +199,7 @@ async function fillCompact(folder: string): Promise<void> {
   for (let index = 0; index < files; index++) {
     // Building every file from scratch would take nearly an hour, so the previous file is reused
     // with new chunk times and checksums.
-    moveChunks(file, Math.floor(DAY_MS / (files + 1)), random);
+    shiftChunkTimes(file, Math.floor(DAY_MS / (files + 1)), random);
     const stored = gzipSync(file, { level: 1 });
     await store.put(`index/index_19658/${1_698_000_000 + index}-ingester-0.tsdb.gz`, stored);
   }
@@ -204,7 +210,7 @@ async function fillCompact(folder: string): Promise<void> {
  * new checksum. Each series is aligned to 16 bytes and holds its size, an 8-byte fingerprint, its
  * label references, its chunk count, the chunk (start time first, checksum last) and a CRC.
  */
-function moveChunks(file: Uint8Array, byMs: number, random: Random): void {
+function shiftChunkTimes(file: Uint8Array, byMs: number, random: Random): void {
   const { toc } = readToc(file);
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   const cursor = new ByteCursor(file, Math.ceil(toc.series / 16) * 16);

@@ -7,6 +7,7 @@ import { CorpusRandom } from "./corpus-random.ts";
 export interface CorpusOptions {
   readonly seed: number;
   readonly lines: number;
+  /** The number of pods per app. Each pod is one stream. */
   readonly pods: number;
   /** Seconds from the first line to the last. */
   readonly span: number;
@@ -28,8 +29,8 @@ export function* corpus({ seed, lines, pods, span }: CorpusOptions): Generator<C
     Array.from({ length: pods }, (_, pod) => ({ app, labels: generateLabels(random, app, pod) })),
   );
   for (let index = 0; index < lines; index++) {
-    const at = Math.floor(random.next() ** 1.5 * streams.length);
-    const { app, labels } = streams[Math.min(streams.length - 1, at)]!;
+    const streamIndex = Math.floor(random.next() ** 1.5 * streams.length);
+    const { app, labels } = streams[Math.min(streams.length - 1, streamIndex)]!;
     const ms = Math.floor(START_MS + (span * 1000 * index) / lines);
     const time = BigInt(ms) * 1_000_000n + BigInt(random.int(0, 999_999));
     yield { labels, time, line: LINE_GENERATORS[app]!(random, ms) };
@@ -111,7 +112,7 @@ function accessLine(random: CorpusRandom, ms: number): string {
   return `${address} - ${user} [${day}:${formatTimeOfDay(date)} +0000] "${request}" ${status} ${size} "-" "${agent}" ${seconds}`;
 }
 
-/** logfmt with quotes, doubled and missing values. */
+/** logfmt with escaped quotes, and sometimes a bare key or an empty value. */
 function logfmtLine(random: CorpusRandom, ms: number): string {
   let line = `ts=${new Date(ms).toISOString()} level=${random.level()} caller=auth.go:${random.int(10, 400)}`;
   line += ` msg="${random.pick(["token issued", "token refresh", "login failed: bad password", 'session \\"expired\\"'])}"`;

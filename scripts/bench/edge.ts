@@ -1,9 +1,11 @@
 /**
  * Measures the edge worker's heap and buffers in workerd during pushes, scheduled jobs and queries.
- * V8's inspector samples them whenever the worker waits. Garbage is included, and outside
- * Cloudflare no memory limit forces an earlier collection.
+ * V8's inspector samples them whenever the worker waits.
  *
- * bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
+ * The figures include garbage. Unlike on Cloudflare, no memory limit forces an early collection
+ * here.
+ *
+ * Usage: bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
  */
 import { parseArgs } from "node:util";
 import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/worker-harness.ts";
@@ -27,8 +29,8 @@ await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (wo
   await new Promise((opened) => inspector.addEventListener("open", opened));
   await measure(inspector, "start", () => worker.request("/ready"));
   await measure(inspector, "pushes", async () => {
-    for (let first = 0; first < lines; first += linesPerPush)
-      await worker.push(generateStreams(first));
+    for (let firstLine = 0; firstLine < lines; firstLine += linesPerPush)
+      await worker.push(generateStreams(firstLine));
   });
   while ([...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("lokits/pushes/")))
     await measure(inspector, "a round", () => worker.trigger("store"));
@@ -42,21 +44,22 @@ await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (wo
   inspector.close();
 }).finally(() => s3.close());
 
-function generateStreams(first: number): JsonStream[] {
+function generateStreams(firstLine: number): JsonStream[] {
   const apps = 20;
   return Array.from({ length: apps }, (_, app) => ({
     stream: { app: `app-${app}` },
     values: Array.from({ length: linesPerPush / apps }, (_, row) => {
-      const count = first + row * apps + app;
-      const line = `level=info status=${200 + (count % 7)} trace=${Bun.hash(`${count}`).toString(16)} path=/orders/${count} msg=`;
+      const lineNumber = firstLine + row * apps + app;
+      const line = `level=info status=${200 + (lineNumber % 7)} trace=${Bun.hash(`${lineNumber}`).toString(16)} path=/orders/${lineNumber} msg=`;
       return [
-        `${startMs + Math.floor((2_900_000 * count) / lines)}000000`,
+        `${startMs + Math.floor((2_900_000 * lineNumber) / lines)}000000`,
         line.padEnd(LINE_BYTES, "served"),
       ] as const;
     }),
   }));
 }
 
+/** Runs `work` and prints the worker's lowest and highest memory use, and the elapsed time. */
 async function measure(
   inspector: WebSocket,
   name: string,

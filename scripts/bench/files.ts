@@ -1,7 +1,9 @@
 /**
- * Benchmarks searching and counting 100 MB of text against `rg`, `zgrep` and `lnav -n`, if
- * installed. Prints the best wall and CPU time of several runs, excluding start-up, and peak
- * memory. Options: `--runs N`, `--keep`.
+ * Compares lokits with `rg`, `zgrep` and `lnav -n` on 100 MB of text. Prints peak memory and the
+ * best wall and CPU time of several runs. The start-up time of lokits is measured on a tiny file
+ * and subtracted.
+ *
+ * Usage: bun scripts/bench/files.ts [--runs N] [--keep]
  */
 
 import {
@@ -45,7 +47,7 @@ Bun.spawnSync([process.execPath, import.meta.path, "--write", folder]);
 
 // Like npx, this runs the bundle if it is up to date.
 const buildCommand = (...args: string[]) => [bun(), program(["query"]), "query", ...args, "-q"];
-const COUNT = "sum by (level) (count_over_time({} | logfmt [1m]))";
+const COUNT_QUERY = "sum by (level) (count_over_time({} | logfmt [1m]))";
 const CASES: readonly (readonly [
   name: string,
   ours: (path: string) => string[],
@@ -71,7 +73,7 @@ const CASES: readonly (readonly [
   ],
   [
     "lines by level and minute",
-    (path) => buildCommand(COUNT, path, "-o", "jsonl"),
+    (path) => buildCommand(COUNT_QUERY, path, "-o", "jsonl"),
     ["lnav", "-n", "-c", ";select log_level, count(*) from all_logs group by log_level", log!],
   ],
 ];
@@ -79,17 +81,18 @@ const CASES: readonly (readonly [
 console.log("| search | lokits: wall, CPU, memory | compared with |\n|---|---|---|");
 for (const [name, ours, peer] of CASES) {
   const path = name.endsWith("gzip") ? compressed! : log!;
-  const start = measure(ours(small!));
+  const startup = measure(ours(small!));
   const whole = measure(ours(path));
-  const net = { ...whole!, wall: whole!.wall - start!.wall, cpu: whole!.cpu - start!.cpu };
+  const net = { ...whole!, wall: whole!.wall - startup!.wall, cpu: whole!.cpu - startup!.cpu };
   const other = measure(peer);
   console.log(
-    `| ${name} | ${print(net)} | ${other === undefined ? "not installed" : `${peer[0]}: ${print(other)}`} |`,
+    `| ${name} | ${formatMeasurement(net)} | ${other === undefined ? "not installed" : `${peer[0]}: ${formatMeasurement(other)}`} |`,
   );
 }
 if (values.keep) console.log(`files kept in ${folder}`);
 else rmSync(folder, { recursive: true });
 
+/** Times are in seconds, and `memory` is the peak resident size. */
 interface Measurement {
   readonly wall: number;
   readonly cpu: number;
@@ -120,7 +123,7 @@ function runIfInstalled(command: string, args: string[]) {
   return Bun.spawnSync([command, ...args], { stdin: "ignore", stdout: "ignore", stderr: "ignore" });
 }
 
-function print({ wall, cpu, memory }: Measurement): string {
+function formatMeasurement({ wall, cpu, memory }: Measurement): string {
   return `${wall.toFixed(2)} s, ${cpu.toFixed(2)} s, ${memory.toFixed(0)} MB`;
 }
 

@@ -1,6 +1,8 @@
 /**
- * Compares the heap usage of an open index file with its estimated size, which `open_files_bytes`
- * limits, after each step that grows it: `bun scripts/bench/index-memory.ts [series]`.
+ * Compares the real heap usage of an open index file with the estimate that counts toward
+ * `open_files_bytes`. Lookups make the file grow in memory, so both are printed after each one.
+ *
+ * Usage: bun scripts/bench/index-memory.ts [series]
  */
 import { heapStats } from "bun:jsc";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";
@@ -10,20 +12,20 @@ import { OpenIndex } from "../../core/storage/store/index/open-index.ts";
 import { IndexReader } from "../../core/storage/tsdb/reader.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 
-const [series = 50_000] = process.argv.slice(2).map(Number);
+const [seriesCount = 50_000] = process.argv.slice(2).map(Number);
 const EVERYTHING = { tenant: SINGLE_TENANT, matchers: [], fromMs: 0, throughMs: 1e13 };
 const STEPS: Readonly<Record<string, (file: OpenIndex) => void>> = {
   opened: () => {},
   "values asked": (file) => void file.reader.labelValues("pod"),
-  "series asked": find,
-  "asked again": find,
+  "series asked": findAllSeries,
+  "asked again": findAllSeries,
 };
 
 // Warm up first, so that compiled code is not attributed to the file.
 const warmUpFile = open(buildIndexFile(1000));
 for (const step of Object.values(STEPS)) step(warmUpFile);
 
-const bytes = buildIndexFile(series);
+const bytes = buildIndexFile(seriesCount);
 const before = measureHeap();
 const file = open(bytes);
 for (const [name, step] of Object.entries(STEPS)) {
@@ -32,7 +34,7 @@ for (const [name, step] of Object.entries(STEPS)) {
   console.log(`${name}: ${usedBytes} bytes held, ${file.bytes} counted`);
 }
 
-function find(index: OpenIndex): void {
+function findAllSeries(index: OpenIndex): void {
   index.find(EVERYTHING, []);
 }
 

@@ -38,23 +38,26 @@ function encodePush(entries: readonly CorpusEntry[]): Uint8Array {
     const text = printLabels(createLabels(labels));
     let stream = streams.get(text);
     if (stream === undefined) streams.set(text, (stream = new ProtoWriter().string(1, text)));
-    const stamp = new ProtoWriter().int64(1, time / 1_000_000_000n).int64(2, time % 1_000_000_000n);
-    stream.message(2, new ProtoWriter().message(1, stamp).string(2, line));
+    const timestamp = new ProtoWriter()
+      .int64(1, time / 1_000_000_000n)
+      .int64(2, time % 1_000_000_000n);
+    stream.message(2, new ProtoWriter().message(1, timestamp).string(2, line));
   }
   const body = new ProtoWriter();
   for (const stream of streams.values()) body.message(1, stream);
   return body.take();
 }
 
+/** Sends a protobuf push body, and retries while the server is busy. */
 export async function post(url: string, body: Uint8Array<ArrayBuffer>): Promise<void> {
   const headers = { "Content-Type": "application/x-protobuf" };
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     const response = await fetch(url, { method: "POST", headers, body });
     const text = await response.text();
     if (response.ok) return;
     const isBusy = response.status === 429 || response.status >= 500;
-    if (!isBusy || tries === MAX_ATTEMPTS)
+    if (!isBusy || attempt === MAX_ATTEMPTS)
       throw new Error(`push: ${response.status} ${text.slice(0, 200)}`);
-    await new Promise((resolve) => setTimeout(resolve, 50 * tries));
+    await new Promise((resolve) => setTimeout(resolve, 50 * attempt));
   }
 }

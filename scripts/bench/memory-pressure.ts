@@ -20,8 +20,8 @@ const { values } = parseArgs({
   },
 });
 const PUSHES = 100;
-const STREAMS = 40;
-const LINES = 50;
+const STREAMS_PER_PUSH = 40;
+const LINES_PER_STREAM = 50;
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-hungry-"));
 const flags = [
@@ -34,9 +34,9 @@ const flags = [
 // Disable heap statistics, because collecting them blocks the event loop and would delay `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
 const { url, child, samples } = await startMonitoredServer(folder, flags, values["address-kib"]);
-const begin = Date.now() - 3_600_000;
+const firstLineMs = Date.now() - 3_600_000;
 for (let index = 0; index < PUSHES; index++) await push(index);
-const before = peakMb();
+const peakMbBefore = peakMb();
 const latencies: number[] = [];
 const done = new AbortController();
 const polling = pollReadiness();
@@ -45,7 +45,7 @@ const responses = await Promise.all(Array.from({ length: Number(values.queries) 
 done.abort();
 await polling;
 const blockedMs = samples.map(({ busyMs }) => busyMs);
-console.log(`memory at most ${before} MB before, ${peakMb()} MB after`);
+console.log(`memory at most ${peakMbBefore} MB before, ${peakMb()} MB after`);
 console.log(
   `/ready ${formatPercentiles(latencies)}; event loop blocked ${formatPercentiles(blockedMs)} of CPU time`,
 );
@@ -57,12 +57,12 @@ rmSync(folder, { recursive: true, force: true });
 process.exit(isAlive ? 0 : 1);
 
 async function push(index: number): Promise<void> {
-  const streams = Array.from({ length: STREAMS }, (_, stream) => ({
-    stream: { app: "hungry", pod: `pod-${stream * LINES + (index % LINES)}` },
-    values: Array.from({ length: LINES }, (_, line) => {
+  const streams = Array.from({ length: STREAMS_PER_PUSH }, (_, stream) => ({
+    stream: { app: "hungry", pod: `pod-${stream * LINES_PER_STREAM + (index % LINES_PER_STREAM)}` },
+    values: Array.from({ length: LINES_PER_STREAM }, (_, line) => {
       const id = `${index}-${stream}-${line}`;
       const msg = `order ${id} `.repeat(8);
-      return [`${begin + 30_000 * index + line}000000`, JSON.stringify({ id, msg, n: line })];
+      return [`${firstLineMs + 30_000 * index + line}000000`, JSON.stringify({ id, msg, n: line })];
     }),
   }));
   const response = await fetch(`${url}/loki/api/v1/push`, {
@@ -75,7 +75,7 @@ async function push(index: number): Promise<void> {
 
 async function runQuery(): Promise<string> {
   const query = 'sum by (id, msg) (count_over_time({app="hungry"} | json [1h]))';
-  const times = { start: `${begin / 1000}`, end: `${Date.now() / 1000}`, step: "60" };
+  const times = { start: `${firstLineMs / 1000}`, end: `${Date.now() / 1000}`, step: "60" };
   const response = await fetch(
     `${url}/loki/api/v1/query_range?${new URLSearchParams({ query, ...times })}`,
   );

@@ -17,27 +17,28 @@ import { median } from "./statistics.ts";
 import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
 const { values } = parseArgs({ options: { records: { type: "string", default: "400000" } } });
-const BODY_RECORDS = 4000;
+const RECORDS_PER_BODY = 4000;
 const CONNECTIONS = 2;
 const RUNS = 5;
 const FLAGS = ["-server.http-listen-port=0", ...NO_RATE_LIMITS];
-const ALL = '{service_name=~"shop-.+"}';
+const ALL_SERVICES = '{service_name=~"shop-.+"}';
 
 const fromMs = Date.now() - 300_000;
-const bodies = Array.from({ length: Math.ceil(Number(values.records) / BODY_RECORDS) }, (_, at) =>
-  encodeOtlpRequest(at * BODY_RECORDS, BODY_RECORDS, fromMs),
+const bodies = Array.from(
+  { length: Math.ceil(Number(values.records) / RECORDS_PER_BODY) },
+  (_, at) => encodeOtlpRequest(at * RECORDS_PER_BODY, RECORDS_PER_BODY, fromMs),
 );
-const records = bodies.length * BODY_RECORDS;
+const records = bodies.length * RECORDS_PER_BODY;
 /** Each row has a name, a query and the expected line count. */
 const QUERIES = [
-  ["one trace", `${ALL} | trace_id="${getTraceId(records >> 1)}"`, 4],
-  ["the newest 1,000", ALL, 1000],
-  ["counts by route", `sum by (http_route) (count_over_time(${ALL} [1h]))`, records],
+  ["one trace", `${ALL_SERVICES} | trace_id="${getTraceId(records >> 1)}"`, 4],
+  ["the newest 1,000", ALL_SERVICES, 1000],
+  ["counts by route", `sum by (http_route) (count_over_time(${ALL_SERVICES} [1h]))`, records],
 ] as const;
 
 process.env["SOAK_NO_HEAP"] = "1";
 const folder = mkdtempSync(join(tmpdir(), "lokits-metadata-"));
-const stolen = createStealMeter();
+const readStealTime = createStealMeter();
 let server = await startMonitoredServer(folder, FLAGS);
 try {
   const { pid } = server.child;
@@ -56,7 +57,7 @@ try {
       `${name}: ${median(times.slice(1)).toFixed(0)} ms, at first ${times[0]!.toFixed(0)}`,
     );
   }
-  console.log(formatStealTime(stolen()));
+  console.log(formatStealTime(readStealTime()));
 } finally {
   server.child.kill("SIGKILL");
   await once(server.child, "exit");

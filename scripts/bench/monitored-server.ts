@@ -45,8 +45,8 @@ export async function startMonitoredServer(
     join(root, "scripts/bench/soak-watch.ts"),
     join(root, "cmd/lokits.ts"),
   ];
-  const limited = ["-c", `ulimit -v ${addressKib}; exec "$@"`, "sh", process.execPath];
-  const child = spawn("sh", [...limited, ...program, "serve", ...flags], {
+  const ulimitArgs = ["-c", `ulimit -v ${addressKib}; exec "$@"`, "sh", process.execPath];
+  const child = spawn("sh", [...ulimitArgs, ...program, "serve", ...flags], {
     cwd,
     env: { ...SERVER_ENGINE, ...process.env },
     stdio: ["ignore", "ignore", "pipe", "ipc"],
@@ -98,8 +98,8 @@ function residentMb({ pid }: ChildProcess): number | undefined {
 }
 
 /**
- * Compares the last fifth of the samples after warm-up with the first fifth. Prints the ratios and
- * returns that of resident memory.
+ * Prints memory and event loop statistics, ignoring the first `warmSeconds`. Returns the growth of
+ * resident memory: the mean of the last fifth of the samples divided by that of the first fifth.
  */
 export function reportMemoryGrowth(samples: readonly Sample[], warmSeconds: number): number {
   const warm = samples.filter(({ second }) => second >= warmSeconds);

@@ -13,12 +13,12 @@ const RESOURCE_ATTRIBUTES = [
 ];
 
 /** Returns a unique, random-looking hex string. */
-const id = (number: number) =>
+const hexId = (number: number) =>
   (Math.imul(number + 1, 0x9e3779b1) >>> 0).toString(16).padStart(8, "0");
 
 /** Four consecutive records share a trace. */
 export function getTraceId(record: number): string {
-  return id(record >> 2).repeat(4);
+  return hexId(record >> 2).repeat(4);
 }
 
 /**
@@ -35,7 +35,7 @@ export function encodeOtlpRequest(
   for (let service = 0; service < SERVICES; service++) {
     const resource = new ProtoWriter().message(1, attribute("service.name", `shop-${service}`));
     for (const name of RESOURCE_ATTRIBUTES)
-      resource.message(1, attribute(name, `${name}-${id(service)}`));
+      resource.message(1, attribute(name, `${name}-${hexId(service)}`));
     const scope = new ProtoWriter().message(1, new ProtoWriter().string(1, "shop.orders"));
     for (let at = 0; at < perService; at++)
       scope.message(2, encodeRecord(first + service * perService + at, fromMs));
@@ -44,9 +44,13 @@ export function encodeOtlpRequest(
   return request.take();
 }
 
+/**
+ * Encodes a `LogRecord`. Its fields are 1 time, 11 observed time, 2 and 3 severity, 5 body, 6
+ * attributes, 9 trace ID and 10 span ID.
+ */
 function encodeRecord(number: number, fromMs: number): ProtoWriter {
   const time = BigInt(fromMs) * 1_000_000n + BigInt(number) * 1000n;
-  const line = `order ${id(number)} shipped to customer ${number % 977} in ${number % 131} ms`;
+  const line = `order ${hexId(number)} shipped to customer ${number % 977} in ${number % 131} ms`;
   return new ProtoWriter()
     .fixed64(1, time)
     .fixed64(11, time + 5n)
@@ -57,7 +61,7 @@ function encodeRecord(number: number, fromMs: number): ProtoWriter {
     .message(6, attribute("http.route", `/api/v1/${number % 20}`))
     .message(6, attribute("thread.name", `worker-${number % 7}`))
     .bytes(9, fromHex(getTraceId(number)))
-    .bytes(10, fromHex(id(number).repeat(2)));
+    .bytes(10, fromHex(hexId(number).repeat(2)));
 }
 
 function attribute(name: string, text: string): ProtoWriter {

@@ -17,7 +17,7 @@ const BLOCK_LINES = 1000;
 const randomInt = (low: number, high: number) => low + Math.floor(Math.random() * (high - low));
 const pick = (...words: readonly string[]) => words[randomInt(0, words.length)]!;
 
-const KINDS: Readonly<Record<string, () => string>> = {
+const LINE_GENERATORS: Readonly<Record<string, () => string>> = {
   logfmt: () =>
     `level=${pick("info", "warn", "error")} ts=2023-10-28T06:00:${randomInt(10, 59)}Z caller=main.go:${randomInt(1, 900)} msg="request ${pick("served", "refused", "queued")}" user=${pick("ann", "bob", "eve")} took=${randomInt(1, 900)}ms status=${randomInt(200, 504)}`,
   json: () =>
@@ -32,11 +32,14 @@ const KINDS: Readonly<Record<string, () => string>> = {
     ).join(" "),
 };
 
-for (const [kind, line] of Object.entries(KINDS)) {
+for (const [format, generateLine] of Object.entries(LINE_GENERATORS)) {
   const blocks: Block[] = [];
   for (let done = 0; done < LINES; done += BLOCK_LINES) {
     blocks.push(
-      createBlock(Array.from({ length: BLOCK_LINES }, line), START + BigInt(done) * 1_000_000n),
+      createBlock(
+        Array.from({ length: BLOCK_LINES }, generateLine),
+        START + BigInt(done) * 1_000_000n,
+      ),
     );
   }
   const bytes = blocks.reduce((sum, { text }) => sum + text.length, 0);
@@ -53,7 +56,7 @@ for (const [kind, line] of Object.entries(KINDS)) {
     stepMs: 3_600_000,
   });
   console.log(
-    `${kind.padEnd(16)} ${((1e6 * ms) / LINES).toFixed(0).padStart(6)} ns a line, ` +
+    `${format.padEnd(16)} ${((1e6 * ms) / LINES).toFixed(0).padStart(6)} ns a line, ` +
       `${(bytes / ms / 1000).toFixed(0)} MB/s, ${found.length} patterns, ${(store.bytes / 1024).toFixed(0)} KiB`,
   );
   for (const { pattern } of found.slice(0, 3)) console.log(`    ${pattern.slice(0, 150)}`);

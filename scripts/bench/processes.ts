@@ -54,7 +54,10 @@ export class Child {
   }
 }
 
-/** Returns the user and system CPU time that a process has used so far. */
+/**
+ * Returns the user and system CPU time that a process has used so far. Linux reports both in ticks
+ * of 10 ms.
+ */
 export function cpuMs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
   return (Number(fields[11]) + Number(fields[12])) * 10;
@@ -66,7 +69,7 @@ export function peakBytes(pid: number): number {
   return Number(/VmHWM:\s+(\d+)/.exec(status)![1]) * 1024;
 }
 
-/** Waits until a process has used less than a twentieth of a core for some seconds. */
+/** Waits until a process has used less than 5% of a core for IDLE_WINDOW_MS. */
 export async function waitUntilIdle(pid: number): Promise<void> {
   for (let waitedMs = 0; waitedMs < IDLE_TIMEOUT_MS; waitedMs += IDLE_WINDOW_MS) {
     const before = cpuMs(pid);

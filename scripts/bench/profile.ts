@@ -1,8 +1,8 @@
 /**
- * Where the time of one query goes: runs it again and again on this thread alone and writes a profile that speedscope, `go tool pprof`
- * and Grafana open as a flame graph. `npm run bench -- --keep` leaves a bucket to query.
+ * Profiles one query by running it repeatedly on a single thread. speedscope, `go tool pprof` and
+ * Grafana can show the result as a flame graph. `npm run bench -- --keep` leaves a bucket to query.
  *
- *   bun scripts/bench/profile.ts '{app="gateway"} |= "POST"' --store BUCKET [--seconds 5] [--out profile.pb.gz]
+ * Usage: bun scripts/bench/profile.ts QUERY --store BUCKET [--seconds 5] [--out profile.pb.gz]
  */
 import { writeFileSync } from "node:fs";
 import { parseArgs } from "node:util";
@@ -36,8 +36,8 @@ if (query === undefined || values.store === undefined)
 const location = { store: values.store, config: undefined, logger: NOOP_LOGGER, mustExist: true };
 const buckets = await openBuckets(location);
 const [tenant = "fake"] = await buckets.tenants();
-const owner = literalTenant(tenant);
-const { fromMs, throughMs } = await buckets.bounds(owner);
+const tenantId = literalTenant(tenant);
+const { fromMs, throughMs } = await buckets.bounds(tenantId);
 const request = {
   kind: "range",
   query,
@@ -56,14 +56,14 @@ const querier = new Querier({
   ...runtime,
   workers,
 });
-const never = new AbortController().signal;
-const runQuery = () => querier.prepare([owner], request).run(never);
+const neverAborted = new AbortController().signal;
+const runQuery = () => querier.prepare([tenantId], request).run(neverAborted);
 
 // A warm-up run keeps compilation and first reads out of the profile.
 await runQuery();
 const ms = 1000 * Number(values.seconds);
 const time = runtime.clock.now();
-const profiled = bunProfiler(runtime.clock).cpu(ms, never);
+const profiled = bunProfiler(runtime.clock).cpu(ms, neverAborted);
 const started = performance.now();
 let runs = 0;
 while (performance.now() - started < ms) {
@@ -83,20 +83,20 @@ const profile = encodePprof({
   period: { type: ["cpu", "nanoseconds"], value: period },
 });
 writeFileSync(values.out, gzipSync(profile));
-for (const line of hottest(stacks, 15)) console.log(line);
+for (const line of formatHottestFunctions(stacks, 15)) console.log(line);
 console.log(`${runs} runs of ${msPerRun.toFixed(1)} ms; written to ${values.out}`);
 
-/** The functions in which most of the time was spent, callees not counted. */
-function* hottest(all: readonly SampledStack[], count: number): Generator<string> {
-  const shares = new Map<string, number>();
+/** Yields a report line for each of the `count` functions with the most self time. */
+function* formatHottestFunctions(all: readonly SampledStack[], count: number): Generator<string> {
+  const samplesByFunction = new Map<string, number>();
   let sum = 0;
-  for (const { frames, count: seen } of all) {
+  for (const { frames, count: sampleCount } of all) {
     const [frame] = frames;
     const name = frame === undefined ? "?" : `${frame.name} ${frame.file}:${frame.line}`;
-    shares.set(name, (shares.get(name) ?? 0) + seen);
-    sum += seen;
+    samplesByFunction.set(name, (samplesByFunction.get(name) ?? 0) + sampleCount);
+    sum += sampleCount;
   }
-  const sorted = [...shares].toSorted((a, b) => b[1] - a[1]);
-  for (const [name, seen] of sorted.slice(0, count))
-    yield `${((100 * seen) / sum).toFixed(1).padStart(5)} %  ${name}`;
+  const sorted = [...samplesByFunction].toSorted((a, b) => b[1] - a[1]);
+  for (const [name, sampleCount] of sorted.slice(0, count))
+    yield `${((100 * sampleCount) / sum).toFixed(1).padStart(5)} %  ${name}`;
 }

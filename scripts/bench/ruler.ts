@@ -66,24 +66,24 @@ await inFolder((cwd) =>
 );
 
 function createGroup(index: number): object {
-  const lines = `{pod="${PODS[index % PODS.length]}"}${values.distinct ? ` != "id=${index}"` : ""}`;
+  const logQuery = `{pod="${PODS[index % PODS.length]}"}${values.distinct ? ` != "id=${index}"` : ""}`;
   const alert = (name: string, expr: string) => ({
     alert: `${name}${index}`,
     expr,
     annotations: { summary: "{{ $value | humanize }}" },
   });
   const rules = [
-    alert("Errors", `sum(count_over_time(${lines} |= "error" [5m])) > ${index}`),
+    alert("Errors", `sum(count_over_time(${logQuery} |= "error" [5m])) > ${index}`),
     alert(
       "Share",
-      `sum(rate(${lines} |~ "timeout|refused" [5m])) / sum(rate(${lines}[5m])) > ${index / 1000}`,
+      `sum(rate(${logQuery} |~ "timeout|refused" [5m])) / sum(rate(${logQuery}[5m])) > ${index / 1000}`,
     ),
     alert(
       "Fields",
-      `sum by (level) (count_over_time(${lines} | json | __error__="" [5m])) > ${index + 300}`,
+      `sum by (level) (count_over_time(${logQuery} | json | __error__="" [5m])) > ${index + 300}`,
     ),
-    alert("Silent", `absent_over_time(${lines}[5m])`),
-    { record: `pod:bytes${index}`, expr: `sum by (pod) (bytes_rate(${lines}[5m]))` },
+    alert("Silent", `absent_over_time(${logQuery}[5m])`),
+    { record: `pod:bytes${index}`, expr: `sum by (pod) (bytes_rate(${logQuery}[5m]))` },
   ];
   return { name: `group ${index}`, rules };
 }
@@ -106,12 +106,12 @@ async function measureRounds(server: RunningServer): Promise<void> {
     const beforeMs = cpuMs(pid);
     await sleep(60_000);
     const metrics = await (await fetch(`${server.url}/metrics`)).text();
-    const sum = (name: string) =>
+    const sumCounter = (name: string) =>
       [...metrics.matchAll(new RegExp(`^\\w+${name}_total\\{.* (\\d+)$`, "gm"))].reduce(
         (all, [, n]) => all + Number(n),
         0,
       );
-    const counts = `${sum("rule_evaluations")} evaluations, ${sum("evaluation_failures")} failed, ${sum("iterations_missed")} missed`;
+    const counts = `${sumCounter("rule_evaluations")} evaluations, ${sumCounter("evaluation_failures")} failed, ${sumCounter("iterations_missed")} missed`;
     console.log(
       `minute ${round}: ${cpuMs(pid) - beforeMs} ms of CPU, ${formatMemory(pid)}; so far ${counts}`,
     );

@@ -11,6 +11,7 @@ import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
 import { DEFAULT_MAX_REQUESTS } from "../../core/storage/objstore/open.ts";
 import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
 
+/** CPU milliseconds per request, keyed by the kind of request. */
 type Figures = Record<string, number>;
 
 const OBJECTS = 1000;
@@ -57,6 +58,7 @@ async function compare(): Promise<void> {
   }
 }
 
+/** Runs in the child process, where LOKITS_S3_CLIENT selects the driver. */
 async function measure(options: S3Options): Promise<Figures> {
   const figures: Figures = {};
   const time = async <T>(name: string, count: number, request: (index: number) => Promise<T>) => {
@@ -71,11 +73,11 @@ async function measure(options: S3Options): Promise<Figures> {
     await opened.get("object");
     return opened;
   });
-  const asQuery = { signal: new AbortController().signal, impatient: true };
+  const queryReadOptions = { signal: new AbortController().signal, impatient: true };
   const range = { offset: 100, size: 4000 };
-  await time("next 100 GETs", 100, () => store.get("object", asQuery));
-  await time("GET", OBJECTS, () => store.get("object", asQuery));
-  await time("ranged GET", OBJECTS, () => store.get("object", { ...asQuery, range }));
+  await time("next 100 GETs", 100, () => store.get("object", queryReadOptions));
+  await time("GET", OBJECTS, () => store.get("object", queryReadOptions));
+  await time("ranged GET", OBJECTS, () => store.get("object", { ...queryReadOptions, range }));
   await time("PUT", OBJECTS, (index) => store.put(`many/${index}`, bytes));
   await time("LIST of 1000", 5, () => Array.fromAsync(store.list("many/")));
   return figures;

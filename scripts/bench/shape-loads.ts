@@ -1,7 +1,7 @@
 /**
  * The workloads with which shapes.ts checks that the server scales linearly. Each "shape" is one
  * JSON push that is extreme in one respect, such as many streams, long lines or equal timestamps.
- * `size` is a scale factor, to which the bytes of the push are proportional.
+ * Doubling `size` roughly doubles the bytes of the push.
  */
 
 type StringMap = Readonly<Record<string, string>>;
@@ -31,24 +31,27 @@ const INTERVAL_NS = 1_000_000;
 const id = (index: number) => (Math.imul(index + 1, 0x9e3779b1) >>> 0).toString(16);
 /** Like `id`, but with letters only. */
 const word = (index: number) => id(index).replace(/\d/g, (digit) => "ghijklmnop"[Number(digit)]!);
-const many = <T>(count: number, of: (index: number) => T) =>
-  Array.from({ length: count }, (_, index) => of(index));
+const many = <T>(count: number, createItem: (index: number) => T) =>
+  Array.from({ length: count }, (_, index) => createItem(index));
 const generateFields = (count: number, from = 0): StringMap =>
   Object.fromEntries(many(count, (key) => [`k${from + key}`, id(key)]));
 const logfmt = (fields: StringMap) =>
   Object.entries(fields)
     .map((pair) => pair.join("="))
     .join(" ");
-const trace = (index: number) => ({ trace_id: id(index) });
-const stream = (index: number) => ({ pod: id(index) });
+const traceMetadata = (index: number) => ({ trace_id: id(index) });
+const podLabels = (index: number) => ({ pod: id(index) });
 
 export const SHAPES: Readonly<Record<string, Shape>> = {
   plain: { lines: LINES, line: () => ({}) },
-  traces: { lines: LINES, line: (index) => ({ metadata: trace(index) }) },
-  streams: { lines: LINES / 10, line: (index) => ({ labels: stream(index) }) },
+  traces: { lines: LINES, line: (index) => ({ metadata: traceMetadata(index) }) },
+  streams: { lines: LINES / 10, line: (index) => ({ labels: podLabels(index) }) },
   "streams-with-traces": {
     lines: LINES,
-    line: (index, size) => ({ labels: stream(index % (250 * size)), metadata: trace(index) }),
+    line: (index, size) => ({
+      labels: podLabels(index % (250 * size)),
+      metadata: traceMetadata(index),
+    }),
   },
   "label-names": { lines: LINES / 10, line: (index) => ({ labels: generateFields(1, index) }) },
   "metadata-names": { lines: LINES, line: (index) => ({ metadata: generateFields(1, index) }) },
@@ -88,19 +91,26 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   "one-moment": { lines: LINES, line: () => ({ at: 0 }) },
   "one-moment-traces": {
     lines: LINES,
-    line: (index) => ({ at: 0, line: "same", metadata: trace(index) }),
+    line: (index) => ({ at: 0, line: "same", metadata: traceMetadata(index) }),
   },
-  "one-moment-streams": { lines: LINES / 10, line: (index) => ({ at: 0, labels: stream(index) }) },
+  "one-moment-streams": {
+    lines: LINES / 10,
+    line: (index) => ({ at: 0, labels: podLabels(index) }),
+  },
   repeats: { lines: LINES, line: (index) => ({ at: index % 2, line: "same" }) },
   backward: { lines: LINES, line: (index, size) => ({ at: (LINES * size - index) * INTERVAL_NS }) },
   shuffled: {
     lines: LINES,
     line: (index, size) => ({
       at: ((index * 7919) % (LINES * size)) * INTERVAL_NS,
-      metadata: trace(index),
+      metadata: traceMetadata(index),
     }),
   },
-  scattered: { lines: LINES, isScattered: true, line: (index) => ({ metadata: trace(index) }) },
+  scattered: {
+    lines: LINES,
+    isScattered: true,
+    line: (index) => ({ metadata: traceMetadata(index) }),
+  },
 };
 
 /** The body of one push, with its first line at `fromMs`. */

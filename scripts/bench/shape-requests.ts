@@ -11,59 +11,62 @@ export interface ShapeRequest {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-const ALL = '{app="a"}';
-const range = (query: string): ShapeRequest => ({
+const SELECTOR = '{app="a"}';
+const rangeQuery = (query: string): ShapeRequest => ({
   path: "query_range",
   params: { query, limit: "5000", step: "10" },
 });
+/**
+ * A range query with a 25 ms step, so that each line falls into thousands of overlapping windows.
+ */
 const manySteps = (query: string): ShapeRequest => ({
   path: "query_range",
   params: { query, step: "0.025" },
 });
-const logs = (stages: string) => range(`${ALL} ${stages}`);
-const countOverTime = (stages: string) => `count_over_time(${ALL} ${stages} [1m])`;
-const route = (path: string): ShapeRequest => ({ path, params: { query: ALL, step: "10" } });
-const UNWRAPPED_DURATION = `${ALL} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
+const logQuery = (stages: string) => rangeQuery(`${SELECTOR} ${stages}`);
+const countOverTime = (stages: string) => `count_over_time(${SELECTOR} ${stages} [1m])`;
+const route = (path: string): ShapeRequest => ({ path, params: { query: SELECTOR, step: "10" } });
+const UNWRAPPED_DURATION = `${SELECTOR} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
 
 export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
-  lines: logs(""),
+  lines: logQuery(""),
   categorized: {
-    ...logs("| logfmt"),
+    ...logQuery("| logfmt"),
     headers: { "X-Loki-Response-Encoding-Flags": "categorize-labels" },
   },
-  needle: logs('|= "deadbeefcafe"'),
-  regex: logs('|~ "(?i)z+y [0-9]"'),
-  trace: logs('| trace_id="none"'),
-  json: logs("| json"),
-  logfmt: logs("| logfmt"),
-  "json filter": logs('| json | k1="none"'),
-  "logfmt filter": logs('| logfmt | k1="none"'),
-  formatted: logs(
+  needle: logQuery('|= "deadbeefcafe"'),
+  regex: logQuery('|~ "(?i)z+y [0-9]"'),
+  trace: logQuery('| trace_id="none"'),
+  json: logQuery("| json"),
+  logfmt: logQuery("| logfmt"),
+  "json filter": logQuery('| json | k1="none"'),
+  "logfmt filter": logQuery('| logfmt | k1="none"'),
+  formatted: logQuery(
     '| logfmt | line_format "{{.k1}} {{.user}}" | label_format b=k1 | drop k2 | keep b, app',
   ),
-  distinct: logs("| logfmt | distinct user"),
-  sorted: logs("| logfmt | sort by user desc | first 10"),
-  count: range(`sum(${countOverTime("")})`),
-  "count each": range(countOverTime("")),
-  "count parsed": range(`sum by (k1) (${countOverTime("| json | drop __error__")})`),
-  "top traces": range(`topk(5, sum by (trace_id, pod) (${countOverTime("")}))`),
-  without: range(`count(sum without (k1) (${countOverTime("| logfmt")}))`),
-  quantile: range(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
-  ratio: range(
+  distinct: logQuery("| logfmt | distinct user"),
+  sorted: logQuery("| logfmt | sort by user desc | first 10"),
+  count: rangeQuery(`sum(${countOverTime("")})`),
+  "count each": rangeQuery(countOverTime("")),
+  "count parsed": rangeQuery(`sum by (k1) (${countOverTime("| json | drop __error__")})`),
+  "top traces": rangeQuery(`topk(5, sum by (trace_id, pod) (${countOverTime("")}))`),
+  without: rangeQuery(`count(sum without (k1) (${countOverTime("| logfmt")}))`),
+  quantile: rangeQuery(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
+  ratio: rangeQuery(
     `sum(sum by (pod) (${countOverTime('|= "1"')}) / sum by (pod) (${countOverTime("")}))`,
   ),
   "wide quantile": manySteps(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
   "wide counter": manySteps(
-    `sum(rate_counter(${ALL} | logfmt took | keep took | unwrap duration(took) | __error__="" [1m]))`,
+    `sum(rate_counter(${SELECTOR} | logfmt took | keep took | unwrap duration(took) | __error__="" [1m]))`,
   ),
-  alternatives: logs(
+  alternatives: logQuery(
     `|~ "(?i)${Array.from({ length: 500 }, (_, at) => `${7919 * at}x`).join("|")}"`,
   ),
   labels: route("labels"),
   values: route("label/pod/values"),
-  series: { path: "series", params: { "match[]": ALL } },
+  series: { path: "series", params: { "match[]": SELECTOR } },
   stats: route("index/stats"),
-  volume: { path: "index/volume", params: { query: ALL, targetLabels: "pod" } },
+  volume: { path: "index/volume", params: { query: SELECTOR, targetLabels: "pod" } },
   histogram: route("histogram"),
   patterns: route("patterns"),
   "detected labels": route("detected_labels"),

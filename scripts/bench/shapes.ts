@@ -28,8 +28,8 @@ interface Step {
 
 const SCALE = 10;
 /**
- * A step fails if the larger load makes it this many times slower, unless it is still too short to
- * be significant.
+ * A step fails if the larger load makes it more than MAX_GROWTH times slower and it takes longer
+ * than MIN_SIGNIFICANT_MS.
  */
 const MAX_GROWTH = 25;
 const MIN_SIGNIFICANT_MS = 400;
@@ -53,14 +53,14 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
   const large = await measure(shape, SCALE);
   console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
   for (const [step, { ms, waitMs, status }] of large.steps) {
-    const before = small.steps.get(step)?.ms ?? Number.NaN;
+    const smallLoadMs = small.steps.get(step)?.ms ?? Number.NaN;
     // The push must succeed, or the later steps would measure an empty server.
-    const hasFailed = step === "push" ? status !== 204 : status === 0;
-    const isWrong = (ms > MIN_SIGNIFICANT_MS && ms > MAX_GROWTH * before) || hasFailed;
-    if (isWrong) process.exitCode = 1;
-    if (!isWrong && waitMs <= MAX_READY_LATENCY_MS && !values.all) continue;
-    const times = `${before.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${waitMs.toFixed(0)} ms`;
-    console.log(`  ${isWrong ? "!" : " "} ${step}: ${times}; status ${status}`);
+    const requestFailed = step === "push" ? status !== 204 : status === 0;
+    const stepFailed = (ms > MIN_SIGNIFICANT_MS && ms > MAX_GROWTH * smallLoadMs) || requestFailed;
+    if (stepFailed) process.exitCode = 1;
+    if (!stepFailed && waitMs <= MAX_READY_LATENCY_MS && !values.all) continue;
+    const times = `${smallLoadMs.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${waitMs.toFixed(0)} ms`;
+    console.log(`  ${stepFailed ? "!" : " "} ${step}: ${times}; status ${status}`);
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The query thread of soak-load.ts. It is separate so that time spent pushing is not counted as
- * server latency.
+ * The worker thread that sends and times the queries of soak-load.ts. On the pushing thread, the
+ * time spent pushing would count as server latency.
  */
 import { parentPort, workerData } from "node:worker_threads";
 
@@ -16,6 +16,7 @@ const WINDOW_SECONDS = 120;
 const READY_PAUSE_MS = 100;
 const QUERY_PAUSE_MS = 2000;
 
+/** The queries by name. `needle` searches all recent lines for text that does not occur. */
 const QUERIES: Readonly<Record<string, string>> = {
   needle: '{cluster="myeks"} |= "deadbeefcafe"',
   count: 'sum by (app) (count_over_time({cluster="myeks"}[1m]))',

@@ -15,17 +15,17 @@ const LINES = 2000;
 
 test("a restamped push body keeps its lines and a realistic compressed size", () => {
   const body = makeBodies(1, LINES)[0]!;
-  const wanted = [...corpus({ ...LOAD, lines: LINES })].map(({ line }) => line).sort();
+  const expectedLines = [...corpus({ ...LOAD, lines: LINES })].map(({ line }) => line).sort();
   for (const nowMs of [1_700_000_000_000, 1_800_000_123_999]) {
     const bytes = snappyDecodeBlock(restampBody(body, nowMs), body.size);
     const blocks = decodeProto(bytes).map(({ rows }) => rows);
     const lines = blocks.flatMap(({ text, starts, ends }) =>
       Array.from(starts, (start, row) => fromUtf8(text, start, ends[row]!)),
     );
-    assert.deepEqual(lines.sort(), wanted);
+    assert.deepEqual(lines.sort(), expectedLines);
     assert.deepEqual(
       blocks.flatMap(({ times }) => [...times]),
-      wanted.map((_, row) => BigInt(nowMs) * 1_000_000n + BigInt(row)),
+      expectedLines.map((_, row) => BigInt(nowMs) * 1_000_000n + BigInt(row)),
     );
     assert.ok(body.compressed.length < 1.3 * snappyEncodeBlock(bytes).length);
   }

@@ -31,21 +31,21 @@ export interface Body {
 
 /** Splits the corpus into consecutive push bodies. */
 export function makeBodies(count: number, lines: number): Body[] {
-  const all: Body[] = [];
+  const bodies: Body[] = [];
   let streams = new Map<string, ProtoWriter>();
-  let taken = 0;
+  let lineCount = 0;
   for (const { labels, line } of corpus({ ...LOAD, lines: count * lines })) {
     const text = printLabels(createLabels(labels));
     const stream = streams.get(text) ?? new ProtoWriter().string(1, text);
     streams.set(text, stream);
     stream.message(2, new ProtoWriter().bytes(1, TIME_PLACEHOLDER).string(2, line));
-    if (++taken % lines > 0) continue;
+    if (++lineCount % lines > 0) continue;
     const body = new ProtoWriter();
     for (const writer of streams.values()) body.message(1, writer);
-    all.push(compressWithLiteralTimes(body.take()));
+    bodies.push(compressWithLiteralTimes(body.take()));
     streams = new Map();
   }
-  return all;
+  return bodies;
 }
 
 /**
@@ -70,7 +70,10 @@ function writeVarint(bytes: Uint8Array, position: number, value: number): void {
   }
 }
 
-/** The maximum length of a snappy element here, so that every tag fits in one byte. */
+/**
+ * The longest snappy literal whose length fits in its one-byte tag. Copies are cut to the same
+ * length here.
+ */
 const MAX_ELEMENT_BYTES = 60;
 const TAG_COPY_2_BYTE_OFFSET = 2;
 
@@ -80,7 +83,7 @@ const TAG_COPY_2_BYTE_OFFSET = 2;
  * that bytes which are part of a timestamp, or copied from one, become literals.
  */
 function compressWithLiteralTimes(bytes: Uint8Array): Body {
-  const offsets = readCopyOffsets(snappyEncodeBlock(bytes));
+  const copyOffsets = readCopyOffsets(snappyEncodeBlock(bytes));
   const isTime = new Uint8Array(bytes.length);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const timestampStarts = new Set<number>();
@@ -92,15 +95,15 @@ function compressWithLiteralTimes(bytes: Uint8Array): Body {
     timestampStarts.add(position);
     isTime.fill(1, position, position + TIME_PLACEHOLDER.length);
   }
-  const offsetAt = (position: number) =>
-    isTime[position] || isTime[position - offsets[position]!] ? 0 : offsets[position]!;
+  const copyOffsetAt = (position: number) =>
+    isTime[position] || isTime[position - copyOffsets[position]!] ? 0 : copyOffsets[position]!;
   const out = new ByteWriter(bytes.length);
   const times: number[] = [];
   out.uvarint(bytes.length);
   for (let position = 0, end = 1; position < bytes.length; position = end++) {
-    const offset = offsetAt(position);
-    const last = Math.min(bytes.length, position + MAX_ELEMENT_BYTES);
-    while (end < last && offsetAt(end) === offset && !timestampStarts.has(end)) end++;
+    const offset = copyOffsetAt(position);
+    const maxEnd = Math.min(bytes.length, position + MAX_ELEMENT_BYTES);
+    while (end < maxEnd && copyOffsetAt(end) === offset && !timestampStarts.has(end)) end++;
     out.u8(((end - position - 1) << 2) | (offset === 0 ? 0 : TAG_COPY_2_BYTE_OFFSET));
     if (timestampStarts.has(position)) times.push(out.size);
     out.raw(offset === 0 ? bytes.subarray(position, end) : Uint8Array.of(offset, offset >> 8));
@@ -114,10 +117,10 @@ function compressWithLiteralTimes(bytes: Uint8Array): Body {
  */
 function readCopyOffsets(packed: Uint8Array): Uint16Array {
   const cursor = new ByteCursor(packed);
-  const offsets = new Uint16Array(cursor.uvarint());
+  const copyOffsets = new Uint16Array(cursor.uvarint());
   const readLittleEndian = (size: number) =>
     cursor.take(size).reduceRight((sum, byte) => 256 * sum + byte, 0);
-  for (let position = 0; position < offsets.length; ) {
+  for (let position = 0; position < copyOffsets.length; ) {
     const tag = cursor.u8();
     const kind = tag & 3;
     const rest = tag >> 2;
@@ -127,9 +130,13 @@ function readCopyOffsets(packed: Uint8Array): Uint16Array {
       cursor.skip(size);
       position += size;
     } else if (kind === TAG_COPY_2_BYTE_OFFSET)
-      offsets.fill(readLittleEndian(2), position, (position += rest + 1));
+      copyOffsets.fill(readLittleEndian(2), position, (position += rest + 1));
     else
-      offsets.fill(256 * (rest >> 3) + readLittleEndian(1), position, (position += (rest & 7) + 4));
+      copyOffsets.fill(
+        256 * (rest >> 3) + readLittleEndian(1),
+        position,
+        (position += (rest & 7) + 4),
+      );
   }
-  return offsets;
+  return copyOffsets;
 }

@@ -1,15 +1,17 @@
 /**
- * A soak test that pushes at half the server's peak rate while querying recent data, and checks
- * memory and latency.
+ * A soak test that pushes at half the server's peak rate while querying recent data.
  *
- * bun scripts/bench/soak-load.ts --seconds 1800
+ * Usage: bun scripts/bench/soak-load.ts --seconds 1800
  *
- * An idle server is polled as often as `/ready`, to show the machine's own latency. Stored data
- * takes about a third of the bytes sent, in the temporary folder. The first fifth of the run, at
- * most five minutes, is warm-up.
+ * An idle server is polled as often as `/ready`, to show the machine's own latency. The first fifth
+ * of the run, at most five minutes, is warm-up. The temporary folder needs room for about a third
+ * of the bytes sent.
  *
- * Exits with 1 if resident memory grows by over 5 %, `/ready` ever takes over 50 ms, the needle
- * query's p99 is over three times its median, or a request fails.
+ * Exits with 1 in any of these cases:
+ * - Resident memory grows by more than 5%.
+ * - `/ready` takes more than 50 ms.
+ * - The p99 of "needle", a search for absent text, is over three times its median.
+ * - A request fails.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -57,19 +59,19 @@ const { url, child, samples } = server;
 const idle = await startIdle();
 const stop = new AbortController();
 const failures = new Map<string, number>();
-const ready: number[] = [];
-const latencies: Record<string, number[]> = { "/ready": ready };
+const readyLatencies: number[] = [];
+const latencies: Record<string, number[]> = { "/ready": readyLatencies };
 const pushed = { bytes: 0, bodies: 0 };
 /** The target push rate in bytes per second. It is unlimited during calibration. */
 let rate = Number.POSITIVE_INFINITY;
 let began = performance.now();
 let scheduledBytes = 0;
 
-const work = Array.from({ length: CONNECTIONS }, push);
+const pushLoops = Array.from({ length: CONNECTIONS }, push);
 await Bun.sleep(1000 * CALIBRATION_SECONDS);
 const workerData = { url, idleUrl: idle.url };
 const queryThread = new Worker(new URL("./soak-asker.ts", import.meta.url), { workerData });
-queryThread.on("message", recordTiming).on("error", ({ message }) => fail(message));
+queryThread.on("message", recordTiming).on("error", ({ message }) => recordFailure(message));
 const peakRate = pushed.bytes / CALIBRATION_SECONDS;
 rate = peakRate / 2;
 server.begin();
@@ -77,19 +79,19 @@ server.begin();
 console.log(`takes ${megabytes(peakRate)} a second at most, gets half of that from now on`);
 const recentSteal = createStealMeter();
 const totalSteal = createStealMeter();
-for (let passed = 0; passed < seconds; ) {
-  const pause = Math.min(30, seconds - passed);
+for (let elapsedSeconds = 0; elapsedSeconds < seconds; ) {
+  const pause = Math.min(30, seconds - elapsedSeconds);
   await Bun.sleep(1000 * pause);
-  passed += pause;
+  elapsedSeconds += pause;
   const recent = samples.slice(-30);
   const rss = mean(recent.map(({ rss }) => rss));
   const late = recent.map(({ busyMs }) => busyMs);
   console.log(
-    `${passed} s: resident ${rss.toFixed(0)} MB, event loop blocked ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(ready)}; ${(100 * recentSteal()).toFixed(0)} % stolen`,
+    `${elapsedSeconds} s: resident ${rss.toFixed(0)} MB, event loop blocked ${Math.max(...late).toFixed(0)} ms at most, ${megabytes(pushed.bytes)} pushed; /ready ${formatPercentiles(readyLatencies)}; ${(100 * recentSteal()).toFixed(0)} % stolen`,
   );
 }
 stop.abort();
-await Promise.all([...work, queryThread.terminate()]);
+await Promise.all([...pushLoops, queryThread.terminate()]);
 const growth = reportMemoryGrowth(samples, WARM_SECONDS);
 for (const [name, times] of Object.entries(latencies))
   console.log(`${name}: ${formatPercentiles(times)}`);
@@ -109,7 +111,7 @@ await new Promise((done) => child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 const missedTarget =
   growth > MAX_MEMORY_GROWTH ||
-  quantile(ready, 1) > MAX_READY_LATENCY_MS ||
+  quantile(readyLatencies, 1) > MAX_READY_LATENCY_MS ||
   ratio > MAX_NEEDLE_P99_RATIO;
 process.exit(missedTarget || failures.size > 0 ? 1 : 0);
 
@@ -123,7 +125,7 @@ async function push(): Promise<void> {
       headers: { "Content-Type": "application/x-protobuf" },
       body: restampBody(next, Date.now()),
     });
-    if (response.status !== 204) fail(`push: ${response.status} ${await response.text()}`);
+    if (response.status !== 204) recordFailure(`push: ${response.status} ${await response.text()}`);
     pushed.bytes += next.size;
   }
 }
@@ -131,10 +133,10 @@ async function push(): Promise<void> {
 function recordTiming({ name, atMs, tookMs, status }: RequestTiming): void {
   const isWarm = atMs - performance.timeOrigin - began > 1000 * WARM_SECONDS;
   if (isWarm) (latencies[name] ??= []).push(tookMs);
-  if (status !== 200) fail(`${name}: ${status}`);
+  if (status !== 200) recordFailure(`${name}: ${status}`);
 }
 
-function fail(text: string): void {
+function recordFailure(text: string): void {
   const short = text.slice(0, 200);
   failures.set(short, (failures.get(short) ?? 0) + 1);
 }

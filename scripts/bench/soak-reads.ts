@@ -1,9 +1,9 @@
 /**
- * Queries while pushing at full speed, so that head buffers are reused during queries. Checks that
- * every returned line matches what was pushed at its timestamp, and that counts include all
- * acknowledged lines. Exits with 1 on a wrong result.
+ * Checks that queries stay correct while the ingester reuses its line buffers, by pushing at full
+ * speed during queries. Every returned line must match what was pushed at its timestamp, and counts
+ * must include all acknowledged lines. Exits with 1 on a wrong result.
  *
- * bun scripts/bench/soak-reads.ts --seconds 60
+ * Usage: bun scripts/bench/soak-reads.ts --seconds 60
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,7 +32,7 @@ interface ResultStream {
 const folder = mkdtempSync(join(tmpdir(), "lokits-reads-"));
 const server = await (await Lokits.open()).start({ folder });
 const untilMs = performance.now() + 1000 * Number(flags.seconds);
-const seen = { queries: 0, lines: 0, wrong: 0 };
+const totals = { queries: 0, lines: 0, wrong: 0 };
 /** The number of acknowledged lines per pod. */
 let acknowledged = 0;
 
@@ -60,9 +60,9 @@ try {
   rmSync(folder, { recursive: true, force: true });
 }
 console.log(
-  `${PODS * acknowledged} lines pushed beside ${seen.queries} queries, which returned ${seen.lines} lines; ${seen.wrong} wrong`,
+  `${PODS * acknowledged} lines pushed beside ${totals.queries} queries, which returned ${totals.lines} lines; ${totals.wrong} wrong`,
 );
-process.exit(seen.wrong > 0 || seen.lines === 0 ? 1 : 0);
+process.exit(totals.wrong > 0 || totals.lines === 0 ? 1 : 0);
 
 async function repeat(work: () => Promise<void>, pauseMs = 0): Promise<void> {
   while (performance.now() < untilMs && acknowledged + PUSH_LINES < MAX_LINES) {
@@ -71,21 +71,21 @@ async function repeat(work: () => Promise<void>, pauseMs = 0): Promise<void> {
   }
 }
 
-function formatLine(pod: number, number: number): string {
-  const kind = number % RARE_EVERY === 0 ? "rare" : "plain";
-  const hash = Bun.hash(`${pod}:${number}`).toString(16);
-  return `pod=${pod} n=${number} kind=${kind} h=${hash} ${"z".repeat(number % 200)}`;
+function formatLine(pod: number, lineNumber: number): string {
+  const kind = lineNumber % RARE_EVERY === 0 ? "rare" : "plain";
+  const hash = Bun.hash(`${pod}:${lineNumber}`).toString(16);
+  return `pod=${pod} n=${lineNumber} kind=${kind} h=${hash} ${"z".repeat(lineNumber % 200)}`;
 }
 
-function formatTimestamp(number: number): string {
-  return `${BigInt(FIRST_MS + number) * NS_PER_MS}`;
+function formatTimestamp(lineNumber: number): string {
+  return `${BigInt(FIRST_MS + lineNumber) * NS_PER_MS}`;
 }
 
 async function push(): Promise<void> {
   const numbers = Array.from({ length: PUSH_LINES }, (_, at) => acknowledged + at);
   const streams = Array.from({ length: PODS }, (_, pod) => ({
     stream: { app: "a", pod: `${pod}` },
-    values: numbers.map((number) => [formatTimestamp(number), formatLine(pod, number)]),
+    values: numbers.map((lineNumber) => [formatTimestamp(lineNumber), formatLine(pod, lineNumber)]),
   }));
   const response = await fetch(server.pushUrl, {
     method: "POST",
@@ -100,7 +100,7 @@ async function runQuery(parameters: Record<string, string>): Promise<readonly Re
   const search = new URLSearchParams({ end: formatTimestamp(MAX_LINES), ...parameters });
   const response = await fetch(server.pushUrl.replace(/push$/, `query_range?${search}`));
   if (!response.ok) throw new Error(`${parameters["query"]}: ${await response.text()}`);
-  seen.queries++;
+  totals.queries++;
   return ((await response.json()) as { data: { result: ResultStream[] } }).data.result;
 }
 
@@ -112,9 +112,9 @@ async function checkLines(stages: string): Promise<void> {
   });
   for (const { stream, values } of found) {
     for (const [time, line] of values) {
-      seen.lines++;
-      const number = Number(BigInt(time) / NS_PER_MS) - FIRST_MS;
-      if (line !== formatLine(Number(stream.pod), number))
+      totals.lines++;
+      const lineNumber = Number(BigInt(time) / NS_PER_MS) - FIRST_MS;
+      if (line !== formatLine(Number(stream.pod), lineNumber))
         reportMismatch(`${time}: ${JSON.stringify(line)}`);
     }
   }
@@ -132,5 +132,5 @@ async function checkCount(stages: string, inFlight = PUSH_LINES): Promise<void> 
 }
 
 function reportMismatch(text: string): void {
-  if (seen.wrong++ < 10) console.log(text);
+  if (totals.wrong++ < 10) console.log(text);
 }

@@ -19,11 +19,11 @@ export interface RuntimeSample {
 const TICK_MS = 10;
 const REPORT_INTERVAL_MS = 1000;
 /** Heap statistics block the event loop, so they are collected only for every fifth report. */
-const COUNT_EVERY = 5;
+const HEAP_SAMPLE_EVERY = 5;
 
 let maxLagMs = 0;
 let maxBusyMs = 0;
-let rounds = 0;
+let reportCount = 0;
 let heapSample = { heap: 0, extra: 0, objects: 0 };
 let lastTickMs = performance.now();
 let lastCpuMs = threadCpuMs();
@@ -37,7 +37,7 @@ setInterval(() => {
   lastCpuMs = cpuNowMs;
 }, TICK_MS).unref();
 setInterval(() => {
-  if (process.env["SOAK_NO_HEAP"] === undefined && rounds++ % COUNT_EVERY === 0) {
+  if (process.env["SOAK_NO_HEAP"] === undefined && reportCount++ % HEAP_SAMPLE_EVERY === 0) {
     const { heapSize, extraMemorySize, objectCount } = heapStats();
     heapSample = { heap: heapSize, extra: extraMemorySize, objects: objectCount };
     lastTickMs = performance.now();

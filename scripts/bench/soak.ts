@@ -2,12 +2,15 @@
  * A soak test with many pushing and tailing clients. It samples the server's resident memory, heap
  * and event loop lag.
  *
- * bun scripts/bench/soak.ts --pushers 200 --tails 50 --seconds 600
+ * Usage: bun scripts/bench/soak.ts --pushers 200 --tails 50 --seconds 600
  *
- * A flush every 20 seconds lets intended memory use (recent lines, and stored chunks until their
- * index is uploaded, otherwise after 15 minutes or 16 MB) level off within the first minute. Exits
- * with 1 if memory then grows by over 10 %, a pushed line is missing, or a tailed line is neither
- * delivered nor reported as dropped.
+ * The server normally keeps recent lines in memory for many minutes, which would look like a leak.
+ * The test therefore flushes every 20 seconds, so that memory levels off within the first minute.
+ *
+ * Exits with 1 in any of these cases:
+ * - Memory grows by more than 10% after the warm-up.
+ * - A pushed line is missing.
+ * - A tail neither delivers a line nor reports it as dropped.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -42,8 +45,12 @@ const WARM_SECONDS = Math.min(60, seconds / 5);
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 const stop = new AbortController();
 /**
- * `followed` counts the lines pushed to streams that are being tailed. Each must end up `tailed`
- * (delivered) or `dropped`. `refused` counts rejected pushes.
+ * Totals for the run. At the end, `followed` should equal `tailed + dropped`.
+ * - `pushed`: lines that the server accepted.
+ * - `refused`: push requests that it rejected.
+ * - `followed`: lines that the tails should receive.
+ * - `tailed`: lines that the tails did receive.
+ * - `dropped`: lines that the tails reported as dropped.
  */
 const counts = { pushed: 0, refused: 0, tailed: 0, dropped: 0, followed: 0 };
 const latencies: { ready: number[]; query: number[] } = { ready: [], query: [] };
@@ -57,27 +64,27 @@ const server = await startMonitoredServer(folder, [
   "-querier.max-concurrent-tail-requests=1000",
 ]);
 const { samples } = server;
-const readers = await Promise.all(
-  Array.from({ length: tails }, (_, index) => tail(server.url, index)),
+const tailSockets = await Promise.all(
+  Array.from({ length: tails }, (_, index) => openTail(server.url, index)),
 );
 server.begin();
 began = performance.now();
-const writers = Array.from({ length: pushers }, (_, index) => push(server.url, index));
+const pushLoops = Array.from({ length: pushers }, (_, index) => push(server.url, index));
 const pollers = [
   poll(`${server.url}/ready`, latencies.ready),
-  poll(smallQuery(server.url), latencies.query),
-  flush(server.url),
+  poll(smallQueryUrl(server.url), latencies.query),
+  flushPeriodically(server.url),
 ];
 while (performance.now() - began < seconds * 1000) {
   await Bun.sleep(1000);
   if (samples.length - reportedSamples >= 30) report();
 }
 stop.abort();
-await Promise.all([...writers, ...pollers]);
+await Promise.all([...pushLoops, ...pollers]);
 for (let waited = 0; counts.tailed + counts.dropped < counts.followed && waited < 50; waited++) {
   await Bun.sleep(100);
 }
-for (const socket of readers) socket.close();
+for (const socket of tailSockets) socket.close();
 report();
 const storedLines = await countLines(server.url);
 server.child.kill();
@@ -85,22 +92,24 @@ await new Promise((done) => server.child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 
 const growth = reportMemoryGrowth(samples, WARM_SECONDS);
-const unseen = counts.followed - counts.tailed - counts.dropped;
+const missingFromTails = counts.followed - counts.tailed - counts.dropped;
 console.log(
-  `${counts.pushed} lines pushed, ${storedLines} found, ${counts.refused} pushes refused; of ${counts.followed} followed lines ${counts.tailed} tailed, ${counts.dropped} dropped, ${unseen} unseen`,
+  `${counts.pushed} lines pushed, ${storedLines} found, ${counts.refused} pushes refused; of ${counts.followed} followed lines ${counts.tailed} tailed, ${counts.dropped} dropped, ${missingFromTails} unseen`,
 );
 console.log(
   `/ready ${formatPercentiles(latencies.ready)}; a small query ${formatPercentiles(latencies.query)} (clients share the processors)`,
 );
-process.exit(growth > MAX_MEMORY_GROWTH || storedLines !== counts.pushed || unseen > 0 ? 1 : 0);
+process.exit(
+  growth > MAX_MEMORY_GROWTH || storedLines !== counts.pushed || missingFromTails > 0 ? 1 : 0,
+);
 
 function report(): void {
   const recent = samples.slice(reportedSamples);
   reportedSamples = samples.length;
   const last = samples.at(-1);
-  const late = Math.max(0, ...recent.map(({ lateMs }) => lateMs));
+  const maxLagMs = Math.max(0, ...recent.map(({ lateMs }) => lateMs));
   console.log(
-    `${last?.second.toFixed(0)} s: resident ${mean(recent.map(({ rss }) => rss)).toFixed(0)} MB, heap ${mean(recent.map(({ heap }) => heap / MB)).toFixed(0)} MB, buffers ${mean(recent.map(({ extra }) => extra / MB)).toFixed(0)} MB, ${last?.objects} objects, timers at most ${late.toFixed(0)} ms late; ${counts.pushed} pushed, ${counts.tailed} tailed, ${counts.dropped} dropped`,
+    `${last?.second.toFixed(0)} s: resident ${mean(recent.map(({ rss }) => rss)).toFixed(0)} MB, heap ${mean(recent.map(({ heap }) => heap / MB)).toFixed(0)} MB, buffers ${mean(recent.map(({ extra }) => extra / MB)).toFixed(0)} MB, ${last?.objects} objects, timers at most ${maxLagMs.toFixed(0)} ms late; ${counts.pushed} pushed, ${counts.tailed} tailed, ${counts.dropped} dropped`,
   );
 }
 
@@ -129,7 +138,7 @@ async function push(url: string, index: number): Promise<void> {
 }
 
 /** Tails the stream of the pusher with this index, if there is one. */
-async function tail(url: string, index: number): Promise<WebSocket> {
+async function openTail(url: string, index: number): Promise<WebSocket> {
   const params = new URLSearchParams({ query: `{app="soak", pusher="${index}"}` });
   const socket = new WebSocket(`${url.replace("http", "ws")}/loki/api/v1/tail?${params}`);
   socket.onmessage = ({ data }) => {
@@ -160,7 +169,7 @@ async function poll(url: string, times: number[]): Promise<void> {
   }
 }
 
-async function flush(url: string): Promise<void> {
+async function flushPeriodically(url: string): Promise<void> {
   for (let wait = 0; !stop.signal.aborted; wait += 100) {
     await Bun.sleep(100);
     if (wait < FLUSH_EVERY_MS) continue;
@@ -170,7 +179,7 @@ async function flush(url: string): Promise<void> {
   }
 }
 
-function smallQuery(url: string): string {
+function smallQueryUrl(url: string): string {
   const params = new URLSearchParams({ query: '{app="soak", pusher="7"}', limit: "10" });
   return `${url}/loki/api/v1/query_range?${params}`;
 }

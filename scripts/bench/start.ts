@@ -25,20 +25,21 @@ console.log("started as      wall ms: least, median   processor ms: median");
 for (const [name, command] of LAUNCH_COMMANDS) {
   const rounds: { wall: number; processor: number }[] = [];
   for (let i = 0; i < Number(values.rounds); i++) rounds.push(await measureStartup(command));
-  const walls = rounds.map(({ wall }) => wall).sort((a, b) => a - b);
-  const processors = rounds.map(({ processor }) => processor).sort((a, b) => a - b);
-  const least = walls[0]!.toFixed().padStart(14);
+  const wallTimes = rounds.map(({ wall }) => wall).sort((a, b) => a - b);
+  const cpuTimes = rounds.map(({ processor }) => processor).sort((a, b) => a - b);
+  const least = wallTimes[0]!.toFixed().padStart(14);
   console.log(
-    `${name.padEnd(16)}${least}${formatMedian(walls).padStart(8)}${formatMedian(processors).padStart(24)}`,
+    `${name.padEnd(16)}${least}${formatMedian(wallTimes).padStart(8)}${formatMedian(cpuTimes).padStart(24)}`,
   );
 }
 
+/** Starts one server. Returns the `wall` time and the CPU (`processor`) time in milliseconds. */
 async function measureStartup([command, ...args]: readonly string[]) {
-  const home = mkdtempSync(join(tmpdir(), "lokits-start-"));
+  const workDir = mkdtempSync(join(tmpdir(), "lokits-start-"));
   const url = `http://127.0.0.1:${await freePort()}`;
   const flags = [`-server.http-listen-port=${new URL(url).port}`];
   const started = performance.now();
-  const options = { stdio: "ignore", cwd: home, detached: true } as const;
+  const options = { stdio: "ignore", cwd: workDir, detached: true } as const;
   const child = spawn(command!, [...args, ...flags], options);
   try {
     while (!(await isReady(url))) {
@@ -48,7 +49,7 @@ async function measureStartup([command, ...args]: readonly string[]) {
     return { wall: performance.now() - started, processor: readGroupCpuMs(child.pid!) };
   } finally {
     process.kill(-child.pid!, "SIGKILL");
-    rmSync(home, { recursive: true, force: true });
+    rmSync(workDir, { recursive: true, force: true });
   }
 }
 

@@ -1,6 +1,8 @@
 /**
- * Measures the memory of a small stream, including labels and indexes. It uses the real push path,
- * to expose strings that retain a whole request: `bun scripts/bench/stream-memory.ts [streams] [lines]`.
+ * Measures the ingester's memory per small stream, including labels and indexes. It uses the real
+ * push path, so it also reveals a label string that keeps its whole request in memory.
+ *
+ * Usage: bun scripts/bench/stream-memory.ts [streams] [lines]
  */
 import { heapStats } from "bun:jsc";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
@@ -19,18 +21,18 @@ const [streams = 50_000, lines = 1] = process.argv.slice(2).map(Number);
 const START = 1_700_000_000_000_000_000n;
 const STREAMS_PER_PUSH = 500;
 /** Streams pushed before measuring, so that compiled code is not counted. */
-const WARM_UP = 10_000;
-const COLLECTIONS = 5;
-const COLLECTION_MS = 30;
+const WARM_UP_STREAMS = 10_000;
+const GC_RUNS = 5;
+const GC_PAUSE_MS = 30;
 
-const bytes = await streamMemory();
+const bytes = await measureBytesPerStream();
 console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${streams} streams`);
 
 /**
  * Returns the allocator's bytes per stream, including memory that garbage collection could not
  * release.
  */
-async function streamMemory(): Promise<number> {
+async function measureBytesPerStream(): Promise<number> {
   const clock = new SimClock(START);
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
   const deps = { limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
@@ -50,10 +52,10 @@ async function streamMemory(): Promise<number> {
   async function push(first: number, end: number): Promise<void> {
     for (let line = 0; line < lines; line++) {
       for (let from = first; from < end; from += STREAMS_PER_PUSH) {
-        const bodies = Array.from({ length: STREAMS_PER_PUSH }, (_, at) =>
+        const batch = Array.from({ length: STREAMS_PER_PUSH }, (_, at) =>
           streamAt(from + at, line),
         );
-        const bytes = utf8(JSON.stringify({ streams: bodies }));
+        const bytes = utf8(JSON.stringify({ streams: batch }));
         const type = { contentType: "application/json", contentEncoding: "" };
         await distributor.push(SINGLE_TENANT, { bytes, ...type });
         // Advance the clock to stay within the tenant's rate limit.
@@ -62,12 +64,12 @@ async function streamMemory(): Promise<number> {
     }
   }
 
-  await push(0, WARM_UP);
+  await push(0, WARM_UP_STREAMS);
   const before = await measureAllocated();
-  await push(WARM_UP, WARM_UP + streams);
+  await push(WARM_UP_STREAMS, WARM_UP_STREAMS + streams);
   const bytes = (await measureAllocated()) - before;
   const { streamCount } = ingester.instance(SINGLE_TENANT);
-  if (streamCount !== WARM_UP + streams) throw new Error(`${streamCount} streams exist`);
+  if (streamCount !== WARM_UP_STREAMS + streams) throw new Error(`${streamCount} streams exist`);
   return bytes / streams;
 }
 
@@ -84,9 +86,9 @@ interface AllocatorStats {
 
 /** Waits between collections, because background compilation also affects the count. */
 async function measureAllocated(): Promise<number> {
-  for (let run = 0; run < COLLECTIONS; run++) {
+  for (let run = 0; run < GC_RUNS; run++) {
     Bun.gc(true);
-    await Bun.sleep(COLLECTION_MS);
+    await Bun.sleep(GC_PAUSE_MS);
   }
   const { mimalloc } = heapStats() as unknown as AllocatorStats;
   return mimalloc.malloc_normal.current + mimalloc.malloc_huge.current;

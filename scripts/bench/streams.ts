@@ -131,7 +131,7 @@ async function pushAll(round: number): Promise<void> {
 async function flush(): Promise<void> {
   await lifecycle.flusher.sweep({ force: true });
   await bucket.uploadIndex();
-  // Recently flushed chunks are retained for queries that started earlier.
+  // The ingester briefly keeps flushed chunks for running queries. Sweep again to release them.
   await clock.advance(1000);
   await lifecycle.flusher.sweep();
 }
@@ -160,28 +160,28 @@ async function measure(name: string, sources: readonly LogSource[]): Promise<voi
     authEnabled: false,
   });
   console.log(`${name}, ${STREAMS} streams`);
-  const all = encodeURIComponent('{cluster="eu-1"}');
+  const allStreams = encodeURIComponent('{cluster="eu-1"}');
   const regex = encodeURIComponent('{app=~"app-.*"}');
-  const one = encodeURIComponent('{app="app-7"}');
+  const oneApp = encodeURIComponent('{app="app-7"}');
   for (const path of [
     "labels",
-    `labels?query=${all}`,
+    `labels?query=${allStreams}`,
     "label/app/values",
     "label/pod/values",
-    `label/app/values?query=${all}`,
+    `label/app/values?query=${allStreams}`,
     "series",
-    `series?match[]=${all}`,
+    `series?match[]=${allStreams}`,
     `series?match[]=${regex}`,
-    `series?match[]=${one}`,
-    `series?match[]=${one}&match[]=${all}`,
+    `series?match[]=${oneApp}`,
+    `series?match[]=${oneApp}&match[]=${allStreams}`,
     "detected_labels",
-    `index/stats?query=${all}`,
+    `index/stats?query=${allStreams}`,
     `index/stats?query=${regex}`,
-    `index/stats?query=${one}`,
-    `index/volume?query=${all}`,
-    `index/volume?query=${all}&targetLabels=app`,
-    `index/volume?query=${all}&targetLabels=pod`,
-    `index/volume?query=${all}&aggregateBy=labels`,
+    `index/stats?query=${oneApp}`,
+    `index/volume?query=${allStreams}`,
+    `index/volume?query=${allStreams}&targetLabels=app`,
+    `index/volume?query=${allStreams}&targetLabels=pod`,
+    `index/volume?query=${allStreams}&aggregateBy=labels`,
   ]) {
     const bounds = `start=${START - 3_600_000_000_000n}&end=${START + 3_600_000_000_000n}`;
     const url = `/loki/api/v1/${path}${path.includes("?") ? "&" : "?"}${bounds}`;
@@ -198,12 +198,12 @@ async function measure(name: string, sources: readonly LogSource[]): Promise<voi
       cpu.push((user + system) / 1000);
       if (response.status !== 200) throw new Error(`${url}: ${response.status}`);
     }
-    const ms = (times: number[]) =>
+    const formatBestWarmMs = (times: number[]) =>
       Math.min(...times.slice(1))
         .toFixed(0)
         .padStart(5);
     console.log(
-      `${ms(wall)} ms (${ms(cpu)} of CPU) ${decodeURIComponent(path)} ${(size / 1024).toFixed(0)} KiB`,
+      `${formatBestWarmMs(wall)} ms (${formatBestWarmMs(cpu)} of CPU) ${decodeURIComponent(path)} ${(size / 1024).toFixed(0)} KiB`,
     );
   }
 }

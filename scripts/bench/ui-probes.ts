@@ -3,6 +3,7 @@
  * so it must be self-contained.
  */
 
+/** Times a fixed computation, to show how fast the machine is. */
 export function measureBaselineMs(): number {
   const numbers = Float64Array.from({ length: 1e6 }, (_, at) => Math.sin(at));
   const started = performance.now();
@@ -38,8 +39,8 @@ export async function rowsAfterClickMs({
 }
 
 /**
- * Returns frame durations in milliseconds while scrolling one wheel notch per frame from the
- * middle.
+ * Scrolls the list down from its middle by 100 pixels per frame, and returns each frame's duration
+ * in milliseconds.
  */
 export async function scrollFrames(): Promise<number[]> {
   const list = document.getElementById("lines")!;

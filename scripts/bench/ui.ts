@@ -29,7 +29,7 @@ server: {grpc_server_max_recv_msg_size: 100000000}
 limits_config: {volume_enabled: true, max_line_size: 0, ingestion_rate_mb: 1000, ingestion_burst_size_mb: 1000, per_stream_rate_limit: 1GB, per_stream_rate_limit_burst: 1GB}
 `;
 /** Lighthouse's slow 4G. */
-const PHONE = {
+const SLOW_4G = {
   offline: false,
   latency: 150,
   downloadThroughput: 1.6e6 / 8,
@@ -38,9 +38,9 @@ const PHONE = {
 
 const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser()]);
 const { page, violations } = await openPage(browser);
-const tools = await page.context().newCDPSession(page);
+const devTools = await page.context().newCDPSession(page);
 const user = new User(page, false);
-let sent = 0;
+let linesSent = 0;
 try {
   const baselineMs = Math.round(await page.evaluate(measureBaselineMs));
   console.log(
@@ -58,44 +58,44 @@ async function measureLoading(): Promise<void> {
   const { first, later } = await measureBundleSizes();
   checkBudget("first load, gzipped", first, 60, "kB");
   checkBudget("largest later file: charts, other screens", later, 30, "kB");
-  await send("few", 100);
-  await tools.send("Network.enable");
-  await tools.send("Network.setCacheDisabled", { cacheDisabled: true });
+  await pushLines("few", 100);
+  await devTools.send("Network.enable");
+  await devTools.send("Network.setCacheDisabled", { cacheDisabled: true });
   const paint = async () => {
     await open("few", "100 lines");
     return await page.evaluate(firstPaintMs);
   };
   checkBudget("first paint, nothing cached", await measureMedian(7, paint), 300, "ms");
-  await tools.send("Network.emulateNetworkConditions", PHONE);
+  await devTools.send("Network.emulateNetworkConditions", SLOW_4G);
   checkBudget("the same over slow 4G", await measureMedian(3, paint), 1000, "ms");
-  await tools.send("Network.disable");
+  await devTools.send("Network.disable");
 }
 
 async function measureManyLines(): Promise<void> {
-  while (sent < LINES) await send("many", 10_000);
-  const firsts: number[] = [];
+  while (linesSent < LINES) await pushLines("many", 10_000);
+  const firstRowTimes: number[] = [];
   await open("many", "of 100,000 lines");
   const all = await measureMedian(5, async () => {
-    firsts.push(await page.evaluate(rowsAfterClickMs, { button: "Run", rows: 1 }));
+    firstRowTimes.push(await page.evaluate(rowsAfterClickMs, { button: "Run", rows: 1 }));
     await user.waitForText("1,000 of 100,000 lines");
     return await page.evaluate(rowsAfterClickMs, { button: "Load all", rows: LINES });
   });
-  checkBudget("100,000 lines of 280 bytes: the first", median(firsts), 200, "ms");
+  checkBudget("100,000 lines of 280 bytes: the first", median(firstRowTimes), 200, "ms");
   checkBudget("all of them ready to scroll", all, 1500, "ms");
   checkBudget("memory with them", await memoryMb(), 100, "MB");
   const frames = (await page.evaluate(scrollFrames)).sort((a, b) => a - b);
   checkBudget("scrolling them: median frame", median(frames), 17, "ms");
   checkBudget("95 % of frames", frames[Math.floor(0.95 * frames.length)]!, 50, "ms");
   checkBudget("elements in the document", await page.locator("*").count(), 500, "");
-  const typed = (id: string, prefix: string) =>
+  const measureTyping = (id: string, prefix: string) =>
     measureMedian(9, (round) => page.evaluate(inputMs, { id, text: prefix + round }));
   checkBudget(
     "a key in the query",
-    await typed("query", '{app="many"} |= "order" | json | took_ms > '),
+    await measureTyping("query", '{app="many"} |= "order" | json | took_ms > '),
     16,
     "ms",
   );
-  checkBudget("find in them", await typed("find", "order 4711"), 150, "ms");
+  checkBudget("find in them", await measureTyping("find", "order 4711"), 150, "ms");
 }
 
 async function measureLongLine(): Promise<void> {
@@ -113,11 +113,11 @@ async function measureLiveTail(): Promise<void> {
   await open("few", "100 lines");
   await user.activate("Live");
   await user.waitForText("Following");
-  const before = sent;
+  const before = linesSent;
   for (const count of [Number(values.live) / 2, Number(values.live)]) {
-    while (sent - before < count) {
-      await send("few", 1000);
-      await user.waitForText(`order ${sent - 1} `, ".line:last-child");
+    while (linesSent - before < count) {
+      await pushLines("few", 1000);
+      await user.waitForText(`order ${linesSent - 1} `, ".line:last-child");
     }
     checkBudget(
       `memory after ${count.toLocaleString("en-US")} live lines`,
@@ -128,12 +128,12 @@ async function measureLiveTail(): Promise<void> {
   }
 }
 
-async function send(app: string, length: number): Promise<void> {
+async function pushLines(app: string, length: number): Promise<void> {
   const lines = Array.from({ length }, () => {
     const fields = {
-      level: sent % 50 ? "info" : "error",
-      msg: `order ${sent++} is handled`,
-      took_ms: sent % 997,
+      level: linesSent % 50 ? "info" : "error",
+      msg: `order ${linesSent++} is handled`,
+      took_ms: linesSent % 997,
       trace_id: crypto.randomUUID(),
     };
     return `${`${JSON.stringify(fields).slice(0, -1)},"agent":"`.padEnd(278, "Mozilla/5.0 (X11; Linux x86_64) ")}"}`;
@@ -151,9 +151,9 @@ async function open(app: string, expectedText: string): Promise<void> {
 
 /** Returns the memory of the JavaScript heap, its buffers and the DOM. */
 async function memoryMb(): Promise<number> {
-  await tools.send("HeapProfiler.collectGarbage");
+  await devTools.send("HeapProfiler.collectGarbage");
   const { usedSize, embedderHeapUsedSize, backingStorageSize } =
-    await tools.send("Runtime.getHeapUsage");
+    await devTools.send("Runtime.getHeapUsage");
   return (usedSize + embedderHeapUsedSize + backingStorageSize) / 1e6;
 }
 

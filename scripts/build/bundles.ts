@@ -6,20 +6,20 @@ import { join, relative, resolve } from "node:path";
 import type { BuildConfig, BuildOutput, BunPlugin, CompileBuildOptions } from "bun";
 import { buildUi } from "../../cmd/ui/build.ts";
 
-const cmd = resolve(import.meta.dirname, "../../cmd");
-const PROGRAM = join(cmd, "lokits.ts");
+const cmdDir = resolve(import.meta.dirname, "../../cmd");
+const PROGRAM = join(cmdDir, "lokits.ts");
 /** Build options for Bun. Precompiled bytecode halves the start-up time. */
-const FOR_BUN = { target: "bun", format: "cjs", bytecode: true } as const;
+const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as const;
 
-/** A polyfill for the only built-in in use that Node 20 lacks. */
-const FOR_NODE_20 =
+/** A polyfill for `Promise.withResolvers`, which Node 20 lacks. */
+const NODE_20_POLYFILL =
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
 let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
 /** Writes all bundles that the npm package ships in `dist/bundle`. */
 export async function writeBundles(folder: string): Promise<void> {
-  await build({ ...FOR_BUN, entrypoints: [PROGRAM], outdir: folder });
+  await build({ ...BUN_BUILD_OPTIONS, entrypoints: [PROGRAM], outdir: folder });
   await writeQueryBundle(join(folder, "query"));
   await writePortable(join(folder, "portable"));
   await Bun.write(join(folder, "worker.mjs"), await bundleWorker());
@@ -36,7 +36,7 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
     setup(builder) {
       builder.onResolve({ filter: /^\.\/.*\.ts$/ }, ({ path, importer, kind }) => {
         const isUnused =
-          importer === join(cmd, "cli/commands.ts")
+          importer === join(cmdDir, "cli/commands.ts")
             ? path !== "./query/query.ts"
             : ["./bucket.ts", "./background-thread.ts"].includes(path);
         return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
@@ -51,27 +51,27 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
     },
   };
   const { metafile } = await build({
-    ...FOR_BUN,
+    ...BUN_BUILD_OPTIONS,
     entrypoints: [PROGRAM],
     outdir,
     plugins: [plugin],
     metafile: true,
   });
   const sources = Object.keys(metafile!.inputs)
-    .map((path) => relative(join(cmd, ".."), path))
+    .map((path) => relative(join(cmdDir, ".."), path))
     .filter((path) => /^(cmd|core|adapters)\b/.test(path));
   await Bun.write(join(outdir, "sources.txt"), sources.join("\n"));
 }
 
 /** Writes the CLI and the library as code-split ES modules that run on Bun, Node and Deno. */
 export async function writePortable(outdir: string): Promise<void> {
-  const entrypoints = [PROGRAM, join(cmd, "library/library.ts")];
+  const entrypoints = [PROGRAM, join(cmdDir, "library/library.ts")];
   await build({
     entrypoints,
     target: "node",
     format: "esm",
     splitting: true,
-    banner: FOR_NODE_20,
+    banner: NODE_20_POLYFILL,
     outdir,
   });
   // Mark the files as ES modules, so that the folder works wherever it is copied.
@@ -80,7 +80,7 @@ export async function writePortable(outdir: string): Promise<void> {
 
 /** Returns the edge worker as one module. Platform modules stay external. */
 export async function bundleWorker(): Promise<string> {
-  const entrypoints = [join(cmd, "worker.ts")];
+  const entrypoints = [join(cmdDir, "worker.ts")];
   const { outputs } = await build({
     entrypoints,
     target: "browser",
@@ -96,7 +96,7 @@ export async function compile(options: CompileBuildOptions): Promise<void> {
   // Omit bytecode when cross-compiling, because it is only known to work on the platform that
   // generated it.
   const bytecode = options.executablePath === undefined;
-  await build({ ...FOR_BUN, bytecode, entrypoints: [PROGRAM], compile });
+  await build({ ...BUN_BUILD_OPTIONS, bytecode, entrypoints: [PROGRAM], compile });
 }
 
 async function build(config: BuildConfig): Promise<BuildOutput> {

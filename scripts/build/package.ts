@@ -27,7 +27,7 @@ const USAGE = `Usage: npm run package -- [KIND …] [--platform NAME|all] [--out
 Without a kind: the first four, for this machine, in dist/packages. Platforms:
 ${PLATFORMS.map((name) => `  ${name}`).join("\n")}`;
 
-const KINDS = ["npm", "archive", "deb", "container"];
+const DEFAULT_KINDS = ["npm", "archive", "deb", "container"];
 
 interface PackageOptions {
   readonly kinds: readonly string[];
@@ -46,7 +46,7 @@ try {
   process.exitCode = options === undefined ? 2 : 1;
 }
 
-/** Undefined when help is asked for. */
+/** Parses and validates the command line. Returns undefined for `--help`. */
 function parseOptions(): PackageOptions | undefined {
   const { values, positionals } = parseArgs({
     options: {
@@ -61,12 +61,13 @@ function parseOptions(): PackageOptions | undefined {
   for (const name of platforms)
     if (!PLATFORMS.includes(name)) throw new Error(`"${name}" is not a platform`);
   for (const kind of positionals) {
-    if (![...KINDS, "local"].includes(kind)) throw new Error(`"${kind}" is not a package type`);
+    if (![...DEFAULT_KINDS, "local"].includes(kind))
+      throw new Error(`"${kind}" is not a package type`);
     if (["deb", "container"].includes(kind) && !platforms.some(isGlibcLinux))
       throw new Error(`${kind} requires --platform linux-x64 or linux-arm64`);
   }
   return {
-    kinds: positionals.length > 0 ? positionals : KINDS,
+    kinds: positionals.length > 0 ? positionals : DEFAULT_KINDS,
     platforms,
     out: resolve(values.out),
   };
@@ -86,10 +87,10 @@ async function buildPackages({ kinds, platforms, out }: PackageOptions): Promise
       archive: buildArchive,
       ...(isGlibcLinux(platform) && { deb: buildDebianPackage, container: buildContainerContext }),
     };
-    const wanted = Object.entries(builders).filter(([kind]) => kinds.includes(kind));
-    if (wanted.length === 0) continue;
+    const selectedBuilders = Object.entries(builders).filter(([kind]) => kinds.includes(kind));
+    if (selectedBuilders.length === 0) continue;
     using program = await buildExecutable(platform);
-    for (const [, builder] of wanted) console.log(await builder(program, out));
+    for (const [, builder] of selectedBuilders) console.log(await builder(program, out));
   }
   await writeChecksums(out);
 }

@@ -1,6 +1,6 @@
 /**
- * Checks package-lock.json. npm warns about each package that does not support the running Node
- * version.
+ * Checks that package-lock.json installs from any registry, and without warnings on any supported
+ * Node version.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -9,30 +9,30 @@ import { test } from "node:test";
 
 const root = resolve(import.meta.dirname, "../..");
 
-interface Locked {
+interface LockedPackage {
   readonly version?: string;
   readonly engines?: { readonly node?: string } | readonly string[];
 }
 
-function read<T>(name: string): T {
+function readJson<T>(name: string): T {
   return JSON.parse(readFileSync(join(root, name), "utf8")) as T;
 }
 
 test("every locked package supports the Node versions that package.json declares", () => {
-  const { engines } = read<{ engines: { node: string } }>("package.json");
+  const { engines } = readJson<{ engines: { node: string } }>("package.json");
   const oldest = /^>=(\d+)\.(\d+)$/.exec(engines.node);
   assert.ok(oldest, `engines.node is ${engines.node}, and this test knows >=20.6 only`);
   const versions = [`${oldest[1]}.${oldest[2]}.0`, "22.0.0", "24.0.0", "26.0.0"];
-  const { packages } = read<{ packages: Record<string, Locked> }>("package-lock.json");
+  const { packages } = readJson<{ packages: Record<string, LockedPackage> }>("package-lock.json");
   const unsupported = Object.entries(packages).flatMap(([path, { version, engines = {} }]) => {
     const range = "node" in engines ? engines.node : undefined;
     if (range === undefined) return [];
-    const without = versions.filter((node) => !Bun.semver.satisfies(node, range));
-    return without.map((node) => `${path} ${version} wants ${range}, not ${node}`);
+    const unsupportedVersions = versions.filter((node) => !Bun.semver.satisfies(node, range));
+    return unsupportedVersions.map((node) => `${path} ${version} wants ${range}, not ${node}`);
   });
   assert.deepEqual(unsupported, []);
 });
 
-test("the lock file names no host: packages come from the registry that npm is set to", () => {
+test("the lock file has no registry URLs, so npm uses the configured registry", () => {
   assert.doesNotMatch(readFileSync(join(root, "package-lock.json"), "utf8"), /"resolved": "http/);
 });

@@ -1,7 +1,8 @@
 /**
- * Runs test files on Deno, all in one isolate: with one per file, each would compile the engine again.
+ * Runs test files on Deno in a single isolate. By default each file gets its own isolate, which
+ * would compile the query engine again.
  *
- *   deno test -A --no-check --no-lock scripts/check/deno-tests.ts -- FILE …
+ * Usage: deno test -A --no-check --no-lock scripts/check/deno-tests.ts -- FILE …
  */
 import { resolve } from "node:path";
 import { test } from "node:test";

@@ -6,8 +6,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 
 /**
- * The order of each folder's children, from low to high. A child imports only from earlier groups;
- * children in one group are independent.
+ * The layers within each folder, from low to high. In "a < b c", both b and c may import a, but
+ * they may not import each other.
  */
 const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
@@ -25,13 +25,20 @@ const ORDER: Readonly<Record<string, string>> = {
 
 const VISIBLE_TO_ADAPTERS = ["core/model/", "core/ports/", "core/lib/", "core/storage/objstore/"];
 
-/** Folders that group several adapters. Files directly in them are shared by the group. */
+/**
+ * Matches the folder of one adapter, such as `adapters/disk/` or `adapters/objstore/s3/`. The
+ * folders runtime, objstore and cluster each group several adapters, which share the files directly
+ * in them.
+ */
 const ADAPTER_FOLDER = /^adapters\/(?:(?:runtime|objstore|cluster)\/(?:[^/]+\/)?|[^/]+\/)/;
 
 /** Tests may import from any layer, because they use the production wiring. */
 const TEST_CODE = /\.(test|contract)\.ts$|\/testing\/|^cmd\/(e2e|ui\/cases)\//;
 
-/** Entry points are above all layers, except those that `platform` itself starts or reads. */
+/**
+ * Entry points may import any layer. Those in PLATFORM_ENTRY_POINTS count as part of `cmd/platform`
+ * when they are imported.
+ */
 const ENTRY_POINT = /^cmd\/[^/]+$/;
 const PLATFORM_ENTRY_POINTS = ["cmd/program.mjs", "cmd/thread.ts", "cmd/background-thread.ts"];
 
@@ -59,7 +66,10 @@ function checkAdapter(from: string, to: string): string | undefined {
   return undefined;
 }
 
-/** Compares the two paths in the folder where they diverge. */
+/**
+ * Describes how an import violates ORDER, or returns undefined. The two paths are compared in the
+ * folder where they diverge.
+ */
 function checkOrder(from: string, to: string): string | undefined {
   if (TEST_CODE.test(to)) return "production code must not import test code";
   if (ENTRY_POINT.test(from) || to === "package.json") return undefined;

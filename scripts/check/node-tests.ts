@@ -12,7 +12,8 @@ import { resolve } from "node:path";
 import { before } from "node:test";
 import { pathToFileURL } from "node:url";
 
-// The runner has no option to disable tracking, and creates its hook with the first test.
+// Node has no option to disable promise tracking, so make enabling any async hook do nothing. This
+// must happen before the first test is defined.
 Object.getPrototypeOf(createHook({})).enable = function (this: unknown) {
   return this;
 };

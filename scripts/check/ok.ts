@@ -91,7 +91,10 @@ function selectBatches(): Batch[] {
   return planTests(files, suite, paths);
 }
 
-/** A whole suite starts the program often, and the bundle starts three times as fast as the sources. */
+/**
+ * Builds a bundle for the tests to run. They start lokits often, and the bundle starts three times
+ * as fast as the sources.
+ */
 function buildProgram(): void {
   const folder = mkdtempSync(join(tmpdir(), "lokits-bundles-"));
   process.once("exit", () => rmSync(folder, { recursive: true }));

@@ -27,7 +27,7 @@ for (const [runtime, args] of Object.entries({
         env: { ...process.env, NO_COLOR: "1" },
         encoding: "utf8",
       });
-      // Deno reports `t.skip()` as a pass; the same tests also run on the other two.
+      // Deno reports `t.skip()` as a pass. Such skips are still caught on Bun and Node.
       const expected = runtime === "deno" ? ["declared"] : ["decided", "declared"];
       const found = unexpectedSkips(stdout + stderr, expected.length + 1);
       assert.deepEqual(found.map((name) => name.split(" ")[0]).sort(), expected, stdout + stderr);

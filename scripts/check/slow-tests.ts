@@ -1,7 +1,7 @@
 /**
- * The test files that `npm test` leaves to `npm run test:full`. List a file here if it takes more
- * than about two seconds or needs a program that `npm ci` does not install. A few slower files are
- * deliberately absent, because they cover the main job end to end and the stored formats.
+ * The test files that only `npm run test:full` runs. List a file here if it takes more than about
+ * two seconds or needs a program that `npm ci` does not install. A few slow end-to-end and storage
+ * format tests are not listed, because `npm test` should always run them.
  */
 export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "adapters/cluster/consul/key-value.test.ts",

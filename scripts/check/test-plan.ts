@@ -48,7 +48,11 @@ export function isWithin(file: string, path: string): boolean {
   return path === "" || file === path || file.startsWith(`${path}/`);
 }
 
-/** `paths`, if any, restrict the suite. A file named in them runs on Bun in every suite. */
+/**
+ * Returns the batches of a suite: one each for Deno and Node, and one per subsystem for Bun. A
+ * non-empty `paths` restricts them to those files and folders. A file named directly always runs on
+ * Bun, even if it belongs to another suite.
+ */
 export function planTests(files: string[], suite: Suite, paths: string[] = []): Batch[] {
   const candidates = files.filter(
     (file) => paths.length === 0 || paths.some((path) => isWithin(file, path)),
@@ -75,6 +79,7 @@ function suiteOf(file: string, runtime: Runtime): Suite {
   return QUICK_ON_EVERY_RUNTIME.some((path) => isWithin(file, path)) ? "quick" : "slow";
 }
 
+/** Returns the first two path components, such as "core/ingest". */
 function subsystemOf(file: string): string {
   return file.split("/").slice(0, 2).join("/");
 }

@@ -105,7 +105,10 @@ export async function findFailedFiles(batch: Batch, output: string, cwd = ROOT):
   return failed;
 }
 
-/** Bun prints a heading for each file, and at the end repeats the failures without headings. */
+/**
+ * Returns the files with failures, by the heading that Bun prints for each file. Bun's final list
+ * of failures is ignored, because it has no headings.
+ */
 function parseBunFailures(output: string): string[] {
   const failed = new Set<string>();
   let file: string | undefined;

@@ -52,8 +52,12 @@ function formatOption(option: OptionDescription): string {
   return formatRow(`${alias}--${name}${value}`, defaultValue, description);
 }
 
-function formatRow(syntax: string, fallback: string, description: string): string {
-  const cells = [`\`${syntax}\``, fallback && `\`${fallback}\``, escapeMarkdown(description)];
+function formatRow(syntax: string, defaultValue: string, description: string): string {
+  const cells = [
+    `\`${syntax}\``,
+    defaultValue && `\`${defaultValue}\``,
+    escapeMarkdown(description),
+  ];
   return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
 }
 

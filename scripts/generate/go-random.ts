@@ -15,7 +15,7 @@ import { toBase64 } from "../../core/lib/bytes/text.ts";
 const LENGTH = 607;
 const TAP = 273;
 const STEPS = 7_800_000_000_000n;
-const wrap = (value: bigint) => BigInt.asUintN(64, value);
+const toUint64 = (value: bigint) => BigInt.asUintN(64, value);
 
 /** Multiplies two polynomials modulo z^607 - z^334 - 1, with 64-bit coefficients. */
 function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
@@ -24,11 +24,11 @@ function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
     if (x !== 0n) for (const [j, y] of b.entries()) out[i + j] = out[i + j]! + x * y;
   }
   for (let power = out.length - 1; power >= LENGTH; power--) {
-    const over = wrap(out[power]!);
-    out[power - LENGTH] = out[power - LENGTH]! + over;
-    out[power - TAP] = out[power - TAP]! + over;
+    const coefficient = toUint64(out[power]!);
+    out[power - LENGTH] = out[power - LENGTH]! + coefficient;
+    out[power - TAP] = out[power - TAP]! + coefficient;
   }
-  return out.slice(0, LENGTH).map(wrap);
+  return out.slice(0, LENGTH).map(toUint64);
 }
 
 function powerOfZ(exponent: bigint): bigint[] {
@@ -42,6 +42,7 @@ function powerOfZ(exponent: bigint): bigint[] {
   return result;
 }
 
+/** Returns the generator's initial state for seed 1. Like Go, it discards the first 20 values. */
 function createSeededState(): bigint[] {
   const state: bigint[] = [];
   let x = 1;
@@ -67,14 +68,14 @@ const terms = Array.from(
   (_, term) => seededState[getStateIndex(BigInt(term))]!,
 );
 for (let term = LENGTH; term < terms.length; term++)
-  terms[term] = wrap(terms[term - LENGTH]! + terms[term - TAP]!);
+  terms[term] = toUint64(terms[term - LENGTH]! + terms[term - TAP]!);
 
 const coefficients = powerOfZ(STEPS);
 const state = new BigUint64Array(LENGTH);
 for (let term = 0; term < LENGTH; term++) {
   let sum = 0n;
   for (const [power, factor] of coefficients.entries()) sum += factor * terms[term + power]!;
-  state[getStateIndex(STEPS + BigInt(term))] = wrap(sum);
+  state[getStateIndex(STEPS + BigInt(term))] = toUint64(sum);
 }
 
 const text = toBase64(new Uint8Array(state.buffer));

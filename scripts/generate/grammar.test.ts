@@ -20,7 +20,7 @@ const SOURCE = readFileSync(
 );
 
 /** Sample texts for tokens. Any other token is written as its name in lower case. */
-const TEXTS: Readonly<Record<string, string>> = {
+const TOKEN_TEXTS: Readonly<Record<string, string>> = {
   STRING: '"<x> (?P<y>.)"',
   NUMBER: "5",
   DURATION: "5m",
@@ -40,7 +40,8 @@ test("the generated files are up to date", () => {
 test("makeStates() gives the table of a textbook grammar", () => {
   const grammar = readGrammar("%left +\n%left *\nE = E + E\nE = E * E\nE = ( E )\nE = id", false);
   const states = makeStates(grammar);
-  // Aho, Sethi, Ullman, figure 4.48: ten states, and one more that has read $end.
+  // The table in Aho, Sethi and Ullman, figure 4.48, has ten states. Ours has one more, for after
+  // `$end`. A state's `always` is its default reduction.
   assert.equal(states.length, 11);
   const conflicting = states.filter(({ always }) => always === 1 || always === 2);
   assert.deepEqual(
@@ -84,15 +85,18 @@ test("the lokits table accepts every sentence that Loki's table accepts", () => 
   fc.assert(property, { numRuns: 2000, seed: 2 });
 });
 
-/** Derives a sentence by following `choices`, and then the productions that terminate soonest. */
+/**
+ * Derives a sentence, using one number of `choices` to pick each production. When they run out, it
+ * picks non-recursive productions.
+ */
 function generateSentence({ productions }: Grammar, choices: readonly number[]): string {
   const nonterminals = new Set(productions.map(({ left }) => left));
   const words: string[] = [];
-  const waiting: string[] = [productions[1]!.left];
+  const pendingSymbols: string[] = [productions[1]!.left];
   let used = 0;
-  for (let symbol = waiting.pop(); symbol !== undefined; symbol = waiting.pop()) {
+  for (let symbol = pendingSymbols.pop(); symbol !== undefined; symbol = pendingSymbols.pop()) {
     if (!nonterminals.has(symbol)) {
-      words.push(TEXTS[symbol] ?? (symbol === "IDENTIFIER" ? "a" : symbol.toLowerCase()));
+      words.push(TOKEN_TEXTS[symbol] ?? (symbol === "IDENTIFIER" ? "a" : symbol.toLowerCase()));
       continue;
     }
     const alternatives = productions.filter(({ left }) => left === symbol);
@@ -101,7 +105,7 @@ function generateSentence({ productions }: Grammar, choices: readonly number[]):
       used < choices.length
         ? alternatives[choices[used++]! % alternatives.length]!
         : alternatives[0]!;
-    waiting.push(...production.right.toReversed());
+    pendingSymbols.push(...production.right.toReversed());
   }
   return words.join(" ");
 }

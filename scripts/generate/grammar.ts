@@ -14,8 +14,8 @@ const FOLDER = resolve(import.meta.dirname, "../../core/logql/syntax");
 export function generateFiles(): Map<string, string> {
   const read = (name: string) => readFileSync(join(FOLDER, name), "utf8");
   return new Map([
-    ["grammar.gen.ts", recipeModule(read("grammar.ohm"))],
-    ["messages.gen.ts", messagesModule(read("messages.bnf"))],
+    ["grammar.gen.ts", generateRecipeModule(read("grammar.ohm"))],
+    ["messages.gen.ts", generateMessagesModule(read("messages.bnf"))],
   ]);
 }
 
@@ -29,15 +29,15 @@ export function findOutdatedFiles(): string[] {
  * Generates the module with Ohm's recipe (its precompiled grammar). Each token name is replaced
  * with the single character that encodes the token.
  */
-function recipeModule(source: string): string {
-  const overChars = source
+function generateRecipeModule(source: string): string {
+  const encodedSource = source
     .split("\n")
     .map((line) => line.replace(/\/\/.*/, ""))
     .filter((line) => line.trim() !== "")
     .join("\n")
     .replace(/"([^"]+)"/g, (_all, name: string) => `"${escapeToken(name)}"`);
   // Ohm's types leave this one method out.
-  const compiled = grammar(overChars) as unknown as { toRecipe(): string };
+  const compiled = grammar(encodedSource) as unknown as { toRecipe(): string };
   return [
     "// Made by scripts/generate/grammar.ts from grammar.ohm. Do not edit.",
     `export const RECIPE: readonly unknown[] = ${compiled.toRecipe().trim()};`,
@@ -45,7 +45,8 @@ function recipeModule(source: string): string {
   ].join("\n");
 }
 
-function messagesModule(source: string): string {
+/** Generates the module with the LALR tables that produce syntax error messages. */
+function generateMessagesModule(source: string): string {
   return [
     "// Made by scripts/generate/grammar.ts from messages.bnf. Do not edit.",
     "",
@@ -88,9 +89,9 @@ function escapeToken(name: string): string {
 
 if (import.meta.main) {
   if (process.argv.includes("--check")) {
-    const old = findOutdatedFiles();
-    if (old.length > 0) console.error(`out of date: ${old.join(", ")}`);
-    process.exitCode = old.length > 0 ? 1 : 0;
+    const outdated = findOutdatedFiles();
+    if (outdated.length > 0) console.error(`out of date: ${outdated.join(", ")}`);
+    process.exitCode = outdated.length > 0 ? 1 : 0;
   } else {
     for (const [name, text] of generateFiles()) writeFileSync(join(FOLDER, name), text);
   }

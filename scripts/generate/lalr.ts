@@ -37,6 +37,7 @@ interface Core {
 /** The dummy lookahead that reveals where a kernel item's lookaheads propagate. */
 const DUMMY_LOOKAHEAD = "#";
 
+/** Builds the parser's states. State 0 is the start state. */
 export function makeStates(grammar: Grammar): State[] {
   const tables = new TableBuilder(grammar);
   return tables.states();
@@ -212,10 +213,13 @@ class TableBuilder {
    */
   #prefersReduction(production: number, token: string): boolean {
     const tokens = this.#right(production).filter((symbol) => !this.#firstSets.has(symbol));
-    const rule = this.#grammar.precedence.get(tokens.at(-1) ?? "");
+    const rulePrecedence = this.#grammar.precedence.get(tokens.at(-1) ?? "");
     const other = this.#grammar.precedence.get(token);
-    if (rule === undefined || other === undefined) return false;
-    return rule.level > other.level || (rule.level === other.level && rule.side === "left");
+    if (rulePrecedence === undefined || other === undefined) return false;
+    return (
+      rulePrecedence.level > other.level ||
+      (rulePrecedence.level === other.level && rulePrecedence.side === "left")
+    );
   }
 }
 
@@ -259,6 +263,7 @@ interface Production {
   readonly right: readonly string[];
 }
 
+/** A higher `level` binds more tightly. `side` is the associativity, such as "left". */
 interface Precedence {
   readonly level: number;
   readonly side: string;

@@ -25,12 +25,12 @@ export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
     ],
   };
   const RoleName = "AWS-Loki-Role";
-  await iam(moto, {
+  await callIam(moto, {
     Action: "CreateRole",
     RoleName,
     AssumeRolePolicyDocument: JSON.stringify({ Version: "2012-10-17", Statement: [anyone] }),
   });
-  await iam(moto, {
+  await callIam(moto, {
     Action: "PutRolePolicy",
     RoleName,
     PolicyName: "AWSLokiS3",
@@ -38,7 +38,7 @@ export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
   });
 }
 
-async function iam({ endpoint }: S3Service, call: Record<string, string>): Promise<void> {
+async function callIam({ endpoint }: S3Service, call: Record<string, string>): Promise<void> {
   const response = await fetch(endpoint, {
     method: "POST",
     headers: { authorization: IAM_AUTHORIZATION },
@@ -62,6 +62,10 @@ export interface StsProxy {
   close(): Promise<void>;
 }
 
+/**
+ * Starts a proxy in front of moto's STS. It records tokens and can override when credentials
+ * expire.
+ */
 export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
   const tokens: string[] = [];
   const server = createServer(async (request, response) => {
@@ -74,17 +78,17 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
     };
     const upstream = await fetch(moto.endpoint, { method: "POST", headers, body });
     const xml = await upstream.text();
-    const end = new Date(Date.now() + (listener.lifeMs ?? 0)).toISOString();
+    const expiration = new Date(Date.now() + (proxy.lifeMs ?? 0)).toISOString();
     response.writeHead(upstream.status, { "content-type": "text/xml" });
     response.end(
-      listener.lifeMs === undefined
+      proxy.lifeMs === undefined
         ? xml
-        : xml.replace(/<Expiration>[^<]*/, () => `<Expiration>${end}`),
+        : xml.replace(/<Expiration>[^<]*/, () => `<Expiration>${expiration}`),
     );
   });
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const address = server.address();
-  const listener: StsProxy = {
+  const proxy: StsProxy = {
     endpoint: `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`,
     tokens,
     lifeMs: undefined,
@@ -93,7 +97,7 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
       await new Promise((resolve) => server.close(resolve));
     },
   };
-  return listener;
+  return proxy;
 }
 
 const STS_AUTHORIZATION = IAM_AUTHORIZATION.replace("/iam/", "/sts/");

@@ -1,5 +1,5 @@
 /** Opens an object store for a test in the way that a server does, from a `storage_config` block. */
-import { openNamed } from "../../cmd/stores/named-store.ts";
+import { openNamedStore } from "../../cmd/stores/named-store.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 
@@ -17,5 +17,5 @@ export async function openConfigured(type: string, storage: object): Promise<Obj
     readFile: async () => text,
     env: {},
   });
-  return (await openNamed(config, type)).objects;
+  return (await openNamedStore(config, type)).objects;
 }

@@ -32,7 +32,7 @@ export async function startEmulator(
   // Use the Node from node_modules, because the system's may be too old for the emulator.
   const command = path.endsWith(".js") ? [NODE, path] : [path];
   const child = spawn(command[0]!, [...command.slice(1), ...args], { stdio: "ignore", env });
-  const end = new Promise<void>((resolve) => child.once("exit", () => resolve()));
+  const exited = new Promise<void>((resolve) => child.once("exit", () => resolve()));
   const kill = () => void child.kill("SIGKILL");
   process.once("exit", kill);
   const startMs = Date.now();
@@ -53,7 +53,7 @@ export async function startEmulator(
     close: async () => {
       process.off("exit", kill);
       kill();
-      await end;
+      await exited;
     },
   };
 }

@@ -8,7 +8,10 @@ export interface Faults {
   readonly slowDown: number;
   /** No response is sent. Half of these requests still take effect. */
   readonly silence: number;
-  /** The connection breaks: before the request takes effect, or within the answer's body. */
+  /**
+   * The connection breaks, either before the request takes effect or halfway through the response
+   * body.
+   */
   readonly reset: number;
   /** One bit of a downloaded object is flipped. */
   readonly flip: number;
@@ -18,6 +21,7 @@ export interface FaultyProxy {
   readonly endpoint: string;
   /** `PUT /bucket/key` of each request, in order. */
   readonly requests: readonly string[];
+  /** How often each fault has been injected. */
   readonly injected: Readonly<Record<keyof Faults, number>>;
   /** Selects the paths that get a plain 404, like that of a misconfigured ingress. */
   isUnrouted: (path: string) => boolean;
@@ -35,6 +39,10 @@ interface UpstreamResponse {
 const SLOW_DOWN =
   "<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>";
 
+/**
+ * Starts a proxy for the URL `target`. It reads `faults` for each request, so a test may change
+ * them later.
+ */
 export async function startFaultyProxy(
   target: string,
   faults: Faults,

@@ -1,6 +1,7 @@
 /** Finds unused local ports for test servers. */
 import { createServer } from "node:net";
 
+/** Returns a port that the operating system picks from its ephemeral range. */
 export function freePort(): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer();
@@ -12,8 +13,8 @@ export function freePort(): Promise<number> {
 }
 
 /**
- * Returns the first of `count` consecutive free ports. They are below the ephemeral range, which
- * gossip connections use heavily, so they stay free for a late start or a restart.
+ * Returns the first of `count` consecutive free ports. They are below the ephemeral range, so
+ * outgoing connections cannot take them before a server starts or restarts.
  */
 export async function freePorts(count: number): Promise<number> {
   for (;;) {

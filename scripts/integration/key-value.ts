@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { type Daemon, startDaemon } from "./daemon.ts";
 import { freePorts } from "./free-port.ts";
 
-const INSTALLED = join(homedir(), ".cache/lokits/consul/bin/consul");
-export const CONSUL = existsSync(INSTALLED) ? INSTALLED : "consul";
+const INSTALLED_CONSUL = join(homedir(), ".cache/lokits/consul/bin/consul");
+export const CONSUL = existsSync(INSTALLED_CONSUL) ? INSTALLED_CONSUL : "consul";
 
 export async function startEtcd(folder: string): Promise<Daemon> {
   const port = await freePorts(2);
-  const clients = `http://127.0.0.1:${port}`;
-  const peers = `http://127.0.0.1:${port + 1}`;
+  const clientUrl = `http://127.0.0.1:${port}`;
+  const peerUrl = `http://127.0.0.1:${port + 1}`;
   const args = [
-    ...[`--data-dir=${folder}/etcd`, `--initial-cluster=default=${peers}`, "--bcrypt-cost=4"],
-    ...[`--listen-client-urls=${clients}`, `--advertise-client-urls=${clients}`],
-    ...[`--listen-peer-urls=${peers}`, `--initial-advertise-peer-urls=${peers}`],
+    ...[`--data-dir=${folder}/etcd`, `--initial-cluster=default=${peerUrl}`, "--bcrypt-cost=4"],
+    ...[`--listen-client-urls=${clientUrl}`, `--advertise-client-urls=${clientUrl}`],
+    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
   ];
   return await startDaemon(["etcd", ...args], `127.0.0.1:${port}`, "/health");
 }

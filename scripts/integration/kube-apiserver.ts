@@ -10,6 +10,10 @@ import { freePort } from "./free-port.ts";
 
 const PROGRAM = join(INSTALLED, "kubernetes/bin/kube-apiserver");
 
+/**
+ * The value for a test's `skip` option: a reason if a required program is missing, and false
+ * otherwise.
+ */
 export const WITHOUT_KUBE_APISERVER =
   !(existsSync(PROGRAM) && Bun.which("etcd") && Bun.which("openssl")) &&
   "there is no kube-apiserver, etcd or openssl";

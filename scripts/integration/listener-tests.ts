@@ -16,6 +16,7 @@ interface RequestSizes {
   readonly header: number;
 }
 
+/** Defines the tests for one runtime's `listen` function. */
 export function testListener(listen: Listen): void {
   async function sendRequest({ query, header }: RequestSizes): Promise<[number, string]> {
     const server = await listen({
@@ -128,7 +129,7 @@ export function testListener(listen: Listen): void {
       const reply = await sendRaw(server.port, text);
       assert.match(reply, /^(HTTP\/1.1 (400|505) |$)/, JSON.stringify(text));
     }
-    // Only the last request has valid headers.
+    // The last request may reach the handler, because only its body is malformed.
     assert.ok(handlerCalls <= 1, `${handlerCalls} came through`);
     await server.stop();
   });
@@ -187,14 +188,14 @@ export function testListener(listen: Listen): void {
         return new Response(new ReadableStream({ pull }).pipeThrough(new TextEncoderStream()));
       },
     });
-    const start = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
+    const buildGet = (path: string) => `GET ${path} HTTP/1.1\r\nHost: x\r\n\r\n`;
     // Each call returns only when the server closes its connection.
     const [idle, incompleteRequest, slowHandler, stream, stalledBytes] = await Promise.all([
-      sendRaw(server.port, start("/")),
-      sendRaw(server.port, `${start("/")}GET / HTTP/1.1\r\nX-A: `),
-      sendRaw(server.port, start("/think")),
-      sendRaw(server.port, start("/stream")),
-      runStalledClient(server.port, start("/large")),
+      sendRaw(server.port, buildGet("/")),
+      sendRaw(server.port, `${buildGet("/")}GET / HTTP/1.1\r\nX-A: `),
+      sendRaw(server.port, buildGet("/think")),
+      sendRaw(server.port, buildGet("/stream")),
+      runStalledClient(server.port, buildGet("/large")),
     ]);
     assert.match(idle, /thought$/);
     assert.match(incompleteRequest, /thought$/);

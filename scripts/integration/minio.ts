@@ -16,8 +16,8 @@ import type { S3Service } from "./s3-service.ts";
 
 export const WITHOUT_MINIO = "MinIO is not installed (.ci/run installs it)";
 
-const ROOT = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };
-const USER = { accessKeyId: "loki", secretAccessKey: "lokisecret" };
+const ROOT_KEYS = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };
+const USER_KEYS = { accessKeyId: "loki", secretAccessKey: "lokisecret" };
 const POLICY = {
   Version: "2012-10-17",
   Statement: [
@@ -36,11 +36,11 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
   const endpoint = `http://${address}`;
   const env = {
     HOME: folder,
-    MINIO_ROOT_USER: ROOT.accessKeyId,
-    MINIO_ROOT_PASSWORD: ROOT.secretAccessKey,
+    MINIO_ROOT_USER: ROOT_KEYS.accessKeyId,
+    MINIO_ROOT_PASSWORD: ROOT_KEYS.secretAccessKey,
     MINIO_BROWSER: "off",
     MINIO_UPDATE: "off",
-    MC_HOST_test: `http://${ROOT.accessKeyId}:${ROOT.secretAccessKey}@${address}`,
+    MC_HOST_test: `http://${ROOT_KEYS.accessKeyId}:${ROOT_KEYS.secretAccessKey}@${address}`,
   };
   const server = await startEmulator(
     "minio/bin/minio",
@@ -60,8 +60,8 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
   await eventually(
     async () => void (await admin("policy", "create", "test", "loki", join(folder, "policy.json"))),
   );
-  await admin("user", "add", "test", USER.accessKeyId, USER.secretAccessKey);
-  await admin("policy", "attach", "test", "loki", "--user", USER.accessKeyId);
+  await admin("user", "add", "test", USER_KEYS.accessKeyId, USER_KEYS.secretAccessKey);
+  await admin("policy", "attach", "test", "loki", "--user", USER_KEYS.accessKeyId);
   const makeBucket = async (name: string) => {
     const request = {
       method: "PUT",
@@ -70,12 +70,12 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
       bodyHash: UNSIGNED_PAYLOAD,
     };
     const headers = new Signer("s3", nativeDigests).sign(request, {
-      keys: ROOT,
+      keys: ROOT_KEYS,
       region: "us-east-1",
       timeMs: Date.now(),
     });
     const { status } = await fetch(request.url, { method: "PUT", headers });
     if (status !== 200) throw new Error(`MinIO failed to create bucket ${name}: status ${status}`);
   };
-  return { name: "MinIO", endpoint, keys: USER, makeBucket, close };
+  return { name: "MinIO", endpoint, keys: USER_KEYS, makeBucket, close };
 }

@@ -10,11 +10,14 @@ import type { S3Service } from "./s3-service.ts";
 /** How a service differs from S3. */
 export interface MockCapabilities {
   /**
-   * If-None-Match on a write: S3 honours it; B2, OVH and StorageGRID reject it; MinIO of 2023
-   * ignores it.
+   * How a write with If-None-Match is handled. S3 enforces the condition ("kept"). B2, OVH and
+   * StorageGRID reject the request ("refused"). MinIO ignored the header in 2023.
    */
   readonly conditions?: "kept" | "refused" | "ignored";
-  /** x-amz-checksum-…: S3 keeps them, B2 refuses them, older services ignore them. */
+  /**
+   * How `x-amz-checksum-…` headers are handled. S3 stores them, B2 rejects the request, and older
+   * services ignore them.
+   */
   readonly checksums?: "kept" | "refused" | "ignored";
   /**
    * ETags are MD5 hashes or random. With `kms` they are random and the response has the encryption
@@ -131,7 +134,7 @@ export class MockS3 implements S3Service {
       objects.delete(key);
       return { status: 204 };
     }
-    return read(objects.get(key), headers.range);
+    return getObject(objects.get(key), headers.range);
   }
 
   #checkCondition(
@@ -241,7 +244,7 @@ export class MockS3 implements S3Service {
   }
 }
 
-function read(stored: StoredObject | undefined, range: string | undefined): MockS3Response {
+function getObject(stored: StoredObject | undefined, range: string | undefined): MockS3Response {
   if (stored === undefined) return failure(404, "NoSuchKey");
   const { bytes, headers } = stored;
   const [, first, last] = range?.match(/^bytes=(\d+)-(\d+)$/) ?? [];
@@ -256,6 +259,7 @@ function read(stored: StoredObject | undefined, range: string | undefined): Mock
   };
 }
 
+/** Builds an S3 error response. */
 export function failure(status: number, code: string, message = ""): MockS3Response {
   const body = `<Error><Code>${code}</Code><Message>${message}</Message></Error>`;
   return { status, headers: { "content-type": "application/xml" }, body };

@@ -11,10 +11,10 @@ const START_TIMEOUT_MS = 100_000;
 const POLL_MS = 50;
 
 /**
- * moto checks for a key and writes it non-atomically, so two puts with `If-None-Match` can both
- * succeed, unlike on S3. This patch serializes puts.
+ * The Python program that runs moto, patched to handle one put at a time. Without the lock, two
+ * puts with `If-None-Match` could both succeed, unlike on S3.
  */
-const SERVER = `
+const SERVER_SCRIPT = `
 import threading
 from moto.s3.responses import S3Response
 from moto.server import main
@@ -28,12 +28,12 @@ main()`;
 /** Returns undefined if Python or moto is not installed. */
 export async function startMoto(): Promise<S3Service | undefined> {
   const port = await freePort();
-  const args = ["-c", SERVER, "-H", "127.0.0.1", "-p", String(port)];
+  const args = ["-c", SERVER_SCRIPT, "-H", "127.0.0.1", "-p", String(port)];
   const child = spawn(PYTHON, args, { stdio: "ignore" });
-  let ended = false;
-  const end = new Promise<void>((resolve) => {
+  let hasExited = false;
+  const exited = new Promise<void>((resolve) => {
     const done = () => {
-      ended = true;
+      hasExited = true;
       resolve();
     };
     child.once("exit", done);
@@ -45,7 +45,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
   const endpoint = `http://127.0.0.1:${port}`;
   const startMs = Date.now();
   while (!(await isResponding(endpoint))) {
-    if (ended) return undefined;
+    if (hasExited) return undefined;
     if (Date.now() - startMs > START_TIMEOUT_MS) {
       kill();
       throw new Error(`moto did not respond after ${START_TIMEOUT_MS} ms`);
@@ -62,7 +62,7 @@ export async function startMoto(): Promise<S3Service | undefined> {
     close: async () => {
       process.off("exit", kill);
       kill();
-      await end;
+      await exited;
     },
   };
 }

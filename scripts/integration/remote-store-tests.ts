@@ -38,12 +38,15 @@ export interface OpenStoreOptions {
 }
 
 const MIB = 1024 * 1024;
-const NO_LIMIT = { timeoutMs: Number.POSITIVE_INFINITY, stallTimeoutMs: 30_000 };
+const NO_OVERALL_TIMEOUT = { timeoutMs: Number.POSITIVE_INFINITY, stallTimeoutMs: 30_000 };
 const FAST_RETRIES: RetrySettings = {
-  http: NO_LIMIT,
+  http: NO_OVERALL_TIMEOUT,
   backoff: { minMs: 5, maxMs: 50, triesMax: 3 },
 };
 
+/**
+ * Defines the tests for one client and server. See faulty-proxy.ts for the faults that they inject.
+ */
 export function remoteStoreTests(service: RemoteService): void {
   const { title, newBucket, open } = service;
 
@@ -133,7 +136,7 @@ export function remoteStoreTests(service: RemoteService): void {
       const store = open(bucket, {
         endpoint: proxy.endpoint,
         patience: {
-          http: { ...NO_LIMIT, stallTimeoutMs: 8000 },
+          http: { ...NO_OVERALL_TIMEOUT, stallTimeoutMs: 8000 },
           backoff: { minMs: 100, maxMs: 3000, triesMax: 20 },
         },
         around: { ...systemDeps, clock, requestsMax: 16 },
@@ -164,8 +167,8 @@ async function exercise(store: ObjectStore): Promise<void> {
   await Promise.all([
     store.put("big", big),
     ...KEPT_KEYS.map(async (key, index) => {
-      // Every third put is conditional. A lost response must not make the object look like another
-      // writer's.
+      // Every third put is conditional. If its response is lost, the retry must recognize its own
+      // object and still return true.
       const ifAbsent = index % 3 === 0;
       assert.equal(await store.put(key, generateBytes(key), { ifAbsent }), true, key);
     }),

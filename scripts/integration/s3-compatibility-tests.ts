@@ -24,17 +24,21 @@ const SERVICES: Readonly<Record<string, MockCapabilities>> = {
 };
 
 export async function testS3Compatibility(name: string, make: MakeStore): Promise<void> {
-  for (const [like, capabilities] of Object.entries(SERVICES)) {
-    const service = await new MockS3(like, capabilities).listen();
+  for (const [description, capabilities] of Object.entries(SERVICES)) {
+    const service = await new MockS3(description, capabilities).listen();
     after(() => service.close());
     const newBucket = bucketMaker(service);
-    objectStoreContract(`${name} on a service ${like}`, async () => {
+    objectStoreContract(`${name} on a service ${description}`, async () => {
       const options = optionsFor(service, await newBucket());
       return openWithClaimClock((clock) => make(readS3Settings(options), { ...systemDeps, clock }));
     });
   }
 
-  /** Starts a mock provider and opens a store on it, capturing the store's log. */
+  /**
+   * Starts a mock provider and opens a store on it. `requests()` returns the requests since its
+   * previous call. Each line of `logs` ends with the provider's response, which is logged as
+   * `answer`.
+   */
   async function setUp(capabilities: MockCapabilities) {
     const service = await new MockS3("a service", capabilities).listen();
     await service.makeBucket("b");
@@ -198,8 +202,8 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
       const large = new Random(1).bytes(9 * MIB);
       assert.equal(await store.put("big", large, { ifAbsent: true }), true);
       assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
-      const countPosts = (wanted: string) =>
-        service.requests.filter(({ method, query }) => method === "POST" && query.has(wanted))
+      const countPosts = (parameter: string) =>
+        service.requests.filter(({ method, query }) => method === "POST" && query.has(parameter))
           .length;
       assert.deepEqual([countPosts("uploads"), countPosts("uploadId")], [3, 3]);
     });
@@ -253,13 +257,15 @@ export async function testS3Compatibility(name: string, make: MakeStore): Promis
 }
 
 /**
- * Without conditional writes, `ifAbsent` is emulated by a claim: write, wait a fixed time, and read
- * back. This opens a store in which that wait ends once all concurrent writers have written, so
- * that tests do not depend on timing.
+ * Opens a store whose emulated conditional writes do not depend on timing.
+ *
+ * If a provider has no conditional writes, `ifAbsent` makes a "claim": it writes, waits
+ * CLAIM_WINDOW_MS and reads the object back. Here that wait ends as soon as all concurrent writers
+ * are waiting.
  */
 function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
   let claims = { active: 0, waiting: [] as (() => void)[] };
-  const check = () => {
+  const wakeIfAllWaiting = () => {
     const { active, waiting } = claims;
     if (waiting.length === 0 || waiting.length < active) return;
     claims = { active: 0, waiting: [] };
@@ -273,7 +279,7 @@ function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
       if (ms !== CLAIM_WINDOW_MS) return await systemDeps.clock.sleep(ms, signal);
       await new Promise<void>((wake) => {
         claims.waiting.push(wake);
-        check();
+        wakeIfAllWaiting();
       });
     },
   });
@@ -290,7 +296,7 @@ function openWithClaimClock(open: (clock: Clock) => ObjectStore): ObjectStore {
         return await store.put(key, bytes, options);
       } finally {
         currentClaims.active--;
-        check();
+        wakeIfAllWaiting();
       }
     },
   };

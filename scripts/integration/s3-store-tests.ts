@@ -20,7 +20,7 @@ export type MakeStore = (settings: S3Settings, deps: RemoteStoreDeps) => ObjectS
 
 const MIB = 1024 * 1024;
 
-/** Starts the servers, registers the tests, stops the servers when all have run. */
+/** Defines the tests of one adapter on each of `services`. By default it starts s3rver and moto. */
 export async function s3StoreTests(
   name: string,
   make: MakeStore,
@@ -37,10 +37,10 @@ export async function s3StoreTests(
       endpoint: service.endpoint,
       newBucket,
       open: (bucket, { endpoint = service.endpoint, patience, around: deps = systemDeps } = {}) => {
-        const read = readS3Settings(optionsFor(service, bucket));
-        const http = { ...read.http, ...patience?.http };
-        const backoff = patience?.backoff ?? read.backoff;
-        return make({ ...read, endpoint, http, backoff }, deps);
+        const settings = readS3Settings(optionsFor(service, bucket));
+        const http = { ...settings.http, ...patience?.http };
+        const backoff = patience?.backoff ?? settings.backoff;
+        return make({ ...settings, endpoint, http, backoff }, deps);
       },
     });
 
@@ -167,7 +167,10 @@ export function bucketMaker(service: S3Service): () => Promise<string> {
   };
 }
 
-/** Objects of fixtures/s3 by key, in key order. Colons in their keys are "_" in the names of files. */
+/**
+ * Returns the objects in fixtures/s3, sorted by key. Their file names have "_" in place of each
+ * colon.
+ */
 function goldenObjects(): [key: string, bytes: Uint8Array][] {
   const folder = new URL("../../fixtures/s3/", import.meta.url);
   const keys = JSON.parse(readFileSync(new URL("keys.json", folder), "utf8")) as string[];

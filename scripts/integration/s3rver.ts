@@ -1,8 +1,9 @@
 /**
- * Runs s3rver, a folder-backed S3 server that checks signatures and clock skew, in this process.
- * Three defects are patched: it lacks conditional writes (here serialized per key, with 412 for an
- * existing key), it acknowledges a PUT before the file is written, and its listings omit folders
- * that contain only folders.
+ * Runs s3rver in this process. It is a folder-backed S3 server that checks signatures and clock
+ * skew. Three of its defects are patched:
+ * - It has no conditional writes.
+ * - It acknowledges a PUT before the file is written.
+ * - Its listings omit folders that contain only folders.
  */
 import { mkdtemp, readdir, rm, stat } from "node:fs/promises";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
@@ -35,7 +36,7 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
   waitForFiles(s3rver.store);
   listAllFolders(s3rver.store);
   const handle = s3rver.callback();
-  const conditional = createKeyedQueue();
+  const enqueueByKey = createKeyedQueue();
 
   const server = createServer((request, response) => {
     if (request.method !== "PUT" || request.headers["if-none-match"] !== "*") {
@@ -43,7 +44,7 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
       return;
     }
     const path = new URL(request.url ?? "", "http://localhost").pathname;
-    void conditional(path, async () => {
+    void enqueueByKey(path, async () => {
       const [bucket, key] = splitPath(path);
       if (await s3rver.store.existsObject(bucket, key)) {
         await drain(request);
@@ -68,6 +69,7 @@ export async function startS3rver(host = "127.0.0.1"): Promise<S3Service> {
   };
 }
 
+/** Patches `putObject` to return only when the file is complete. */
 function waitForFiles(store: S3rver["store"]): void {
   const putObject = store.putObject.bind(store);
   store.putObject = async (object) => {

@@ -4,6 +4,7 @@ import { createServer } from "node:http";
 export interface TokenRequest {
   readonly path: string;
   readonly headers: Readonly<Record<string, unknown>>;
+  /** The body parsed as a URL-encoded form. */
   readonly fields: Readonly<Record<string, string>>;
   readonly body: string;
 }
@@ -45,9 +46,9 @@ export async function startTokenServer(
  * hour.
  */
 export function stsResponse(action: string, accessKeyId: string): Response {
-  const end = new Date(Date.now() + 3_600_000).toISOString();
+  const expiration = new Date(Date.now() + 3_600_000).toISOString();
   const keys = `<AccessKeyId>${accessKeyId}</AccessKeyId><SecretAccessKey>s</SecretAccessKey><SessionToken>t</SessionToken>`;
-  const result = `<Credentials>${keys}<Expiration>${end}</Expiration></Credentials>`;
+  const result = `<Credentials>${keys}<Expiration>${expiration}</Expiration></Credentials>`;
   return new Response(
     `<${action}Response><${action}Result>${result}</${action}Result></${action}Response>`,
   );

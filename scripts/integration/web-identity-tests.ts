@@ -1,5 +1,6 @@
 /**
- * Tests both S3 adapters with EKS web identity credentials (IRSA) and a policy of four permissions.
+ * Tests both S3 adapters with EKS web identity credentials (IRSA), for a role that may only list,
+ * put, get and delete objects.
  */
 
 import assert from "node:assert/strict";
@@ -46,7 +47,7 @@ export function webIdentityTests(
         return make(readS3Settings({ ...options, backoff_config }), identity);
       };
       const store = open("my-logs");
-      const other = open("not-mine");
+      const forbiddenStore = open("not-mine");
 
       // Credentials are refreshed shortly before they expire, with the current token from the file.
       sts.lifeMs = 10 * 60_000;
@@ -61,11 +62,11 @@ export function webIdentityTests(
         sts.tokens.slice(requestCount).map((token) => token.trim()),
         ["token-2"],
       );
-      assert.deepEqual(await other.folders(""), { folders: [], objects: [] });
+      assert.deepEqual(await forbiddenStore.folders(""), { folders: [], objects: [] });
       assert.deepEqual(await Array.fromAsync(store.list("")), []);
 
-      // moto 5.2 mistakes a listing's query for its body and rejects the signature, so nothing
-      // below lists.
+      // Do not list objects after this point. moto 5.2 mistakes a listing's query for its body and
+      // rejects the signature.
       await enforcePermissions(moto);
       const big = new Random(1).bytes(9 * 1024 * 1024);
       assert.equal(await store.put("fake/a", new Uint8Array(3)), true);
@@ -79,7 +80,7 @@ export function webIdentityTests(
       assert.equal(await store.get("fake/a"), undefined);
 
       // The policy is enforced.
-      await assert.rejects(other.put("fake/a", big.subarray(0, 9)), (error: unknown) => {
+      await assert.rejects(forbiddenStore.put("fake/a", big.subarray(0, 9)), (error: unknown) => {
         assert.ok(error instanceof Unavailable, String(error));
         assert.match(
           error.message,

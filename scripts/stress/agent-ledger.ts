@@ -1,8 +1,9 @@
 /**
- * Checks that the agent neither loses nor duplicates lines while files rotate and the agent and
- * server are killed.
+ * Checks that the agent delivers each line exactly once while files rotate and the agent and server
+ * are killed. Exits with 1 if a line is `missing`, stored `twice`, or `invented` (stored but never
+ * written).
  *
- * bun scripts/stress/agent-ledger.ts --seconds 600 --seed 7
+ * Usage: bun scripts/stress/agent-ledger.ts --seconds 600 --seed 7
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -34,11 +35,11 @@ const result = await runLedger({
   port: Number(values.port),
   report: (text) => console.log(text),
 });
-const { missing, twice, invented, ...rest } = result;
+const { missing, twice, invented, ...totals } = result;
 const counts = { missing: missing.length, twice: twice.length, invented: invented.length };
-console.log(JSON.stringify({ ...rest, ...counts }));
-const isGood =
-  missing.length + twice.length + invented.length === 0 && rest.counted === rest.written;
-if (isGood) rmSync(folder, { recursive: true, force: true });
+console.log(JSON.stringify({ ...totals, ...counts }));
+const passed =
+  missing.length + twice.length + invented.length === 0 && totals.counted === totals.written;
+if (passed) rmSync(folder, { recursive: true, force: true });
 else console.log([...missing.slice(0, 10), ...twice.slice(0, 10), ...invented.slice(0, 10)]);
-process.exit(isGood ? 0 : 1);
+process.exit(passed ? 0 : 1);

@@ -20,6 +20,7 @@ import { Ledger } from "./cluster/ledger.ts";
 import { Network } from "./cluster/network.ts";
 import { startTopology } from "./cluster/topology.ts";
 
+/** The pause after each fault. */
 const RECOVERY_MS = 10_000;
 /**
  * Matches a tolerated difference: for a parse error at line 0, Loki reports a column left over from
@@ -70,7 +71,7 @@ async function matchesRecordings(): Promise<boolean> {
 
 const ledger = new Ledger(topology.url);
 const stop = new AbortController();
-const work = [ledger.write(stop.signal), ledger.read(stop.signal)];
+const clientLoops = [ledger.write(stop.signal), ledger.read(stop.signal)];
 while (ledger.acknowledged < 300) await Bun.sleep(100);
 const isPushed = await pushCorpus();
 const [initialFault, ...repeatedFaults] = createFaults(
@@ -90,13 +91,13 @@ for (let round = 0; Date.now() - startMs < 60_000 * Number(values.minutes); roun
   for (const line of ledger.takeResponseSummary()) console.log(`    ${line}`);
 }
 stop.abort();
-await Promise.all(work);
+await Promise.all(clientLoops);
 const { lost, twice } = await ledger.audit();
 const { acknowledged, wrong } = ledger;
 console.log(
   `${acknowledged} acknowledged, ${lost} lost, ${twice} twice, ${wrong.length} wrong counts`,
   ...wrong,
 );
-const isRight = await matchesRecordings();
+const responsesMatch = await matchesRecordings();
 await topology.stop();
-process.exit(isPushed && isRight && lost + twice + wrong.length === 0 ? 0 : 1);
+process.exit(isPushed && responsesMatch && lost + twice + wrong.length === 0 ? 0 : 1);

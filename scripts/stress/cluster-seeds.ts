@@ -9,7 +9,7 @@ import { parseArgs } from "node:util";
 import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";
 import { INJECTED_BUGS, type InjectedBug } from "../../core/server/grpc/testing/injected-bugs.ts";
 
-const SEEDS_PER_BUG = 400;
+const MAX_SEEDS_PER_BUG = 400;
 
 const { values } = parseArgs({
   options: {
@@ -41,17 +41,19 @@ process.exit(failed > 0 ? 1 : 0);
 
 /** Prints the first seed that detects each injected bug, and returns whether all were detected. */
 async function detectsAllBugs(): Promise<boolean> {
-  let all = true;
+  let allDetected = true;
   for (const bug of INJECTED_BUGS) {
-    const found = await findDetectingSeed(bug);
-    all &&= found !== undefined;
-    console.log(`${bug}: ${found === undefined ? "NOT FOUND" : `found by seed ${found}`}`);
+    const detectingSeed = await findDetectingSeed(bug);
+    allDetected &&= detectingSeed !== undefined;
+    console.log(
+      `${bug}: ${detectingSeed === undefined ? "NOT FOUND" : `found by seed ${detectingSeed}`}`,
+    );
   }
-  return all;
+  return allDetected;
 }
 
 async function findDetectingSeed(bug: InjectedBug): Promise<number | undefined> {
-  for (let seed = from; seed < from + Math.min(count, SEEDS_PER_BUG); seed++) {
+  for (let seed = from; seed < from + Math.min(count, MAX_SEEDS_PER_BUG); seed++) {
     const isFound = await runCluster(seed, { bug }).then(
       () => false,
       () => true,

@@ -19,14 +19,14 @@ const [seed, count, first] = [values.seed, values.count, values.first].map(Numbe
   number,
 ];
 const outcomes = { "with an answer": 0, "with an empty one": 0, "with none": 0 };
-let different = 0;
+let mismatchCount = 0;
 for (let index = first; index < first + count; index++) {
-  const { found, difference } = await compareOne(seed, index);
-  if (found === undefined) outcomes["with none"]++;
-  else outcomes[found > 0 ? "with an answer" : "with an empty one"]++;
+  const { found: resultCount, difference } = await compareOne(seed, index);
+  if (resultCount === undefined) outcomes["with none"]++;
+  else outcomes[resultCount > 0 ? "with an answer" : "with an empty one"]++;
   if (difference === undefined) continue;
-  different++;
+  mismatchCount++;
   console.log(`--seed ${seed} --first ${index} --count 1: ${difference}\n`);
 }
-console.log(`${count} queries, ${different} differ from the reference`, outcomes);
-process.exit(different > 0 ? 1 : 0);
+console.log(`${count} queries, ${mismatchCount} differ from the reference`, outcomes);
+process.exit(mismatchCount > 0 ? 1 : 0);

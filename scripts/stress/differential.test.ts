@@ -8,7 +8,10 @@ import { rounds } from "../../fixtures/rounds.ts";
 import { findDifference, type QueryOutcome } from "./differential/results.ts";
 import { runDifferential } from "./differential/run.ts";
 
-/** The setups that start quickly. `.ci/run` also runs those that must prepare their own bucket. */
+/**
+ * A setup is one way to store and query the data. These start quickly; `.ci/run` also runs those
+ * that must prepare their own bucket.
+ */
 const SETUPS = ["indexed", "threads", "unflushed", "damaged", "cluster", "frontend", "library"];
 
 test("every read path returns the same results as a plain scan", { timeout: 900_000 }, async () => {

@@ -30,26 +30,26 @@ ${Object.keys(SETUPS)
 
 Exit code: 0 without differences, 1 with any, 2 for bad options.`;
 
-const text = { type: "string" } as const;
+const stringOption = { type: "string" } as const;
 
 function readOptions() {
   const { values } = parseArgs({
     options: {
-      seed: text,
-      count: text,
-      "per-seed": text,
-      setups: text,
-      fanout: text,
-      lines: text,
-      always: text,
-      reference: text,
-      request: text,
-      "max-failures": text,
-      "cluster-port": text,
+      seed: stringOption,
+      count: stringOption,
+      "per-seed": stringOption,
+      setups: stringOption,
+      fanout: stringOption,
+      lines: stringOption,
+      always: stringOption,
+      reference: stringOption,
+      request: stringOption,
+      "max-failures": stringOption,
+      "cluster-port": stringOption,
       help: { type: "boolean" },
     },
   });
-  const number = (name: keyof typeof values) => {
+  const readInteger = (name: keyof typeof values) => {
     if (values[name] === undefined) return undefined;
     if (!/^[1-9]\d{0,8}$/.test(`${values[name]}`))
       throw new Error(`--${name} must be a whole number from 1 to 999999999`);
@@ -62,17 +62,17 @@ function readOptions() {
     throw new Error("--always must name one of the setups");
   return {
     help: values.help,
-    seed: number("seed") ?? 1 + Math.floor(Math.random() * 1e8),
-    count: number("count") ?? (values.request === undefined ? 2000 : 1),
-    perSeed: number("per-seed") ?? 5000,
+    seed: readInteger("seed") ?? 1 + Math.floor(Math.random() * 1e8),
+    count: readInteger("count") ?? (values.request === undefined ? 2000 : 1),
+    perSeed: readInteger("per-seed") ?? 5000,
     setups,
     always: values.always,
-    lines: number("lines"),
-    fanout: number("fanout"),
+    lines: readInteger("lines"),
+    fanout: readInteger("fanout"),
     reference: values.reference && resolve(values.reference),
     request: values.request && JSON.parse(values.request),
-    maxFailures: number("max-failures") ?? 10,
-    clusterPort: number("cluster-port"),
+    maxFailures: readInteger("max-failures") ?? 10,
+    clusterPort: readInteger("cluster-port"),
   };
 }
 
@@ -90,19 +90,23 @@ if (options.help) {
 // Exit explicitly on a signal, so that the exit handler stops the servers.
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 
-let done = 0;
+let queriesDone = 0;
 let failures = 0;
-for (let { seed } = options; done < options.count && failures < options.maxFailures; seed++) {
+for (
+  let { seed } = options;
+  queriesDone < options.count && failures < options.maxFailures;
+  seed++
+) {
   const report = await runDifferential({
     ...options,
     seed,
-    count: Math.min(options.perSeed, options.count - done),
+    count: Math.min(options.perSeed, options.count - queriesDone),
     maxFailures: options.maxFailures - failures,
     onFailure: (failure) => console.log(`\n${failure}\n`),
     onProgress(queries) {
       if (queries % 500 === 0)
         console.error(
-          `seed ${seed}: ${done + queries} of ${options.count} queries, ${Math.round(process.uptime())} s`,
+          `seed ${seed}: ${queriesDone + queries} of ${options.count} queries, ${Math.round(process.uptime())} s`,
         );
     },
   });
@@ -112,8 +116,8 @@ for (let { seed } = options; done < options.count && failures < options.maxFailu
     const counts = Object.entries(evidence).map(([what, times]) => `, ${times} ${what}`);
     console.log(`  ${name}: ${compared} compared in ${Math.round(ms / 1000)} s${counts.join("")}`);
   }
-  done += results + empty + errors;
+  queriesDone += results + empty + errors;
   failures += report.failures.length;
 }
-console.log(`${done} queries, ${failures} failures`);
+console.log(`${queriesDone} queries, ${failures} failures`);
 process.exit(failures > 0 ? 1 : 0);

@@ -15,6 +15,7 @@ export interface FuzzOptions {
   readonly seed: number;
   readonly count: number;
   readonly first?: number;
+  /** Receives the description of each crash or hang as it is found. */
   readonly say?: (text: string) => void;
 }
 
@@ -33,6 +34,7 @@ const WALL_TIMEOUT_MS = 30 * 60_000;
 /** The number of inputs that the worker processes between reports. */
 const BATCH = 500;
 
+/** The inputs for one worker, with indexes from `first` (inclusive) to `end` (exclusive). */
 interface Task {
   readonly seed: number;
   readonly first: number;
@@ -41,6 +43,7 @@ interface Task {
   readonly progress: SharedArrayBuffer;
 }
 
+/** A report from the worker. `words` describes the crash or hang. */
 type WorkerMessage =
   | { readonly kind: "outcomes"; readonly outcomes: Record<string, number> }
   | { readonly kind: "crash" | "hang"; readonly index: number; readonly words: string }
@@ -64,16 +67,16 @@ export async function fuzz({
     log(text);
   };
   for (let next = first; next < end; ) {
-    const stuck = await runThread({ seed, first: next, end }, (report) => {
+    const stuckIndex = await superviseWorker({ seed, first: next, end }, (report) => {
       if (report.kind === "outcomes") {
         for (const [kind, inputs] of Object.entries(report.outcomes)) {
           outcomes[kind] = (outcomes[kind] ?? 0) + inputs;
         }
       } else if (report.kind !== "end") recordFailure(report.kind, report.index, report.words);
     });
-    if (stuck === undefined) break;
-    recordFailure("hang", stuck, "did not come back and was ended");
-    next = stuck + 1;
+    if (stuckIndex === undefined) break;
+    recordFailure("hang", stuckIndex, "did not come back and was ended");
+    next = stuckIndex + 1;
   }
   return { outcomes, crashes: found.crash, hangs: found.hang };
 }
@@ -82,7 +85,7 @@ export async function fuzz({
  * Runs inputs on a worker thread. Resolves to the index of the input on which it got stuck, or to
  * undefined if it finished.
  */
-function runThread(
+function superviseWorker(
   { seed, first, end }: Omit<Task, "progress">,
   onReport: (report: WorkerMessage) => void,
 ): Promise<number | undefined> {
@@ -91,20 +94,21 @@ function runThread(
   const task: Task = { seed, first, end, progress };
   return new Promise((resolve, reject) => {
     const thread = new Worker(new URL(import.meta.url), { workerData: task });
-    let seen = 0;
+    let lastSeenInput = 0;
     let sinceMs = performance.now();
     let sinceCpuMs = cpuMs();
     const watch = setInterval(() => {
-      const now = Atomics.load(currentInput, 0);
-      if (now !== seen) [seen, sinceMs, sinceCpuMs] = [now, performance.now(), cpuMs()];
+      const runningInput = Atomics.load(currentInput, 0);
+      if (runningInput !== lastSeenInput)
+        [lastSeenInput, sinceMs, sinceCpuMs] = [runningInput, performance.now(), cpuMs()];
       const isStuck =
         cpuMs() - sinceCpuMs > STUCK_MS || performance.now() - sinceMs > WALL_TIMEOUT_MS;
-      if (isStuck) finish(first + now);
+      if (isStuck) finish(first + runningInput);
     }, 500);
-    const finish = (stuck?: number) => {
+    const finish = (stuckIndex?: number) => {
       clearInterval(watch);
       void thread.terminate();
-      resolve(stuck);
+      resolve(stuckIndex);
     };
     thread.on("message", (report: WorkerMessage) => {
       onReport(report);

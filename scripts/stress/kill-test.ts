@@ -1,7 +1,8 @@
 /**
- * Kills and restarts the server at random times during pushes. It then checks that every
- * acknowledged line is present and that none is duplicated or was never sent: `bun
- * scripts/stress/kill-test.ts --rounds 100 --seed 1`.
+ * Kills and restarts the server at random times during pushes. Afterwards, every acknowledged line
+ * must be present exactly once, and no unsent line may appear.
+ *
+ * Usage: bun scripts/stress/kill-test.ts --rounds 100 --seed 1
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -14,6 +15,7 @@ export interface KillOptions {
   readonly rounds: number;
   readonly seed: number;
   readonly port: number;
+  /** Receives progress messages. */
   readonly say: (text: string) => void;
 }
 
@@ -29,9 +31,9 @@ const LINES_PER_PUSH = 20;
 /** This many lines of each push get their own stream, so that a flush needs several batches. */
 const SMALL_STREAMS = 5;
 /** The approximate interval between manual flushes. */
-const FLUSH_MS = 100;
+const FLUSH_INTERVAL_MS = 100;
 /** The range of time for which the server runs before it is killed. */
-const LIFE_MS = { least: 30, most: 700 };
+const UPTIME_MS = { least: 30, most: 700 };
 
 export async function killTest({ rounds, seed, port, say: log }: KillOptions): Promise<KillReport> {
   const random = createRandom(seed);
@@ -47,7 +49,7 @@ export async function killTest({ rounds, seed, port, say: log }: KillOptions): P
         push({ url, round, worker, ledger, signal: stop.signal }),
       );
       workers.push(flush(url, stop.signal));
-      await sleep(LIFE_MS.least + random() * (LIFE_MS.most - LIFE_MS.least));
+      await sleep(UPTIME_MS.least + random() * (UPTIME_MS.most - UPTIME_MS.least));
       await kill(server);
       stop.abort();
       await Promise.all(workers);
@@ -106,7 +108,7 @@ async function push(options: {
 
 async function flush(url: string, signal: AbortSignal): Promise<void> {
   while (!signal.aborted) {
-    await sleep(FLUSH_MS);
+    await sleep(FLUSH_INTERVAL_MS);
     await fetch(`${url}/flush`, { method: "POST", signal }).catch(() => {});
   }
 }

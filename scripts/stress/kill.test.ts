@@ -1,6 +1,6 @@
 /**
- * A short run of kill-test.ts, which repeatedly kills the server during pushes. Run that script
- * directly for more rounds.
+ * A short run of kill-test.ts, which repeatedly kills the server during pushes. `invented` counts
+ * lines that are duplicated or were never sent.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

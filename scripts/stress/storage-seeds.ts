@@ -1,15 +1,16 @@
 /**
- * Runs the storage simulation, once for each seed, and prints the invariants that were violated:
+ * Runs the storage simulation once per seed, and prints the violated invariants.
  *
- *   bun scripts/stress/storage-seeds.ts --from 1 --count 2000
- *   bun scripts/stress/storage-seeds.ts --from 17 --count 1 --trace   # every request, log line and kill
- *   bun scripts/stress/storage-seeds.ts --mistakes                    # checks that known faults would be found
+ * Usage: bun scripts/stress/storage-seeds.ts [--from 1] [--count 2000] [--trace] [--mistakes]
+ *
+ * `--trace` prints every request, log line and kill. `--mistakes` checks that the simulation
+ * detects deliberately injected bugs.
  */
 import { parseArgs } from "node:util";
 import { detectsBug, INJECTED_BUGS } from "./storage/injected-bugs.ts";
 import { runStorage } from "./storage/run.ts";
 
-const SEEDS_PER_BUG = 200;
+const MAX_SEEDS_PER_BUG = 200;
 
 const { values } = parseArgs({
   options: {
@@ -46,7 +47,7 @@ async function runSeeds(): Promise<boolean> {
 }
 
 async function detectsAllBugs(): Promise<boolean> {
-  const end = from + Math.min(count, SEEDS_PER_BUG);
+  const end = from + Math.min(count, MAX_SEEDS_PER_BUG);
   let foundAll = true;
   for (const bug of INJECTED_BUGS) {
     let seed = from;

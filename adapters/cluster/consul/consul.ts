@@ -1,4 +1,7 @@
-/** A client for Consul's key-value HTTP API. Two requests do not justify a library. */
+/**
+ * A client for Consul's key-value HTTP API. It needs only get and compare-and-swap, so it uses no
+ * library.
+ */
 
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import { Unavailable } from "../../../core/model/errors.ts";
@@ -45,8 +48,8 @@ export function consulKeyValue({
   return {
     get: async (key) => {
       const entries = await call(key, isConsistent ? "?consistent" : "").catch((error: Error) => {
-        // Any server can serve a stale read. It is the last resort, since it may be older than an
-        // earlier read.
+        // When the cluster has no leader, fall back to a stale read, which any server can serve.
+        // This is the last resort, because the value may be older than one read earlier.
         if (isConsistent || !/no cluster leader/i.test(error.message)) throw error;
         return call(key, "?stale");
       });

@@ -31,30 +31,32 @@ test("the literal name is tried exactly once for any resolv.conf", () => {
 });
 
 test("a short SRV name resolves through the search list", async () => {
-  const encode = (name: string) =>
+  const encodeDnsName = (name: string) =>
     Buffer.from([...name.split(".").flatMap((label) => [label.length, ...Buffer.from(label)]), 0]);
   const server = createSocket("udp4", (query, from) => {
     const question = query.subarray(12, query.indexOf(0, 12) + 5);
-    const isKnown = question
+    const nameExists = question
       .toString()
       .toLowerCase()
-      .startsWith(encode("_mc._tcp.cache.logs.svc.test").toString());
-    const record = [0, 0, 0, 0, 0, 99, ...encode("pod.test")];
+      .startsWith(encodeDnsName("_mc._tcp.cache.logs.svc.test").toString());
+    const record = [0, 0, 0, 0, 0, 99, ...encodeDnsName("pod.test")];
     const header = [
       query[0]!,
       query[1]!,
       0x85,
-      isKnown ? 0x80 : 0x83,
+      nameExists ? 0x80 : 0x83,
       0,
       1,
       0,
-      Number(isKnown),
+      Number(nameExists),
       0,
       0,
       0,
       0,
     ];
-    const answer = isKnown ? [0xc0, 12, 0, 33, 0, 1, 0, 0, 0, 1, 0, record.length, ...record] : [];
+    const answer = nameExists
+      ? [0xc0, 12, 0, 33, 0, 1, 0, 0, 0, 1, 0, record.length, ...record]
+      : [];
     server.send(Buffer.from([...header, ...question, ...answer]), from.port, from.address);
   });
   await new Promise<void>((resolve) => server.bind(0, "127.0.0.1", resolve));

@@ -19,7 +19,10 @@ export const systemResolver: Resolver = {
   },
 };
 
-/** The runtime queries SRV records by the literal name only, so the search list is applied here. */
+/**
+ * Looks up SRV records, trying each domain in the search list of `conf`, the text of resolv.conf.
+ * The runtime's own lookup tries only the literal name.
+ */
 export async function searchServices(
   name: string,
   conf: string,

@@ -45,14 +45,14 @@ export interface ClientTls {
 export const KEEPALIVE_MS = 20_000;
 export const KEEPALIVE_TIMEOUT_MS = 10_000;
 const RECONNECT_MS = 1000;
-const RECONNECT_MAX_MS = 5000;
+const MAX_RECONNECT_MS = 5000;
 
 /** The flow-control window. HTTP/2's default of 64 KiB stalls both sides. */
 const WINDOW_BYTES = 1 << 20;
 
 const GZIP_ALGORITHM_ID = 2;
 const NO_COMPRESS_FLAG = 2;
-const COMPRESS_BYTES_MIN = 1024;
+const MIN_COMPRESS_BYTES = 1024;
 
 /**
  * Sends small messages uncompressed, because gzip would cost more than the rest of the call. gRPC
@@ -60,7 +60,7 @@ const COMPRESS_BYTES_MIN = 1024;
  */
 class SelectiveCompressionCall extends InterceptingCall {
   override sendMessageWithContext(context: object, message: Uint8Array): void {
-    const isSmall = message.length < COMPRESS_BYTES_MIN;
+    const isSmall = message.length < MIN_COMPRESS_BYTES;
     super.sendMessageWithContext(
       isSmall ? { ...context, flags: NO_COMPRESS_FLAG } : context,
       message,
@@ -102,7 +102,7 @@ export class GrpcDialer implements RpcDialer {
       "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
       "grpc.keepalive_permit_without_calls": 1,
       "grpc.initial_reconnect_backoff_ms": RECONNECT_MS,
-      "grpc.max_reconnect_backoff_ms": RECONNECT_MAX_MS,
+      "grpc.max_reconnect_backoff_ms": MAX_RECONNECT_MS,
       // A push that is sent twice is stored twice, so callers retry only where that is safe.
       "grpc.enable_retries": 0,
       "grpc.enable_http_proxy": 0,
@@ -126,7 +126,8 @@ export class GrpcDialer implements RpcDialer {
     const name = this.#tls.serverName || address.replace(/:\d+$/, "").replaceAll(/[[\]]/g, "");
     const options = {
       ...this.#options,
-      // SNI cannot carry an IP address. The certificate is still verified against the address.
+      // TLS server name indication (SNI) cannot carry an IP address, so a placeholder is sent
+      // instead. The certificate is still verified against the real address.
       "grpc.ssl_target_name_override": isIP(name) === 0 ? name : "address",
     };
     return new GrpcPeer(new Client(address, createTlsCredentials(this.#tls, name), options));

@@ -6,8 +6,8 @@ export function toBuffer(bytes: Uint8Array): Buffer {
 }
 
 /**
- * Returns a plain Uint8Array: a Buffer's `slice` is a view, so a retained line would pin its whole
- * message.
+ * Views a Buffer as a plain Uint8Array, whose `slice` copies. A Buffer's `slice` shares memory, so
+ * one retained log line would keep its whole message alive.
  */
 export function toBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);

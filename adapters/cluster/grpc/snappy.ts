@@ -14,14 +14,14 @@ interface InternalCall {
 /** Each message is prefixed with a compression flag and its length. */
 const HEADER_BYTES = 5;
 
-export function createSnappyInterceptor(bytesMax: number): ServerInterceptor {
+export function createSnappyInterceptor(maxBytes: number): ServerInterceptor {
   return (_, call) => {
     const internalCall = call as unknown as InternalCall;
     const original = internalCall.decompressMessage;
     internalCall.decompressMessage = (framed, encoding) => {
       if (encoding !== "snappy") return original.call(internalCall, framed, encoding);
       try {
-        return toBuffer(snappyUnframe(framed.subarray(HEADER_BYTES), bytesMax));
+        return toBuffer(snappyUnframe(framed.subarray(HEADER_BYTES), maxBytes));
       } catch (error) {
         return Promise.reject({ code: status.INTERNAL, details: (error as Error).message });
       }

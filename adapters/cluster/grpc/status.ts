@@ -67,7 +67,7 @@ function decodeDetails(encoded: Uint8Array): RpcDetail[] {
   return details;
 }
 
-/** A trailer cannot carry a lone surrogate. */
+/** Replaces lone surrogates, which a trailer cannot carry, with U+FFFD. */
 function toWellFormed(text: string): string {
   return text.replaceAll(/\p{Surrogate}/gu, "\ufffd");
 }

@@ -39,6 +39,10 @@ export function splitAddress(address: string): { host: string; port: number } {
   return { host, port: Number(address.slice(colon + 1)) };
 }
 
+/**
+ * Formats `host:port`. An IPv6 host gets brackets, and an IPv4-mapped host such as
+ * `::ffff:10.0.0.1` becomes plain IPv4.
+ */
 export function joinAddress(host: string, port: number): string {
   const plain = host.replace(/^::ffff:(?=\d+\.)/, "");
   return plain.includes(":") ? `[${plain}]:${port}` : `${plain}:${port}`;

@@ -22,8 +22,8 @@ import { openUdpTransport } from "./testing/udp.ts";
 const host = "127.0.0.1";
 const skip = skipIfMissing("serf");
 /**
- * A broadcast goes a few times to random members, dead ones included. A member that misses it
- * catches up at the next push/pull.
+ * A broadcast is sent to only a few random members, including dead ones, so a member can miss it.
+ * Frequent full state syncs let that member catch up quickly.
  */
 const SETTINGS = { ...LAN_GOSSIP, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
 const run = promisify(execFile);

@@ -27,7 +27,7 @@ const MAX_PACKET_SIZE = 16 * 1024 * 1024;
  * The limit on packets in flight. Further packets are dropped, which is safe because gossip
  * retransmits.
  */
-const MAX_SENDING = 256;
+const MAX_PACKETS_IN_FLIGHT = 256;
 /**
  * The limit on bytes received across all open incoming connections. Above it, connections with
  * large messages are closed, while small messages such as probes still get through.
@@ -54,6 +54,7 @@ export interface ListeningTransport extends GossipTransport {
   address: string;
 }
 
+/** Creates the transport, and resolves once it listens on all bind addresses. */
 export async function openTcpTransport(options: TcpTransportOptions): Promise<ListeningTransport> {
   const transport = new TcpTransport(options);
   await transport.open();
@@ -65,7 +66,7 @@ class TcpTransport implements ListeningTransport {
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
   #handler: GossipHandler | undefined;
-  #sending = 0;
+  #packetsInFlight = 0;
   #receivingBytes = 0;
   address = "";
 
@@ -90,13 +91,13 @@ class TcpTransport implements ListeningTransport {
   }
 
   send(to: string, packet: Uint8Array): void {
-    if (this.#sending >= MAX_SENDING) return;
-    this.#sending++;
+    if (this.#packetsInFlight >= MAX_PACKETS_IN_FLIGHT) return;
+    this.#packetsInFlight++;
     // Send errors are ignored, because probes detect failed members.
     void this.#send(to, packet)
       .catch(() => {})
       .finally(() => {
-        this.#sending--;
+        this.#packetsInFlight--;
       });
   }
 

@@ -41,7 +41,7 @@ const STORAGE_RESOURCE = "https://storage.azure.com/";
  * the service is being updated.
  */
 const METADATA_TRANSIENT = [404, 410];
-const PROBE_MS = 1000;
+const PROBE_TIMEOUT_MS = 1000;
 const LOGIN_HINT =
   "Run az login, or set AZURE_STORAGE_KEY (for a bucket), or AZURE_TENANT_ID, AZURE_CLIENT_ID and AZURE_CLIENT_SECRET";
 
@@ -55,7 +55,9 @@ export function azureTokens(
   resource = STORAGE_RESOURCE,
 ): TokenSource {
   const identity =
-    configured.kind === "default" ? fromEnvironment(configured.authority, deps.env) : configured;
+    configured.kind === "default"
+      ? identityFromEnvironment(configured.authority, deps.env)
+      : configured;
   if (
     configured.kind === "default" &&
     identity.kind === "managed" &&
@@ -67,9 +69,13 @@ export function azureTokens(
     );
   return createRefreshingToken(deps.clock, () => {
     if (identity.kind === "managed") return fromManagedIdentity(identity.clientId, deps, resource);
-    if (identity.kind === "federated") return fromWorkload(identity.authority, deps, resource);
+    if (identity.kind === "federated")
+      return fromWorkloadIdentity(identity.authority, deps, resource);
     const { authority, tenantId, clientId: id, clientSecret: secret } = identity;
-    return exchange(deps, authority, tenantId, resource, { client_id: id, client_secret: secret });
+    return exchangeCredentialsForToken(deps, authority, tenantId, resource, {
+      client_id: id,
+      client_secret: secret,
+    });
   });
 }
 
@@ -77,7 +83,7 @@ export function azureTokens(
  * Chooses an identity in the order of Azure's DefaultAzureCredential: service principal, workload
  * identity, managed identity.
  */
-function fromEnvironment(
+function identityFromEnvironment(
   cloud: string,
   env: IdentityDeps["env"],
 ): Exclude<TokenIdentity, { kind: "default" }> {
@@ -113,7 +119,7 @@ function fromManagedIdentityOrCli(
     if (source === "cli") return await fromCli(deps, resource);
     let problem = `${deps.metadataUrl} does not respond`;
     // The probe omits the Metadata header, so a reachable service rejects it immediately.
-    if (await isReachable(deps, instanceTokenUrl(clientId, deps, resource), PROBE_MS)) {
+    if (await isReachable(deps, instanceTokenUrl(clientId, deps, resource), PROBE_TIMEOUT_MS)) {
       try {
         const token = await fromManagedIdentity(clientId, deps, resource);
         source = "machine";
@@ -184,7 +190,7 @@ async function fromManagedIdentity(
   );
 }
 
-async function fromWorkload(
+async function fromWorkloadIdentity(
   configured: string,
   deps: IdentityDeps,
   resource: string,
@@ -194,14 +200,14 @@ async function fromWorkload(
   const tenant = env["AZURE_TENANT_ID"] ?? "";
   const authority = (env["AZURE_AUTHORITY_HOST"] || configured).replace(/\/$/, "");
   const token = await readFile(env["AZURE_FEDERATED_TOKEN_FILE"] ?? "");
-  return await exchange(deps, authority, tenant, resource, {
+  return await exchangeCredentialsForToken(deps, authority, tenant, resource, {
     client_id: clientId,
     client_assertion: token.trim(),
     client_assertion_type: "urn:ietf:params:oauth:client-assertion-type:jwt-bearer",
   });
 }
 
-async function exchange(
+async function exchangeCredentialsForToken(
   deps: IdentityDeps,
   authority: string,
   tenant: string,

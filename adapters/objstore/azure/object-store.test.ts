@@ -12,6 +12,7 @@ import { NO_TOKEN } from "../token.ts";
 import { makeAzureStore } from "./object-store.ts";
 import { AccountKey } from "./sign.ts";
 
+/** Azurite's fixed, publicly documented account name and key. */
 const ACCOUNT = "devstoreaccount1";
 const KEY =
   "Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";

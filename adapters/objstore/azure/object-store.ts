@@ -36,10 +36,14 @@ import { elements, elementText, escapeXml } from "../xml.ts";
 import { AccountKey } from "./sign.ts";
 
 export interface AzureDeps extends RemoteStoreDeps {
-  /** Used when the settings have neither a key nor a SAS. */
+  /**
+   * Supplies access tokens when the settings have neither an account key nor a shared access
+   * signature (SAS).
+   */
   readonly tokens: TokenSource;
 }
 
+/** Creates an object store on Azure, with the retries and checksums of the shared client. */
 export function makeAzureStore(settings: AzureSettings, deps: AzureDeps): ObjectStore {
   return openRemote(new AzureDriver(settings, deps), settings, deps);
 }
@@ -206,7 +210,10 @@ class AzureDriver implements StoreDriver {
   }
 }
 
-/** Azure requires metadata names to be identifiers. */
+/**
+ * Returns the condition and metadata headers of a write. Hyphens in metadata names become
+ * underscores, because Azure requires identifiers.
+ */
 function buildHeaders({ ifAbsent, metadata }: DriverWriteOptions): Headers {
   const headers: Headers = ifAbsent ? { "if-none-match": "*" } : {};
   for (const [name, value] of Object.entries(metadata)) {
@@ -216,7 +223,7 @@ function buildHeaders({ ifAbsent, metadata }: DriverWriteOptions): Headers {
 }
 
 /** Maps Azure error codes to the statuses that the shared client expects. */
-const STATUSES: Readonly<Record<string, number>> = {
+const STATUS_BY_ERROR_CODE: Readonly<Record<string, number>> = {
   BlobAlreadyExists: 412,
   // A concurrent write committed its blocks, which discards ours.
   InvalidBlockList: 409,
@@ -234,7 +241,7 @@ function parseFailure(
   if (status === 401 && hasToken) return new RemoteFailure("ExpiredToken", status, message);
   if (code === "BlobNotFound") return new RemoteFailure(ABSENT, status, message);
   if (code === "ContainerNotFound") return new RemoteFailure("NoSuchBucket", status, message);
-  return new RemoteFailure(code, STATUSES[code] ?? status, message);
+  return new RemoteFailure(code, STATUS_BY_ERROR_CODE[code] ?? status, message);
 }
 
 function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
@@ -255,7 +262,10 @@ function toReadObject({ headers, bytes }: BufferedResponse): ReadObject {
   };
 }
 
-/** A response without a length may be truncated, and would then look like a shorter listing. */
+/**
+ * Returns a listing's XML, or throws if its closing tag is missing. A truncated response would
+ * otherwise look like a shorter listing.
+ */
 function readCompleteXml({ bytes }: BufferedResponse): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith("</EnumerationResults>")) return xml;

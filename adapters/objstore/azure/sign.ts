@@ -4,7 +4,7 @@
  */
 import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
 
-export interface SignedCall {
+export interface RequestToSign {
   readonly method: string;
   readonly url: URL;
   /** All request headers, with lower-case names. */
@@ -13,7 +13,10 @@ export interface SignedCall {
   readonly size: number;
 }
 
-/** Standard headers, signed by position. Of the others, only `x-ms-*` headers are signed. */
+/**
+ * The standard headers whose values are signed, in this order and without their names. Of the other
+ * headers, only `x-ms-*` are signed.
+ */
 const POSITIONAL_HEADERS = [
   ...["content-encoding", "content-language", "content-length", "content-md5", "content-type"],
   ...["date", "if-modified-since", "if-match", "if-none-match", "if-unmodified-since", "range"],
@@ -30,7 +33,7 @@ export class AccountKey {
   }
 
   /** Returns the value of the Authorization header for a request. */
-  async authorization(call: SignedCall): Promise<string> {
+  async authorization(call: RequestToSign): Promise<string> {
     this.#imported ??= importKey(this.#key);
     const text = utf8(textToSign(this.#account, call));
     const signature = await crypto.subtle.sign("HMAC", await this.#imported, text);
@@ -45,7 +48,7 @@ async function importKey(base64: string): Promise<CryptoKey> {
   ]);
 }
 
-function textToSign(account: string, { method, url, headers, size }: SignedCall): string {
+function textToSign(account: string, { method, url, headers, size }: RequestToSign): string {
   const positional = POSITIONAL_HEADERS.map((name) => {
     if (name === "content-length") return size === 0 ? "" : String(size);
     return headers[name] ?? "";

@@ -31,28 +31,29 @@ export interface CredentialDeps extends MetadataAccess {
   readonly metadataUrl: string;
 }
 
-type Fields = Readonly<Record<string, unknown>>;
+type CredentialsJson = Readonly<Record<string, unknown>>;
 
 const SCOPE = "https://www.googleapis.com/auth/devstorage.read_write";
 /** The scope that a token needs in order to impersonate a service account. */
 const PLATFORM_SCOPE = "https://www.googleapis.com/auth/cloud-platform";
 const TOKEN_URL = "https://oauth2.googleapis.com/token";
-const LIFE_SECONDS = 3600;
+const TOKEN_LIFETIME_SECONDS = 3600;
 /** The timeout for probing the metadata server, including the DNS lookup. */
-const PROBE_MS = 3000;
+const PROBE_TIMEOUT_MS = 3000;
 
 /**
- * Takes a parsed credentials file, or uses the metadata server if there is none. Throws BadRequest.
+ * Creates a source of automatically refreshed tokens from a parsed credentials file, or from the
+ * metadata server if there is no file. Throws BadRequest for unsupported credentials.
  */
 export function createGoogleTokenSource(
-  credentials: Fields | undefined,
+  credentials: CredentialsJson | undefined,
   deps: CredentialDeps,
 ): TokenSource {
   return createRefreshingToken(deps.clock, createTokenFetcher(credentials, deps));
 }
 
 function createTokenFetcher(
-  fields: Fields | undefined,
+  fields: CredentialsJson | undefined,
   deps: CredentialDeps,
   scope = SCOPE,
 ): () => Promise<IssuedToken> {
@@ -71,7 +72,7 @@ function createTokenFetcher(
       throw new BadRequest(
         `${type} needs source_credentials and service_account_impersonation_url`,
       );
-    const fetchSourceToken = createTokenFetcher(source as Fields, deps, PLATFORM_SCOPE);
+    const fetchSourceToken = createTokenFetcher(source as CredentialsJson, deps, PLATFORM_SCOPE);
     return async () => await impersonate(deps, await fetchSourceToken(), fields, scope);
   }
   throw new BadRequest(
@@ -82,10 +83,10 @@ function createTokenFetcher(
 function fromMetadataServer(deps: CredentialDeps): () => Promise<IssuedToken> {
   const { metadataUrl, metadataFetch: fetch } = deps;
   const url = `${metadataUrl}/computeMetadata/v1/instance/service-accounts/default/token`;
-  let exists = !deps.probesMetadata;
+  let isServerPresent = !deps.probesMetadata;
   return async () => {
-    exists ||= await isReachable(deps, metadataUrl, PROBE_MS);
-    if (!exists)
+    isServerPresent ||= await isReachable(deps, metadataUrl, PROBE_TIMEOUT_MS);
+    if (!isServerPresent)
       throw credentialFailure(
         `found no Google credentials (${metadataUrl} does not respond). Run gcloud auth application-default login, or set GOOGLE_APPLICATION_CREDENTIALS`,
         false,
@@ -96,7 +97,11 @@ function fromMetadataServer(deps: CredentialDeps): () => Promise<IssuedToken> {
   };
 }
 
-async function fromKey(fields: Fields, deps: CredentialDeps, scope: string): Promise<IssuedToken> {
+async function fromKey(
+  fields: CredentialsJson,
+  deps: CredentialDeps,
+  scope: string,
+): Promise<IssuedToken> {
   const { clock } = deps;
   const url = String(fields["token_uri"] ?? TOKEN_URL);
   const nowSeconds = Math.floor(clock.nowMs() / 1000);
@@ -105,7 +110,7 @@ async function fromKey(fields: Fields, deps: CredentialDeps, scope: string): Pro
     scope,
     aud: url,
     iat: nowSeconds,
-    exp: nowSeconds + LIFE_SECONDS,
+    exp: nowSeconds + TOKEN_LIFETIME_SECONDS,
   };
   const assertion = await signJwt(
     { kid: fields["private_key_id"] },
@@ -113,17 +118,22 @@ async function fromKey(fields: Fields, deps: CredentialDeps, scope: string): Pro
     String(fields["private_key"]),
   );
   const grant = "urn:ietf:params:oauth:grant-type:jwt-bearer";
-  return parseTokenResponse(await fetchJson(deps, url, form({ grant_type: grant, assertion })));
+  return parseTokenResponse(
+    await fetchJson(deps, url, buildFormPost({ grant_type: grant, assertion })),
+  );
 }
 
-async function fromRefreshToken(deps: CredentialDeps, fields: Fields): Promise<IssuedToken> {
+async function fromRefreshToken(
+  deps: CredentialDeps,
+  fields: CredentialsJson,
+): Promise<IssuedToken> {
   const params = ["client_id", "client_secret", "refresh_token"].map((name) => [
     name,
     String(fields[name]),
   ]);
   const query = { grant_type: "refresh_token", ...Object.fromEntries(params) };
   return parseTokenResponse(
-    await fetchJson(deps, String(fields["token_uri"] ?? TOKEN_URL), form(query)),
+    await fetchJson(deps, String(fields["token_uri"] ?? TOKEN_URL), buildFormPost(query)),
   );
 }
 
@@ -139,7 +149,7 @@ interface SubjectSource {
   readonly format?: { readonly type?: string; readonly subject_token_field_name?: string };
 }
 
-function parseSubjectSource(fields: Fields): SubjectSource {
+function parseSubjectSource(fields: CredentialsJson): SubjectSource {
   const source = (fields["credential_source"] ?? {}) as SubjectSource;
   if (source.environment_id !== undefined) {
     throw new BadRequest(
@@ -151,14 +161,14 @@ function parseSubjectSource(fields: Fields): SubjectSource {
 }
 
 async function fromWorkload(
-  fields: Fields,
+  fields: CredentialsJson,
   source: SubjectSource,
   deps: CredentialDeps,
 ): Promise<IssuedToken> {
   const token = await fetchJson(
     deps,
     String(fields["token_url"]),
-    form({
+    buildFormPost({
       grant_type: "urn:ietf:params:oauth:grant-type:token-exchange",
       requested_token_type: "urn:ietf:params:oauth:token-type:access_token",
       audience: String(fields["audience"]),
@@ -177,7 +187,7 @@ async function fromWorkload(
 async function impersonate(
   deps: CredentialDeps,
   sourceToken: IssuedToken,
-  fields: Fields,
+  fields: CredentialsJson,
   scope: string,
 ): Promise<IssuedToken> {
   const account = fields["service_account_impersonation_url"];
@@ -191,10 +201,13 @@ async function impersonate(
     body: JSON.stringify({
       scope: [scope],
       delegates: fields["delegates"],
-      lifetime: `${LIFE_SECONDS}s`,
+      lifetime: `${TOKEN_LIFETIME_SECONDS}s`,
     }),
   });
-  return parseTokenResponse({ access_token: response["accessToken"], expires_in: LIFE_SECONDS });
+  return parseTokenResponse({
+    access_token: response["accessToken"],
+    expires_in: TOKEN_LIFETIME_SECONDS,
+  });
 }
 
 async function subjectToken(
@@ -204,13 +217,13 @@ async function subjectToken(
   const field = format?.type === "json" ? (format.subject_token_field_name ?? "") : undefined;
   if (file !== undefined) {
     const text = await deps.readFile(file);
-    return field === undefined ? text.trim() : String((JSON.parse(text) as Fields)[field]);
+    return field === undefined ? text.trim() : String((JSON.parse(text) as CredentialsJson)[field]);
   }
   if (field !== undefined) return String((await fetchJson(deps, url!, { headers }))[field]);
   return (await fetchText(deps, url!, { headers })).trim();
 }
 
-function form(fields: Record<string, string>): RequestInit {
+function buildFormPost(fields: Record<string, string>): RequestInit {
   return { method: "POST", body: new URLSearchParams(fields) };
 }
 

@@ -45,6 +45,7 @@ export interface GcsDeps extends RemoteStoreDeps {
   readonly tokens: TokenSource;
 }
 
+/** Creates an object store on GCS, with the retries and checksums of the shared client. */
 export function makeGcsStore(settings: GcsSettings, deps: GcsDeps): ObjectStore {
   return openRemote(new GcsDriver(settings.endpoint, deps), settings, deps);
 }
@@ -138,7 +139,7 @@ class GcsDriver implements StoreDriver {
     };
     return {
       objects: (json.items ?? [])
-        // `startOffset` is inclusive.
+        // Google's `startOffset` is inclusive, but `startAfter` is exclusive.
         .filter(({ name }) => name !== startAfter)
         .map(({ name, size, updated }) => ({
           key: name,
@@ -178,7 +179,10 @@ class GcsDriver implements StoreDriver {
     await this.abortMultipart(location, attempt);
   }
 
-  /** Best effort: leftover parts are never read. */
+  /**
+   * Deletes an upload's temporary parts, after either success or failure. Errors are ignored,
+   * because leftover parts are never read.
+   */
   async abortMultipart(location: UploadLocation, attempt: Attempt): Promise<void> {
     const { bucket } = location;
     const prefix = partKey(location, "");

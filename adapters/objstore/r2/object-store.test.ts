@@ -1,4 +1,7 @@
-/** Tests against workerd's R2 simulator, which only works from Node. */
+/**
+ * Tests the Cloudflare R2 object store with stubs, and against the R2 simulator of workerd,
+ * Cloudflare's runtime. The simulator works only from Node.
+ */
 
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
@@ -45,11 +48,11 @@ test("the subrequest limit is a client error that names its setting, for R2 and 
 });
 
 const isBun = process.versions["bun"] !== undefined;
-const reason = isBun ? "it runs on Node" : withoutWorkerd;
-if (reason) test(`R2: ${reason}`, { skip: true }, () => {});
-else await contract();
+const skipReason = isBun ? "it runs on Node" : withoutWorkerd;
+if (skipReason) test(`R2: ${skipReason}`, { skip: true }, () => {});
+else await registerContractTests();
 
-async function contract(): Promise<void> {
+async function registerContractTests(): Promise<void> {
   const workerd = await startWorkerd({
     modules: true,
     script: "export default { fetch: () => new Response() }",

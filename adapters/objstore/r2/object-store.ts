@@ -15,7 +15,10 @@ import type {
 import { throwIfSubrequestLimit } from "../../../core/storage/objstore/failure.ts";
 import type { R2Bucket, R2Object, R2Page } from "./binding.ts";
 
-/** R2's codes for an internal error, an unavailable service and too many requests, and a lost connection. */
+/**
+ * Matches the errors worth retrying: an internal error (10001), an unavailable service (10043), too
+ * many requests (10058) and a lost connection.
+ */
 const TRANSIENT = /\((10001|10043|10058)\)|connection lost/i;
 const MAX_TRIES = 5;
 const FIRST_DELAY_MS = 100;
@@ -32,7 +35,8 @@ export class R2ObjectStore implements ObjectStore {
   async get(key: string, { range, signal }: GetOptions = {}): Promise<Uint8Array | undefined> {
     return await this.#call(signal, async () => {
       if (range === undefined) return await readBytes(this.#bucket.get(key));
-      // R2 rejects a range that is empty or starts past the end; the contract requires empty bytes.
+      // R2 rejects a range that is empty or starts past the end, whereas ObjectStore must return
+      // zero bytes. In those cases, `head` checks whether the object exists.
       if (range.size > 0) {
         const request = { range: { offset: range.offset, length: range.size } };
         const found = await readBytes(this.#bucket.get(key, request)).catch(

@@ -1,4 +1,7 @@
-/** AWS credentials in the order of the Go SDK, which Loki uses: web identity (IRSA), profiles, SSO, containers, instances. */
+/**
+ * Finds AWS credentials. Sources are tried in the same order as in Loki: web identity, profiles,
+ * SSO, the container's role and the instance's role.
+ */
 import {
   fromNodeProviderChain,
   fromTemporaryCredentials,
@@ -49,7 +52,8 @@ export function chainCredentials(
 ): AwsCredentials {
   const credential = new RefreshingCredential<StaticKeys>(clock, async () => {
     try {
-      // A new provider each time, because a provider caches the keys that are to be replaced.
+      // Create a new provider for each refresh, because an existing one would return its cached
+      // keys.
       const { accessKeyId, secretAccessKey, sessionToken, expiration } = await createProvider(
         identity,
         transport,

@@ -113,7 +113,7 @@ export class SdkS3Driver implements StoreDriver {
             toSendOptions(attempt),
           ),
     );
-    // The SDK reads any page with status 200 as an empty listing.
+    // The SDK parses any unrelated 200 response, such as a proxy's HTML page, as an empty listing.
     if ((response.IsTruncated ?? response.Name ?? response.Contents) === undefined)
       throw new RemoteFailure(
         "IncompleteBody",
@@ -208,8 +208,8 @@ interface SdkResponse {
 }
 
 /**
- * Sets the header directly, since the command's own option would make the SDK verify the checksum
- * too.
+ * Asks S3 to return the object's checksum, which the shared client verifies. The header is set
+ * directly, because the command's own option would make the SDK verify it a second time.
  */
 function requestChecksum(command: GetObjectCommand): void {
   command.middlewareStack.add(
@@ -227,6 +227,10 @@ function toObjectHeaders(response: SdkResponse): ObjectHeaders {
   return { ...toWriteResult(response), size, metadata };
 }
 
+/**
+ * Extracts the checksums. A CRC with a "-" is a multipart checksum, and is ignored. With KMS or
+ * customer keys, the ETag is opaque: it is not the content's MD5.
+ */
 function toWriteResult(response: SdkResponse): WriteResult {
   const crc = response.ChecksumCRC32C;
   return {

@@ -79,7 +79,8 @@ function endpointConfig(settings: S3Settings): S3ClientConfig {
   if (endpoint === undefined) return {};
   const amazon = parseAmazonEndpoint(endpoint);
   if (amazon === undefined) return { endpoint };
-  // Without an endpoint the SDK derives the host from the region, also after a redirect, but only for HTTPS.
+  // For HTTPS, omit the endpoint so that the SDK derives the host from the region, even after a
+  // redirect. Plain HTTP needs an explicit endpoint.
   if (amazon.insecure) return { endpoint: resolveS3Origin(settings, region ?? DEFAULT_REGION) };
   return { useDualstackEndpoint: amazon.dualStack, ignoreConfiguredEndpointUrls: true };
 }

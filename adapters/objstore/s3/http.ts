@@ -37,10 +37,10 @@ export interface S3Response {
 const EMPTY_SHA256 = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 const DEFAULT_REGION = "us-east-1";
 /**
- * A rejection with more skew than this is attributed to the clock, since HEAD responses carry no
- * error code.
+ * If a request is rejected and the server's clock differs from ours by more than this, clock skew
+ * is assumed to be the cause. The error code cannot be used, because HEAD responses have none.
  */
-const SKEW_MS = 4 * 60_000;
+const MAX_CLOCK_SKEW_MS = 4 * 60_000;
 
 export class SignedHttp {
   readonly #settings: S3Settings;
@@ -126,7 +126,10 @@ export class SignedHttp {
    */
   #correctClock({ status, headers }: BufferedResponse, signedAtMs: number): boolean {
     const serverMs = Date.parse(headers.get("date") ?? "");
-    if ((status !== 400 && status !== 403) || !(Math.abs(serverMs - signedAtMs) > SKEW_MS))
+    if (
+      (status !== 400 && status !== 403) ||
+      !(Math.abs(serverMs - signedAtMs) > MAX_CLOCK_SKEW_MS)
+    )
       return false;
     this.#clockOffsetMs = serverMs - this.#deps.clock.nowMs();
     return true;

@@ -28,7 +28,7 @@ import { parseFailure, type S3Response, SignedHttp, type SigningDeps } from "./h
 
 const METADATA_PREFIX = "x-amz-meta-";
 /** The status assigned to a 200 response whose body reports an error. */
-const LATE_FAILURE = 500;
+const ERROR_IN_BODY_STATUS = 500;
 
 export type FetchS3Deps = RemoteStoreDeps & SigningDeps;
 
@@ -132,7 +132,7 @@ class FetchS3Driver implements StoreDriver {
     });
     // S3 sends status 200 before it assembles the parts, so a failure is reported in the body.
     if (elementText(fromUtf8(response.bytes), "Code") !== undefined) {
-      throw parseFailure("POST", { ...response, status: LATE_FAILURE });
+      throw parseFailure("POST", { ...response, status: ERROR_IN_BODY_STATUS });
     }
     readCompleteXml(response, "CompleteMultipartUploadResult");
   }
@@ -173,6 +173,10 @@ function toReadObject({ headers, bytes }: S3Response): ReadObject {
   };
 }
 
+/**
+ * Extracts the checksums. A CRC with a "-" is a multipart checksum, and is ignored. With KMS or
+ * customer keys, the ETag is opaque: it is not the content's MD5.
+ */
 function toWriteResult({ headers }: Pick<S3Response, "headers">): WriteResult {
   const crc = headers.get("x-amz-checksum-crc32c");
   return {
@@ -184,7 +188,10 @@ function toWriteResult({ headers }: Pick<S3Response, "headers">): WriteResult {
   };
 }
 
-/** A response without a length may be truncated, and would then look like a shorter listing. */
+/**
+ * Returns the response's XML, or throws if the closing tag of `name` is missing. A truncated
+ * listing would otherwise look like a shorter one.
+ */
 function readCompleteXml({ bytes }: S3Response, name: string): string {
   const xml = fromUtf8(bytes);
   if (xml.trimEnd().endsWith(`</${name}>`)) return xml;

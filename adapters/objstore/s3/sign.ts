@@ -27,7 +27,7 @@ export interface SigningOptions {
   readonly timeMs: number;
 }
 
-/** TLS already protects the body, so it need not be hashed. */
+/** Replaces the body's hash over HTTPS, where TLS already protects the body. */
 export const UNSIGNED_PAYLOAD = "UNSIGNED-PAYLOAD";
 
 export class Signer {
@@ -86,7 +86,8 @@ export class Signer {
 
 function canonicalQuery(url: URL): string {
   if (url.search === "") return "";
-  // A space sorts before every escaped character, so pairs are ordered by name first.
+  // Pairs must be ordered by name first. A space stands in for "=" during the sort, because it
+  // sorts before any character of an escaped name.
   return [...url.searchParams]
     .map(([name, value]) => `${escapeText(name)} ${escapeText(value)}`)
     .sort()

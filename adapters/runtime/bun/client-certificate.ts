@@ -14,8 +14,9 @@ export function toClientCertificate(peer: PeerCertificate): ClientCertificate {
 }
 
 /**
- * Parses `DNS:a, IP Address:10.0.0.1`. Quoted names contain separators, have no legitimate use and
- * are omitted. Malformed input gives an empty list.
+ * Parses subject alternative names, such as `DNS:a, IP Address:10.0.0.1`. Node quotes a name that
+ * contains a separator. Such names have no legitimate use, and are omitted. Malformed input gives
+ * an empty list.
  */
 export function parseAltNames(text: string): string[] {
   const names: string[] = [];

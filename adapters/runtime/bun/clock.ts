@@ -5,7 +5,10 @@
 import { LoopScheduler, queryJob } from "../../../core/lib/concurrency/scheduler.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 
-/** A larger drift means that the wall clock was adjusted, so the base time is reset. */
+/**
+ * If the computed time differs from `Date.now()` by more than this, the wall clock was adjusted,
+ * and the base time is reset.
+ */
 const MAX_DRIFT_MS = 100;
 
 let baseWallMs = Date.now();
@@ -26,8 +29,8 @@ export const systemClock: Clock = {
 };
 
 /**
- * Strictly increases unless the wall clock is set back, so that timestamped entries keep their
- * order.
+ * Returns Unix nanoseconds. The value strictly increases, so that entries keep their order, unless
+ * the wall clock is set back.
  */
 function now(): bigint {
   const elapsedMs = performance.now() - baseTicksMs;
@@ -50,7 +53,8 @@ function now(): bigint {
 const MAX_TIMER_MS = 2 ** 31 - 1;
 
 async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
-  // A resolved promise would yield only to microtasks, not to timers and I/O.
+  // `sleep(0)` yields to timers, I/O and other jobs. The signal identifies the calling job to the
+  // scheduler.
   if (ms <= 0) return scheduler.yield(queryJob(signal));
   for (let left = ms; left > 0 && !signal?.aborted; left -= MAX_TIMER_MS) {
     await wait(Math.min(left, MAX_TIMER_MS), signal);

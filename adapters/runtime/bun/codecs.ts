@@ -26,14 +26,14 @@ const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
  * The default zstd level. In benchmarks, Loki's level 3 gives 1.2 % smaller blocks but is over a
  * third slower.
  */
-const LEVEL = 1;
+const ZSTD_LEVEL = 1;
 /**
  * The zstd level for stronger compression. It shrinks chunk blocks by 12 % at 30 MB/s, whereas
  * level 19 saves 17 % at 2 MB/s.
  */
-const LEVEL_HIGH = 12;
-const ZSTD = zstdParams(LEVEL);
-const ZSTD_HIGH = zstdParams(LEVEL_HIGH);
+const ZSTD_LEVEL_HIGH = 12;
+const ZSTD_PARAMS = zstdParams(ZSTD_LEVEL);
+const ZSTD_PARAMS_HIGH = zstdParams(ZSTD_LEVEL_HIGH);
 
 function zstdParams(level: number): Record<number, number> {
   return {
@@ -47,8 +47,8 @@ export const bunCodecs: Codecs = createCodecs(
     ...BUILTIN_CODECS,
     gzip: {
       compress: (bytes) => withLokiHeader(asUint8Array(zlib.gzipSync(bytes))),
-      decompress: (bytes, sizeMax, sizeHint) =>
-        gunzip(bytes, sizeMax, sizeHint, bufferSizeFromTrailer(bytes, sizeMax)),
+      decompress: (bytes, maxBytes, sizeHint) =>
+        gunzip(bytes, maxBytes, sizeHint, bufferSizeFromTrailer(bytes, maxBytes)),
     },
     flate: {
       compress: (bytes) => asUint8Array(zlib.deflateRawSync(bytes)),
@@ -60,16 +60,16 @@ export const bunCodecs: Codecs = createCodecs(
         if (!HAS_ZSTD)
           throw new Unavailable("this runtime cannot write zstd: use Bun, Deno or Node 22.15");
         return asUint8Array(
-          zlib.zstdCompressSync(bytes, { params: useHighLevel ? ZSTD_HIGH : ZSTD }),
+          zlib.zstdCompressSync(bytes, { params: useHighLevel ? ZSTD_PARAMS_HIGH : ZSTD_PARAMS }),
         );
       },
-      decompress: (bytes, sizeMax, sizeHint) => {
-        if (!HAS_ZSTD) return zstdDecode(bytes, sizeMax);
+      decompress: (bytes, maxBytes, sizeHint) => {
+        if (!HAS_ZSTD) return zstdDecode(bytes, maxBytes);
         // Bun returns partial output for a truncated frame without an error, so check the frames
         // first.
-        const frames = readZstdFrames(bytes, sizeMax);
+        const frames = readZstdFrames(bytes, maxBytes);
         const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
-        return isSized ? unzstdSized(bytes) : unzstd(bytes, sizeMax, sizeHint);
+        return isSized ? unzstdSized(bytes) : unzstd(bytes, maxBytes, sizeHint);
       },
     },
   },
@@ -80,7 +80,8 @@ const gunzip = decompressor("gzip", zlib.gunzipSync);
 const unzstd = decompressor("zstd", zlib.zstdDecompressSync);
 
 /**
- * Whether the frame declares a block-sized content length, which bounds the decoder's allocation.
+ * Whether the frame starts the input and declares a decompressed size of at most 4 MiB, which is
+ * safe to allocate at once.
  */
 function declaresSmallSize({ start, declared = 0 }: ZstdFrame): boolean {
   return start === 0 && declared > 0 && declared <= 4 << 20;
@@ -98,10 +99,13 @@ function unzstdSized(bytes: Uint8Array): Uint8Array {
   }
 }
 
-/** Synchronous version of `compressAsync`. Bun's own call avoids setting up a stream. */
+/**
+ * Compresses a block with Bun's own synchronous zstd call, which avoids setting up a stream.
+ * Returns undefined for other runtimes, other encodings and empty input.
+ */
 export function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | undefined {
   if (!IS_BUN || encoding !== ENCODINGS.zstd || bytes.length === 0) return undefined;
-  return asUint8Array(Bun.zstdCompressSync(bytes, { level: LEVEL }));
+  return asUint8Array(Bun.zstdCompressSync(bytes, { level: ZSTD_LEVEL }));
 }
 
 /**
@@ -116,8 +120,8 @@ export function compressAsync(
   switch (encoding) {
     case ENCODINGS.zstd:
       if (!HAS_ZSTD) return undefined;
-      if (IS_BUN) return Bun.zstdCompress(bytes, { level: LEVEL }).then(asUint8Array);
-      return promisify(zlib.zstdCompress)(bytes, { params: ZSTD }).then(asUint8Array);
+      if (IS_BUN) return Bun.zstdCompress(bytes, { level: ZSTD_LEVEL }).then(asUint8Array);
+      return promisify(zlib.zstdCompress)(bytes, { params: ZSTD_PARAMS }).then(asUint8Array);
     case ENCODINGS.gzip:
       return promisify(zlib.gzip)(bytes).then(asUint8Array).then(withLokiHeader);
     case ENCODINGS.flate:
@@ -167,14 +171,14 @@ type Decompressor = (
 ) => Uint8Array;
 
 function decompressor(name: string, decompress: Decompress): Decompressor {
-  return (bytes, sizeMax, sizeHint, chunkSize = bufferSize(bytes.length, sizeHint)) => {
+  return (bytes, maxBytes, sizeHint, chunkSize = estimateBufferSize(bytes.length, sizeHint)) => {
     try {
       // zlib throws when the output exceeds maxOutputLength, and does not accept a limit of 0.
-      return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, sizeMax), chunkSize }));
+      return asUint8Array(decompress(bytes, { maxOutputLength: Math.max(1, maxBytes), chunkSize }));
     } catch (error) {
       const isTooLarge = error instanceof Error && "code" in error && error.code === TOO_LARGE;
       const what = `${name} data of ${bytes.length} bytes`;
-      if (isTooLarge) throw new TooLarge(`${what} holds over ${sizeMax} bytes`, { cause: error });
+      if (isTooLarge) throw new TooLarge(`${what} holds over ${maxBytes} bytes`, { cause: error });
       throw new Corrupt(`${what} is damaged`, { cause: error });
     }
   };
@@ -183,23 +187,24 @@ function decompressor(name: string, decompress: Decompress): Decompressor {
 const TOO_LARGE = "ERR_BUFFER_TOO_LARGE";
 
 /** Estimates a buffer that holds the whole output, which is 50 % faster than many small buffers. */
-function bufferSize(compressedSize: number, hint = 6 * compressedSize): number {
+function estimateBufferSize(compressedSize: number, hint = 6 * compressedSize): number {
   return Math.min(Math.max(Math.ceil(1.25 * hint), 4096), 1 << 20);
 }
 
 /** Deflate's maximum expansion ratio. */
-const MAX_INFLATED = 1032;
+const MAX_DEFLATE_RATIO = 1032;
 const MAX_DECLARED_SIZE = 64 << 20;
 
 /**
  * Returns a buffer size from the gzip trailer, if plausible, so that the output is allocated only
  * once. It includes some slack, because zlib allocates again when a buffer is full.
  */
-function bufferSizeFromTrailer(bytes: Uint8Array, sizeMax: number): number | undefined {
+function bufferSizeFromTrailer(bytes: Uint8Array, maxBytes: number): number | undefined {
   if (bytes.length < 20) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const size = view.getUint32(bytes.length - 4, true);
-  const isPlausible = size <= Math.min(sizeMax, MAX_DECLARED_SIZE, MAX_INFLATED * bytes.length);
+  const isPlausible =
+    size <= Math.min(maxBytes, MAX_DECLARED_SIZE, MAX_DEFLATE_RATIO * bytes.length);
   return isPlausible && size > 1 << 16 ? size + 64 : undefined;
 }
 

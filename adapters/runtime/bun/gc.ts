@@ -5,7 +5,7 @@
 
 import { releaseIdleBuffers } from "../../../core/lib/bytes/buffer-pool.ts";
 
-/** The first pass only frees young, unreferenced objects, so a second follows. */
+/** The delay before a second collection. One is not enough, because it frees only young objects. */
 const SECOND_PASS_MS = 100;
 
 const CAN_COLLECT = "Bun" in globalThis;
@@ -17,8 +17,8 @@ const IS_EAGER = CAN_COLLECT && "BUN_JSC_heapGrowthMaxIncrease" in process.env;
 let isPending = false;
 
 /**
- * Collects concurrently, with short pauses. A `blocking` collection can take a second on a large
- * heap.
+ * Starts a concurrent collection, which causes only short pauses. With `blocking`, it collects
+ * synchronously instead, which can take a second on a large heap.
  */
 export function collectGarbage(blocking: boolean): void {
   if (!CAN_COLLECT) return;
@@ -40,13 +40,13 @@ const GROWN_BYTES = 32 << 20;
 const GROWTH_RATIO = 1 / 8;
 const POLL_MS = 50;
 /** The pause budget of a blocking collection. */
-const PAUSE_MS = 30;
+const PAUSE_BUDGET_MS = 30;
 /**
- * Bounds of the cooldown after a pause over budget, in multiples of that pause. A near miss gets a
- * short cooldown.
+ * After a blocking collection exceeds the pause budget, only concurrent ones run for a cooldown
+ * period. That period is 10 to 200 times the pause, depending on how far the budget was exceeded.
  */
-const COOLDOWN_MIN = 10;
-const MAX_COOLDOWN = 200;
+const MIN_COOLDOWN_FACTOR = 10;
+const MAX_COOLDOWN_FACTOR = 200;
 
 /**
  * Collects garbage whenever the resident size has grown significantly, until the signal aborts.
@@ -54,7 +54,7 @@ const MAX_COOLDOWN = 200;
  */
 export function watchGarbage(
   signal: AbortSignal,
-  { grownBytes = GROWN_BYTES, pauseMs = PAUSE_MS } = {},
+  { grownBytes = GROWN_BYTES, pauseMs = PAUSE_BUDGET_MS } = {},
 ): void {
   if (!CAN_COLLECT || IS_EAGER) return;
   let baseline = process.memoryUsage.rss();
@@ -64,9 +64,10 @@ export function watchGarbage(
     baseline = Math.min(baseline, rss);
     cooldownMs -= POLL_MS;
     if (rss - baseline < Math.max(grownBytes, GROWTH_RATIO * baseline)) return;
-    const tookMs = cooldownMs > 0 ? collectConcurrently() : collectNow();
+    const tookMs = cooldownMs > 0 ? collectConcurrently() : collectBlocking();
     if (tookMs > pauseMs)
-      cooldownMs = tookMs * Math.min(MAX_COOLDOWN, COOLDOWN_MIN * (tookMs / pauseMs) ** 5);
+      cooldownMs =
+        tookMs * Math.min(MAX_COOLDOWN_FACTOR, MIN_COOLDOWN_FACTOR * (tookMs / pauseMs) ** 5);
     // What remains becomes the new baseline.
     baseline = process.memoryUsage.rss();
   });
@@ -103,7 +104,7 @@ export function watchLimit(signal: AbortSignal, limit: number): void {
     baseline = Math.min(baseline, rss);
     let waitMs = rss < limit / 2 ? SLOW_POLL_MS : POLL_MS;
     if (rss >= Math.max(NEAR_RATIO * limit, baseline + NEAR_GROWTH_RATIO * limit)) {
-      waitMs = Math.max(POLL_MS, collectNow());
+      waitMs = Math.max(POLL_MS, collectBlocking());
       baseline = process.memoryUsage.rss();
     }
     setTimeout(poll, waitMs).unref();
@@ -126,7 +127,7 @@ function collectConcurrently(): number {
  * Runs a blocking collection and returns its CPU time in milliseconds. Wall time would mislead on a
  * busy machine.
  */
-function collectNow(): number {
+function collectBlocking(): number {
   const before = process.threadCpuUsage();
   collectGarbage(true);
   const { user, system } = process.threadCpuUsage(before);

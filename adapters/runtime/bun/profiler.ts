@@ -35,7 +35,7 @@ export function bunProfiler(clock: Clock): Profiler {
       }
     },
     async heap({ collect }): Promise<HeapProfile> {
-      if (!("Bun" in globalThis)) return await heapOfV8();
+      if (!("Bun" in globalThis)) return await readV8Heap();
       const { fullGC, heapStats } = await import("bun:jsc");
       if (collect) fullGC();
       const sizes: Record<string, number> = {};
@@ -49,7 +49,7 @@ export function bunProfiler(clock: Clock): Profiler {
 }
 
 /** Node and Deno report sizes but no object counts. */
-async function heapOfV8(): Promise<HeapProfile> {
+async function readV8Heap(): Promise<HeapProfile> {
   const { getHeapStatistics } = await import("node:v8");
   return { sizes: { ...getHeapStatistics() }, objects: [] };
 }
@@ -59,12 +59,12 @@ export function collectStacks(nodes: readonly Inspected.ProfileNode[]): SampledS
   const byId = new Map(nodes.map((node) => [node.id, node]));
   const stacks: SampledStack[] = [];
   const [root] = nodes;
-  const open: { id: number; callers: readonly Frame[] }[] = [];
+  const toVisit: { id: number; callers: readonly Frame[] }[] = [];
   const descend = (children: readonly number[] | undefined, callers: readonly Frame[]) => {
-    for (const id of children ?? []) open.push({ id, callers });
+    for (const id of children ?? []) toVisit.push({ id, callers });
   };
   descend(root?.children, []);
-  for (let next = open.pop(); next !== undefined; next = open.pop()) {
+  for (let next = toVisit.pop(); next !== undefined; next = toVisit.pop()) {
     const node = byId.get(next.id);
     if (node === undefined) continue;
     const frames = [toFrame(node), ...next.callers];

@@ -27,12 +27,16 @@ export interface ListeningTls extends HttpListener {
   renew(tls: TlsProxyConfig): void;
 }
 
-/** The proxy of each HTTP server. */
+/**
+ * Maps each HTTP server's `env` (the second argument of its fetch handler) to the proxy in front of
+ * that server.
+ */
 const proxies = new WeakMap<object, TlsProxy>();
 
 /** How long the last responses may take to reach clients at shutdown. */
 const DRAIN_MS = 1_000;
 
+/** Starts the HTTP server and its TLS proxy. `refused` is called for each failed handshake. */
 export async function listenTls(
   options: ListenOptions & {
     readonly tls: TlsProxyConfig;

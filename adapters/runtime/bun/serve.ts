@@ -19,6 +19,7 @@ import { systemClock } from "./clock.ts";
 
 interface SocketState {
   readonly run: SocketHandler;
+  /** Aborted when the WebSocket closes. */
   readonly gone: AbortController;
   /** Called when the socket's send buffer has drained. */
   drained: (() => void) | undefined;
@@ -28,8 +29,9 @@ export function listen(options: ListenOptions): HttpListener {
   const { hostname, port, fetch, bodyBytesMax } = options;
   const idleSeconds = toTimeoutSeconds(options.idleMs);
   const writeSeconds = toTimeoutSeconds(options.writeMs);
-  // This process-wide setting is the only way to raise Bun's 16 KiB header limit. Bun's 431 has no
-  // message, so it gets twice our limit and we reject the request ourselves.
+  // This process-wide setting is the only way to raise Bun's 16 KiB header limit. It is set to
+  // twice our limit so that our own check rejects the request first, since Bun's 431 response has
+  // no message.
   (http as { maxHeaderSize: number }).maxHeaderSize = 2 * MAX_HEAD_BYTES;
   const sockets = new Set<ServerWebSocket<SocketState>>();
   const connections: Connections = {
@@ -52,7 +54,8 @@ export function listen(options: ListenOptions): HttpListener {
     fetch: async (request, bunServer) => {
       const rejection = rejectInvalidRequest(request);
       if (rejection !== undefined) return rejection;
-      // A query may run long before its first byte, and a push has its own timeout.
+      // Disable the timeout while the handler runs. A query may take long to produce its first
+      // byte, and a push has its own timeout.
       bunServer.timeout(request, 0);
       const response = await fetch(request, connections);
       // An upgraded connection needs no timeout, because WebSockets use pings.
@@ -109,7 +112,11 @@ function toTimeoutSeconds(ms = 0): number {
 /** A response of this size fits in the socket buffer. */
 const SOCKET_BUFFER_BYTES = 1 << 16;
 
-/** Switch the timeout between waiting for the client, producing data and being idle. */
+/**
+ * Callbacks that set a connection's timeout: the write timeout while `waiting` for the client to
+ * read, none while the server is `working` on the body, and the idle timeout once the response has
+ * `ended`.
+ */
 interface TimeoutHooks {
   readonly waiting: () => void;
   readonly working: () => void;

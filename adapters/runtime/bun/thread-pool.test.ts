@@ -1,4 +1,7 @@
-/** Tests the worker thread pool, using a worker that sums numbers. */
+/**
+ * Tests the worker thread pool, using a worker that sums numbers. `width` is the number of threads,
+ * and tasks that share a signal belong to one query.
+ */
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -10,18 +13,18 @@ const program = join(import.meta.dirname, "testing/adding-thread.ts");
 const threads = new ThreadPool<SumTask, number>({ program, width: 2 });
 after(() => threads.stop());
 
-const shared = new Uint8Array(new SharedArrayBuffer(3));
-shared.set([1, 2, 3]);
+const sharedNumbers = new Uint8Array(new SharedArrayBuffer(3));
+sharedNumbers.set([1, 2, 3]);
 
 test("all tasks complete when there are more tasks than threads", async () => {
   const sums = Array.from({ length: 9 }, (_, start) =>
-    threads.run({ numbers: shared.subarray(start % 3) }),
+    threads.run({ numbers: sharedNumbers.subarray(start % 3) }),
   );
   assert.deepEqual(await Promise.all(sums), [6, 5, 3, 6, 5, 3, 6, 5, 3]);
 });
 
 test("a task's error keeps its class and fields", async () => {
-  await assert.rejects(threads.run({ numbers: shared, how: "fail" }), (error) => {
+  await assert.rejects(threads.run({ numbers: sharedNumbers, how: "fail" }), (error) => {
     assert.ok(error instanceof LimitExceeded);
     assert.equal(error.limit, "max_sum");
     return true;
@@ -29,16 +32,16 @@ test("a task's error keeps its class and fields", async () => {
 });
 
 test("a thread that exits fails its task and is replaced", async () => {
-  await assert.rejects(threads.run({ numbers: shared, how: "exit" }), Unavailable);
-  assert.equal(await threads.run({ numbers: shared }), 6);
+  await assert.rejects(threads.run({ numbers: sharedNumbers, how: "exit" }), Unavailable);
+  assert.equal(await threads.run({ numbers: sharedNumbers }), 6);
 });
 
 test("a cancelled task frees its thread", async () => {
   const controller = new AbortController();
   const waiting = Array.from({ length: 4 }, () =>
-    threads.run({ numbers: shared, how: "wait" }, controller.signal),
+    threads.run({ numbers: sharedNumbers, how: "wait" }, controller.signal),
   );
-  const after = threads.run({ numbers: shared });
+  const after = threads.run({ numbers: sharedNumbers });
   controller.abort(new Error("enough"));
   for (const task of waiting) await assert.rejects(task, /enough/);
   assert.equal(await after, 6);
@@ -47,14 +50,14 @@ test("a cancelled task frees its thread", async () => {
 test("a new query's task runs before those of a query that has already used the thread", async () => {
   const singleThread = new ThreadPool<SumTask, number>({ program, width: 1 });
   after(() => singleThread.stop());
-  const long = new AbortController().signal;
-  const short = new AbortController().signal;
-  await singleThread.run({ numbers: shared }, long);
+  const longQuery = new AbortController().signal;
+  const shortQuery = new AbortController().signal;
+  await singleThread.run({ numbers: sharedNumbers }, longQuery);
   let done = 0;
   const all = Array.from({ length: 10 }, () =>
-    singleThread.run({ numbers: shared }, long).then(() => done++),
+    singleThread.run({ numbers: sharedNumbers }, longQuery).then(() => done++),
   );
-  await singleThread.run({ numbers: shared }, short);
+  await singleThread.run({ numbers: sharedNumbers }, shortQuery);
   assert.ok(done <= 2, `${done} tasks went before it`);
   await Promise.all(all);
 });
@@ -64,7 +67,7 @@ test("a task is prepared for sending only once a thread is free", async () => {
   const sentAs = ({ numbers }: SumTask) => ({ numbers: numbers.subarray(prepared++) });
   const singleThread = new ThreadPool<SumTask, number>({ program, width: 1, sentAs });
   after(() => singleThread.stop());
-  const sums = [1, 2, 3].map(() => singleThread.run({ numbers: shared }));
+  const sums = [1, 2, 3].map(() => singleThread.run({ numbers: sharedNumbers }));
   assert.equal(prepared, 1);
   assert.deepEqual(await Promise.all(sums), [6, 5, 3]);
 });

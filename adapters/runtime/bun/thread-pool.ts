@@ -21,7 +21,11 @@ type Reply<Result> =
   | { readonly id: number; readonly result: Result }
   | { readonly id: number; readonly error: SerializedError };
 
-interface Call<Task, Result> {
+/**
+ * A submitted task and its callbacks. `job` is what its run time is charged to, such as its query,
+ * so that threads are shared fairly.
+ */
+interface PendingTask<Task, Result> {
   readonly id: number;
   readonly task: Task;
   readonly job: Job;
@@ -31,7 +35,7 @@ interface Call<Task, Result> {
 
 interface Thread<Task, Result> {
   readonly worker: Worker;
-  call: Call<Task, Result> | undefined;
+  call: PendingTask<Task, Result> | undefined;
   /** The time at which the thread started its current task, from performance.now(). */
   sinceMs: number;
 }
@@ -78,7 +82,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   readonly #role: WorkClass;
   readonly #niceness: number;
   readonly #threads: Thread<Task, Result>[] = [];
-  readonly #waiting = new RunQueue<Call<Task, Result>>();
+  readonly #waiting = new RunQueue<PendingTask<Task, Result>>();
   #lastId = 0;
 
   constructor({
@@ -109,7 +113,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
         reject(signal!.reason);
       };
       const cleanup = () => signal?.removeEventListener("abort", onAbort);
-      const call: Call<Task, Result> = {
+      const call: PendingTask<Task, Result> = {
         id,
         task,
         job,

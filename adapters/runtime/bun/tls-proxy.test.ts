@@ -62,7 +62,10 @@ function echoIdentity(request: Request, env: unknown): Response {
   return Response.json({ peer: getPeerAddress(request, env), commonNames, altNames, sha256 });
 }
 
-/** Sends one request and returns everything received. */
+/**
+ * Sends one request and returns the raw response, or "refused" if the connection fails or closes
+ * without one.
+ */
 async function sendTls(
   port: number,
   options: ConnectionOptions = {},
@@ -198,13 +201,13 @@ tlsTest(
         return name;
       };
       assert.equal(await servedCommonName(), "server");
-      const cut = text("server2.pem").slice(0, -40);
+      const truncatedCert = text("server2.pem").slice(0, -40);
       for (const wrong of [
         { key: text("anna.key") },
         { key: "" },
         { cert: "no PEM" },
         { cert: "", key: "" },
-        { cert: cut, key: text("server2.key") },
+        { cert: truncatedCert, key: text("server2.key") },
         { clients: { authority: "", areRequired: true } },
         { clients: { authority: text("ca.pem").slice(0, -40), areRequired: true } },
         { clients: { authority: text("server.key"), areRequired: true } },
@@ -261,7 +264,7 @@ tlsTest("a client that never starts the handshake is disconnected", async () => 
 tlsTest(
   "a rejected handshake is reported with its reason, whether or not certificates are required",
   async () => {
-    for (const [areRequired, words] of [
+    for (const [areRequired, reason] of [
       [true, "certificate has expired"],
       [false, "cert has expired"],
     ] as const) {
@@ -275,7 +278,7 @@ tlsTest(
       });
       assert.equal(await sendTls(proxy.port, pair("late")), "refused");
       await until("the rejection is reported", () => reported.length > 0);
-      assert.deepEqual(reported, [`CERT_HAS_EXPIRED ${words} 127.0.0.1`]);
+      assert.deepEqual(reported, [`CERT_HAS_EXPIRED ${reason} 127.0.0.1`]);
       await sendPlain(proxy.port);
       assert.equal(reported.at(-1), "ERR_SSL_HTTP_REQUEST http request 127.0.0.1");
       proxy.close();
@@ -348,7 +351,7 @@ function requestWithoutReading(port: number): TLSSocket {
 }
 
 tlsTest("the request's signal aborts when the client disconnects", async () => {
-  let gone = false;
+  let isAborted = false;
   let requested = false;
   await withServer(
     tlsConfig(),
@@ -358,13 +361,13 @@ tlsTest("the request's signal aborts when the client disconnects", async () => {
       socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
       await until("the request arrives", () => requested);
       socket.destroy();
-      await until("the client has gone", () => gone);
+      await until("the client has gone", () => isAborted);
     },
     (request) => {
       requested = true;
       return new Promise((resolve) => {
         request.signal.addEventListener("abort", () => {
-          gone = true;
+          isAborted = true;
           resolve(new Response(""));
         });
       });
@@ -398,7 +401,7 @@ tlsTest("WebSockets go through, with the certificate of their client", async () 
 
 tlsTest("stop() completes in-flight responses and rejects new connections", async () => {
   let finish = () => {};
-  const waits = new Promise<void>((resolve) => {
+  const mayFinish = new Promise<void>((resolve) => {
     finish = resolve;
   });
   let requested = false;
@@ -409,17 +412,17 @@ tlsTest("stop() completes in-flight responses and rejects new connections", asyn
     tls: tlsConfig(),
     fetch: async () => {
       requested = true;
-      await waits;
+      await mayFinish;
       return new Response("the end");
     },
   });
   const port = Number(new URL(server.url).port);
-  const answer = sendTls(port);
+  const response = sendTls(port);
   await until("the request arrives", () => requested);
   const stopped = server.stop(10_000);
   await until("new connections are rejected", async () => (await sendTls(port)) === "refused");
   finish();
-  assert.match(await answer, /the end/);
+  assert.match(await response, /the end/);
   await stopped;
 });
 
@@ -437,8 +440,8 @@ tlsTest("stop() closes idle connections without truncating an active response", 
   const ended = new Promise((resolve) => idle.once("close", resolve));
   idle.on("error", () => {});
   await new Promise((resolve) => idle.once("secureConnect", resolve));
-  const answer = fetch(server.url, { tls: { ca: text("ca.pem") } });
-  const { body } = await answer;
+  const response = fetch(server.url, { tls: { ca: text("ca.pem") } });
+  const { body } = await response;
   const reader = body!.getReader();
   let got = (await reader.read()).value?.length ?? 0;
   const stopped = server.stop(10_000);

@@ -81,7 +81,7 @@ export async function startTlsProxy({
   refused = () => {},
 }: TlsProxyOptions): Promise<TlsProxy> {
   const peers = new Map<number, TlsPeer>();
-  const open = new Set<Socket>();
+  const openSockets = new Set<Socket>();
   let current = tls;
   const server = createServer({
     ...toTlsOptions(tls),
@@ -112,7 +112,7 @@ export async function startTlsProxy({
   function forward(client: TLSSocket, peer: TlsPeer): void {
     const backend = connect({ host: LOOPBACK, port: backendPort, noDelay: true });
     let sourcePort = -1;
-    open.add(client);
+    openSockets.add(client);
     backend.once("connect", () => {
       // Register the peer before forwarding, so that every request has one.
       sourcePort = backend.localPort ?? -1;
@@ -127,7 +127,7 @@ export async function startTlsProxy({
       client.destroySoon();
     });
     client.once("close", () => {
-      open.delete(client);
+      openSockets.delete(client);
       backend.destroy();
     });
     backend.on("error", () => client.destroy());
@@ -153,14 +153,14 @@ export async function startTlsProxy({
       const end = performance.now() + waitMs;
       let before = -1;
       for (
-        let now = countBytesSent(open);
+        let now = countBytesSent(openSockets);
         now !== before && performance.now() < end;
-        now = countBytesSent(open)
+        now = countBytesSent(openSockets)
       ) {
         before = now;
         await sleep(DRAIN_IDLE_MS);
       }
-      for (const socket of open) socket.destroy();
+      for (const socket of openSockets) socket.destroy();
     },
   };
 }
@@ -172,11 +172,14 @@ export async function startTlsProxy({
 function describeFailure(error: Error | string): { code: string; why: string } {
   if (typeof error === "string") return { code: error, why: describeCode(error) };
   const { code = "" } = error as NodeJS.ErrnoException;
-  const isOpenssl = code.startsWith(OPENSSL);
-  return { code, why: isOpenssl ? describeCode(code.slice(OPENSSL.length)) : error.message };
+  const isOpenssl = code.startsWith(OPENSSL_CODE_PREFIX);
+  return {
+    code,
+    why: isOpenssl ? describeCode(code.slice(OPENSSL_CODE_PREFIX.length)) : error.message,
+  };
 }
 
-const OPENSSL = "ERR_SSL_";
+const OPENSSL_CODE_PREFIX = "ERR_SSL_";
 
 function describeCode(code: string): string {
   // Use OpenSSL's wording, so that the log is the same wherever the certificate was rejected.
@@ -184,7 +187,10 @@ function describeCode(code: string): string {
   return code.replaceAll("_", " ").toLowerCase();
 }
 
-/** Returns NaN while writes are pending, so that the total never compares as unchanged. */
+/**
+ * Sums the bytes written to the sockets. Returns NaN while a write is pending, so that `drain`
+ * never sees the total as unchanged.
+ */
 function countBytesSent(sockets: ReadonlySet<Socket>): number {
   let bytes = 0;
   for (const { bytesWritten, writableLength } of sockets) {
@@ -216,10 +222,11 @@ function toTlsOptions({ cert, key, clients, versionMin, ciphers }: TlsProxyConfi
       : {
           ca: clients.authority,
           requestCert: true,
-          // Node and Deno would drop the client silently, so there it is rejected after the
-          // handshake.
+          // Node and Deno would drop the client without reporting why. On those runtimes, the
+          // `secureConnection` handler rejects it instead.
           rejectUnauthorized: clients.areRequired && "Bun" in globalThis,
-          // A resumed session would skip the check of a certificate that has expired or whose authority is gone.
+          // Disable session resumption, which would admit a client whose certificate has since
+          // expired or whose CA is no longer trusted.
           secureOptions: constants.SSL_OP_NO_TICKET,
         }),
   };

@@ -1,5 +1,6 @@
 /**
- * Tests redirects and compression. Certificates and proxies are tested through the commands' flags.
+ * Tests redirects and compression in `nodeFetch`. Certificates and proxies are covered by the tests
+ * of the client commands.
  */
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -10,7 +11,10 @@ import { test } from "node:test";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { nodeFetch } from "./fetch.ts";
 
-/** `/307?URL` redirects to the URL and `/307` to itself; `/` echoes the request, gzipped. */
+/**
+ * Runs a server on which `/` echoes the request, gzipped. `/307?URL` redirects to the URL with
+ * status 307, and likewise for other statuses. `/307` alone redirects to itself.
+ */
 async function withEcho(run: (url: string) => Promise<void>): Promise<void> {
   const server = createServer(async (request, response) => {
     const [status, location = request.url] = request.url!.slice(1).split("?");

@@ -1,7 +1,7 @@
 /**
- * `fetch` over `node:http`, for Node and Deno, and to avoid Bun's limit on concurrent requests. The
- * built-in `fetch` of Node and Deno has no common certificate or proxy options, always
- * decompresses, and hides connection error codes.
+ * Implements `fetch` over `node:http`. On Node and Deno, the built-in `fetch` lacks portable
+ * certificate and proxy options, always decompresses, and hides connection error codes. On Bun,
+ * this version avoids the limit on concurrent requests.
  */
 
 import http, { type IncomingMessage } from "node:http";
@@ -19,7 +19,7 @@ export interface FetchOptions extends RequestInit, Transport {
 
 const REDIRECTS = new Set([301, 302, 303, 307, 308]);
 const MAX_REDIRECTS = 20;
-const WITHOUT_BODY = new Set([204, 205, 304]);
+const BODYLESS_STATUSES = new Set([204, 205, 304]);
 
 export async function nodeFetch(address: string, initial: FetchOptions): Promise<Response> {
   let url = new URL(address);
@@ -50,9 +50,9 @@ function applyRedirect(options: FetchOptions, status: number, isSameOrigin: bool
   if (!isSameOrigin)
     for (const name of ["authorization", "proxy-authorization", "cookie", "host"])
       headers.delete(name);
-  const isGet =
+  const becomesGet =
     status === 303 ? options.method !== "HEAD" : status < 303 && options.method === "POST";
-  if (!isGet) return { ...options, headers };
+  if (!becomesGet) return { ...options, headers };
   for (const name of ["type", "length", "encoding"]) headers.delete(`content-${name}`);
   return { ...options, headers, method: "GET", body: null };
 }
@@ -96,7 +96,7 @@ async function send(url: URL, options: FetchOptions): Promise<IncomingMessage> {
 function toResponse(incoming: IncomingMessage, { decompress = true }: FetchOptions): Response {
   const { statusCode: status = 0, statusMessage: statusText = "" } = incoming;
   const headers = toHeaders(incoming);
-  if (WITHOUT_BODY.has(status)) {
+  if (BODYLESS_STATUSES.has(status)) {
     incoming.resume();
     return new Response(null, { status, statusText, headers });
   }

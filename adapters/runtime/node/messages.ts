@@ -1,7 +1,7 @@
 /**
- * Converts between `node:http` messages and the standard Request and Response. Hono's bridge cannot
- * distinguish a client that stopped reading, which must be disconnected, from one that waits for a
- * query.
+ * Converts between `node:http` messages and the standard Request and Response. Hono's Node adapter
+ * is not used, because it cannot disconnect clients that stop reading while sparing those that wait
+ * for a slow query.
  */
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setImmediate } from "node:timers/promises";
@@ -76,8 +76,8 @@ interface WriteOptions {
 const PIECE_BYTES = 1 << 18;
 
 /**
- * Never rejects. A failing body destroys the connection, so that the client cannot mistake it for a
- * complete one.
+ * Writes a Response to the client, and never rejects. If the body fails, the connection is
+ * destroyed, so that the client cannot mistake a partial body for a complete one.
  */
 export async function sendResponse(
   { status, headers, body }: Response,

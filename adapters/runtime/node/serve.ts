@@ -14,6 +14,7 @@ import {
 import { plainResponse, sendResponse, toRequest } from "./messages.ts";
 import { ServedSockets } from "./web-socket.ts";
 
+/** The state of one request while it is being handled. */
 interface Exchange {
   readonly incoming: IncomingMessage;
   /** Whether the server has handed over the socket, as it does for an upgrade request. */
@@ -27,9 +28,10 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
   const exchanges = new WeakMap<Request, Exchange>();
   const connections = createConnections(exchanges);
   const sockets = new ServedSockets();
-  const busy = new Set<Socket>();
+  const busySockets = new Set<Socket>();
   const server = createServer({
-    // Twice our limit, so that the rejection carries our own message.
+    // Allow twice our limit, so that our own check rejects an oversized request first, with a
+    // helpful message.
     maxHeaderSize: 2 * MAX_HEAD_BYTES,
     // A push has its own time-out.
     requestTimeout: 0,
@@ -46,9 +48,9 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
     const disconnect = new AbortController();
     // A query may run long before its first byte.
     socket.setTimeout(0);
-    busy.add(socket);
+    busySockets.add(socket);
     outgoing.once("close", () => {
-      busy.delete(socket);
+      busySockets.delete(socket);
       if (!outgoing.writableFinished) disconnect.abort();
       if (!server.listening) socket.destroySoon();
     });
@@ -75,20 +77,20 @@ export async function listen(options: ListenOptions): Promise<HttpListener> {
   );
   server.on(
     "upgrade",
-    (incoming) => void handle({ incoming, mayUpgrade: true }, createFinalResponse(incoming)),
+    (incoming) => void handle({ incoming, mayUpgrade: true }, createUpgradeResponse(incoming)),
   );
   await once(server.listen({ port, ...(hostname !== "" && { host: hostname }) }), "listening");
   return {
     url: `http://${formatAuthority(hostname, (server.address() as AddressInfo).port)}`,
-    connections: () => busy.size,
+    connections: () => busySockets.size,
     stop: async (waitMs) => {
       sockets.close();
       const forceTimer = setTimeout(() => {
-        for (const socket of busy) socket.destroy();
+        for (const socket of busySockets) socket.destroy();
       }, waitMs);
       server.close();
       await Promise.all(
-        [...busy].map((socket) => new Promise((done) => socket.once("close", done))),
+        [...busySockets].map((socket) => new Promise((done) => socket.once("close", done))),
       );
       clearTimeout(forceTimer);
       server.closeAllConnections();
@@ -113,10 +115,10 @@ function createConnections(exchanges: WeakMap<Request, Exchange>): Connections {
 }
 
 /**
- * Creates the response for an upgrade that may be rejected. Its connection serves no further
- * requests.
+ * Creates the response object that is needed to reject an upgrade request, since Node provides
+ * none. The connection closes after this response.
  */
-function createFinalResponse(incoming: IncomingMessage): ServerResponse {
+function createUpgradeResponse(incoming: IncomingMessage): ServerResponse {
   const { socket } = incoming;
   const outgoing = new ServerResponse(incoming);
   outgoing.shouldKeepAlive = false;

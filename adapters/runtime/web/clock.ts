@@ -1,6 +1,7 @@
 /**
- * The clock for edge workers. It has no shared scheduler queue, because a request may be terminated
- * with all its work at any time. Some platforms freeze time between I/O operations.
+ * The clock for edge workers. Unlike the system clock, it has no scheduler shared between requests,
+ * because the platform may terminate any request's work at any time. Some platforms freeze time
+ * between I/O operations, so `now` adds a nanosecond to keep increasing.
  */
 import type { Clock } from "../../../core/ports/clock.ts";
 
@@ -27,4 +28,5 @@ export const workerClock: Clock = {
     }),
 };
 
+/** The longest delay that setTimeout supports. */
 const MAX_TIMER_MS = 2 ** 31 - 1;

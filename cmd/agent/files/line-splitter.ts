@@ -1,5 +1,5 @@
 /** Splits blocks of a file into lines and converts them to UTF-8. */
-import type { LineEnd, Piece } from "../../../adapters/disk/tailed-file.ts";
+import type { LineEndFinder, Piece } from "../../../adapters/disk/tailed-file.ts";
 import type { Lines } from "../../../core/agent/entry-writer.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
@@ -17,7 +17,7 @@ const SPLITTERS = new Map<string, LineSplitter>();
 
 export class LineSplitter {
   /** Finds the last line end, for encodings in which a newline is not a single byte. */
-  readonly lineEnd: LineEnd | undefined;
+  readonly lineEnd: LineEndFinder | undefined;
   readonly #decoder: Decoder | undefined;
   /** The index of the low byte in a UTF-16 code unit. */
   readonly #lowByteIndex: number | undefined;

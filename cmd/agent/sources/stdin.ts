@@ -3,7 +3,7 @@
  * first scrape config.
  */
 import { hostname } from "node:os";
-import { standardInput } from "../../../adapters/disk/log-file.ts";
+import { openStandardInput } from "../../../adapters/disk/log-file.ts";
 import { LabelSet } from "../../../core/agent/label-set.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import { relabel } from "../../../core/lib/labels/relabel.ts";
@@ -24,7 +24,7 @@ export function createStdinSource({ job, scrape, processor, logger }: JobSourceD
   ];
   const read = async (signal: AbortSignal) => {
     try {
-      const logs = await standardInput();
+      const logs = await openStandardInput();
       await readSequentially(logs, { processor, destinations, encoding: scrape.encoding, signal });
     } catch (error) {
       if (!signal.aborted)

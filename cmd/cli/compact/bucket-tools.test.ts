@@ -1,4 +1,7 @@
-/** End-to-end tests of the `lokits compact` subcommands, run on fixture buckets that Loki wrote. */
+/**
+ * End-to-end tests of the `lokits compact` subcommands, run on fixture buckets that Loki wrote. In
+ * a report of `verify`, `sound` means that no fault was found. "fake" is Loki's default tenant.
+ */
 
 import assert from "node:assert/strict";
 import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from "node:fs/promises";

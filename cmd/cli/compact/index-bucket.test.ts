@@ -1,6 +1,7 @@
 /**
- * Tests indexBucket(), which builds the missing full-text index segments of a bucket for `lokits
- * compact index`.
+ * Tests indexBucket(), which builds the missing full-text index segments of a bucket. In its
+ * report, `made` counts newly indexed chunks, `strays` counts references to deleted chunks, and
+ * `outdated` counts legacy skip files of chunks that still exist.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

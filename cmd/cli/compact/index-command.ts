@@ -45,17 +45,17 @@ Examples:
 async function run(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(dropSubcommandName(rawArgs), { args });
   // Scripts that use the former name of the command get its former output.
-  const indexTerm = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
-  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, indexTerm, signal));
+  const segmentNoun = rawArgs[0] === "skip-files" ? "skip file" : "index segment";
+  return await forEachBucket(flags, (bucket) => indexAndReport(bucket, flags, segmentNoun, signal));
 }
 
 async function indexAndReport(
   bucket: Bucket,
   flags: Flags,
-  indexTerm: string,
+  segmentNoun: string,
   signal: AbortSignal,
 ): Promise<number> {
-  const progress = new Progress(`${indexTerm}s`, { quiet: flags.on("quiet"), unit: "chunks" });
+  const progress = new Progress(`${segmentNoun}s`, { quiet: flags.on("quiet"), unit: "chunks" });
   const emit = createReportWriter(flags, progress);
   const dryRun = flags.on("dry-run");
   let findings = 0;
@@ -68,19 +68,19 @@ async function indexAndReport(
       return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, indexTerm));
+  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, segmentNoun));
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }
 
-function formatSummary(report: IndexBucketReport, dryRun: boolean, indexTerm: string): string {
+function formatSummary(report: IndexBucketReport, dryRun: boolean, segmentNoun: string): string {
   const { chunks, missing, missingBytes, made, strays, outdated, complete } = report;
   const chunkCounts = `${missing} of ${chunks} chunks`;
   const bytes = formatByteCount(missingBytes);
   const parts = [
     dryRun
-      ? `${chunkCounts} have no ${indexTerm}: ${bytes} would be read`
-      : `${chunkCounts} had no ${indexTerm}, ${bytes}: ${made} made`,
+      ? `${chunkCounts} have no ${segmentNoun}: ${bytes} would be read`
+      : `${chunkCounts} had no ${segmentNoun}, ${bytes}: ${made} made`,
     ...(strays > 0
       ? [`${strays} of chunks that are gone ${dryRun ? "would be " : ""}deleted`]
       : []),

@@ -183,7 +183,10 @@ async function assertTargetOutsideSource(flags: Flags, address: string): Promise
   }
 }
 
-/** `--to` is either the target bucket or the end time, depending on its syntax. */
+/**
+ * Returns the target bucket and the end time. `--to` can give either, and may be repeated to give
+ * both: a number or date is the end time, and anything else is the bucket.
+ */
 function parseDestination(flags: Flags): { address: string; end: string | undefined } {
   const isTime = (text: string) => /^(-?\d+|\d{4}-\d\d-\d\d.*)$/.test(text);
   const values = flags.list("to");

@@ -36,7 +36,7 @@ import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
 
 /** The default prefix of index table names, taken from Loki's documentation. */
-const TABLE_PREFIX = "index_";
+const DEFAULT_TABLE_PREFIX = "index_";
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -47,7 +47,7 @@ const args: ArgsDef = {
   },
   "index-prefix": {
     type: "string",
-    description: `Table name prefix if no table exists, ${TABLE_PREFIX} by default`,
+    description: `Table name prefix if no table exists, ${DEFAULT_TABLE_PREFIX} by default`,
     valueHint: "PREFIX",
   },
   tenant: { type: "string", description: "Only this tenant, may be repeated", valueHint: "ID" },
@@ -130,7 +130,7 @@ async function rebuildBucket(
     schema: schema ?? bucket.schema ?? (await discoverBoltSchema(bucket)),
     ...(schema === undefined &&
       bucket.schema !== undefined && { owns: (table: string) => bucket.ownsTable(table) }),
-    tablePrefix: flags.text("index-prefix") ?? TABLE_PREFIX,
+    tablePrefix: flags.text("index-prefix") ?? DEFAULT_TABLE_PREFIX,
     tenants: tenants.length > 0 ? tenants : undefined,
     replace,
     marked: readMarkedChunks(bucket.objects),
@@ -169,7 +169,7 @@ async function rebuildBucket(
   await emit({ kind: "report", ...report }, formatSummary(report, dryRun));
   if (report.isPrefixGuessed && flags.text("index-prefix") === undefined && report.chunks > 0) {
     console.error(
-      `warning: the table prefix is unknown, so tables are named ${TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: set it with --config.file or --index-prefix`,
+      `warning: the table prefix is unknown, so tables are named ${DEFAULT_TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: set it with --config.file or --index-prefix`,
     );
   }
   if (deletedLines > 0) {
@@ -216,7 +216,7 @@ async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
 function parseSchemaFlags(flags: Flags): Schema | undefined {
   const schema = flags.text("schema") as SchemaVersion | undefined;
   if (schema === undefined) return undefined;
-  const indexPrefix = flags.text("index-prefix") ?? TABLE_PREFIX;
+  const indexPrefix = flags.text("index-prefix") ?? DEFAULT_TABLE_PREFIX;
   const store = { store: "tsdb", objectStore: "filesystem" };
   return [{ fromMs: 0, schema, ...store, indexPrefix, tableMs: DAY_MS }];
 }

@@ -46,6 +46,10 @@ export function isUneventful(report: PassReport): boolean {
   ].some(Boolean);
 }
 
+/**
+ * Formats the report as JSON. In it, `losses` is what retention removed, `withheld` is what it
+ * would also remove with --confirm, and `skipFiles` counts the chunks that lacked an index segment.
+ */
 export function formatJsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
   const { compaction, retention, sweep, segments, packed } = report;
   const { made, missing, missingKb, written, removed } = segments;

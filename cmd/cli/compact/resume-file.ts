@@ -1,4 +1,7 @@
-/** The `--resume` file: JSON that identifies a long-running job and records its progress. */
+/**
+ * The `--resume` file of a long-running job. It is JSON with two fields: `work` identifies the job,
+ * and `state` records its progress.
+ */
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { UsageError } from "../../terminal/flags.ts";
 

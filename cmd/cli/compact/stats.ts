@@ -1,6 +1,7 @@
 /**
  * `lokits compact stats`: reads a bucket's index and prints its line, byte, chunk and stream counts
- * and its label cardinality.
+ * and its label cardinality. The `skipFiles` field counts full-text index segments, under their
+ * former name.
  */
 import { type ArgsDef, defineCommand } from "citty";
 import { msToNs, printNanos } from "../../../core/model/time.ts";

@@ -1,6 +1,7 @@
 /**
  * `lokits compact verify`: checks a bucket and reports missing, truncated, damaged and orphaned
- * objects.
+ * objects. An orphan is a chunk that no index file lists. In the report, `sound` means that no
+ * fault was found, and `skipFiles` describes the full-text index segments.
  */
 import { type ArgsDef, defineCommand } from "citty";
 import type { Finding } from "../../../core/storage/repair/finding.ts";

@@ -18,9 +18,12 @@ const ORDERS = 720;
 const VIEWS = 9_000;
 const PATHS = ["/", "/cart", "/products/12", "/products/47", "/products/88", "/search"] as const;
 
-/** The incident: the payment provider's certificate is expired during this period. */
-const INCIDENT_FROM_MS = 35 * MINUTE_MS;
-const INCIDENT_THROUGH_MS = 45 * MINUTE_MS;
+/**
+ * The period in which the payment provider's certificate is expired, as offsets from the start of
+ * the hour. The end is exclusive.
+ */
+const INCIDENT_START_MS = 35 * MINUTE_MS;
+const INCIDENT_END_MS = 45 * MINUTE_MS;
 
 /** Generates the streams of the hour before `endMs`, deterministically. */
 export function generateShopLogs(endMs: number): ShopStream[] {
@@ -56,7 +59,7 @@ class ShopSimulator {
     const order = `A-${1000 + number}`;
     const offsetMs = ((number + random.fraction()) / ORDERS) * HOUR_MS;
     const total = (5 + 120 * random.fraction()).toFixed(2);
-    const isIncident = offsetMs >= INCIDENT_FROM_MS && offsetMs < INCIDENT_THROUGH_MS;
+    const isIncident = offsetMs >= INCIDENT_START_MS && offsetMs < INCIDENT_END_MS;
     const fails = isIncident && random.chance(0.8);
     const tookMs = fails ? 3_000 : random.int(80, 200);
     const selectMs = random.int(1, 10);
@@ -79,8 +82,8 @@ class ShopSimulator {
   logCertificateEvents(): void {
     const log = (offsetMs: number, level: string, msg: string) =>
       this.#log("payments", offsetMs, JSON.stringify({ level, msg }));
-    log(INCIDENT_FROM_MS, "warn", "the certificate of pay.example has expired");
-    log(INCIDENT_THROUGH_MS, "info", "the certificate of pay.example was renewed");
+    log(INCIDENT_START_MS, "warn", "the certificate of pay.example has expired");
+    log(INCIDENT_END_MS, "info", "the certificate of pay.example was renewed");
   }
 
   streams(): ShopStream[] {

@@ -71,6 +71,10 @@ function* checkSharedBucket(
     );
 }
 
+/**
+ * Reports the problems that arise only when Loki and lokits processes are members of the same
+ * rings.
+ */
 export function* checkSharedCluster(
   config: Config,
   schema: Schema,

@@ -60,6 +60,10 @@ function alertmanagerProbe({ endpoint, lookup }: AlertTarget): Probe {
   };
 }
 
+/**
+ * Probes a remote write endpoint. It expects a POST, so a 400, 405 or 415 in response to the GET
+ * counts as success.
+ */
 function remoteWriteProbe({ name, endpoint, headers }: WriteTarget): Probe {
   const fix = `correct the url or the credentials of the remote write client ${name}`;
   return {

@@ -79,7 +79,7 @@ async function checkGossip(config: Config): Promise<Result[]> {
         compress: true,
         clock: runtime.clock,
       });
-      return [...unresolved, ...checkState(config, userState)];
+      return [...unresolved, ...checkGossipState(config, userState)];
     } catch (error) {
       lastError = error;
     }
@@ -89,7 +89,8 @@ async function checkGossip(config: Config): Promise<Result[]> {
   return unresolved.length > 0 ? unresolved : [ok("join_members names no other process")];
 }
 
-function checkState(config: Config, state: Uint8Array): Result[] {
+/** Checks the ingester ring in the gossip state that a memberlist member sent. */
+function checkGossipState(config: Config, state: Uint8Array): Result[] {
   if (findRingBackend(config, "ingester")?.store !== "memberlist") return [ok("answers")];
   const codec = ringCodec(runtime.clock, Infinity);
   const store = new KeyValueStore([codec], NOOP_LOGGER);

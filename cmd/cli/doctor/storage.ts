@@ -11,7 +11,7 @@ import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { hasRules, ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
 import { createBuckets } from "../../stores/bucket.ts";
-import { openNamed } from "../../stores/named-store.ts";
+import { openNamedStore } from "../../stores/named-store.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
 import { chunkProbe } from "./chunks.ts";
 import { deletesProbe } from "./deletes.ts";
@@ -98,13 +98,14 @@ async function explainEmpty(
   const message = `no index tables below ${store.indexPrefix}`;
   const fix =
     "unless this store is new, correct its bucket or directory, object_prefix (storage_prefix) or index.path_prefix";
-  // With several periods, an index in another folder may be that of another period.
+  // Search for a misplaced index only if this store serves every schema period. Otherwise an index
+  // in another folder may simply belong to another period.
   if (store.periods?.size !== schema.length) return warning(message, fix);
   const unprefixedConfig = loaded.withOverrides(new Map([["storage_config.object_prefix", ""]]));
   const root =
     store.remote === undefined
       ? bucket.indexObjects
-      : (await openNamed(unprefixedConfig, store.name, FEW_RETRIES)).objects;
+      : (await openNamedStore(unprefixedConfig, store.name, FEW_RETRIES)).objects;
   // A policy may forbid listing outside the prefix.
   const found = await findIndex(root, store.indexPrefix).catch(() => undefined);
   return found === undefined

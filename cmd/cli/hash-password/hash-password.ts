@@ -64,17 +64,19 @@ async function run(rawArgs: readonly string[]): Promise<number> {
 }
 
 /**
- * The allowed cost range of each algorithm. Lower costs are insecure, and higher ones make
- * authentication too slow.
+ * The allowed cost range of each algorithm, inclusive. Lower costs are insecure, and higher ones
+ * make authentication too slow.
  */
-const COSTS: Readonly<Record<HashOptions["algorithm"], readonly [least: number, most: number]>> = {
+const COST_RANGES: Readonly<
+  Record<HashOptions["algorithm"], readonly [least: number, most: number]>
+> = {
   argon2id: [2, 20],
   bcrypt: [10, 16],
 };
 
 function hashOptions(algorithm: string, cost: number | undefined): HashOptions {
   const name = ALGORITHMS.find((candidate) => candidate === algorithm)!;
-  const [min, max] = COSTS[name];
+  const [min, max] = COST_RANGES[name];
   if (cost !== undefined && (cost < min || cost > max)) {
     throw new UsageError(`--cost is ${cost}, want ${min} to ${max} with ${name}`);
   }

@@ -15,7 +15,7 @@ export async function help(
   if (helpArgs[0] !== "--long") return await runCli([...helpArgs, "--help"]);
   let code = await runCli(["--help"]);
   for (const name of Object.keys(COMMANDS)) {
-    // The actions of delete and completion have no separate help.
+    // Only the subcommands of `compact` get their own help here.
     const subcommands = name === "compact" ? (ACTIONS[name] ?? []) : [];
     for (const commandPath of [[name], ...subcommands.map((action) => [name, action])])
       code = Math.max(code, await runCli([...commandPath, "--help"]));

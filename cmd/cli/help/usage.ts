@@ -17,6 +17,7 @@ export interface UsageOptions {
   readonly bold: boolean;
 }
 
+/** Returns the help text of one command. The caller prints it. */
 export function printUsage(
   command: CommandDescription,
   { width: requestedWidth, bold }: UsageOptions,

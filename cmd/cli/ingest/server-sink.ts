@@ -18,9 +18,9 @@ import { Progress } from "../../terminal/progress.ts";
  * The target size of a push. It leaves room for JSON escaping below the 1 MiB body limit that
  * proxies have by default.
  */
-const REQUEST_BYTES = 600 << 10;
+const TARGET_REQUEST_BYTES = 600 << 10;
 /** The estimated JSON overhead of one entry: its timestamp and punctuation. */
-const ENTRY_BYTES = 32;
+const ENTRY_OVERHEAD_BYTES = 32;
 /** A rate-limited push is retried for about one minute in total. */
 const RATE_LIMIT_RETRIES = 120;
 const RATE_LIMIT_WAIT_MS = 500;
@@ -50,6 +50,7 @@ export class ServerSink implements Sink {
     return this.flush();
   }
 
+  /** Called when the import fails. Returns a description of what the server has stored. */
   async abandon(): Promise<string> {
     return this.#writer.report();
   }
@@ -87,8 +88,8 @@ class PushWriter implements SortedWriter {
       this.#pending.get(labels)!.push(entry);
       this.#pendingLines++;
       this.#pendingBytes +=
-        ENTRY_BYTES + block.ends[row]! - block.starts[row]! + labelBytes(entry.metadata);
-      if (this.#pendingBytes >= REQUEST_BYTES) await this.flush();
+        ENTRY_OVERHEAD_BYTES + block.ends[row]! - block.starts[row]! + labelBytes(entry.metadata);
+      if (this.#pendingBytes >= TARGET_REQUEST_BYTES) await this.flush();
     }
   }
 

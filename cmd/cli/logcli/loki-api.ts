@@ -41,7 +41,10 @@ import { withSyntaxHint } from "../query/syntax-hints.ts";
 export interface LokiApi {
   /** Returns the parsed JSON body. An error response throws with its message. */
   get(path: string, params: URLSearchParams): Promise<unknown>;
-  /** Returns the time range of the flags as request parameters. */
+  /**
+   * Returns the time range of the flags as `start` and `end` parameters. It defaults to the last
+   * hour on a server, and to all data in a bucket.
+   */
   window(): URLSearchParams;
 }
 

@@ -46,6 +46,7 @@ const TOP_ARGS = { top: integerArg(5, 20, 1).describe("Rows per list") };
 /** The context of one tool call: its session, and `note`, which appends a warning to the result. */
 type ToolCall = Session & { readonly note: (text: string) => void };
 
+/** Serves the tools over stdio until standard input closes. */
 export function serveTools(source: Source, zone: Zone): void {
   serveStdio(() => createServer(source, zone));
   // Force an exit shortly after stdin closes. The SDK aborts running calls, but opening a bucket

@@ -17,7 +17,10 @@ interface Cell {
   readonly isMarked: boolean;
 }
 
-/** Returns two lines of at most `columns`. A long line is truncated around the position. */
+/**
+ * Returns the line that contains `start`, and a second line with carets below [start, end). A line
+ * wider than `columns` is truncated around that position.
+ */
 export function lineWithCarets(
   text: string,
   { start, end }: { start: number; end: number },
@@ -60,8 +63,8 @@ function toCells(line: string, { start, end }: { start: number; end: number }): 
 }
 
 /**
- * Returns the range of cells to display. If the line is too wide, this is a window around the first
- * marked cell.
+ * Returns the cells to display, as the range [first, last). If the line is too wide, this is a
+ * window around the first marked cell.
  */
 function findVisibleRange(cells: readonly Cell[], columns: number): [first: number, last: number] {
   if (totalWidth(cells) <= columns) return [0, cells.length];

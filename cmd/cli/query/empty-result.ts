@@ -20,7 +20,7 @@ const SAMPLE_LINES = 200;
 /**
  * How far back to search a server for lines outside the range: Loki's default maximum query length.
  */
-const SERVER_LOOKBACK = 30n * 86_400_000_000_000n;
+const SERVER_LOOKBACK_NS = 30n * 86_400_000_000_000n;
 
 /** The source that the query ran on, used for follow-up queries that fetch sample lines. */
 export interface QuerySource {
@@ -58,7 +58,7 @@ export async function explainEmptyResult(
  * The context for diagnosing one selector of the query. `window` is the time range that the query
  * read.
  */
-interface Search {
+interface DiagnosisContext {
   /** The stream selector, or undefined if the query has none. */
   readonly selector: string | undefined;
   readonly window: Pick<UserQuery, "start" | "end">;
@@ -66,13 +66,13 @@ interface Search {
   readonly source: QuerySource;
 }
 
-async function findReason(log: LogExpr, search: Search): Promise<string | undefined> {
+async function findReason(log: LogExpr, search: DiagnosisContext): Promise<string | undefined> {
   const lines = await fetchNewest(search, search.window, SAMPLE_LINES);
   if (lines.length > 0) return describeDroppingStage(log, lines);
   const { selector = "the text", window, source } = search;
   const now = systemClock.now();
   const widestRange = source.isServer
-    ? { start: now - SERVER_LOOKBACK, end: now }
+    ? { start: now - SERVER_LOOKBACK_NS, end: now }
     : { start: undefined, end: undefined };
   const isBounded = window.start !== undefined || window.end !== undefined;
   const [newestOutsideRange] = isBounded ? await fetchNewest(search, widestRange, 1) : [];
@@ -88,7 +88,7 @@ async function findReason(log: LogExpr, search: Search): Promise<string | undefi
 
 /** Fetches up to `limit` of the newest lines that match `selector` in the given time range. */
 export async function fetchNewest(
-  { selector, userQuery, source }: Search,
+  { selector, userQuery, source }: DiagnosisContext,
   { start, end }: Pick<UserQuery, "start" | "end">,
   limit: number,
 ): Promise<OutputEntry[]> {

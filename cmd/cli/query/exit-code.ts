@@ -1,7 +1,8 @@
 /**
- * Exit codes of `query`: 0 success, 1 failure, 2 usage error. With `--fail-on-match` or
- * `--fail-on-empty`, 1 means only that condition and a failure is 3, so that a CI job can
- * distinguish them.
+ * Exit codes of `query`: 0 for success, 1 for a failure, 2 for a usage error.
+ *
+ * With `--fail-on-match` or `--fail-on-empty`, the query is a "gate" that decides whether a CI job
+ * passes. Then 1 means that the flag's condition was met, and other failures exit with 3.
  */
 import { ExitError } from "../../platform/exit-error.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";

@@ -19,8 +19,9 @@ export interface ExpandedPaths {
 const NOT_LOGS = /^\.(?:git(?:ignore|keep|attributes)?|keep|DS_Store)$/;
 
 /**
- * A glob without matches is a UsageError, which is thrown unless there is `onError`. A missing file
- * is reported when it is opened.
+ * Expands the patterns. A glob without matches gives a UsageError, which is passed to `onError` or,
+ * without that callback, thrown. A missing file stays in the list and is reported when it is
+ * opened.
  */
 export async function expandPaths(
   patterns: readonly string[],

@@ -14,8 +14,9 @@ import { openLogs } from "./input-files.ts";
 import { buildUserQuery, parseQueryFlags } from "./query-args.ts";
 
 /**
- * Counts lines by level, and returns the result and the number of passes over the file. Setting
- * `isSeekable` to false prevents sampling, which forces the full scan.
+ * Counts lines by level. Returns the query result and its warnings as `answer`, and the number of
+ * passes over the file. Each pass adds one timestamper to `clocks`. Setting `isSeekable` to false
+ * prevents sampling, which forces the full scan.
  */
 async function countByLevel(bytes: Uint8Array, isSeekable: boolean) {
   const fileInfo = { name: "app.log", modifiedMs: Date.UTC(2024, 6) } as LogFile;

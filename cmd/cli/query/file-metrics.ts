@@ -225,8 +225,9 @@ export interface FileSteps {
 }
 
 /**
- * Without `--step`, the step equals the query's range, so that the points add up to all lines.
- * Without `--from` and `--to`, points are aligned to whole minutes, hours or days.
+ * Chooses the first point, the last point and the step. Without `--step`, the step is the query's
+ * `[range]`, so that each line counts towards one point. Without `--from` and `--to`, points fall
+ * on multiples of the step in the time zone, such as whole hours.
  */
 function chooseSteps(
   expr: Expr,

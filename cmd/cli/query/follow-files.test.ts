@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { appendFileSync, renameSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { followedFile } from "../../../adapters/disk/followed-file.ts";
+import { openFollowedFile } from "../../../adapters/disk/followed-file.ts";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { inFolder } from "../../testing/process.ts";
 import { followFiles } from "./follow-files.ts";
@@ -59,5 +59,5 @@ test("following a file through rotation loses and splits no line", async () => {
 });
 
 test("following a missing file fails immediately", () => {
-  assert.throws(() => followedFile("/nowhere/app.log", new AbortController().signal), /ENOENT/);
+  assert.throws(() => openFollowedFile("/nowhere/app.log", new AbortController().signal), /ENOENT/);
 });

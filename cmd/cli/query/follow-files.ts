@@ -1,6 +1,9 @@
-/** `query -f` over files: prints their last lines, then follows them through rotation. */
+/**
+ * `query -f` over files: prints their last lines, then follows them through rotation. Each file is
+ * read in two parts: `past` is its existing content, and `coming` is what is appended later.
+ */
 
-import { type FollowedFile, followedFile } from "../../../adapters/disk/followed-file.ts";
+import { type FollowedFile, openFollowedFile } from "../../../adapters/disk/followed-file.ts";
 import { logFilesAt } from "../../../adapters/disk/log-file.ts";
 import { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
@@ -44,7 +47,7 @@ export async function followFiles(
     const [file, ...others] = await logFilesAt(path);
     if (file?.openAt === undefined || others.length > 0)
       throw new UsageError(`${path} cannot be followed: it is compressed`);
-    const follower = followedFile(path, options.signal);
+    const follower = openFollowedFile(path, options.signal);
     followed.set(path, follower);
     logs.push({ file: follower.past, path });
   }

@@ -58,7 +58,8 @@ export async function findBlindSpot(
     if (blindSpot?.kind === "filter") return blindSpot;
     if (blindSpot !== undefined) empty.push(blindSpot);
   }
-  // Report only if every selector is empty: in errors / requests, having no errors is normal.
+  // Report only if every selector is empty. In a ratio of errors to requests, for example, it is
+  // normal for the error selector to be empty.
   return empty.length === scans.length ? empty[0] : undefined;
 }
 
@@ -250,7 +251,10 @@ function checkLevel(matcher: Matcher, isFileSearch: boolean): string | undefined
   return isFileSearch || isAlias ? `${name} is one of ${LEVELS.join(", ")}` : undefined;
 }
 
-/** Whether the filter has a value in the wrong case, or a level that the log writes in another way. */
+/**
+ * Whether the log spells the filter's value differently. For example, the filter has `error`, but
+ * the log writes its levels as `ERROR`, `err` or a number.
+ */
 function isSpeltDifferently(matcher: Matcher, values: readonly string[]): boolean {
   const { name, test } = compileMatcher(matcher);
   if (values.flatMap(caseVariants).some(test)) return true;

@@ -2,7 +2,7 @@
  * Opens the log files, folders and globs given on the command line, or standard input, and assigns
  * stream labels to each file.
  */
-import { logFilesAt, recordPipe, standardInput } from "../../../adapters/disk/log-file.ts";
+import { logFilesAt, openStandardInput, recordPipe } from "../../../adapters/disk/log-file.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
@@ -79,8 +79,9 @@ const MAX_OPEN_FILES = 32;
 const MEDIA_FILE = /\.(?:png|jpe?g|gif|webp|ico|mp4|webm|pdf|woff2?|ttf)$/i;
 
 /**
- * Reads standard input if there are no patterns. Unreadable files are reported and skipped; the
- * promise rejects if a named file failed and no other is left.
+ * Opens the files that the patterns name, or standard input if there are no patterns. Unreadable
+ * files are reported and skipped. The promise rejects only if no input could be opened and an
+ * explicitly named file failed, or if a glob matches nothing.
  */
 export async function openFiles(
   patterns: readonly string[],
@@ -94,7 +95,7 @@ export async function openFiles(
   const failures: Failure[] = [];
   for (const path of paths) {
     try {
-      const members = path === "-" ? await standardInput() : await logFilesAt(path);
+      const members = path === "-" ? await openStandardInput() : await logFilesAt(path);
       for (const file of members) {
         const extent = file.size === undefined ? options.recordsPipes : undefined;
         logs.push({ file: extent === undefined ? file : recordPipe(file, extent), path });

@@ -11,7 +11,10 @@ import { logToStderr } from "../../terminal/stderr-log.ts";
 
 const PATH = "/loki/api/v1/query_range";
 
-/** One NDJSON record: a log line, or the final error or warnings. */
+/**
+ * One NDJSON record: a log line, or the final error or warnings. With context lines (`-C`), `group`
+ * numbers each run of adjacent lines, and `match` is false for a line that is only context.
+ */
 interface StreamRecord {
   readonly labels?: Record<string, string>;
   readonly structuredMetadata?: Record<string, string>;

@@ -7,9 +7,10 @@ import type { OutputEntry } from "../../terminal/output.ts";
 import type { WireStats } from "./statistics.ts";
 import type { Diagnostics, UserQuery } from "./user-query.ts";
 
+/** A query whose time range is resolved to [start, end), in Unix nanoseconds. */
 export type BoundedQuery = UserQuery & { readonly start: bigint; readonly end: bigint };
 
-export interface Paging {
+export interface PagingOptions {
   readonly diagnostics: ServerDiagnostics;
   readonly quiet: boolean;
   /** The first page, if it has already been fetched. */
@@ -40,7 +41,7 @@ export class ServerDiagnostics implements Diagnostics {
 export async function* fetchPages(
   client: Client,
   userQuery: BoundedQuery,
-  { diagnostics, quiet, first }: Paging,
+  { diagnostics, quiet, first }: PagingOptions,
 ): AsyncGenerator<OutputEntry[]> {
   let prefetched = first;
   const forward = userQuery.direction === "forward";

@@ -21,6 +21,10 @@ export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pag
   return new Output(pager === undefined ? getWriter(mode) : (text) => pager.write(text));
 }
 
+/**
+ * Prints one query response. An entry with `match: false` is a context line. An entry with
+ * `isPrinted` repeats a line of the previous page, and affects only the layout of labels.
+ */
 export class Printer {
   readonly #output: Output;
   readonly #options: PrinterOptions;

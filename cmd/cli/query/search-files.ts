@@ -115,7 +115,7 @@ export async function searchFiles(
   const printsCounts = flags.on("count") || flags.on("files-with-matches");
   const isLiteral = isPlain && !(search.isRegex || search.wholeWords || search.isInverted);
   const counter =
-    printsCounts && userQuery.explain === undefined && !FULL_COUNT_FLAGS.some(flags.given)
+    printsCounts && userQuery.explain === undefined && !FLAGS_NEEDING_FULL_QUERY.some(flags.given)
       ? ((isLiteral ? createLiteralCounter(request.text, search.ignoresCase) : undefined) ??
         createQueryCounter(adapt(files, false).text, files))
       : undefined;
@@ -201,7 +201,7 @@ export async function searchFiles(
 /**
  * Flags that rule out the fast way of counting, because they need timestamps, labels or a limit.
  */
-const FULL_COUNT_FLAGS = [
+const FLAGS_NEEDING_FULL_QUERY = [
   "from",
   "to",
   "since",

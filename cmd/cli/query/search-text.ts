@@ -38,7 +38,7 @@ export function parseSearchFlags(flags: Flags): TextSearch {
  * Matches a LogQL function call with a selector. A mistake in it is a syntax error, not text to
  * search for.
  */
-const CALL = /^\s*[a-z_]+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\(.*\{/s;
+const CALL_WITH_SELECTOR = /^\s*[a-z_]+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\(.*\{/s;
 /** Matches a range function whose selector is missing or mistyped. */
 const RANGE_CALL =
   /^[\s(]*(?:\w+\s*(?:(?:by|without)\s*\([^)]*\)\s*)?\([\s\d.,]*)*(?:\w+_over_time|rate|bytes_rate)\s*\(/;
@@ -49,7 +49,7 @@ const RANGE_CALL =
  */
 const EMPTY_SELECTOR = /"(?:\\.|[^"\\])*"|`[^`]*`|\{\s*\}/g;
 
-function withSelector(text: string, selector: string): string {
+function replaceEmptySelectors(text: string, selector: string): string {
   return text.replace(EMPTY_SELECTOR, (all) => (all.startsWith("{") ? selector : all));
 }
 
@@ -60,12 +60,12 @@ export function isPlainSearch(
 ): boolean {
   if (isFixed || isRegex) return true;
   if (/^\s*(\(*\{|<\s*\w+\s*[=!]|\|[=~>]?|![=~>])/.test(text)) return false;
-  if (CALL.test(text) || RANGE_CALL.test(text)) return false;
+  if (CALL_WITH_SELECTOR.test(text) || RANGE_CALL.test(text)) return false;
   if (!text.includes("{")) return true;
   try {
     // Input that parses as LogQL but has no selector reads no logs, so it is treated as search
     // text.
-    return collectSelectors(parseQuery(withSelector(text, '{a="b"}'))).length === 0;
+    return collectSelectors(parseQuery(replaceEmptySelectors(text, '{a="b"}'))).length === 0;
   } catch {
     return true;
   }
@@ -84,7 +84,8 @@ export function hasNoSelector(
 
 /** An expression such as `1 + 1` has no selector but is a valid query. */
 function isQuery(text: string): boolean {
-  // Avoids initializing the parser for a plain text search.
+  // A query without a selector must contain a digit. Checking that first avoids initializing the
+  // parser for most text searches.
   if (!/\d/.test(text)) return false;
   try {
     parseQuery(text);
@@ -102,7 +103,7 @@ export function searchToLogql(text: string, selector: string, search: TextSearch
       throw new UsageError(
         `${FLAG_HINTS[name as keyof TextSearch]} applies only to a text search, not to a LogQL query`,
       );
-  if (!/^\s*[|!]/.test(text)) return withSelector(text, selector);
+  if (!/^\s*[|!]/.test(text)) return replaceEmptySelectors(text, selector);
   const fullQuery = `${selector} ${text}`;
   try {
     parseQuery(fullQuery);

@@ -18,6 +18,10 @@ const FAIL_ON_FLAGS = ["fail-on-match", "fail-on-empty"];
 const COUNT_FLAGS = ["count", "files-with-matches"];
 const CONTEXT_FLAGS = ["context", "after-context", "before-context"];
 
+/**
+ * Throws UsageError if ignoring an inapplicable flag would give a wrong result, and warns about
+ * other inapplicable flags.
+ */
 export function checkUnusedFlags(
   flags: Flags,
   { source, isMetric }: { source: "files" | "bucket" | "server"; isMetric: boolean },

@@ -34,7 +34,10 @@ export interface UserQuery {
   /** Lines per request. */
   readonly batch: number;
   readonly direction: "forward" | "backward";
-  /** For files: the limit keeps the last lines, which are still printed in `direction`. */
+  /**
+   * For files: if true, the limit selects the last matching lines instead of the first, like
+   * `tail`. They are still printed in `direction` order.
+   */
   readonly isLast?: boolean;
   /** Requests structured metadata separately from stream labels. */
   readonly categorize?: boolean;
@@ -77,7 +80,10 @@ export interface Diagnostics {
   stats(): readonly WireStats[];
 }
 
-/** Returns Loki's default step in nanoseconds. */
+/**
+ * Returns Loki's default step in nanoseconds: 1/250 of the range, rounded down to whole seconds,
+ * and at least one second.
+ */
 export function defaultStep(start: bigint, end: bigint): bigint {
   const seconds = (end - start) / 250n / 1_000_000_000n;
   return (seconds < 1n ? 1n : seconds) * 1_000_000_000n;

@@ -58,8 +58,8 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
   const [first] = inputs;
   if (first === undefined) return query;
   const streamLabels = first.stream.labels.map(([name]) => name);
-  // Any selector matches standard input, as in logcli. A matcher is therefore moved only if the
-  // piped lines really have that label.
+  // With `isAny`, every selector matches the input, as logcli does for standard input. A matcher
+  // then becomes a label filter only if the piped lines really have that label.
   const isLineLabel = ({ name }: Matcher) =>
     LINE_LABELS.includes(name) &&
     !streamLabels.includes(name) &&

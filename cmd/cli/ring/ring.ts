@@ -52,6 +52,7 @@ Examples:
   run: ({ rawArgs }) => ring(rawArgs),
 });
 
+/** The default gossip port of memberlist. */
 const DEFAULT_PORT = 7946;
 const TIMEOUT_MS = 10_000;
 

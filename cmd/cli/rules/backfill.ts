@@ -81,8 +81,8 @@ Examples:
 const MAX_STEPS_PER_QUERY = 5000;
 const DAY_MS = 86_400_000;
 /**
- * Prometheus rejects samples an hour older than its newest, so all rules advance together in
- * windows of this length.
+ * Prometheus rejects a sample that is more than an hour older than its newest one. All rules are
+ * therefore sent for one window of at most this length before the next window starts.
  */
 const REMOTE_WRITE_WINDOW_MS = 1_800_000;
 

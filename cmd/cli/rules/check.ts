@@ -13,10 +13,10 @@ import {
   formatFinding,
   INTERVAL_ARG,
   listErrors,
-  type NamedFile,
   parseIntervalMs,
   parseSubcommandFlags,
   REPORT_ARG,
+  type RuleFileWithPath,
   readRuleFiles,
 } from "./rule-files.ts";
 
@@ -61,7 +61,10 @@ Examples:
 });
 
 /** Prints the problems of every rule file and a summary. Returns exit code 1 if there are any. */
-async function report(flags: Flags, findProblems: (file: NamedFile) => Finding[]): Promise<number> {
+async function report(
+  flags: Flags,
+  findProblems: (file: RuleFileWithPath) => Finding[],
+): Promise<number> {
   const files = await readRuleFiles(flags.positionals);
   const findings = files.flatMap(findProblems);
   await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));

@@ -42,7 +42,7 @@ const SECOND_DOCUMENT = {
   advice: "put each document in a separate file",
 } as const;
 
-export interface NamedFile extends RuleFile {
+export interface RuleFileWithPath extends RuleFile {
   readonly path: string;
 }
 
@@ -100,7 +100,7 @@ export async function readYamlFiles(
   return texts;
 }
 
-export async function readRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
+export async function readRuleFiles(names: readonly string[]): Promise<RuleFileWithPath[]> {
   return [...(await readYamlFiles(names, "rules"))].map(([path, text]) => {
     const file = readRuleFile(text, { mayNameNamespace: true });
     const extraDocumentProblems =
@@ -110,14 +110,17 @@ export async function readRuleFiles(names: readonly string[]): Promise<NamedFile
 }
 
 /** Throws one error that lists all problems, if there are any. */
-export async function readValidRuleFiles(names: readonly string[]): Promise<NamedFile[]> {
+export async function readValidRuleFiles(names: readonly string[]): Promise<RuleFileWithPath[]> {
   const files = await readRuleFiles(names);
   const lines = files.flatMap(listErrors).map((finding) => formatFinding(finding));
   if (lines.length > 0) throw new Error(lines.join("\n"));
   return files;
 }
 
-export function listErrors({ path, problems }: Pick<NamedFile, "path" | "problems">): Finding[] {
+export function listErrors({
+  path,
+  problems,
+}: Pick<RuleFileWithPath, "path" | "problems">): Finding[] {
   return problems
     .map((problem): Finding => ({ ...problem, file: path, level: "error" }))
     .sort((a, b) => a.line - b.line);

@@ -16,8 +16,8 @@ import { print } from "../../terminal/output.ts";
 import { pluralize } from "../../terminal/pluralize.ts";
 import {
   FILES_ARG,
-  type NamedFile,
   parseSubcommandFlags,
+  type RuleFileWithPath,
   readValidRuleFiles,
 } from "./rule-files.ts";
 
@@ -87,10 +87,12 @@ async function plan(flags: Flags, client: Client): Promise<Change[]> {
   return diffNamespaces(current, groupByNamespace(files, current), { prunes: flags.on("prune") });
 }
 
-function groupByNamespace(files: readonly NamedFile[], current: Namespaces): Namespaces {
+function groupByNamespace(files: readonly RuleFileWithPath[], current: Namespaces): Namespaces {
   const namespaces = new Map<string, Map<string, string>>();
   for (const { path, groups, namespace: declared } of files) {
-    // In a server's rule directory, the namespace is the file name including its extension.
+    // Unless the file declares a namespace, `shop.yaml` is the namespace `shop`. If the server
+    // already has a namespace `shop.yaml`, as it does for a file in its rule directory, use that
+    // instead.
     const { base, name } = parse(path);
     const namespace = declared || (current.has(base) ? base : name);
     const byName = namespaces.get(namespace) ?? new Map<string, string>();

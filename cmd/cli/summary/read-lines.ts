@@ -139,6 +139,10 @@ export async function openRemote(flags: Flags): Promise<QueryRunner> {
   return (query) => queryServer(query, quiet);
 }
 
+/**
+ * Runs a log query and yields its lines. The `source` of each line is its stream's labels, without
+ * structured metadata.
+ */
 export async function* readQueryLines(
   runQuery: QueryRunner,
   query: UserQuery,

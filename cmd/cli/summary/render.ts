@@ -289,8 +289,8 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   const counts = `${pluralize(summary.errors, "error")}, ${pluralize(summary.warnings, "warning")} in ${pluralize(summary.lines, "line")}`;
   const { verdict, jobs } = summary;
   const status = verdict.result === "passed" ? "Passed" : STATUS_TITLES[summary.status];
-  // Flag a guessed verdict only for failures and CI jobs. An ordinary service log neither passes
-  // nor fails.
+  // A verdict is a guess if the log has no closing line, such as `Job succeeded`. Say so only for
+  // failures and CI jobs, because an ordinary service log neither passes nor fails.
   const isGuess =
     verdict.basis === "guess" && (verdict.result === "failed" || summary.steps.length > 0);
   const failedJobs = jobs.filter(({ result }) => result === "failed").length;

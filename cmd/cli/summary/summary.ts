@@ -170,9 +170,9 @@ async function run(flags: Flags): Promise<number> {
     progress.done(),
   );
 
-  const repeated = findDuplicateStepFiles(inputFiles).size;
-  if (repeated > 0)
-    notes.push(`skipped ${pluralize(repeated, "step log")} that the job logs repeat`);
+  const duplicateLogCount = findDuplicateStepFiles(inputFiles).size;
+  if (duplicateLogCount > 0)
+    notes.push(`skipped ${pluralize(duplicateLogCount, "step log")} that the job logs repeat`);
   const hasWindow = (window.start ?? window.end) !== undefined;
   if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
     for (const { name } of inputFiles.filter(hasNoTimes))
@@ -235,18 +235,22 @@ function parseBaselineWindow(
   if (start === undefined) throw new UsageError("an earlier time range needs --since or --from");
   const length = (end ?? now) - start;
   const timeContext = { zone: resolveTimezone(flags), now, isPast: true };
-  const first =
+  const baselineStart =
     offset === undefined
       ? parseTime("baseline-from", from!, timeContext)
       : start - parseDuration("baseline-offset", offset);
-  const last =
+  const baselineEnd =
     offset !== undefined
-      ? first + length
+      ? baselineStart + length
       : to === undefined
         ? start
         : parseTime("baseline-to", to, timeContext);
-  if (last <= first) throw new UsageError("the baseline ends before it starts");
-  if (last > start && first < start + length)
+  if (baselineEnd <= baselineStart) throw new UsageError("the baseline ends before it starts");
+  if (baselineEnd > start && baselineStart < start + length)
     throw new UsageError("the baseline overlaps the summarised range, which ends at --to or now");
-  return { start: first, end: last, scale: Number(length) / Number(last - first) };
+  return {
+    start: baselineStart,
+    end: baselineEnd,
+    scale: Number(length) / Number(baselineEnd - baselineStart),
+  };
 }

@@ -127,12 +127,14 @@ export class TailPrinter {
    * printed line, to catch late arrivals, but not before the oldest remembered line.
    */
   #findGapStart(): bigint {
-    const first = this.#recent.reduce(
+    const oldestRemembered = this.#recent.reduce(
       (min, { time }) => (time < min ? time : min),
       this.#resumeTime,
     );
-    const late = this.#resumeTime - LATE_ARRIVAL_NS;
-    return this.#recent.length > 0 && late > first ? late : first;
+    const lateArrivalStart = this.#resumeTime - LATE_ARRIVAL_NS;
+    return this.#recent.length > 0 && lateArrivalStart > oldestRemembered
+      ? lateArrivalStart
+      : oldestRemembered;
   }
 }
 

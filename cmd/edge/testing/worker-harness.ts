@@ -86,7 +86,10 @@ export class WorkerClient {
     return JSON.parse(text).data.result;
   }
 
-  /** Calls the scheduled handler, as Cloudflare's cron does. */
+  /**
+   * Calls the scheduled handler, as Cloudflare's cron does. "store" turns staged pushes into
+   * chunks. "compact" sends the cron expression for minute 17, which also runs compaction.
+   */
   async trigger(work: "store" | "compact"): Promise<void> {
     const minutes = work === "compact" ? "17" : "0-16,18-59";
     const response = await this.request(`/cdn-cgi/handler/scheduled?cron=${minutes}+*+*+*+*`);

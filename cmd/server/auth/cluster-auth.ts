@@ -27,6 +27,7 @@ export interface ClusterAuth {
   verify(token: string | null | undefined): boolean;
   /** Whether the gRPC port refuses calls without a valid token. */
   requiresToken(): boolean;
+  /** The keys and the mode for encrypting gossip. Empty if the secret does not apply to gossip. */
   readonly gossip: Pick<EnvelopeSettings, "keyring" | "mode">;
   /**
    * Call when other members are discovered. If the gRPC and gossip ports were closed only because

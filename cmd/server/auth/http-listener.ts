@@ -51,6 +51,7 @@ export interface HttpListenerDeps {
 
 /** The authentication middleware and a function that starts listening. */
 export interface ListenerSetup {
+  /** The middleware that authenticates and authorizes each request. */
   readonly gate: AuthMiddleware;
   /**
    * Opens the main listener and, if enabled, the internal one, and starts reloading certificate and
@@ -96,7 +97,7 @@ export async function createHttpListener(
       env instanceof RpcCaller
         ? env.isMember
         : memberAuth.verify(request.headers.get(MEMBER_HEADER)),
-    closed: logOncePerPath(logger),
+    closed: createAdminRejectionLogger(logger),
   });
   const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     isTlsEnabled(config, block)
@@ -173,7 +174,7 @@ const CONTAINER_HOSTS = [
  */
 const MAX_LOGGED_PATHS = 100;
 
-function logOncePerPath(logger: Logger): (path: string, peer: string) => void {
+function createAdminRejectionLogger(logger: Logger): (path: string, peer: string) => void {
   const logged = new Set<string>();
   return (path, peer) => {
     if (logged.has(path) || logged.size >= MAX_LOGGED_PATHS) return;
@@ -199,12 +200,12 @@ async function openAuthenticator(
   reloaders: FileReloader[],
 ): Promise<Authenticator> {
   const { clock, logger, meter } = reload;
-  const source = new CredentialLoader(config, { clock, logger, fetch: systemFetch });
+  const loader = new CredentialLoader(config, { clock, logger, fetch: systemFetch });
   let authenticator: Authenticator | undefined;
   const reloader = new FileReloader(
     "sign-in",
     async (read) => {
-      const settings = await source.loadSettings(read);
+      const settings = await loader.loadSettings(read);
       const salt = toHex(runtime.random.bytes(16));
       if (authenticator !== undefined) authenticator.replace(settings);
       else authenticator = new Authenticator(settings, { clock, logger, meter, passwords, salt });

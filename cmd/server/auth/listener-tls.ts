@@ -24,12 +24,16 @@ export function describeTlsSettings(config: Config, block: ListenerBlock = "serv
     : `${block}.http_tls_config (${files.join(", ")})`;
 }
 
+/**
+ * Reads a listener's TLS settings. A file such as `cert_file` takes precedence over the inline
+ * `cert`.
+ */
 export async function readTls(
   config: Pick<Config, "text">,
   read: ReadText,
   block: ListenerBlock = "server",
 ): Promise<TlsProxyConfig> {
-  const text = async (name: string) => {
+  const readPem = async (name: string) => {
     const file = config.text(`${block}.http_tls_config.${name}_file`);
     return file === "" ? config.text(`${block}.http_tls_config.${name}`) : await read(file);
   };
@@ -37,9 +41,9 @@ export async function readTls(
   const areRequired = mode === "RequireAndVerifyClientCert";
   const areVerified = areRequired || mode === "VerifyClientCertIfGiven";
   return {
-    cert: await text("cert"),
-    key: await text("key"),
-    clients: areVerified ? { authority: await text("client_ca"), areRequired } : undefined,
+    cert: await readPem("cert"),
+    key: await readPem("key"),
+    clients: areVerified ? { authority: await readPem("client_ca"), areRequired } : undefined,
     versionMin: tlsVersionMin(config.text(`${block}.tls_min_version`)) ?? "TLSv1.2",
     ciphers: tlsCiphers(config.text(`${block}.tls_cipher_suites`))?.join(":"),
   };

@@ -31,6 +31,7 @@ export interface Cluster {
   readonly rings: Rings;
   /** The pool of gRPC connections to ingesters and pattern ingesters. */
   readonly peers: PeerPool;
+  /** The HTTP routes of the memberlist status page. Empty without gossip. */
   readonly routes: readonly Route[];
   /** Starts the gRPC server. Returns undefined if no other process would call it. */
   serve(handlers: RpcHandlers): Promise<RpcListener | undefined>;

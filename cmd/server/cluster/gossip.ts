@@ -184,9 +184,9 @@ async function joinCluster(
   const isRequired = config.bool("memberlist.abort_if_cluster_join_fails");
   void rejoinPeriodically(joinDeps);
   if ((await joinOnce(joinDeps)) > 0) return;
-  const { promise, reject } = Promise.withResolvers<void>();
+  const { promise: joinFailure, reject } = Promise.withResolvers<void>();
   const joined = joinWithRetry(joinDeps, reject);
   // Start-up waits for the join only if it is required.
-  if (isRequired) await Promise.race([joined, promise]);
-  else promise.catch(() => {});
+  if (isRequired) await Promise.race([joined, joinFailure]);
+  else joinFailure.catch(() => {});
 }

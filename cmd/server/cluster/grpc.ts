@@ -26,6 +26,7 @@ interface Telemetry {
   readonly meter: Meter;
 }
 
+/** Starts the gRPC server with the given handlers and a health check. */
 export async function serveGrpc(
   config: Config,
   handlers: RpcHandlers,

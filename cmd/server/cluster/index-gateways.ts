@@ -51,6 +51,10 @@ export async function openIndex(
   return new IndexGatewaysSource({ gateways: rotateRandomly, peers, buckets, clock, logger });
 }
 
+/**
+ * Returns a function that lists a tenant's gateway addresses, or undefined if no gateway is
+ * configured. `client` is the path of the client's configuration block.
+ */
 async function discoverGateways(
   { loaded: { config }, limits }: AppSettings,
   { rings }: Cluster,

@@ -41,6 +41,9 @@ export class PeerHistory {
     return this.#firstPeer.promise;
   }
 
+  /**
+   * Keeps `hadPeers` and `isStandalone` up to date as the ring changes. `id` is this ingester's ID.
+   */
   watch(ring: Ring, id: string, replicationFactor: number): void {
     let wasAlone = false;
     const check = () => {

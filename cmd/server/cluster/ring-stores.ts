@@ -23,7 +23,7 @@ export interface RingStores {
   close(): Promise<void>;
 }
 
-const MESSAGE_BYTES = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
+const ETCD_MESSAGE_LIMITS = { receiveBytesMax: 16 << 20, sendBytesMax: 16 << 20 };
 
 /**
  * Opens the stores of all rings. Call this only if the rings are shared with other processes.
@@ -120,7 +120,7 @@ async function openEtcd(
   const endpoints = config.list(`${block}.etcd.endpoints`);
   if (tls === undefined) for (const url of endpoints) await loadSystemCaCertificates(url);
   const peers = endpoints.map((url) => {
-    const options = { ...MESSAGE_BYTES, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
+    const options = { ...ETCD_MESSAGE_LIMITS, tls: url.startsWith("https://") ? (tls ?? {}) : tls };
     const peer = new GrpcDialer(options).connect(url.replaceAll(/^https?:\/\/|\/$/g, ""));
     signal.addEventListener("abort", () => peer.close(), { once: true });
     return peer;

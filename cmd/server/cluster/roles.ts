@@ -30,8 +30,8 @@ export function resolveRoles(settings: CheckedSettings): readonly Role[] {
 }
 
 /**
- * Returns an error message if there is no usable ring store. Consul is Loki's default store, but
- * lokits uses it only if it is configured explicitly.
+ * Returns an error message if there is no usable ring store. Loki's default, Consul, counts only if
+ * the configuration names it or changes a `kvstore` setting.
  */
 function ringProblem({ loaded: { config, isSet } }: CheckedSettings): string | undefined {
   const blocks = ["ingester.lifecycler.ring.kvstore", "common.ring.kvstore"];

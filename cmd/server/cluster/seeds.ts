@@ -33,7 +33,10 @@ export function bindHosts(config: Config): readonly string[] {
   return hosts.length > 0 ? hosts : ["0.0.0.0"];
 }
 
-/** Whether any resolved seed is another process. `dnssrvnoa+` leaves host names, which need a second lookup. */
+/**
+ * Whether any resolved seed is another process. The seeds are resolved again, because a
+ * `dnssrvnoa+` lookup returns host names instead of IP addresses.
+ */
 export async function includesPeer(config: Config, seeds: readonly string[]): Promise<boolean> {
   for (const seed of seeds) {
     const addresses = await resolve(seed).catch(() => []);

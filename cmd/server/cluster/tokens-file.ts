@@ -1,6 +1,6 @@
 /**
- * Persists ring tokens in Loki's format, `{"tokens":[1,2,3]}`. An unreadable file leads to new
- * tokens.
+ * Persists ring tokens in Loki's format, `{"tokens":[1,2,3]}`. A missing or unreadable file counts
+ * as empty, so the member gets new tokens.
  */
 import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";

@@ -1,4 +1,7 @@
-/** Applies the delete requests in a bucket when it is read without a server. */
+/**
+ * Hides the lines that a bucket's delete requests match, for commands that read the bucket without
+ * a server.
+ */
 
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";

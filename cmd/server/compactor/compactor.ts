@@ -111,7 +111,10 @@ export function startCompactor(settings: AppSettings, deps: StartCompactorDeps):
   return compactor;
 }
 
-/** The leader is the healthy compactor with the lowest token. */
+/**
+ * Whether this process leads. The leader is the healthy compactor with the lowest token, or this
+ * process if none is healthy.
+ */
 function isLeader(rings: Rings): boolean {
   const healthy = rings.ring("compactor").healthy("write");
   const firstTokens = healthy.map(({ tokens }) => tokens[0] ?? Number.POSITIVE_INFINITY);

@@ -35,7 +35,7 @@ import {
 import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-request-store.ts";
 import { failFastStore } from "../../../core/storage/store/objects/fail-fast.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { openNamed } from "../../stores/named-store.ts";
+import { openNamedStore } from "../../stores/named-store.ts";
 import type { OpenedStore } from "../../stores/remote-opener.ts";
 import type { AppSettings } from "../config.ts";
 import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "./loki-deletes.ts";
@@ -50,6 +50,7 @@ export interface Deletes {
   readonly generation?: GenerationLookup;
   /** The per-tenant filters that hide deleted lines. Absent when retention is off. */
   readonly filters?: DeleteFilters & { readonly generation: GenerationLookup };
+  /** Whether queries must still apply the given request. */
   readonly isActive?: ActiveDeletes["isActive"];
   /** The request store that the compactor processes. Undefined when retention is off. */
   readonly requests: DeleteRequests | undefined;
@@ -213,7 +214,7 @@ export async function resolveDeleteRequestStore({
   storage,
 }: AppSettings): Promise<OpenedStore> {
   const name = loaded.config.text("compactor.delete_request_store");
-  if (name !== "") return await openNamed(loaded.config, name);
+  if (name !== "") return await openNamedStore(loaded.config, name);
   const newest = schema.at(-1);
   const newestStore = newest && storage.stores.find(({ periods }) => periods?.has(newest));
   return newestStore ?? storage.stores[0]!;
@@ -230,7 +231,7 @@ export async function listAppliedDeletes(
   const { config } = settings.loaded;
   const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
   const name = config.text("compactor.delete_request_store");
-  if (name !== "") stores.add((await openNamed(config, name)).objects);
+  if (name !== "") stores.add((await openNamedStore(config, name)).objects);
   const fromLokits: DeleteRequest[][] = [];
   for (const objects of stores)
     fromLokits.push(

@@ -62,7 +62,8 @@ export function createServerFlushBarrier(
     for (const { id, address } of rings.ring("ingester").instances()) {
       if (!flushers.has(id)) flushers.set(id, createRemoteFlusher(peers.at(address)));
     }
-    // Pattern ingesters must drop the lines too, but their acknowledgement does not prove a flush.
+    // Pattern ingesters must drop the lines too. They are asked only along with ingesters, because
+    // their acknowledgements alone would be mistaken for a confirmed flush.
     if (flushers.size > 0 && settings.loaded.config.bool("pattern_ingester.enabled")) {
       for (const { id, address } of rings.ring("pattern-ingester").instances())
         flushers.set(`pattern ingester ${id}`, createRemoteFlusher(peers.at(address)));

@@ -83,6 +83,10 @@ export async function startAndRepeatDeletes(options: MissedDeletesOptions): Prom
   await waitAtMost({ clock, ms: START_WAIT_MS, signal }, resubmitWithRetry());
 }
 
+/**
+ * Resubmits the missed requests that match replayed chunks. A request was missed if it was
+ * processed after the last WAL write, or may be in progress elsewhere.
+ */
 async function resubmitMissedRequests(
   { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
   replayed: readonly ReplayedRange[],

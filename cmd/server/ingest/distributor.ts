@@ -99,7 +99,7 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
   const ratesTimeoutMs = config.ms("distributor.rate_store.ingester_request_timeout");
   const distributors = rings.ring("distributor");
   const pusher: Pusher = {
-    // A monolith without peers stores one replica instead of failing the quorum.
+    // A standalone ingester cannot reach a quorum, so it stores a single replica locally.
     push: (tenant, streams) =>
       standalonePusher !== undefined && rings.history?.isStandalone
         ? standalonePusher.push(tenant, streams)

@@ -226,7 +226,7 @@ function createRingCheck(config: Config, rings: Rings): RingCheck {
   };
 }
 
-/** Whether stopping now would leave all unflushed lines in the WAL. */
+/** Whether shutdown can rely on the WAL for the unflushed lines, so that it needs no flush. */
 export async function isCoveredByWal(
   settings: AppSettings,
   local: LocalIngester,

@@ -5,8 +5,8 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 
 /**
- * Returns the unlock function. Throws, naming the setting, if the directory cannot be created or is
- * in use.
+ * Returns the unlock function. Throws, naming the setting, if the directory cannot be created or
+ * another process has locked it ("taken"). If locking is unavailable ("none"), it only warns.
  */
 export async function lockWalFolder(folder: string, logger: Logger): Promise<() => void> {
   const key = `ingester.wal.dir ${folder}`;

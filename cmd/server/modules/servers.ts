@@ -113,6 +113,10 @@ export function httpModule(
   });
 }
 
+/**
+ * Defines the gRPC server module. A process that joins a shared scheduler or index gateway ring
+ * serves that role's calls, even if its target does not include the role.
+ */
 export function grpcModule(
   context: ModuleContext,
   { ingester, frontend, scheduler, rules }: ServedRoles,

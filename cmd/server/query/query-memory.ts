@@ -8,8 +8,8 @@ import { processMemory } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
 
 /**
- * The default share of the memory limit. Concurrent large queries use up to three times their
- * accounted bytes, garbage included, and ingestion needs memory too.
+ * The default share of the memory limit. It is small because large queries can use three times the
+ * bytes that they reserve, counting garbage, and because ingestion needs memory too.
  */
 const QUERY_MEMORY_SHARE = 1 / 6;
 

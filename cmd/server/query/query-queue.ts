@@ -62,6 +62,10 @@ export interface FrontendQueue {
   readonly unready: () => string | undefined;
 }
 
+/**
+ * Creates the frontend's side of the queue. Its kind is "http" (straight to a querier's URL),
+ * "frontend" (queued in this process) or "scheduler".
+ */
 export async function openFrontendQueue(
   config: Config,
   cluster: Cluster,

@@ -32,14 +32,14 @@ interface LabelCategories {
 
 export function createTailProxy(
   base: string,
-  credentials: () => Record<string, string>,
+  authHeaders: () => Record<string, string>,
 ): QueryService["tail"] {
   return async function* (tenant, { query, start, limit, delayMs }, signal) {
     const params = new URLSearchParams({ query, start: `${start}`, limit: `${limit}` });
     if (delayMs > 0) params.set("delay_for", `${Math.round(delayMs / 1000)}`);
     const url = `${base.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
     const headers = {
-      ...credentials(),
+      ...authHeaders(),
       "X-Scope-OrgID": tenant,
       "X-Loki-Response-Encoding-Flags": "categorize-labels",
     };

@@ -9,7 +9,7 @@ import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { RuleFiles } from "../../../core/ports/rules.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
-import { REMOTE_TYPES } from "../../stores/providers.ts";
+import { STORE_PROVIDERS } from "../../stores/providers.ts";
 import type { StoreTelemetry } from "../../stores/remote-opener.ts";
 
 export type RuleStorage =
@@ -93,7 +93,7 @@ function bucketOpener(
 ): Opener | undefined {
   if (!BUCKET_TYPES.includes(type)) return undefined;
   return async (telemetry) => {
-    const opener = await REMOTE_TYPES.find(({ names }) => names.includes(type))!.load();
+    const opener = await STORE_PROVIDERS.find(({ names }) => names.includes(type))!.load();
     const read = (key: string) => {
       const configKey = `ruler.storage.${type}.${key}`;
       return keys[key] ?? (KEYS.has(configKey) ? config.value(configKey) : undefined);

@@ -104,6 +104,10 @@ export async function makeRuler(
   };
 }
 
+/**
+ * Returns a function that runs a rule's query, on the local querier if there is one and otherwise
+ * on a query frontend.
+ */
 async function createQueryRunner(
   config: Config,
   getTenantSettings: (tenant: Tenant) => TenantRulerSettings,

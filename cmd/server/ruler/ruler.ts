@@ -50,6 +50,10 @@ export function evaluatesLocally(config: Config): boolean {
   return config.text("ruler.evaluation.mode") === "local";
 }
 
+/**
+ * Creates the ruler's routes and lifecycle. Once started, it polls the rule storage and loads the
+ * evaluator when the first rule appears.
+ */
 export function openRuler(
   settings: AppSettings,
   deps: Omit<RulerWiringDeps, "signal">,

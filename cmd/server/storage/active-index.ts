@@ -26,6 +26,7 @@ import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { parseFileName } from "../../../core/storage/tsdb/table.ts";
 import { runtime } from "../../platform/runtime.ts";
 
+/** The interval between checks for expired local copies. */
 const EXPIRY_PERIOD_MS = 60_000;
 
 export class ActiveIndex {

@@ -51,6 +51,10 @@ const CACHING_ROLES: readonly string[] = ["ingester", "querier", "index-gateway"
  */
 const SEGMENT_DRAIN_MS = 5000;
 
+/**
+ * The buckets of a running server, together with the background work that keeps their index caches
+ * current.
+ */
 export class ServedStore {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];

@@ -1,4 +1,7 @@
-/** After a failed import, stored chunks are either indexed or reported as unindexed. */
+/**
+ * Tests `ChunkWriter.salvage`, which tries to index the chunks that a failed import has already
+ * uploaded.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bunCodecs } from "../../../adapters/runtime/bun/codecs.ts";
@@ -13,7 +16,7 @@ import { ChunkWriter } from "./chunk-writer.ts";
 import { entriesToBlock } from "./rows.ts";
 
 /** Writes one stream, injects faults so that writing a second fails, and then calls `salvage`. */
-async function failAndSalvage(fail: (objects: MemoryObjectStore) => void) {
+async function failAndSalvage(injectFaults: (objects: MemoryObjectStore) => void) {
   const objects = new MemoryObjectStore();
   const sink = openTestBucket(objects, { schema: NEW_SCHEMA });
   const writer = new ChunkWriter({
@@ -29,7 +32,7 @@ async function failAndSalvage(fail: (objects: MemoryObjectStore) => void) {
     await writer.flush();
   };
   await write("a");
-  fail(objects);
+  injectFaults(objects);
   await assert.rejects(write("b"));
   const salvaged = await writer.salvage();
   objects.faults.clear();

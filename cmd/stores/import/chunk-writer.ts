@@ -33,7 +33,10 @@ const MAX_UNINDEXED_CHUNKS = 50_000;
 interface OpenChunk {
   readonly stream: StreamId;
   readonly builder: ChunkBuilder;
-  /** The start of the next table, in Unix nanoseconds. */
+  /**
+   * The exclusive end of the chunk's time range, in Unix nanoseconds. It is the start of the next
+   * index table.
+   */
   readonly end: bigint;
 }
 
@@ -44,9 +47,9 @@ export class ChunkWriter {
   /** An estimate of open chunks' memory; background compression may reduce the real figure. */
   #openBytes = 0;
   #failure: unknown;
-  #unindexed = 0;
+  #uploadsSinceIndex = 0;
   /** The number of chunks that were uploaded but are not indexed yet. */
-  #stored = 0;
+  #unindexedChunks = 0;
 
   constructor(deps: ChunkWriterDeps) {
     this.#deps = deps;
@@ -68,7 +71,10 @@ export class ChunkWriter {
     if (this.#openBytes > MAX_OPEN_BYTES) await this.#flushLargest();
   }
 
-  /** Uploads all open chunks. Rows written afterwards may be older. */
+  /**
+   * Uploads all open chunks. After this, `write` accepts rows that are older than those already
+   * written.
+   */
   async flush(): Promise<void> {
     for (const open of [...this.#openChunks.values()]) await this.#finish(open);
     await Promise.all(this.#uploads);
@@ -91,7 +97,7 @@ export class ChunkWriter {
   async salvage(): Promise<{ chunks: number; isIndexed: boolean }> {
     this.#openChunks.clear();
     await Promise.allSettled(this.#uploads);
-    const chunks = this.#stored;
+    const chunks = this.#unindexedChunks;
     if (chunks === 0) return { chunks, isIndexed: true };
     const isIndexed = await this.#uploadIndex().then(
       () => true,
@@ -102,8 +108,8 @@ export class ChunkWriter {
 
   async #uploadIndex(): Promise<void> {
     await this.#deps.sink.uploadIndex();
-    this.#unindexed = 0;
-    this.#stored = 0;
+    this.#uploadsSinceIndex = 0;
+    this.#unindexedChunks = 0;
   }
 
   #getOrOpenChunk(stream: StreamId, time: bigint): OpenChunk {
@@ -152,7 +158,7 @@ export class ChunkWriter {
       })
       .finally(() => this.#uploads.delete(put));
     this.#uploads.add(put);
-    if (++this.#unindexed < MAX_UNINDEXED_CHUNKS) return;
+    if (++this.#uploadsSinceIndex < MAX_UNINDEXED_CHUNKS) return;
     await Promise.all(this.#uploads);
     this.#throwIfFailed();
     await this.#uploadIndex();
@@ -170,7 +176,7 @@ export class ChunkWriter {
     const kb = roundToKb(builder.uncompressedSize);
     const ref = { fromMs, throughMs, checksum, kb, entries: builder.rows };
     await sink.put({ tenant, labels, fingerprint, ref, object });
-    this.#stored++;
+    this.#unindexedChunks++;
   }
 
   #throwIfFailed(): void {

@@ -21,7 +21,10 @@ const inputs = fc.record({
   heldBytes: fc.constantFrom(600, 1 << 20),
   pageKeys: fc.constantFrom(1, 5, 1000),
   isStrict: fc.boolean(),
-  /** A slow pipe is sorted in several parts. */
+  /**
+   * The number of rows that are sorted together. A small value imitates a slow pipe, whose input is
+   * sorted in several parts.
+   */
   partRows: fc.constantFrom(70, 1000),
 });
 

@@ -54,7 +54,10 @@ export class DistinctEntries {
     this.#store = new KeyStore(MAX_MEMORY_PAGES * pageKeys);
   }
 
-  /** Returns the sorted rows in the same order, with timestamps that make each entry unique in its stream. */
+  /**
+   * Takes rows that are sorted by time, and returns them with timestamps advanced where needed to
+   * make each entry unique in its stream.
+   */
   separate(labels: Labels, block: Block): Block {
     const name = labelsKey(labels);
     const history = this.#streams.get(name) ?? new StreamHistory(this.#store, this.#pageKeys);
@@ -97,7 +100,7 @@ class StreamHistory {
   readonly #store: KeyStore;
   readonly #pageKeys: number;
   readonly #pages: Page[] = [];
-  /** Pages that contain the current timestamp. */
+  /** The pages whose time range covers the current timestamp. */
   #current: Page[] = [];
   /** Pages that this pass has not reached, the earliest last. */
   #upcoming: Page[] = [];
@@ -116,8 +119,8 @@ class StreamHistory {
   }
 
   /**
-   * Records an entry and returns its new timestamp: the first at which it is unique, and not before
-   * the previous entry of the pass.
+   * Records an entry and returns its new timestamp. That is the earliest one at which the entry is
+   * unique and does not precede the previous entry of the pass.
    */
   place(originalTime: bigint, hash: number): bigint {
     let time = originalTime;

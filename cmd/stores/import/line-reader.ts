@@ -21,7 +21,7 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
-import type { ReadTime } from "./timestamps.ts";
+import type { TimestampParser } from "./timestamps.ts";
 
 export interface Batch {
   readonly streams: readonly { readonly labels: Labels; readonly entries: readonly Entry[] }[];
@@ -53,12 +53,15 @@ export interface LineReaderOptions {
 export interface TimeField {
   /** Undefined selects the default field of JSON lines. */
   readonly field: string | undefined;
-  readonly read: ReadTime;
+  readonly read: TimestampParser;
 }
 
 interface JsonLine {
   readonly labels?: Record<string, string>;
-  /** Names those of `labels` that are not part of the stream. */
+  /**
+   * The line's structured metadata. An export repeats these names in `labels`, from which they are
+   * removed.
+   */
   readonly structuredMetadata?: Record<string, string>;
   readonly line?: string;
   readonly timestamp?: string | number;
@@ -119,8 +122,8 @@ export class LineReader {
     if (timeField?.field === undefined) {
       this.hasTimed ||= hasTimestamp;
       if (hasTimestamp) return this.#duplicates.separate(time, line);
-      // Header lines are placed before the first timestamp, and a continuation right after its
-      // predecessor.
+      // Lines that precede a file's first timestamp are placed just before it. Any later line
+      // without a timestamp goes right after the previous line.
       const before = this.#isFirst ? time - HEADER_OFFSET_NS : this.#previousTime;
       return CONTINUATION.test(line) ? before + 1n : this.#placeUntimedLine(line, before);
     }
@@ -212,21 +215,21 @@ const MAX_LINES_PER_TIMESTAMP = 10_000;
  * with it. DistinctEntries handles all other repeats after sorting.
  */
 class DuplicateSeparator {
-  #timestamp: bigint | undefined;
-  #time = 0n;
+  #parsedTime: bigint | undefined;
+  #adjustedTime = 0n;
   #lines = new Set<string>();
 
   separate(timestamp: bigint, line: string): bigint {
-    if (timestamp !== this.#timestamp) {
-      this.#timestamp = timestamp;
-      this.#time = timestamp;
+    if (timestamp !== this.#parsedTime) {
+      this.#parsedTime = timestamp;
+      this.#adjustedTime = timestamp;
       this.#lines = new Set();
     } else if (this.#lines.has(line) || this.#lines.size >= MAX_LINES_PER_TIMESTAMP) {
-      this.#time += 1n;
+      this.#adjustedTime += 1n;
       this.#lines = new Set();
     }
     this.#lines.add(line);
-    return this.#time;
+    return this.#adjustedTime;
   }
 }
 

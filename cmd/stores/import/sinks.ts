@@ -36,8 +36,8 @@ export class MetadataFallback {
   readonly #keepsAsLabels: boolean;
 
   /**
-   * Metadata is kept only for exported entries. Other metadata was derived from the line's text, so
-   * dropping it loses nothing.
+   * With `isExport`, the input is a JSON export, whose metadata becomes stream labels. For a plain
+   * log, the metadata was derived from the line's text, so it can be dropped without loss.
    */
   constructor({ isExport }: { isExport: boolean }) {
     this.#keepsAsLabels = isExport;
@@ -116,7 +116,7 @@ export class StoreSink implements Sink {
     return new StoreSink({ ...this.#deps, tenant: literalTenant(tenant) }, this.#store);
   }
 
-  /** Takes ownership of `rows`. */
+  /** Adds rows to a stream. The caller must not modify them afterwards. */
   add(labels: Labels, rows: Block): Promise<void> {
     return this.#sorter.add(labels, rows);
   }

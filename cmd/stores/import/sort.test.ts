@@ -37,7 +37,10 @@ interface InputLine {
   readonly hour: number;
 }
 
-/** Sends the lines in batches and returns the resulting chunks. */
+/**
+ * Imports the lines, `batch` at a time, with a sort buffer of `heldBytes`, and returns the chunks.
+ * With `fails`, every upload throws.
+ */
 async function importLines(
   lines: readonly InputLine[],
   { heldBytes, batch, fails = false }: { heldBytes: number; batch: number; fails?: boolean },

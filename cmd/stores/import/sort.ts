@@ -1,7 +1,7 @@
 /**
- * Sorts lines by time in bounded memory. When the buffer is full, its older half is written. Lines
- * older than those already written are spilled to a file and become separate chunks at the end. An
- * ordered log therefore needs no disk.
+ * Sorts lines by time in bounded memory. When the buffer is full, its older half is written. A line
+ * that is older than those already written is "late". Late lines are held back, in a temporary file
+ * if there are many, and become separate chunks at the end. An ordered log needs no disk.
  */
 import { firstRowAt, toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
@@ -19,7 +19,7 @@ import { RunFile } from "./sorted-runs.ts";
 /** The size limit of the main buffer, and separately of the buffer of late lines. */
 const BUFFER_BYTES = 16 << 20;
 /** The overhead per row. */
-const ROW_BYTES = 16;
+const ROW_OVERHEAD_BYTES = 16;
 
 interface StreamBuffer {
   readonly id: StreamId;
@@ -44,7 +44,10 @@ export interface SorterOptions {
    * servers, which reject late lines.
    */
   readonly isStrict?: boolean;
-  /** Keeps repeated entries. Without it they are deduplicated. */
+  /**
+   * If set, repeated entries are kept by adjusting their timestamps. Otherwise duplicates are
+   * dropped.
+   */
   readonly distinct?: DistinctEntries | undefined;
 }
 
@@ -54,7 +57,7 @@ export class LineSorter {
   readonly #isStrict: boolean;
   readonly #maxBufferBytes: number;
   readonly #streams = new Map<string, StreamBuffer>();
-  #runs: RunFile | undefined;
+  #spillFile: RunFile | undefined;
   #bufferedBytes = 0;
   #lateBytes = 0;
 
@@ -89,11 +92,11 @@ export class LineSorter {
       await this.#writeOldest(1);
       // Flush the open chunks first, because the late lines are older than their content.
       await this.#writer.flush();
-      if (this.#runs === undefined) await this.#writeLate();
-      else await this.#writeRuns(this.#runs);
+      if (this.#spillFile === undefined) await this.#writeLate();
+      else await this.#writeRuns(this.#spillFile);
       await this.#writer.close();
     } finally {
-      await this.#runs?.close();
+      await this.#spillFile?.close();
     }
   }
 
@@ -104,19 +107,19 @@ export class LineSorter {
       if (buffer.blocks.length === 0) continue;
       const block = sortRows(buffer.blocks);
       buffer.blocks = [];
-      const first = this.#isStrict
+      const lateRows = this.#isStrict
         ? block.rows
         : buffer.written === undefined
           ? 0
           : firstRow(block, buffer.written);
-      if (first > 0) {
-        const late = copyRowRange(block, 0, first);
+      if (lateRows > 0) {
+        const late = copyRowRange(block, 0, lateRows);
         buffer.late.push(late);
         this.#lateBytes += estimateBytes(late);
       }
-      const end = first + Math.ceil((block.rows - first) * fraction);
-      if (end > first) {
-        await this.#write(buffer.id, copyRowRange(block, first, end));
+      const end = lateRows + Math.ceil((block.rows - lateRows) * fraction);
+      if (end > lateRows) {
+        await this.#write(buffer.id, copyRowRange(block, lateRows, end));
         buffer.written = block.times[end - 1]!;
       }
       if (end === block.rows) continue;
@@ -133,8 +136,8 @@ export class LineSorter {
   }
 
   async #spill(): Promise<void> {
-    this.#runs ??= await RunFile.open();
-    await this.#runs.add(this.#takeLate());
+    this.#spillFile ??= await RunFile.open();
+    await this.#spillFile.add(this.#takeLate());
     this.#lateBytes = 0;
   }
 
@@ -175,6 +178,7 @@ function firstRow({ times, rows }: Block, time: bigint): number {
 }
 
 function estimateBytes({ text, rows, metadata }: Block): number {
-  const symbols = metadata?.symbols.reduce((size, { length }) => size + length + ROW_BYTES, 0) ?? 0;
-  return text.length + ROW_BYTES * rows + symbols + (metadata?.pairs.byteLength ?? 0);
+  const symbols =
+    metadata?.symbols.reduce((size, { length }) => size + length + ROW_OVERHEAD_BYTES, 0) ?? 0;
+  return text.length + ROW_OVERHEAD_BYTES * rows + symbols + (metadata?.pairs.byteLength ?? 0);
 }

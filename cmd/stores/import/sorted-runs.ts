@@ -16,9 +16,10 @@ import { copyRowRange, sortRows } from "./rows.ts";
 
 /** The maximum total size of the lines in a page. A longer line gets its own page. */
 const PAGE_BYTES = 128 << 10;
-const ROW_BYTES = 12;
+const ROW_HEADER_BYTES = 12;
 
 interface Page {
+  /** The page's byte offset in the file. */
   readonly at: number;
   readonly rows: number;
   readonly size: number;
@@ -86,7 +87,8 @@ export class RunFile {
       }
       const open = cursors.filter(({ block }) => block !== undefined);
       if (open.length === 0) return;
-      // No unread page holds a row older than this bound.
+      // Find the timestamp up to which (inclusive) rows can be emitted, because no unread page
+      // holds an older row.
       let bound: bigint | undefined;
       for (const { block, pages, next } of open) {
         if (next === pages.length) continue;
@@ -111,7 +113,7 @@ export class RunFile {
 
   async #write(block: Block, first: number, end: number): Promise<Page> {
     const { times, text, starts, ends } = block;
-    let size = ROW_BYTES * (end - first);
+    let size = ROW_HEADER_BYTES * (end - first);
     for (let row = first; row < end; row++) size += ends[row]! - starts[row]!;
     const column = block.metadata && copyRowRange(block, first, end).metadata;
     const metadataJson = utf8(
@@ -121,9 +123,9 @@ export class RunFile {
     const bytes = new Uint8Array(size);
     bytes.set(metadataJson, size - metadataJson.length);
     const view = new DataView(bytes.buffer);
-    let at = ROW_BYTES * (end - first);
+    let at = ROW_HEADER_BYTES * (end - first);
     for (let row = first; row < end; row++) {
-      const head = ROW_BYTES * (row - first);
+      const head = ROW_HEADER_BYTES * (row - first);
       view.setBigInt64(head, times[row]!, true);
       view.setUint32(head + 8, ends[row]! - starts[row]!, true);
       bytes.set(text.subarray(starts[row]!, ends[row]!), at);
@@ -142,11 +144,11 @@ export class RunFile {
     const times = new BigInt64Array(rows);
     const starts = new Uint32Array(rows);
     const ends = new Uint32Array(rows);
-    let start = ROW_BYTES * rows;
+    let start = ROW_HEADER_BYTES * rows;
     for (let row = 0; row < rows; row++) {
-      times[row] = view.getBigInt64(ROW_BYTES * row, true);
+      times[row] = view.getBigInt64(ROW_HEADER_BYTES * row, true);
       starts[row] = start;
-      start += view.getUint32(ROW_BYTES * row + 8, true);
+      start += view.getUint32(ROW_HEADER_BYTES * row + 8, true);
       ends[row] = start;
     }
     if (start === size) return { rows, times, text, starts, ends };

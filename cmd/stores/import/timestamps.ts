@@ -15,13 +15,13 @@ import { UTC } from "../../../core/lib/go/zone.ts";
 import { UsageError } from "../../terminal/flags.ts";
 
 /** Parses a timestamp to Unix nanoseconds, or returns undefined. */
-export type ReadTime = (text: string) => bigint | undefined;
+export type TimestampParser = (text: string) => bigint | undefined;
 
 /**
  * Returns the parser for a format name or Go layout. The default accepts RFC 3339, or a Unix time
  * whose unit is inferred from its number of digits. `nearMs` is used to infer a missing year.
  */
-export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): ReadTime {
+export function timeFormat(name: string | undefined, nearMs: number, zone = UTC): TimestampParser {
   if (name === undefined) return guessTime;
   const read = createTimeParser(name, { zone, nearMs });
   if (read === undefined) {

@@ -12,7 +12,8 @@ export function isDate(year: number, month: number, day: number): boolean {
 }
 
 export function daysSinceEpoch(year: number, month: number, day: number): number {
-  // Starting the year in March puts the leap day last.
+  // Counting years from March puts the leap day last. Every five months then have 153 days, which
+  // gives the days before a month. Subtracting 719,469 makes 1970-01-01 day 0.
   const shifted = month > 2 ? year : year - 1;
   const fromMarch = (month + 9) % 12;
   const leaps = Math.floor(shifted / 4) - Math.floor(shifted / 100) + Math.floor(shifted / 400);
@@ -28,7 +29,10 @@ const MONTH_NAMES: ReadonlyMap<number, number> = new Map(
   ),
 );
 
-/** Returns the month for three letter codes in any case, or −1. */
+/**
+ * Returns the month, 1 to 12, given the character codes of a name such as `Oct`, ignoring case.
+ * Returns −1 for any other text.
+ */
 export function parseMonth(first: number, second: number, third: number): number {
   return MONTH_NAMES.get(packLetters(first, second, third)) ?? -1;
 }

@@ -33,11 +33,13 @@ export class ConfiguredTimestampFinder {
   nanos = 0;
   /** "year" if the last timestamp lacked its year, or "day" if it lacked its date. */
   cycle: TimeCycle | undefined;
+  /** The detected format. It is always empty, because this class detects nothing. */
   readonly learnt: DetectedTimeFormat = {
     settled: undefined,
     csv: undefined,
     isDayFirst: undefined,
   };
+  /** Always 0: this class does not resolve the hour that repeats when daylight saving time ends. */
   readonly repeatSeconds = 0;
   readonly guesses: Set<TimeGuess>;
   readonly #field: string | undefined;

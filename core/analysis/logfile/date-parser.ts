@@ -36,8 +36,8 @@ export class DateParser extends TimeOfDayParser {
   /** Set if the last date had no year. */
   cycle: "year" | undefined = undefined;
   /**
-   * Whether 03/04/2023 is 3 April. It is learnt from the first unambiguous date; until then such
-   * dates are rejected.
+   * Whether 03/04/2023 is 3 April. It is learnt from the first unambiguous date. Until then such
+   * dates are rejected, except that one with AM or PM is read month first.
    */
   isDayFirst: boolean | undefined;
 

@@ -29,7 +29,10 @@ import { findAtPosition, learnTimePosition, type TimePosition } from "./time-pos
 import { findDateStart } from "./timestamp-prefix.ts";
 import { unwrap } from "./unwrap.ts";
 
-/** The location of a timestamp in a line. "table" refers to the rules of `formats.ts`. */
+/**
+ * The location of a timestamp in a line. "table" means that a rule of `formats.ts` finds it, and
+ * "position" that it is at an inferred position.
+ */
 type TimeLocation = "start" | "brackets" | "json" | "logfmt" | "csv" | "table" | "position";
 
 /** A format becomes the log's format if this fraction of the timestamped lines has it. */
@@ -40,7 +43,7 @@ const MAJORITY_SHARE = 0.8;
  */
 const STRAY_SHARE = 0.05;
 /** An access log has its timestamp within this many bytes, after the address and user. */
-const BRACKETS_WITHIN = 200;
+const BRACKET_SEARCH_BYTES = 200;
 
 /**
  * The format detected from the first lines, as plain data, so that any thread parses the log the
@@ -60,10 +63,11 @@ export interface DetectedTimeFormat {
   readonly isIndentedJson?: boolean;
 }
 
-const FIELD_TABLE = encodeWordTable([...TIME_FIELDS].map((name) => [name, 0]));
+const TIME_FIELD_TABLE = encodeWordTable([...TIME_FIELDS].map((name) => [name, 0]));
 
 const UNDETECTED = { settled: undefined, csv: undefined, isDayFirst: undefined };
 
+/** Call `learn` with the first lines of a log, then `find` with each line. */
 export class TimestampDetector {
   readonly #date: DateParser;
   #majorityFormat: DetectedTimeFormat["settled"];
@@ -103,10 +107,15 @@ export class TimestampDetector {
     return this.#date.nanos;
   }
 
+  /** "year" if the last timestamp found had no year, as in syslog. */
   get cycle(): "year" | undefined {
     return this.#date.cycle;
   }
 
+  /**
+   * If the last timestamp occurs twice because daylight saving time ends, the seconds between the
+   * two occurrences. Otherwise 0.
+   */
   get repeatSeconds(): number {
     return this.#date.repeatSeconds;
   }
@@ -166,7 +175,7 @@ export class TimestampDetector {
     if (this.#majorityFormat?.shape !== "year-first") return undefined;
     const { location } = this.#majorityFormat;
     if (location !== "json" && location !== "start") return undefined;
-    return scanRows(location === "json" ? "jsonTime" : "leadingTime", FIELD_TABLE, text, rows);
+    return scanRows(location === "json" ? "jsonTime" : "leadingTime", TIME_FIELD_TABLE, text, rows);
   }
 
   /** Returns whether the line has a timestamp, which is then available in `seconds` and `nanos`. */
@@ -186,11 +195,11 @@ export class TimestampDetector {
     // Another program writing to this log may use a different format. Accept its timestamp only
     // within the period that the log covers; any other date is part of a message.
     const { seconds } = this;
-    const isInLifetime =
+    const isInLogPeriod =
       seconds >= majorityFormat.firstSeconds - DAY_SECONDS &&
       seconds <= Math.max(this.#options.near, majorityFormat.firstSeconds) + DAY_SECONDS;
     const isBareNumber = this.#location === "start" && this.#date.shape === "epoch";
-    return (isInLifetime && !isBareNumber) || this.#findAt("table", text, start, end);
+    return (isInLogPeriod && !isBareNumber) || this.#findAt("table", text, start, end);
   }
 
   #findAnywhere(text: Uint8Array, start: number, end: number): boolean {
@@ -258,7 +267,7 @@ export class TimestampDetector {
 
   /** Finds an access log timestamp, as in `203.0.113.9 - alice [28/Oct/2023:03:00:01 +0200]`. */
   #findInBrackets(text: Uint8Array, start: number, end: number): boolean {
-    const stop = Math.min(end, start + BRACKETS_WITHIN);
+    const stop = Math.min(end, start + BRACKET_SEARCH_BYTES);
     for (let at = start; at < stop; at++) {
       if (text[at] !== OPEN_BRACKET || !isDigit(text[at + 1]!) || text[at + 3] !== SLASH) continue;
       return this.#date.read(text, at + 1, end);

@@ -12,7 +12,7 @@ export interface TextStream extends ByteStream {
   readonly isMixed?: boolean;
 }
 
-/** The number of bytes inspected. */
+/** The number of leading bytes in which zeros are counted to recognise UTF-16. */
 const HEAD_BYTES = 1024;
 /**
  * The fraction of code units that must have a zero byte for text to count as UTF-16. Logs in any
@@ -58,6 +58,10 @@ export async function asUtf8(stream: ByteStream): Promise<TextStream> {
 const NEWLINE = 0x0a;
 const RETURN = 0x0d;
 
+/**
+ * Whether the bytes so far form a complete line without zero bytes, such as `x\n`, so that
+ * detection need not wait for more.
+ */
 function isShortLine(head: Uint8Array, size: number): boolean {
   return size > 1 && head[size - 1] === NEWLINE && !head.subarray(0, size).includes(0);
 }
@@ -74,7 +78,7 @@ function hasCrLineEndings(head: Uint8Array): boolean {
 class NewlineNormalizer implements ByteStream {
   readonly #stream: ByteStream;
   #isAfterReturn = false;
-  #hasNewlines = false;
+  #hasSeenBareLf = false;
 
   constructor(stream: ByteStream) {
     this.#stream = stream;
@@ -95,8 +99,8 @@ class NewlineNormalizer implements ByteStream {
           this.#isAfterReturn = false;
           continue;
         }
-        this.#hasNewlines ||= byte === NEWLINE;
-        this.#isAfterReturn = byte === RETURN && !this.#hasNewlines;
+        this.#hasSeenBareLf ||= byte === NEWLINE;
+        this.#isAfterReturn = byte === RETURN && !this.#hasSeenBareLf;
         into[kept++] = this.#isAfterReturn ? NEWLINE : byte;
       }
       if (kept > 0) return kept;
@@ -144,7 +148,7 @@ class Utf16Transcoder implements TextStream {
   readonly #decoder: TextDecoder;
   readonly #encoder = new TextEncoder();
   readonly #input = new Uint8Array(READ_BYTES);
-  #ready = new Uint8Array(0);
+  #pendingOutput = new Uint8Array(0);
   #isEof = false;
 
   constructor(stream: ByteStream, encoding: Encoding) {
@@ -157,16 +161,16 @@ class Utf16Transcoder implements TextStream {
   }
 
   async read(into: Uint8Array): Promise<number> {
-    while (this.#ready.length === 0 && !this.#isEof) {
+    while (this.#pendingOutput.length === 0 && !this.#isEof) {
       const size = await this.#stream.read(this.#input);
       this.#isEof = size === 0;
       this.isMixed ||= hasAsciiLine(this.#input.subarray(0, size));
       const text = this.#decoder.decode(this.#input.subarray(0, size), { stream: !this.#isEof });
-      this.#ready = this.#encoder.encode(text);
+      this.#pendingOutput = this.#encoder.encode(text);
     }
-    const size = Math.min(this.#ready.length, into.length);
-    into.set(this.#ready.subarray(0, size));
-    this.#ready = this.#ready.subarray(size);
+    const size = Math.min(this.#pendingOutput.length, into.length);
+    into.set(this.#pendingOutput.subarray(0, size));
+    this.#pendingOutput = this.#pendingOutput.subarray(size);
     return size;
   }
 

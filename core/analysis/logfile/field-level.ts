@@ -13,7 +13,7 @@ import {
 } from "./line-fields.ts";
 
 /** The names of level fields, and the depth to which JSON is searched for them. */
-export type LevelNames = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
+export type LevelFieldSettings = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
 
 /**
  * Returns the level in the line's level field. `values` maps spellings to levels; `fallback` is
@@ -21,11 +21,11 @@ export type LevelNames = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDep
  */
 export function fieldLevel(
   line: string,
-  names: LevelNames,
+  names: LevelFieldSettings,
   fallback: string,
   values = LEVEL_NAMES,
 ): string {
-  // Fast path: skip parsing if nothing that looks like a level field differs from the fallback.
+  // Fast path: skip parsing if a regex scan shows that the result can only be the fallback.
   if (!mayHaveOtherLevel(line, fallback, names.logLevelFields, values)) return fallback;
   const fieldValue = isJson(line)
     ? levelInJson(line, names)
@@ -64,7 +64,7 @@ function mayHaveOtherLevel(
   return false;
 }
 
-function levelInJson(line: string, names: LevelNames): string | undefined {
+function levelInJson(line: string, names: LevelFieldSettings): string | undefined {
   const { logLevelFields: fields, logLevelFromJsonMaxDepth: depth } = names;
   let objects = parseJsonObjects(line, depth);
   const repeats = (name: string) => line.includes(`"${name}"`, line.indexOf(`"${name}"`) + 1);

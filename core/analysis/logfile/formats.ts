@@ -23,7 +23,7 @@ export interface Wrapper {
   readonly sample: string;
 }
 
-const TIME = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
+const RFC3339_GROUP = String.raw`(\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d{1,9})?(?:Z|[+-]\d\d:?\d\d))`;
 
 /** A character of the suffixes that Kubernetes generates for pod names. */
 const POD_HASH = "[bcdfghj-np-tv-xz24-9]";
@@ -33,7 +33,7 @@ export const WRAPPERS: readonly Wrapper[] = [
   {
     name: "gh run view --log",
     hint: "\t",
-    prefix: String.raw`([^\t]{1,200})\t([^\t]{1,300})\t${"\ufeff"}?${TIME}(?: |$)`,
+    prefix: String.raw`([^\t]{1,200})\t([^\t]{1,300})\t${"\ufeff"}?${RFC3339_GROUP}(?: |$)`,
     groups: ["job", "step", "time"],
     sample: "build\tRun tests\t2024-05-14T09:30:07.1234567Z ready",
   },
@@ -89,25 +89,25 @@ export const WRAPPERS: readonly Wrapper[] = [
   },
   {
     name: "CRI",
-    prefix: `${TIME} (stdout|stderr) [FP](?: |$)`,
+    prefix: `${RFC3339_GROUP} (stdout|stderr) [FP](?: |$)`,
     groups: ["time", "stream"],
     sample: "2024-05-14T09:30:07.123456789Z stderr F ready",
   },
   {
     name: "GitLab timestamps",
-    prefix: String.raw`${TIME} [\da-f]{2}[OE][ +]`,
+    prefix: String.raw`${RFC3339_GROUP} [\da-f]{2}[OE][ +]`,
     groups: ["time"],
     sample: "2024-05-14T09:30:07.123456Z 00O ready",
   },
   {
     name: "Jenkins timestamper",
-    prefix: String.raw`\[${TIME}\](?: |$)`,
+    prefix: String.raw`\[${RFC3339_GROUP}\](?: |$)`,
     groups: ["time"],
     sample: "[2024-05-14T09:30:07.123Z] ready",
   },
   {
     name: "GitHub Actions, --timestamps",
-    prefix: `${TIME}(?: |$)`,
+    prefix: `${RFC3339_GROUP}(?: |$)`,
     groups: ["time"],
     sample: "2024-05-14T09:30:07.1234567Z ready",
   },
@@ -315,7 +315,7 @@ export interface LevelFormat {
   readonly sample: readonly [line: string, level: string];
 }
 
-const LETTERS: Readonly<Record<string, string>> = {
+const LEVEL_BY_LETTER: Readonly<Record<string, string>> = {
   V: "trace",
   D: "debug",
   I: "info",
@@ -323,13 +323,23 @@ const LETTERS: Readonly<Record<string, string>> = {
   E: "error",
   F: "fatal",
 };
-const SYSLOG = ["fatal", "critical", "critical", "error", "warn", "info", "info", "debug"];
+const LEVEL_BY_SYSLOG_SEVERITY = [
+  "fatal",
+  "critical",
+  "critical",
+  "error",
+  "warn",
+  "info",
+  "info",
+  "debug",
+];
 const SYSLOG_NAMES = ["emerg", "alert", "crit", "err", "warn", "notice", "info", "debug"];
 const FACILITY = "(?:kern|user|mail|daemon|auth|authpriv|syslog|lpr|news|uucp|cron|ftp|local[0-7])";
-const byPriorityName = (name: string) => SYSLOG[SYSLOG_NAMES.indexOf(name)];
-const PINO = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
-const byLetter = (code: string) => LETTERS[code];
-const byPriority = (code: string) => SYSLOG[Number(code) % 8];
+const byPriorityName = (name: string) => LEVEL_BY_SYSLOG_SEVERITY[SYSLOG_NAMES.indexOf(name)];
+/** Indexed by pino's numeric level divided by ten: 30 is "info". */
+const PINO_LEVELS = [undefined, "trace", "debug", "info", "warn", "error", "fatal"];
+const byLetter = (code: string) => LEVEL_BY_LETTER[code];
+const byPriority = (code: string) => LEVEL_BY_SYSLOG_SEVERITY[Number(code) % 8];
 
 const LEVEL_CELL = [...LEVEL_NAMES.keys()]
   .flatMap((name) => [name, name.toUpperCase(), name[0]!.toUpperCase() + name.slice(1)])
@@ -340,7 +350,7 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     name: "pino, bunyan",
     isJson: true,
     pattern: /"level": ?([1-6])0[,}]/,
-    level: (code) => PINO[Number(code)],
+    level: (code) => PINO_LEVELS[Number(code)],
     sample: ['{"level":50,"msg":"no info"}', "error"],
   },
   {
@@ -368,7 +378,7 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     name: "Nextcloud",
     isJson: true,
     pattern: /^\{"reqId":"[^"]*","level":([0-4]),/,
-    level: (code) => PINO[Number(code) + 2],
+    level: (code) => PINO_LEVELS[Number(code) + 2],
     sample: ['{"reqId":"x","level":2,"message":"no info"}', "warn"],
   },
   {
@@ -395,7 +405,7 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
   {
     name: "CUPS",
     pattern: /^([XACEWNIDd]) \[\d\d\/[A-Z][a-z]{2}\/\d{4}:/,
-    level: (code) => SYSLOG["XACEWNID".indexOf(code.toUpperCase())],
+    level: (code) => LEVEL_BY_SYSLOG_SEVERITY["XACEWNID".indexOf(code.toUpperCase())],
     sample: ["W [14/May/2024:09:30:07 +0000] no info", "warn"],
   },
   {

@@ -21,7 +21,7 @@ export type CountLines = (text: Uint8Array) => number | undefined;
  * when non-ASCII bytes are seen, and the text padded with newlines.
  */
 export const MAX_LITERAL = 64;
-export const FLAG = 2 * MAX_LITERAL;
+export const NON_ASCII_FLAG_OFFSET = 2 * MAX_LITERAL;
 const TEXT_OFFSET = 256;
 const PADDING = MAX_LITERAL + 32;
 /** Text is copied in windows that stay in the processor's cache. */
@@ -69,7 +69,7 @@ export function createLineCounter(
       lines += count(TEXT_OFFSET, end, literal.length);
       if (
         ignoresCase &&
-        bytes[FLAG] === 1 &&
+        bytes[NON_ASCII_FLAG_OFFSET] === 1 &&
         FOLDED_TO_ASCII.some((letter) => search.indexOf(window, letter, 0) >= 0)
       )
         return undefined;

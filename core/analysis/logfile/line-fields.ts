@@ -5,6 +5,7 @@ import type { Block } from "../../model/block.ts";
 /** Only this many bytes of a line are inspected. */
 const MAX_INSPECTED_BYTES = 16_384;
 
+/** Returns the text of a line, cut off after `MAX_INSPECTED_BYTES`. */
 export function decodeLinePrefix(block: Block, row: number): string {
   return fromUtf8(block.text, block.starts[row]!, lineEnd(block, row));
 }
@@ -33,9 +34,9 @@ export function parseJsonObjects(line: string, maxDepth: number): readonly JsonO
   }
   const objects = [object];
   for (let depth = 1, from = 0; depth < maxDepth; depth++) {
-    const level = objects.slice(from);
+    const parents = objects.slice(from);
     from = objects.length;
-    objects.push(...level.flatMap((item) => Object.values(item).filter(isObject)));
+    objects.push(...parents.flatMap((item) => Object.values(item).filter(isObject)));
   }
   return objects;
 }

@@ -13,6 +13,7 @@ import { type Rows, rowTexts } from "./line-splitter.ts";
 import { createJsonLevelReader, messageLevel, scanJsonLevels } from "./message-level.ts";
 import { DOCKER_START, JSON_PREFIX, stripColours, type Unwrapped, unwrap } from "./unwrap.ts";
 
+/** The names of all labels that can be derived from a line. */
 export const LINE_LABELS: readonly string[] = [
   DETECTED_LEVEL,
   ...new Set(WRAPPERS.flatMap(({ groups }) => groups.filter((name) => name !== "time"))),
@@ -38,6 +39,10 @@ const MAX_STEP_NESTING = 16;
 const HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
 const ANY_HINT = new RegExp(HINTS.map((hint) => hint.replace(/[[\].]/g, "\\$&")).join("|"));
 
+/**
+ * Labels the lines of one log, buffer by buffer, and carries the open CI steps from each buffer to
+ * the next.
+ */
 export class LineLabels {
   state: LabelState;
 

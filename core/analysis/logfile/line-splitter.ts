@@ -17,7 +17,7 @@ export class LineSplitter {
   cutLines = 0;
   readonly #stream: ByteStream;
   #buffer: Uint8Array;
-  /** The range of buffered bytes after the last batch. */
+  /** The bytes in [#batchEnd, #dataEnd) are buffered but have not been returned yet. */
   #batchEnd = 0;
   #dataEnd = 0;
   /** Whether the stream has ended. Unread bytes may remain in the buffer. */

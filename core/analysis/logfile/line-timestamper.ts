@@ -38,6 +38,7 @@ export interface TimestampOptions {
 /** The complete state at one position in a log, as plain data. */
 export interface TimestamperState {
   readonly rules: TimestampOptions;
+  /** The format that `learn` detected. */
   readonly learnt: DetectedTimeFormat;
   /** Whether any timestamp has been found yet. */
   readonly isKnown: boolean;
@@ -78,7 +79,7 @@ export class LineTimestamper {
   readonly #options: TimestampOptions;
   readonly #finder: TimestampDetector | ConfiguredTimestampFinder;
   readonly #zone: Zone;
-  #followsCycles: boolean;
+  #infersDatesFromOrder: boolean;
   #isIndentedJson: boolean;
   #hasFoundTimestamp: boolean;
   #previousTime: UnixTime;
@@ -88,7 +89,7 @@ export class LineTimestamper {
     const options = { zone: loadZone(rules.zone) ?? UTC, near: rules.near };
     this.#options = rules;
     this.#zone = options.zone;
-    this.#followsCycles = followsCycles;
+    this.#infersDatesFromOrder = followsCycles;
     this.#isIndentedJson = learnt.isIndentedJson === true;
     this.#finder =
       (rules.layout ?? rules.field) === undefined
@@ -113,7 +114,7 @@ export class LineTimestamper {
       isKnown: this.#hasFoundTimestamp,
       before: this.#previousTime,
       labels: this.labels.state,
-      followsCycles: this.#followsCycles,
+      followsCycles: this.#infersDatesFromOrder,
     };
   }
 
@@ -174,7 +175,7 @@ export class LineTimestamper {
         previous = seconds;
       }
     }
-    this.#followsCycles = count !== 0 || cycle === "day";
+    this.#infersDatesFromOrder = count !== 0 || cycle === "day";
     this.#previousTime = { seconds: addCycles(cycle, first, -count, this.#zone), nanos };
   }
 
@@ -247,7 +248,7 @@ export class LineTimestamper {
    */
   #resolveByOrder(text: Uint8Array, start: number): UnixTime {
     const finder = this.#finder;
-    if (finder.repeatSeconds === 0 && !this.#followsCycles) return finder;
+    if (finder.repeatSeconds === 0 && !this.#infersDatesFromOrder) return finder;
     this.#cursor ??= { at: 0, time: this.#previousTime };
     const cursor = this.#cursor;
     while (cursor.at <= start) {
@@ -256,7 +257,7 @@ export class LineTimestamper {
       if (finder.find(text, cursor.at, end)) {
         const { nanos, repeatSeconds, cycle } = finder;
         let { seconds } = finder;
-        if (this.#followsCycles && cycle !== undefined) {
+        if (this.#infersDatesFromOrder && cycle !== undefined) {
           const count = countCycles(cycle, seconds, cursor.time.seconds);
           seconds = addCycles(cycle, seconds, count, this.#zone);
         }

@@ -20,8 +20,9 @@ const LEARN_LINES = 500;
 const PREAMBLE_LINES = 5000;
 /** The number of lines tried in each later batch, until a timestamp is found. */
 const PROBE_LINES = 50;
-const HEAD_BYTES = 1024;
+const BINARY_CHECK_BYTES = 1024;
 const TAIL_BYTES = 1 << 16;
+/** A file of up to this size is cheap to read twice. See `#mayRollOver`. */
 const SCAN_BYTES = 1 << 20;
 /** The assumed ratio for estimating the uncompressed size of a compressed file. */
 const COMPRESSION_RATIO = 10;
@@ -87,7 +88,7 @@ export class LogReader {
             file.size === undefined ? [reader.#firstBatch] : readBatches(file),
           );
       }
-      reader.isBinary = reader.#firstBatch?.subarray(0, HEAD_BYTES).includes(0) ?? false;
+      reader.isBinary = reader.#firstBatch?.subarray(0, BINARY_CHECK_BYTES).includes(0) ?? false;
       reader.hasInvalidUtf8 = !reader.isBinary && !isUtf8(reader.#firstBatch);
       return reader;
     } catch (error) {
@@ -224,10 +225,10 @@ export async function* readBatches(file: LogFile): AsyncGenerator<Uint8Array> {
 const MAX_EVENT_BYTES = 4 << 20;
 
 /** Returns the offset of the last line that is not a continuation. */
-function findLastEventStart(text: Uint8Array, clock: LineTimestamper): number {
+function findLastEventStart(text: Uint8Array, timestamper: LineTimestamper): number {
   for (let stop = text.length - 1; stop > 0; ) {
     const start = text.lastIndexOf(NEWLINE, stop - 1) + 1;
-    if (clock.startsEvent(text, start, stop)) return start;
+    if (timestamper.startsEvent(text, start, stop)) return start;
     stop = start - 1;
   }
   return 0;

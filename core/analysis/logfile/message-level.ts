@@ -6,11 +6,12 @@
 import { isLetter } from "../../lib/bytes/ascii.ts";
 import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS, LEVELS } from "../../model/levels.ts";
-import { fieldLevel, type LevelNames } from "./field-level.ts";
+import { fieldLevel, type LevelFieldSettings } from "./field-level.ts";
 import { JSON_HEADER, LEVEL_FORMATS } from "./formats.ts";
 import type { Rows } from "./line-splitter.ts";
 import { findInJson } from "./time-fields.ts";
 
+/** The names of the fields that may hold the level in a log file. */
 export const FILE_LEVEL_FIELDS = [
   ...LEVEL_FIELDS,
   "levelname",
@@ -22,7 +23,10 @@ export const FILE_LEVEL_FIELDS = [
   "log_level",
   "loglevel",
 ];
-const FIELDS: LevelNames = { logLevelFields: FILE_LEVEL_FIELDS, logLevelFromJsonMaxDepth: 2 };
+const FIELDS: LevelFieldSettings = {
+  logLevelFields: FILE_LEVEL_FIELDS,
+  logLevelFromJsonMaxDepth: 2,
+};
 
 /**
  * Maps level spellings to levels. Spellings that are not in `LEVEL_WORDS` are accepted only in a
@@ -56,12 +60,12 @@ const RIGHT_DELIMITERS = ' \t\n\r[](){}:,!"=;|';
 /** Level words are searched for in this many leading characters. */
 const WORD_SEARCH_LENGTH = 512;
 
-const ANY_TEXT_FORM = new RegExp(
+const ANY_TEXT_FORMAT = new RegExp(
   LEVEL_FORMATS.flatMap(({ pattern, isJson }) => (isJson ? [] : pattern.source)).join("|"),
 );
 /**
- * Matches a `level` field that only simple fields precede. The value may have an offset, like
- * `ERROR+2` from Go's slog.
+ * Matches a `level` field, provided that no earlier field has a nested or escaped value. The level
+ * may have an offset, like `ERROR+2` from Go's slog.
  */
 const LEADING_JSON =
   /^\{(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?"(\w+)(?:\+\d)?"/;
@@ -149,7 +153,7 @@ export function levelByName(name: string): string | undefined {
 
 function knownFormatLevel(message: string): string | undefined {
   const isObject = message.charCodeAt(0) === 0x7b;
-  if (!isObject && !ANY_TEXT_FORM.test(message)) return undefined;
+  if (!isObject && !ANY_TEXT_FORMAT.test(message)) return undefined;
   for (const { pattern, level, isJson = false } of LEVEL_FORMATS) {
     const match = isJson === isObject ? pattern.exec(message) : null;
     if (match !== null) return level(match[1]!);

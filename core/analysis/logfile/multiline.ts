@@ -3,7 +3,10 @@
 import type { LineBounds } from "./line-splitter.ts";
 import type { LineTimestamper } from "./line-timestamper.ts";
 
-/** Rewrites `bounds` to one row per event, and returns the zero-based first line number of each. */
+/**
+ * Rewrites `bounds` to one row per event, where an event is a line together with its continuation
+ * lines. Returns the zero-based number of each event's first line.
+ */
 export function joinEvents(
   text: Uint8Array,
   bounds: LineBounds,

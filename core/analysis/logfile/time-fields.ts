@@ -30,9 +30,9 @@ const OPEN_LIST = 0x5b;
 const CLOSE_LIST = 0x5d;
 
 /**
- * Passes the value of each timestamp field, or of each field that `isName` selects, to `accept`
- * until it returns true. The range of a string runs from its first character to the end of the
- * line, which saves scanning it twice.
+ * Passes the value of each top-level field that `isName` selects to `accept`, until `accept`
+ * returns true. For a string value, the range runs from its first character to the end of the line,
+ * which saves searching for the closing quote.
  */
 export function findInJson(
   text: Uint8Array,

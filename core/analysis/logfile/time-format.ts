@@ -32,17 +32,26 @@ const LAYOUTS: Readonly<Record<string, string>> = {
   RFC3339Nano: "2006-01-02T15:04:05.999999999Z07:00",
 };
 
-/** The decimal places between each unit and a nanosecond. */
-const UNITS: Readonly<Record<string, number>> = { Unix: 9, UnixMs: 6, UnixUs: 3, UnixNs: 0 };
+/** The length of each unit in nanoseconds, as a power of ten. */
+const UNIX_UNIT_EXPONENTS: Readonly<Record<string, number>> = {
+  Unix: 9,
+  UnixMs: 6,
+  UnixUs: 3,
+  UnixNs: 0,
+};
 
-export const FORMAT_NAMES: readonly string[] = [...Object.keys(LAYOUTS), ...Object.keys(UNITS)];
+export const FORMAT_NAMES: readonly string[] = [
+  ...Object.keys(LAYOUTS),
+  ...Object.keys(UNIX_UNIT_EXPONENTS),
+];
 
-/** Returns undefined if `name` is neither a known format nor a layout. */
+/** Creates a parser for a format name or layout. Returns undefined if `name` is neither. */
 export function createTimeParser(
   name: string,
   { zone, nearMs }: TimeFormatOptions,
 ): TimePrefixParser | undefined {
-  if (Object.hasOwn(UNITS, name)) return (text) => parseUnixPrefix(text, UNITS[name]!);
+  if (Object.hasOwn(UNIX_UNIT_EXPONENTS, name))
+    return (text) => parseUnixPrefix(text, UNIX_UNIT_EXPONENTS[name]!);
   const layout = Object.hasOwn(LAYOUTS, name) ? LAYOUTS[name]! : strftimeToLayout(name);
   const elements = tokenizeLayout(layout).flatMap((token) =>
     "element" in token ? [token.element] : [],
@@ -104,8 +113,8 @@ function parseInferringYear(
   const inYear = (candidate: number) =>
     parseTimePrefix(`2006 ${layout}`, `${candidate} ${text}`, zone);
   const found = inYear(year);
-  // Allow one day ahead for clock skew and zones; otherwise go back, up to eight years for 29
-  // February.
+  // The result may be up to a day after the reference, to allow for clock skew and time zones.
+  // Failing that, try earlier years. The last 29 February can be eight years back.
   if (found !== undefined && found.ns <= reference + DAY_NS) return found;
   for (let before = 1; before <= 8; before++) {
     const earlier = inYear(year - before);

@@ -82,7 +82,7 @@ export class TimeOfDayParser {
   protected endsWord(at: number): boolean {
     if (at >= this.stop) return at === this.stop;
     const next = this.text[at] === DOT ? at + 1 : at;
-    return next === this.stop || !isWord(this.text[next]!);
+    return next === this.stop || !isWordByte(this.text[next]!);
   }
 
   protected hasAmPm(at: number): boolean {
@@ -160,7 +160,7 @@ export class TimeOfDayParser {
     let key = 0;
     for (; end < this.stop && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
     if (text[end] === SLASH) return this.#readRegionZone(from);
-    const hours = end - from <= 4 ? ZONE_HOURS.get(key) : undefined;
+    const hours = end - from <= 4 ? OFFSET_HOURS_BY_PACKED_NAME.get(key) : undefined;
     if (hours === undefined) return undefined;
     const shifted =
       hours === 0 && (text[end] === PLUS || text[end] === DASH)
@@ -225,7 +225,7 @@ export class TimeOfDayParser {
     else if (this.text[this.end] === DOT && isDigit(this.text[this.end + 1]!))
       this.end = this.readFraction(this.end + 1);
     // Digits that continue into a word are an identifier.
-    return this.end >= this.stop || !isWord(this.text[this.end]!);
+    return this.end >= this.stop || !isWordByte(this.text[this.end]!);
   }
 
   protected countDigits(at: number): number {
@@ -266,7 +266,7 @@ const REGION =
   /^(?:Africa|America|Antarctica|Asia|Atlantic|Australia|Europe|Indian|Pacific|Etc|US)\/[\w/+-]+/;
 
 /** Offsets from UTC in hours; null for an abbreviation that several zones share. */
-const ABBREVIATIONS = {
+const OFFSET_HOURS_BY_NAME = {
   UTC: 0,
   GMT: 0,
   WET: 0,
@@ -307,8 +307,8 @@ const ABBREVIATIONS = {
   IST: null,
 };
 /** Keyed by the letters packed into a number, so that a lookup allocates no string. */
-const ZONE_HOURS = new Map(
-  Object.entries(ABBREVIATIONS).map(([name, hours]) => [
+const OFFSET_HOURS_BY_PACKED_NAME = new Map(
+  Object.entries(OFFSET_HOURS_BY_NAME).map(([name, hours]) => [
     [...name].reduce((key, letter) => (key << 7) | letter.charCodeAt(0), 0),
     hours,
   ]),
@@ -326,7 +326,7 @@ const EPOCH_PLACES: ReadonlyMap<number, number> = new Map([
   [19, 9],
 ]);
 
-function isWord(byte: number): boolean {
+function isWordByte(byte: number): boolean {
   return isDigit(byte) || isLetter(byte) || byte === 0x5f || byte === DASH || byte === DOT;
 }
 

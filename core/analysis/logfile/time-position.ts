@@ -15,10 +15,11 @@ import type { TryParseTimestamp } from "./time-fields.ts";
 export type TimePosition = string | number;
 
 const SPACE = 0x20;
-const TEXT_BYTES = 256;
-const JSON_BYTES = 8192;
+const TEXT_SEARCH_BYTES = 256;
+const JSON_SEARCH_BYTES = 8192;
+/** How much of the text before a date is examined, for example for a field name. */
 const CONTEXT_BYTES = 48;
-const FIELD = /(?:"[\w@.$-]+" ?: ?|[\w.-]+=)"?$/;
+const TRAILING_FIELD_NAME = /(?:"[\w@.$-]+" ?: ?|[\w.-]+=)"?$/;
 /** A bare number is accepted as a Unix time only if its field name matches this pattern. */
 const TIME_NAME = /[tT]ime|TIME|[dD]ate|[cC]reated|(?:_at|At|_ts)\W/;
 /** Matches text that introduces some other date than the line's timestamp, such as an expiry. */
@@ -73,13 +74,13 @@ export function findAtPosition(
 function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, number> {
   const candidates = new Map<TimePosition, number>();
   const isJson = line[0] === 0x7b;
-  const stop = Math.min(line.length, isJson ? JSON_BYTES : TEXT_BYTES);
+  const stop = Math.min(line.length, isJson ? JSON_SEARCH_BYTES : TEXT_SEARCH_BYTES);
   let words = 0;
   for (let at = 1; at < stop; at++) {
     if (line[at - 1]! <= SPACE && line[at]! > SPACE) words++;
     if (isAlphanumeric(line[at - 1]!) || !date.read(line, at, line.length)) continue;
     const before = fromUtf8(line, Math.max(0, at - CONTEXT_BYTES), at);
-    const field = FIELD.exec(before)?.[0];
+    const field = TRAILING_FIELD_NAME.exec(before)?.[0];
     const isCompleteTimestamp =
       date.shape === "epoch"
         ? TIME_NAME.test(field ?? "")

@@ -59,6 +59,10 @@ export function stripColours(line: string): string {
   return text.includes("^") ? text.replace(CARET_ESCAPES, "") : text;
 }
 
+/**
+ * Splits a line into its message and the data of its wrappers. For example, `web-1  | ready` gives
+ * the message `ready` and the label container="web-1".
+ */
 export function unwrap(line: string): Unwrapped {
   let message = stripColours(dockerMessage(line) ?? line);
   if (message.charCodeAt(0) === 0xfeff) message = message.slice(1);

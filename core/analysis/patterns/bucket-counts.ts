@@ -43,7 +43,10 @@ export class BucketCounts {
     this.#counts[bucket - this.#firstBucket]!++;
   }
 
-  /** Adds the counts in a time range to `into`, by step, and returns their total. */
+  /**
+   * Adds the counts of the buckets that overlap [startMs, endMs] to `into`, which is keyed by the
+   * start time of each step. Returns their total.
+   */
   sum(
     { startMs, endMs, stepMs }: { startMs: number; endMs: number; stepMs: number },
     into: Map<number, number>,

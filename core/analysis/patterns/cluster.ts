@@ -16,7 +16,10 @@ export interface LineBounds {
 
 export class Cluster {
   readonly counts: BucketCounts;
-  /** The estimated memory in bytes, excluding the counts. */
+  /**
+   * The estimated memory in bytes, excluding the counts: the text, 13 bytes per token in the four
+   * arrays below, and a fixed overhead.
+   */
   readonly size: number;
   /** The first line, up to the last token that was read. */
   readonly #text: Uint8Array;
@@ -24,7 +27,7 @@ export class Cluster {
   readonly #ends: Int32Array;
   readonly #hashes: Int32Array;
   /** 1 for each token in which the lines differ. */
-  readonly #variable: Uint8Array;
+  readonly #isWildcard: Uint8Array;
   readonly #isTruncated: boolean;
   #pattern: string | undefined;
 
@@ -35,11 +38,11 @@ export class Cluster {
     this.#starts = tokens.starts.slice(0, count).map((at) => at - start);
     this.#ends = tokens.ends.slice(0, count).map((at) => at - start);
     this.#hashes = tokens.hashes.slice(0, count);
-    this.#variable = tokens.masked.slice(0, count);
+    this.#isWildcard = tokens.masked.slice(0, count);
     this.#isTruncated = isTruncated;
     for (let index = 0; index < count; index++) {
       // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
-      if (!this.#isValidUtf8(index)) this.#variable[index] = 1;
+      if (!this.#isValidUtf8(index)) this.#isWildcard[index] = 1;
     }
     this.size = this.#text.length + 13 * count + 400;
   }
@@ -60,13 +63,13 @@ export class Cluster {
   similarity({ count, masked, ignored, hashes }: Tokens): number {
     const clusterHashes = this.#hashes;
     if (count !== clusterHashes.length) return -1;
-    const variable = this.#variable;
+    const isWildcard = this.#isWildcard;
     let comparedTokens = 0;
     let equalTokens = 0;
     let matches = true;
     for (let index = 0; index < count; index++) {
       if (ignored[index] === 1) continue;
-      if (variable[index] === 0) {
+      if (isWildcard[index] === 0) {
         comparedTokens++;
         if (clusterHashes[index] === hashes[index]) equalTokens++;
         else matches = false;
@@ -78,8 +81,8 @@ export class Cluster {
   /** Adds a line. Each token in which it differs becomes a wildcard. */
   addLine(tokens: Tokens, text: Uint8Array): void {
     for (let index = 0; index < tokens.count; index++) {
-      if (this.#variable[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
-      this.#variable[index] = 1;
+      if (this.#isWildcard[index] === 1 || this.#isSameToken(tokens, text, index)) continue;
+      this.#isWildcard[index] = 1;
       this.#pattern = undefined;
     }
   }
@@ -94,7 +97,7 @@ export class Cluster {
     let pattern = "";
     let at = 0;
     for (let index = 0; index < this.#starts.length; index++) {
-      if (this.#variable[index] === 0) continue;
+      if (this.#isWildcard[index] === 0) continue;
       pattern += fromUtf8(this.#text, at, this.#starts[index]!) + WILDCARD;
       at = this.#ends[index]!;
     }

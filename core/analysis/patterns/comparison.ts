@@ -51,7 +51,7 @@ export class PatternComparison {
    * baseline has such lines, a pattern reported as new may not be new.
    */
   readonly ungrouped: Record<Side, number> = { current: 0, baseline: 0 };
-  readonly #patternsMax: (level: string) => number;
+  readonly #maxPatterns: (level: string) => number;
   readonly #levels = new Map<string, { drain: Drain; created: Record<Side, number> }>();
   readonly #tallies = new Map<Cluster, Tally>();
   readonly #truncated = new Set<Cluster>();
@@ -64,7 +64,7 @@ export class PatternComparison {
    * out error patterns.
    */
   constructor({ patternsMax = () => 4000 }: { patternsMax?: (level: string) => number } = {}) {
-    this.#patternsMax = patternsMax;
+    this.#maxPatterns = patternsMax;
   }
 
   /** Counts a line, and returns the number of baseline lines seen so far with the same pattern. */
@@ -116,7 +116,7 @@ export class PatternComparison {
         const change = classify(pattern, scale);
         return change === undefined ? [] : [{ ...pattern, change }];
       })
-      .sort((a, b) => ORDER.indexOf(a.change) - ORDER.indexOf(b.change));
+      .sort((a, b) => CHANGE_ORDER.indexOf(a.change) - CHANGE_ORDER.indexOf(b.change));
   }
 
   #assignCluster(side: Side, level: string, text: Uint8Array): Cluster | undefined {
@@ -127,7 +127,7 @@ export class PatternComparison {
     }
     const bounds = { start: 0, end: text.length };
     this.#tokens.read(text, 0, text.length);
-    if (tree.created[side] >= this.#patternsMax(level))
+    if (tree.created[side] >= this.#maxPatterns(level))
       return tree.drain.addToExisting(this.#tokens, text, bounds);
     const { cluster, isNew } = tree.drain.add(this.#tokens, text, bounds);
     if (isNew) tree.created[side]++;
@@ -135,7 +135,7 @@ export class PatternComparison {
   }
 }
 
-const ORDER = ["new", "more", "gone"];
+const CHANGE_ORDER = ["new", "more", "gone"];
 
 function classify(
   { count, baselineCount }: PatternCount,

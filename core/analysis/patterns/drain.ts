@@ -22,7 +22,7 @@ const MAX_CHILDREN = 32;
 /** The limit on clusters in a leaf. Beyond it, a line joins the most similar one. */
 const MAX_LEAF_CLUSTERS = 16;
 
-/** The key of the branch shared by all other words. */
+/** The key of the fallback branch. It needs 33 bits, so that no 32-bit word hash can equal it. */
 const FALLBACK_KEY = 0x1_0000_0000;
 
 interface Node {
@@ -31,21 +31,21 @@ interface Node {
 }
 
 export interface DrainOptions {
-  /** The number of count buckets that a cluster retains. */
+  /** How many ten-second buckets of line counts a cluster retains. */
   readonly bucketsMax: number;
 }
 
 export class Drain {
   readonly #root: Node = newNode();
   readonly #options: DrainOptions;
-  #count = 0;
+  #clusterCount = 0;
 
   constructor(options: DrainOptions) {
     this.#options = options;
   }
 
   get count(): number {
-    return this.#count;
+    return this.#clusterCount;
   }
 
   /** Adds a line that has already been tokenized. */
@@ -55,7 +55,7 @@ export class Drain {
     if (existing !== undefined) return { cluster: existing, isNew: false };
     const cluster = new Cluster(tokens, text, line, new BucketCounts(this.#options.bucketsMax));
     leaf.clusters.push(cluster);
-    this.#count++;
+    this.#clusterCount++;
     return { cluster, isNew: true };
   }
 
@@ -72,7 +72,7 @@ export class Drain {
 
   /** Removes the matching clusters and any nodes left empty. */
   remove(shouldRemove: (cluster: Cluster) => boolean): void {
-    this.#count = prune(this.#root, shouldRemove);
+    this.#clusterCount = prune(this.#root, shouldRemove);
   }
 
   #findLeaf(tokens: Tokens): Node {

@@ -19,7 +19,7 @@ export interface DetectedField {
   readonly label: string;
   type: FieldType | undefined;
   readonly values: Set<string>;
-  /** Undefined for structured metadata. */
+  /** The parsers that extract this field. Undefined for structured metadata, which needs none. */
   readonly parsers: Set<Parser> | undefined;
   /** The path of keys to this field in a JSON line. */
   jsonPath: readonly string[] | undefined;
@@ -48,8 +48,10 @@ export class FieldDetector {
    * Placeholder streams to run the parsers with, cached by label names. Values do not matter,
    * because a parser only checks for name collisions.
    */
-  readonly #streams = new Map<string, StreamId>();
-  #paths: { readonly line: string; readonly paths: ReturnType<typeof findJsonPaths> } | undefined;
+  readonly #placeholderStreams = new Map<string, StreamId>();
+  #lastLinePaths:
+    | { readonly line: string; readonly paths: ReturnType<typeof findJsonPaths> }
+    | undefined;
 
   constructor(options: DetectorOptions) {
     this.#options = options;
@@ -129,16 +131,17 @@ export class FieldDetector {
 
   /** Caches the paths of the last line, whose fields are recorded consecutively. */
   #getJsonPaths(line: string): ReturnType<typeof findJsonPaths> {
-    if (this.#paths?.line !== line) this.#paths = { line, paths: findJsonPaths(line) };
-    return this.#paths.paths;
+    if (this.#lastLinePaths?.line !== line)
+      this.#lastLinePaths = { line, paths: findJsonPaths(line) };
+    return this.#lastLinePaths.paths;
   }
 
   #getStream(labels: Labels): StreamId {
     const key = labels.map(([name]) => name).join(",");
-    let stream = this.#streams.get(key);
+    let stream = this.#placeholderStreams.get(key);
     if (stream === undefined) {
       stream = { labels: labels.map(([name]) => [name, "x"] as const), fingerprint: 0n };
-      this.#streams.set(key, stream);
+      this.#placeholderStreams.set(key, stream);
     }
     return stream;
   }

@@ -22,7 +22,7 @@ export interface LevelCluster {
 /** Only this many of a level's most frequent patterns can absorb others. */
 const MAX_ABSORBERS = 40;
 
-type StepTimes = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
+type StepRange = Pick<PatternRequest, "startMs" | "endMs" | "stepMs">;
 
 /** The line counts of one pattern, by the start of each step. */
 export interface PatternSum {
@@ -37,7 +37,7 @@ export interface PatternSum {
  */
 export function* sumClusters(
   clusters: Iterable<LevelCluster>,
-  bounds: StepTimes,
+  bounds: StepRange,
 ): Generator<PatternSum> {
   for (const { level, cluster } of clusters) {
     const steps = new Map<number, number>();
@@ -46,6 +46,7 @@ export function* sumClusters(
   }
 }
 
+/** Merges similar patterns of the same level, and returns their line counts as time series. */
 export function mergePatterns(found: Iterable<PatternSum>, stepMs: number): PatternSeries[] {
   const groups = new PatternGroups();
   for (const sum of found) addTo(groups.get(sum.level, sum.pattern), sum);

@@ -43,7 +43,7 @@ export const DEFAULT_PATTERNS: PatternSettings = {
 /** The fraction of clusters that remains after an eviction. */
 const RETAINED_RATIO = 0.75;
 /** The estimated overhead of a stream, excluding its clusters. */
-const STREAM_BYTES = 1000;
+const STREAM_OVERHEAD_BYTES = 1000;
 
 /**
  * The patterns of one stream. Each level has a `Drain` tree that groups similar lines into
@@ -100,7 +100,7 @@ export class PatternStore implements PatternSource {
       if (end === start || end - start > lineBytesMax) continue;
       tokens.read(text, start, end);
       const level = this.#levels.read(row, tokens.level);
-      const { cluster, isNew } = getOrCreateDrain(state, level, this.#bucketsMax).add(
+      const { cluster, isNew } = getOrCreateDrain(state, level, this.#maxBuckets).add(
         tokens,
         text,
         {
@@ -114,7 +114,7 @@ export class PatternStore implements PatternSource {
       if (!isNew) continue;
       this.#bytes += cluster.size;
       if (++state.clusters > this.#settings.clustersMax)
-        this.#shrink([state], state.clusters * RETAINED_RATIO);
+        this.#keepMostRecent([state], state.clusters * RETAINED_RATIO);
     }
     this.#evict();
   }
@@ -159,7 +159,7 @@ export class PatternStore implements PatternSource {
     this.#dropEmpty();
   }
 
-  get #bucketsMax(): number {
+  get #maxBuckets(): number {
     return Math.max(1, Math.ceil(this.#settings.retainMs / BUCKET_MS));
   }
 
@@ -169,7 +169,7 @@ export class PatternStore implements PatternSource {
     let state = streams.get(stream);
     if (state === undefined) {
       streams.set(stream, (state = { stream, byLevel: new Map(), clusters: 0 }));
-      this.#bytes += STREAM_BYTES;
+      this.#bytes += STREAM_OVERHEAD_BYTES;
     }
     return state;
   }
@@ -188,7 +188,7 @@ export class PatternStore implements PatternSource {
     if (this.#bytes <= this.#settings.bytesMax) return;
     const all = [...this.#allStreams()];
     const clusters = all.reduce((sum, state) => sum + state.clusters, 0);
-    this.#shrink(all, clusters * RETAINED_RATIO);
+    this.#keepMostRecent(all, clusters * RETAINED_RATIO);
     this.#dropEmpty();
   }
 
@@ -197,7 +197,7 @@ export class PatternStore implements PatternSource {
   }
 
   /** Keeps about `target` clusters: those with the most recent lines. */
-  #shrink(streams: readonly StreamPatterns[], target: number): void {
+  #keepMostRecent(streams: readonly StreamPatterns[], target: number): void {
     const lastBuckets: number[] = [];
     for (const { byLevel } of streams) {
       for (const drain of byLevel.values()) {
@@ -235,7 +235,7 @@ export class PatternStore implements PatternSource {
       for (const [stream, { clusters }] of streams) {
         if (clusters > 0) continue;
         streams.delete(stream);
-        this.#bytes -= STREAM_BYTES;
+        this.#bytes -= STREAM_OVERHEAD_BYTES;
       }
       if (streams.size === 0) this.#tenants.delete(tenant);
     }
@@ -253,6 +253,10 @@ function* visibleClusters(
   }
 }
 
+/**
+ * Whether a delete request may match the cluster's first line, from which all literal text of the
+ * pattern comes. If that line was truncated, any request for its stream and time range counts.
+ */
 function mayContainDeletedText(
   { counts, firstLine }: Cluster,
   stream: StreamId,

@@ -37,7 +37,7 @@ const SLASH = 0x2f;
 const COLON = 0x3a;
 const EQUALS = 0x3d;
 const BACKSLASH = 0x5c;
-/** The separators before an unquoted JSON value, without and with a space. */
+/** The separators before an unquoted JSON value, `":` and `": `, packed one byte per character. */
 const JSON_VALUE = (QUOTE << 8) | COLON;
 const JSON_VALUE_SPACED = (JSON_VALUE << 8) | SPACE;
 /** A multi-line entry is represented by its first line if that has at least this many tokens. */
@@ -46,20 +46,20 @@ const MIN_FIRST_LINE_TOKENS = 4;
 const FNV_BASIS = 0x811c9dc5 | 0;
 const FNV_PRIME = 0x01000193;
 /** A token of at least this many bytes that contains a digit is an id. */
-const ID_BYTES = 16;
+const MIN_ID_BYTES = 16;
 
 /** Log levels, keyed by the hash of each spelling, such as `warn`, `Warn` and `WARN`. */
-const LEVELS = new Map<number, { readonly word: Uint8Array; readonly level: string }>();
+const LEVELS_BY_HASH = new Map<number, { readonly word: Uint8Array; readonly level: string }>();
 for (const [lower, level] of LEVEL_WORDS) {
   const capital = lower[0]!.toUpperCase() + lower.slice(1);
   for (const text of [lower, capital, lower.toUpperCase()]) {
     const word = utf8(text);
-    LEVELS.set(hashBytes(word, 0, word.length), { word, level });
+    LEVELS_BY_HASH.set(hashBytes(word, 0, word.length), { word, level });
   }
 }
 /** A prefilter on the low bits of the hash, which quickly rules out most tokens. */
 const MAYBE_LEVEL = new Uint8Array(1024);
-for (const hash of LEVELS.keys()) MAYBE_LEVEL[hash & 1023] = 1;
+for (const hash of LEVELS_BY_HASH.keys()) MAYBE_LEVEL[hash & 1023] = 1;
 
 /** Hashes of the keys whose value is the message of the line. */
 const MESSAGE_KEYS = new Set(
@@ -224,7 +224,7 @@ function isNumberOrId(
   if (BYTE_CLASSES[first] === DIGIT) return true;
   const isSigned = first === MINUS || first === PLUS || first === DOT;
   if (isSigned && BYTE_CLASSES[text[from + 1]!] === DIGIT) return true;
-  if (2 * digits >= size || size >= ID_BYTES) return true;
+  if (2 * digits >= size || size >= MIN_ID_BYTES) return true;
   // A name with a numeric suffix is variable: `user17` and `exec-4`, but not `HTTP/2`.
   let at = from + size;
   while (BYTE_CLASSES[text[at - 1]!] === DIGIT) at--;
@@ -243,7 +243,7 @@ function levelAt(
   text: Uint8Array,
   { from, end, hash }: { from: number; end: number; hash: number },
 ): string | undefined {
-  const candidate = LEVELS.get(hash);
+  const candidate = LEVELS_BY_HASH.get(hash);
   if (candidate === undefined || candidate.word.length !== end - from) return undefined;
   return matchesAt(text, candidate.word, from) ? candidate.level : undefined;
 }

@@ -31,7 +31,7 @@ export type Role =
   /** A tool's final report that it succeeded. */
   | "success"
   | "warning"
-  /** A test that passed, whatever its name says. */
+  /** A test that passed, even if its name contains a word like "error". */
   | "passed"
   | "other";
 
@@ -317,7 +317,8 @@ function roleByWords(text: string, storedLevel: string): Role {
   if (role !== undefined && isTag) return role;
   if (level === "" && /\sFAIL(?:ED|URE)?(?:$|[:! ])/.test(text) && !/\b0\b/.test(text))
     return "suspect";
-  // Indented prose is a test's title, or code.
+  // Indented text is probably a test title or source code, so its wording does not indicate an
+  // error.
   if (/^\s/.test(text) || NONE_FAILED.test(text)) return "other";
   if (role === "warning") return role;
   return role === "error" || (level === "" && FAILURE_WORDS.test(text)) ? "suspect" : "other";

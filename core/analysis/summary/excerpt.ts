@@ -58,6 +58,10 @@ export class Excerpt {
     return this.#plainLineCount >= MAX_PLAIN_LINES || this.after.length >= MAX_LINES_AFTER;
   }
 
+  /**
+   * Adds the next line, unless the excerpt is complete. In a long stack trace, only the first and
+   * last frames are kept.
+   */
   append(next: TextLine): void {
     if (this.isComplete) return;
     const line = copyLine(next);

@@ -45,7 +45,7 @@ const FAILED_TEST_PATTERNS = [
   /^FAIL +(\S+ > .+)/, // Vitest
   /^(?:[✗✖✕×✘●]|\(fail\)|\d+\)) (?!\d+ (?:problem|test)|failing tests|.* did not run succ)(.+)/,
 ];
-const DURATION = / [([][\d.]+ ?m?s[)\]]$|:$/;
+const TRAILING_DURATION_OR_COLON = / [([][\d.]+ ?m?s[)\]]$|:$/;
 const LOCATION =
   /(?:^|[\s([\]"']|file:\/\/)((?:[A-Z]:)?[\w./\\@+-]+\.[a-zA-Z]\w{0,6})(?::\[?|\(|", line | line )(\d{1,7})\b/;
 const NOT_PROJECT_SOURCE =
@@ -59,14 +59,14 @@ export class FailedTests {
    */
   readonly #testsByNumber = new Map<number, FailedTest>();
   #currentTest: FailedTest | undefined;
-  #linesLeft = 0;
+  #locationSearchLinesLeft = 0;
 
   /** Processes the next log line, given its classification and the text of the line before it. */
   add(text: string, role: Role, previousLine = ""): void {
-    if (role === "passed" || role === "verdict") this.#linesLeft = 0;
+    if (role === "passed" || role === "verdict") this.#locationSearchLinesLeft = 0;
     if (role === "failure" || role === "cause") this.#readName(text, previousLine);
-    if (this.#linesLeft === 0) return;
-    this.#linesLeft--;
+    if (this.#locationSearchLinesLeft === 0) return;
+    this.#locationSearchLinesLeft--;
     this.#currentTest!.location ??= findLocation(text);
   }
 
@@ -74,9 +74,9 @@ export class FailedTests {
     const head = text.slice(0, MAX_INPUT_LENGTH).replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "");
     const name = FAILED_TEST_PATTERNS.find((pattern) => pattern.test(head))
       ?.exec(head)?.[1]
-      ?.replace(DURATION, "");
+      ?.replace(TRAILING_DURATION_OR_COLON, "");
     if (name === undefined) return;
-    this.#linesLeft = 0;
+    this.#locationSearchLinesLeft = 0;
     const [, indent = "", ordinal] = /^( +)(\d{1,2})\) /.exec(text) ?? [];
     let test = indent.length === 2 ? this.#testsByNumber.get(Number(ordinal)) : undefined;
     test ??= this.tests.find((known) => isSameTest(known.name, name));
@@ -94,7 +94,7 @@ export class FailedTests {
     if (head.startsWith("--- FAIL") && previousLine.startsWith("    ") && !belongsToPreviousTest)
       test.location ??= findLocation(previousLine);
     this.#currentTest = test;
-    this.#linesLeft = LOCATION_SEARCH_LINES;
+    this.#locationSearchLinesLeft = LOCATION_SEARCH_LINES;
   }
 }
 

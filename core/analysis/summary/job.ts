@@ -32,7 +32,10 @@ export interface JobReport extends Verdict {
   readonly errors: number;
   /** Present only if the job failed. */
   readonly explanation: Explanation | undefined;
-  /** The steps that failed after the first. One of them is the cause if the first was allowed to fail. */
+  /**
+   * The steps that failed after the first failed step. The real cause may be among them, because a
+   * CI job can be configured to tolerate a step's failure.
+   */
   readonly laterFailures: readonly Explanation[];
   readonly firstError: Finding | undefined;
   /** The first line whose wording alone suggests an error. */
@@ -42,7 +45,7 @@ export interface JobReport extends Verdict {
 
 const MAX_FAILED_STEPS = 3;
 /** A tool's success message counts only within this many lines of the end. */
-const CLOSING_LINES = 10;
+const TOOL_CLOSING_LINES = 10;
 /** The same limit for a CI system, which may still list the processes that it terminates. */
 const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
@@ -61,7 +64,10 @@ export class Job {
   errors = 0;
   readonly #source: string;
   #section: Section;
-  /** What is known of the current step. */
+  /**
+   * Facts about the current step. On GitHub Actions, `isScript` means that it runs a shell script
+   * rather than an action, and `hasAnnotation` that it printed `##[error]`.
+   */
   #step = { isScript: false, isSkipped: false, hasAnnotation: false };
   readonly #failedSteps: Explanation[] = [];
   #failedActionStep: Explanation | undefined;
@@ -173,7 +179,7 @@ export class Job {
       return { result: "failed", basis: "ci" };
     if (closing === "job-ended") return { result: "passed", basis: "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
-    if (this.#linesSinceSuccess <= CLOSING_LINES) return { result: "passed", basis: "tool" };
+    if (this.#linesSinceSuccess <= TOOL_CLOSING_LINES) return { result: "passed", basis: "tool" };
     return {
       result: this.#hasFailureEvidence || requiresClosingLine ? "failed" : "unknown",
       basis: "guess",

@@ -55,18 +55,18 @@ const STRENGTHS: Partial<Record<Role, number>> = {
 };
 /** The score of a failed step's last line, which other evidence has to beat. */
 export const ENDING_SCORE = 56;
-/** Subtracted each time that the distance to the end doubles. */
+/** A candidate loses this many points each time its distance from the section's end doubles. */
 const DISTANCE_PENALTY = 6;
 const DISTANCE_UNIT_LINES = 8;
 const REPORT_DISTANCE_UNIT_LINES = 500;
 /** The strength of an exception in the report of a failed test. */
-const REPORTED_STRENGTH = 96;
+const TEST_EXCEPTION_STRENGTH = 96;
 /**
  * The strength of a build tool's final recap, and of an exception just before a failure. A passed
  * test demotes only candidates that are weaker than this.
  */
 const INDIRECT_STRENGTH = 80;
-/** The strength of evidence after which the work went on successfully. */
+/** The strength of a candidate once a later test has passed or a tool has reported success. */
 const DEMOTED_STRENGTH = 40;
 const MIN_RELATED_SCORE = 20;
 const MAX_CANDIDATES_PER_ROLE = 3;
@@ -83,7 +83,10 @@ export class Section {
   readonly labels: Labels;
   /** The CI system's report that the step failed. Later lines are not evidence. */
   exit: TextLine | undefined;
-  /** The first error that the baseline does not have, and the first line that only reads like one. */
+  /**
+   * `firstError` is the first error that the baseline does not have. `firstSuspect` is the first
+   * such line whose wording alone suggests an error.
+   */
   firstError: Excerpt | undefined;
   firstSuspect: Excerpt | undefined;
   /** The candidates of each role: the latest ones, and the strongest earlier one. */
@@ -92,7 +95,7 @@ export class Section {
   #recentLines: ClassifiedLine[] = [];
   #incompleteExcerpts: Excerpt[] = [];
   #position = 0;
-  #passedPosition = 0;
+  #lastSuccessPosition = 0;
 
   constructor(labels: Labels) {
     this.labels = labels;
@@ -186,7 +189,8 @@ export class Section {
     if (isKnown) return 0;
     if (end === undefined) return strength;
     const distance = Math.max(0, end - last.position);
-    // Compilers and test runners carry on after a failure, so the first of their reports wins unless it is far away.
+    // Compilers and test runners continue after a failure, so their reports are often far from the
+    // end. Their penalty grows in coarse steps, so that nearby reports tie and the first one wins.
     const doublings =
       strength > INDIRECT_STRENGTH
         ? Math.floor(Math.log2(1 + distance / REPORT_DISTANCE_UNIT_LINES))
@@ -220,7 +224,7 @@ export class Section {
   /** Demotes earlier errors after a passed test, and also diagnostics after a tool's success. */
   #demoteCandidates(by: "passed" | "success"): void {
     this.#incompleteExcerpts = [];
-    this.#passedPosition = this.#position;
+    this.#lastSuccessPosition = this.#position;
     const demotesAll =
       by === "success" && !this.#candidates.has("verdict") && this.#tests.tests.length === 0;
     for (const candidates of this.#candidates.values())
@@ -235,7 +239,7 @@ export class Section {
    */
   #findNearbyCandidate(role: Role, lines: number): Candidate | undefined {
     const candidate = this.#candidates.get(role)?.at(-1);
-    const start = Math.max(this.#passedPosition, this.#position - lines);
+    const start = Math.max(this.#lastSuccessPosition, this.#position - lines);
     return candidate !== undefined && candidate.last.position >= start ? candidate : undefined;
   }
 
@@ -273,7 +277,8 @@ export class Section {
     if (isStrong || role === "exception") excerpt ??= this.#startExcerpt(line);
     const report =
       role === "exception" ? this.#findNearbyCandidate("failure", NEAR_LINES) : undefined;
-    let strength = report?.strength === STRENGTHS.failure ? REPORTED_STRENGTH : STRENGTHS[role]!;
+    let strength =
+      report?.strength === STRENGTHS.failure ? TEST_EXCEPTION_STRENGTH : STRENGTHS[role]!;
     if (strength > INDIRECT_STRENGTH && isRecap(line.text)) strength = INDIRECT_STRENGTH;
     candidates.push({ line, excerpt, isKnown, strength, last: line });
     if (candidates.length > MAX_CANDIDATES_PER_ROLE)
@@ -284,7 +289,7 @@ export class Section {
   #startExcerpt(line: ClassifiedLine): Excerpt {
     const before = this.#recentLines
       .slice(-CONTEXT_LINES)
-      .filter(({ position }) => position > this.#passedPosition);
+      .filter(({ position }) => position > this.#lastSuccessPosition);
     const excerpt = new Excerpt(before, line, line.timeMs);
     this.#incompleteExcerpts.push(excerpt);
     return excerpt;

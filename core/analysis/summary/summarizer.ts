@@ -30,7 +30,7 @@ export interface SummaryLine {
   readonly line: string;
   readonly number?: number;
   readonly timeMs: number | undefined;
-  /** The level that it was stored with. */
+  /** The log level stored with the line, if any. */
   readonly level?: string | undefined;
 }
 
@@ -50,7 +50,10 @@ export interface Summary {
   readonly firstMs: number | undefined;
   readonly lastMs: number | undefined;
   readonly failingStep: string | undefined;
-  /** The line that explains the failure best, and the first error if that is another one. */
+  /**
+   * `cause` is the line that best explains the failure. `firstError` is set only if it is a
+   * different line.
+   */
   readonly cause: Finding | undefined;
   readonly firstError: Finding | undefined;
   readonly failedTest: string | undefined;
@@ -58,7 +61,7 @@ export interface Summary {
   readonly patterns: readonly PatternCount[];
   readonly changes: readonly PatternChange[] | undefined;
   readonly timeline: TimelineCounts | undefined;
-  /** The slowest first. */
+  /** The CI steps, slowest first. */
   readonly steps: readonly { readonly name: string; readonly durationMs: number }[];
   readonly notes: readonly string[];
 }
@@ -82,6 +85,7 @@ const MAX_SOURCES = 500;
 const DETACH_INTERVAL_BATCHES = 16;
 const MAX_STEPS = 5000;
 const MAX_KNOWN_DIAGNOSTICS = 10_000;
+/** The name shared by all sources and jobs beyond `MAX_SOURCES`. */
 const OVERFLOW = "other sources";
 const LEVELS = ["error", "warn", "other"];
 const ROLE_LEVELS: Readonly<Record<Role, string>> = {
@@ -309,7 +313,8 @@ export class Summarizer {
     const hasMarker =
       last !== undefined && last.steps !== tracker.open && labelValue(line.labels, "step") === "";
     if (hasMarker || step !== stepName(job.labels)) job.startStep(copyLabels(labels));
-    // A step lasts until the next of its job begins, even if it prints nothing.
+    // A step lasts until the next step of the same job begins, even if it prints nothing in
+    // between.
     if (isSameJob) extendStep(source.step, timeMs);
     source.step =
       step === undefined ? undefined : this.#getOrCreateStepSpan(source, stepName(job.labels)!);

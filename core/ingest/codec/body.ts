@@ -32,7 +32,7 @@ export interface PushBody {
 }
 
 /** A body that is decompressed but not yet decoded. */
-interface OpenBody<T> {
+interface DecompressedBody<T> {
   readonly size: number;
   readonly steps: Steps<T>;
 }
@@ -51,7 +51,7 @@ export async function openBody(
   body: PushBody,
   codecs: Codecs,
   sizeMax: number,
-): Promise<OpenBody<RawStream[]>> {
+): Promise<DecompressedBody<RawStream[]>> {
   const type = parseMediaType(body.contentType);
   const bytes = await decodeContentEncoding(body, codecs, sizeMax);
   if (type === "application/json") return { size: bytes.length, steps: jsonSteps(bytes) };
@@ -105,13 +105,13 @@ export async function decompressBody(
 }
 
 /** The size of a gzip header without its optional fields. */
-const GZIP_HEADER = 10;
+const GZIP_HEADER_BYTES = 10;
 
 /** Returns Go's error text if the cause is recognized, else the codec's. */
 function describeError(encoding: string, bytes: Uint8Array, error: Corrupt): string {
   if (encoding !== "gzip" && encoding !== "deflate") return `${encoding} body: ${error.message}`;
   const isGzip = encoding === "gzip";
-  if (isGzip && bytes.length < GZIP_HEADER) return "unexpected EOF";
+  if (isGzip && bytes.length < GZIP_HEADER_BYTES) return "unexpected EOF";
   if (isGzip && !(bytes[0] === 0x1f && bytes[1] === 0x8b && bytes[2] === 8)) {
     return "gzip: invalid header";
   }
@@ -206,7 +206,7 @@ export async function openOtlpBody(
   builder: OtlpStreams,
   codecs: Codecs,
   sizeMax: number,
-): Promise<OpenBody<void>> {
+): Promise<DecompressedBody<void>> {
   const decode = selectOtlpDecoder(body.contentType);
   const bytes = await decodeOtlpContentEncoding(body, codecs, sizeMax);
   return { size: bytes.length, steps: decode(bytes, builder) };

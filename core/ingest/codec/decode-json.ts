@@ -63,7 +63,7 @@ class PushReader {
     for (let index = 0; json.more("}", index); index++) {
       switch (json.key()) {
         case "stream":
-          labelText = printPairs(this.#readStringMap("a label", (what) => json.anyText(what)));
+          labelText = formatLabelText(this.#readStringMap("a label", (what) => json.anyText(what)));
           break;
         case "labels":
           json.string("the labels");
@@ -170,8 +170,8 @@ class PushReader {
     const sign = bytes[start] === MINUS ? -1 : 1;
     // The timestamp must fit an int64, which ranges from -9223372036854775808 to
     // 9223372036854775807.
-    const nanosMax = sign < 0 ? 854_775_808 : 854_775_807;
-    if (seconds > MAX_SECONDS || (seconds === MAX_SECONDS && nanos > nanosMax)) {
+    const maxNanos = sign < 0 ? 854_775_808 : 854_775_807;
+    if (seconds > MAX_SECONDS || (seconds === MAX_SECONDS && nanos > maxNanos)) {
       throw this.#invalidValueError("nanoseconds of at most 64 bits");
     }
     return { seconds: sign * seconds, nanos: sign * nanos };
@@ -205,7 +205,7 @@ function parseDigits(bytes: Uint8Array, start: number, end: number): number {
 /**
  * Formats labels as a protobuf push carries them, so that both formats share parsing and errors.
  */
-function printPairs(pairs: ReadonlyMap<string, string>): string {
+function formatLabelText(pairs: ReadonlyMap<string, string>): string {
   checkLabelMapSize(pairs);
   const sorted = [...pairs].sort(([a], [b]) => compareText(a, b));
   return `{${sorted.map(([name, value]) => `${name}=${quoteValue(value)}`).join(", ")}}`;

@@ -21,7 +21,10 @@ const WIRE_GROUP = 3;
 const WIRE_GROUP_END = 4;
 const WIRE_FIXED32 = 5;
 
-/** The protobuf tags that the decoder reads. A tag combines a field number and a wire type. */
+/**
+ * The protobuf tags that the decoder reads. A tag combines a field number and a wire type. Values
+ * repeat because the fields belong to different messages.
+ */
 const TAG = {
   stream: (1 << 3) | WIRE_BYTES,
   labels: (1 << 3) | WIRE_BYTES,
@@ -79,8 +82,8 @@ class PushReader {
   }
 
   /**
-   * Reads one stream. The fast path does not yield, since it decodes a million entries in one time
-   * slice.
+   * Reads one stream. The fast path is quick enough, even for a million entries, that it need not
+   * yield.
    */
   *#readStream(end: number): Steps<RawStream> {
     let labelText = "";
@@ -264,8 +267,9 @@ const SECONDS_END = 8;
 const MIN_ENTRY_BYTES = 2 + SECONDS_END + 3;
 
 /**
- * Adds entries from `at` while they have this layout, and returns the offset of the first other
- * field. Only `rows` can throw.
+ * Adds entries from offset `at` for as long as they have the usual layout. Returns the offset at
+ * which the general decoder must continue. Invalid input is left to that decoder, so only
+ * `rows.add` can throw.
  */
 export function readEntriesFast(
   body: Uint8Array,

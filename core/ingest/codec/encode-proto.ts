@@ -18,7 +18,7 @@ import type { PushStream } from "../../model/push.ts";
 /**
  * The typical overhead of an entry. Buffers are presized because growing them dominates the cost.
  */
-const ENTRY_BYTES = 24;
+const ENTRY_OVERHEAD_BYTES = 24;
 
 /** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
 const MAX_SCRATCH_BYTES = 512 << 10;
@@ -26,9 +26,11 @@ let scratch: ByteWriter | undefined;
 const beforeLine = new ByteWriter(32);
 const afterLine = new ByteWriter(256);
 
+/** Returns the encoded request, without Snappy compression. */
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(
-    ({ labelText, rows }) => labelText.length + lineBytes(rows) + ENTRY_BYTES * (rows.rows + 1),
+    ({ labelText, rows }) =>
+      labelText.length + lineBytes(rows) + ENTRY_OVERHEAD_BYTES * (rows.rows + 1),
   );
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
   const largest = sizes.reduce((max, size) => Math.max(max, size), 0);
@@ -54,8 +56,8 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
 }
 
 /**
- * The fields before and after a line are encoded separately to learn the entry's size, so the line
- * is copied once.
+ * Writes one entry per row. An entry starts with its size, so the fields before and after the line
+ * go to small buffers first. The line itself is then copied straight to `out`.
  */
 function writeEntries(out: ByteWriter, rows: Block): void {
   const { starts, ends, metadata } = rows;

@@ -114,7 +114,10 @@ export class JsonScanner extends JsonCursor {
     return text;
   }
 
-  /** Skips a value and leaves its bytes as they are, so that it may be read later. */
+  /**
+   * Skips a value without modifying its bytes, so that it can be read later. Unlike `skip`, it does
+   * not unescape strings or fully validate the JSON.
+   */
   skipRaw(): void {
     const bytes = this.bytes;
     let depth = 0;

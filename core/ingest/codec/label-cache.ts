@@ -20,11 +20,11 @@ const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 export class LabelCache {
   /** The parsed labels by source text. The oldest entry is evicted first. */
   readonly #entries = new Map<string, ParsedLabels>();
-  readonly #charsMax: number;
+  readonly #maxChars: number;
   #chars = 0;
 
-  constructor(charsMax = MAX_CHARS) {
-    this.#charsMax = charsMax;
+  constructor(maxChars = MAX_CHARS) {
+    this.#maxChars = maxChars;
   }
 
   /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
@@ -33,7 +33,8 @@ export class LabelCache {
     if (cached !== undefined) return cached;
     const labels = internLabels(parseLabels(text));
     const canonical = printLabels(labels);
-    // Most clients send the canonical form, so the key's string is shared.
+    // Most clients send the canonical form. Reuse their string then, to avoid storing two equal
+    // copies.
     const parsed = { labels, text: canonical === text ? text : canonical };
     if (text.length <= MAX_CACHED_TEXT_LENGTH) this.#insert(text, parsed);
     return parsed;
@@ -43,7 +44,7 @@ export class LabelCache {
     this.#entries.set(text, parsed);
     this.#chars += text.length;
     for (const oldest of this.#entries.keys()) {
-      if (this.#chars <= this.#charsMax) return;
+      if (this.#chars <= this.#maxChars) return;
       this.#entries.delete(oldest);
       this.#chars -= oldest.length;
     }

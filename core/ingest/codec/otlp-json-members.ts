@@ -12,7 +12,7 @@ import type { TimestampHalves } from "./otlp-record.ts";
 import { setTime } from "./timestamp-column.ts";
 
 /** Scratch space for the two halves of a parsed timestamp. */
-const TIME = new Uint32Array(2);
+const TIME_SCRATCH = new Uint32Array(2);
 
 export class JsonMembers {
   readonly #json: JsonScanner;
@@ -25,7 +25,7 @@ export class JsonMembers {
    * Reads an object that has a header member (a resource or scope) and a list that depends on it.
    * If the list comes first in the JSON, it is skipped and read after the header.
    */
-  *readHeaderThenList({ head, readHead, onMissingHead, list, item }: HeadThenList): Steps {
+  *readHeaderThenList({ head, readHead, onMissingHead, list, item }: HeaderThenListOptions): Steps {
     const json = this.#json;
     let hasHead = false;
     const deferredOffsets: number[] = [];
@@ -119,8 +119,8 @@ export class JsonMembers {
   readTimestamp(): TimestampHalves {
     const text = this.#json.scalar("nanoseconds");
     if (!/^\d{1,20}$/.test(text)) throw this.#invalid("decimal nanoseconds");
-    setTime(TIME, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
-    return [TIME[0]!, TIME[1]!];
+    setTime(TIME_SCRATCH, 0, Number(text.slice(0, -9)), Number(text.slice(-9)));
+    return [TIME_SCRATCH[0]!, TIME_SCRATCH[1]!];
   }
 
   readInteger(): bigint {
@@ -158,7 +158,7 @@ export class JsonMembers {
   }
 }
 
-interface HeadThenList {
+interface HeaderThenListOptions {
   /** The name of the header member. */
   readonly head: string;
   readonly readHead: () => void;

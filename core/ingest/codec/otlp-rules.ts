@@ -43,7 +43,10 @@ export class AttributeRules {
     }));
   }
 
-  /** Returns the action of the first rule that matches by name or regex. */
+  /**
+   * Returns the action of the first rule that matches by name or regex. If none matches, the
+   * attribute becomes structured metadata.
+   */
   actionFor(name: string): OtlpAction {
     if (this.#rules.length === 0) return "structured_metadata";
     const cached = this.#cache.get(name);

@@ -27,7 +27,10 @@ export interface OtlpStream {
   readonly labels: Labels;
   readonly labelText: string;
   readonly rows: Block;
-  /** Whether the resource has `service.name`, wherever the rules route it. */
+  /**
+   * Whether the resource has a `service.name` attribute, even if the rules drop it or make it
+   * metadata.
+   */
   readonly hasServiceName: boolean;
 }
 
@@ -77,7 +80,7 @@ export class OtlpStreams {
   #sharedMetadata: ReadonlyMap<string, string> | undefined;
   #hasServiceName = false;
   /** This resource's streams, keyed by record-level labels ("" for none). */
-  #byRecordLabels = new Map<string, PendingStream>();
+  #streamsByRecordLabels = new Map<string, PendingStream>();
   /** The current record's metadata. */
   readonly #metadata = new Map<string, string>();
   readonly #recordLabels = new Map<string, string>();
@@ -95,9 +98,9 @@ export class OtlpStreams {
     this.#beginResourceOrScope();
     const { resource } = this.#rules;
     const labels = new Map<string, string>();
-    const metadata = new Map(countPair("resource_dropped_attributes_count", dropped));
+    const metadata = new Map(pairUnlessZero("resource_dropped_attributes_count", dropped));
     this.#resourceMetadata = metadata;
-    this.#byRecordLabels = new Map();
+    this.#streamsByRecordLabels = new Map();
     this.#scopeMetadata = new Map();
     this.#addAttributes(attributes, resource, { labels, metadata });
     this.#resourceLabels = [...labels];
@@ -108,9 +111,9 @@ export class OtlpStreams {
   beginScope({ name, version, attributes, dropped }: OtlpScope): void {
     this.#beginResourceOrScope();
     const target = new Map([
-      ...textPair("scope_name", name),
-      ...textPair("scope_version", version),
-      ...countPair("scope_dropped_attributes_count", dropped),
+      ...pairUnlessEmpty("scope_name", name),
+      ...pairUnlessEmpty("scope_version", version),
+      ...pairUnlessZero("scope_dropped_attributes_count", dropped),
     ]);
     this.#addAttributes(attributes, this.#rules.scope, { labels: target, metadata: target });
     this.#scopeMetadata = target;
@@ -212,7 +215,7 @@ export class OtlpStreams {
   #getOrCreateStream(recordLabels: ReadonlyMap<string, string>): PendingStream {
     if (recordLabels.size > 0) checkLabelMapSize(recordLabels);
     const key = recordLabels.size === 0 ? "" : JSON.stringify([...recordLabels]);
-    const cached = this.#byRecordLabels.get(key);
+    const cached = this.#streamsByRecordLabels.get(key);
     if (cached !== undefined) return cached;
     const pairs = new Map([...this.#resourceLabels, ...recordLabels]);
     // A stream needs a label, and this is Loki 3's fallback.
@@ -223,7 +226,8 @@ export class OtlpStreams {
     const labels = createLabels(pairs);
     const labelText = printLabels(labels);
     const hasServiceName = this.#hasServiceName;
-    // Streams that differ in service name discovery are kept separate.
+    // Keep resources with and without `service.name` in separate streams, even if their labels are
+    // equal, because service name discovery treats them differently.
     const streamKey = `${hasServiceName} ${labelText}`;
     let stream = this.#streams.get(streamKey);
     if (stream === undefined) {
@@ -237,15 +241,15 @@ export class OtlpStreams {
       };
       this.#streams.set(streamKey, stream);
     }
-    this.#byRecordLabels.set(key, stream);
+    this.#streamsByRecordLabels.set(key, stream);
     return stream;
   }
 }
 
-function textPair(name: string, text: string): Pair[] {
+function pairUnlessEmpty(name: string, text: string): Pair[] {
   return text === "" ? [] : [[name, text]];
 }
 
-function countPair(name: string, count: number): Pair[] {
+function pairUnlessZero(name: string, count: number): Pair[] {
   return count === 0 ? [] : [[name, String(count)]];
 }

@@ -74,7 +74,10 @@ function textLength(value: OtlpValue): number {
   return length;
 }
 
-/** Calls `use` for each leaf of nested maps: `{a: {b: …}}` becomes `a_b`. */
+/**
+ * Calls `use` for each leaf of nested maps. For example, the name `a` with the value `{b: 1}` gives
+ * `a_b` and 1.
+ */
 export function flattenOtlp(
   name: string,
   value: OtlpValue,

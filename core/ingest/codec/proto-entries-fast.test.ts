@@ -32,7 +32,7 @@ function decodeGeneral(entry: Uint8Array) {
   return firstRow(decodeProto(body)[0]!.rows);
 }
 
-test("the fast path handles only current timestamps and lines up to 16 kB", () => {
+test("the fast path handles only timestamps from 1978 to 2038 and lines up to 16 kB", () => {
   for (const nanos of [0, 1, 128, 999_999_999])
     for (const size of [1, 110, 127, 128, 16_000]) {
       const want = [1_800_000_000n * 1_000_000_000n + BigInt(nanos), "x".repeat(size)];

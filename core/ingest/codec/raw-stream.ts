@@ -13,7 +13,10 @@ export interface RawStream {
   readonly rows: Block;
 }
 
-/** The limit on label characters in a push. Parsed labels take about a hundred times their size. */
+/**
+ * The limit on label characters in a push. Once parsed, labels take about a hundred times as much
+ * memory as their text.
+ */
 const MAX_LABEL_CHARS = 1 << 24;
 const MAX_STREAM_LABEL_CHARS = 1 << 21;
 

@@ -68,10 +68,10 @@ export class RowsBuilder {
   /** The map last passed to `sharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
   #sharedSymbols: number[] = [];
-  readonly #push: PushMetadata;
+  readonly #pushMetadata: PushMetadata;
 
   constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
-    this.#push = push;
+    this.#pushMetadata = push;
     this.#times = new BigInt64Array(rows);
     this.#timeHalves = new Uint32Array(this.#times.buffer);
     this.#starts = new Uint32Array(rows);
@@ -155,8 +155,8 @@ export class RowsBuilder {
   }
 
   #beginPairs(count: number): void {
-    this.#push.pairs += count;
-    if (this.#push.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
+    this.#pushMetadata.pairs += count;
+    if (this.#pushMetadata.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
     while (this.#firstPairByRow.length <= this.rows)
       this.#firstPairByRow.push(this.#pairs.count - this.#streamFirstPair);
   }
@@ -194,13 +194,13 @@ export class RowsBuilder {
   }
 
   internName(name: string): number {
-    return this.internSymbol(this.#push.normalizeName(name));
+    return this.internSymbol(this.#pushMetadata.normalizeName(name));
   }
 
   internSymbol(text: string): number {
     const cached = this.#symbolIndexes.get(text);
     if (cached !== undefined) return cached;
-    if (this.#push.symbols++ === MAX_SYMBOLS)
+    if (this.#pushMetadata.symbols++ === MAX_SYMBOLS)
       throw tooMany("distinct metadata names and values", MAX_SYMBOLS);
     this.#symbolIndexes.set(text, this.#symbols.length);
     this.#symbolSizes.push(utf8Size(text));
@@ -233,28 +233,28 @@ export function tooMany(what: string, max: number): LimitExceeded {
 
 // A growable column of metadata pairs, each stored as the symbol indexes of its name and value.
 
-const NONE = new Uint32Array(0);
+const NO_PAIRS = new Uint32Array(0);
 const INITIAL_PAIRS = 8;
 
 export class PairList {
-  #numbers: Uint32Array;
+  #symbolPairs: Uint32Array;
   /** The number of pairs. Lowering it truncates the list. */
   count = 0;
 
   constructor(capacity = 0) {
-    this.#numbers = capacity === 0 ? NONE : new Uint32Array(2 * capacity);
+    this.#symbolPairs = capacity === 0 ? NO_PAIRS : new Uint32Array(2 * capacity);
   }
 
   add(name: number, value: number): void {
     const at = 2 * this.count++;
-    if (at === this.#numbers.length)
-      this.#numbers = growArray(this.#numbers, Math.max(2 * INITIAL_PAIRS, 2 * at));
-    this.#numbers[at] = name;
-    this.#numbers[at + 1] = value;
+    if (at === this.#symbolPairs.length)
+      this.#symbolPairs = growArray(this.#symbolPairs, Math.max(2 * INITIAL_PAIRS, 2 * at));
+    this.#symbolPairs[at] = name;
+    this.#symbolPairs[at + 1] = value;
   }
 
   /** Returns a view of the pairs from `first` on. */
   viewFrom(first: number): Uint32Array {
-    return this.#numbers.subarray(2 * first, 2 * this.count);
+    return this.#symbolPairs.subarray(2 * first, 2 * this.count);
   }
 }

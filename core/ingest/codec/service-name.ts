@@ -1,6 +1,6 @@
 /**
- * Loki 3's `service_name` discovery: a stream without that label gets it from the first configured
- * label that it has.
+ * Loki 3's `service_name` discovery. A stream without that label copies the value of another label,
+ * such as `app`, or else gets "unknown_service".
  */
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
 import type { ParsedLabels } from "./label-cache.ts";

@@ -25,8 +25,8 @@ export function setTime(halves: Uint32Array, row: number, seconds: number, nanos
     setTimeHalves(halves, row, 0xffffffff, 0x7fffffff);
     return;
   }
-  // The minimum is -9223372036 seconds with -854775808 nanos, or one second less with positive
-  // nanos.
+  // The smallest int64 timestamp can arrive in two forms: -9223372036 s with -854775808 ns, or
+  // -9223372037 s with 145224192 ns.
   const nanosAboveMin =
     seconds === -MAX_SECONDS ? nanos + MAX_NANOS + 1 : nanos - 1e9 + MAX_NANOS + 1;
   if (seconds < -MAX_SECONDS - 1 || (seconds <= -MAX_SECONDS && nanosAboveMin < 0)) {

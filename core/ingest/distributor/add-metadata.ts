@@ -63,7 +63,11 @@ class ClientPairs {
    */
   readonly #idByName = new Map<string, number>();
   readonly #idBySymbol: Uint32Array;
-  /** For each name ID, its first pair in the last row that had it, or -1 if omitted. */
+  /**
+   * Indexed by name ID: the index of the first pair with that name in the latest row that had one,
+   * or -1 after `omit`. An index below `#rowFirstPair` belongs to an earlier row. ID 0 stands for
+   * unknown names.
+   */
   readonly #pairByName = [-1];
   #rowFirstPair = 0;
   #rowEndPair = 0;

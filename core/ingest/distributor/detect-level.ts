@@ -5,7 +5,7 @@
  * a keyword such as "ERROR" in the text.
  */
 
-import { fieldLevel, type LevelNames } from "../../analysis/logfile/field-level.ts";
+import { fieldLevel, type LevelFieldSettings } from "../../analysis/logfile/field-level.ts";
 import { decodeLinePrefix, firstNonEmpty, lineEnd } from "../../analysis/logfile/line-fields.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
@@ -25,10 +25,10 @@ const LEVEL_KEYWORD = new RegExp(
   "i",
 );
 
-export type { LevelNames };
+export type { LevelFieldSettings };
 
 /** Returns the block with `detected_level` metadata added to every row. */
-export function withLevels(block: Block, labels: Labels, names: LevelNames): Steps<Block> {
+export function withLevels(block: Block, labels: Labels, names: LevelFieldSettings): Steps<Block> {
   const fields = names.logLevelFields;
   const streamLevel = firstNonEmpty(fields, (name) => labelValue(labels, name));
   // Fast path: most senders give no metadata.
@@ -47,7 +47,7 @@ export function withLevels(block: Block, labels: Labels, names: LevelNames): Ste
   });
 }
 
-function detectRowLevel(block: Block, row: number, names: LevelNames): string {
+function detectRowLevel(block: Block, row: number, names: LevelFieldSettings): string {
   const fastLevel = detectLevelFast(block.text, block.starts[row]!, lineEnd(block, row));
   return fastLevel ?? detectLevel(decodeLinePrefix(block, row), names);
 }
@@ -67,7 +67,7 @@ function normalizeLevel(name: string): string {
 }
 
 /** Returns the level in a line's JSON or logfmt fields, else its first level keyword. */
-export function detectLevel(line: string, names: LevelNames): string {
+export function detectLevel(line: string, names: LevelFieldSettings): string {
   const word = LEVEL_KEYWORD.exec(line)?.[1];
   const keywordLevel = word === undefined ? "unknown" : normalizeLevel(word);
   return fieldLevel(line, names, keywordLevel);
@@ -123,7 +123,8 @@ export function detectLevelFast(text: Uint8Array, start: number, end: number): s
     const flags = BYTE_FLAGS[byte]!;
     // A Unicode escape could spell a level name, so the line must be parsed.
     if (byte === BACKSLASH && text[at + 1] === LETTER_U) return undefined;
-    // Both conditions share a branch, because either alone is badly predicted.
+    // Multiplying tests both flags with one branch. With `&&` there would be two, which the CPU
+    // predicts poorly.
     const mayBegin = (previousFlags & LEFT_DELIMITER) * (flags & NAME_START) !== 0;
     const name = mayBegin ? matchLevelName(text, at, end) : undefined;
     if (name !== undefined) {

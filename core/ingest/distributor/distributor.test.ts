@@ -19,9 +19,10 @@ import { Distributor } from "./distributor.ts";
 const LINE_SIZE = 100_000;
 
 /**
- * Creates a distributor with a recording pusher. `push` sends lines that repeat one letter.
- * `letters` reads that letter back from each forwarded push, which reveals whether its buffer was
- * overwritten.
+ * Creates a distributor with a recording pusher. The pusher responds when `answered` resolves, and
+ * `returnsRows` declares that it no longer uses the rows after that. `push` sends lines that repeat
+ * one letter. `letters` reads that letter back from each forwarded push, which reveals whether its
+ * buffer was overwritten.
  */
 function setup({ returnsRows = false, answered = Promise.resolve(), clock = new SimClock() }) {
   const forwarded: PushStream[] = [];

@@ -108,7 +108,8 @@ export class Distributor {
     const limits = this.#options.limits.of(tenant);
     const { buffer, result } = await this.#processInOrder({ format: "loki", tenant, limits, body });
     const { rejection } = await result;
-    // Left to the garbage collector, these buffers would double memory use under load.
+    // `returnsRows` means that the pusher has finished with the rows, so their buffer can be reused
+    // now. Waiting for the garbage collector would double memory use under load.
     if (this.#options.pusher.returnsRows && buffer !== undefined) returnBuffer(buffer);
     if (rejection !== undefined) throw rejection;
   }
@@ -274,7 +275,10 @@ const EMPTY_RESULT: ValidationResult = {
   rejectedLines: 0,
 };
 
-/** The ingester's rejection sets the status and comes first, since Loki reports only that one. */
+/**
+ * Adds an ingester's rejection to the validation result. If validation also rejected entries, the
+ * ingester's status wins and its message comes first, because Loki reports only the ingester's.
+ */
 function mergeRejection(rejection: BadRequest, validated: ValidationResult): ValidationResult {
   const { lines, rejection: validationError } = validated;
   const { status, message, entries = lines } = rejection;

@@ -7,16 +7,20 @@ import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labe
 import type { Labels } from "../../model/labels.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
 
+/**
+ * The enforced labels of this policy apply to all streams. Its block applies only to streams that
+ * match no policy.
+ */
 const WILDCARD_POLICY = "*";
 
 export class Policies {
   readonly #policies: StreamPolicies;
-  readonly #enforced: readonly string[];
+  readonly #tenantEnforcedLabels: readonly string[];
   readonly #compiled: readonly CompiledPolicy[];
 
   constructor({ policies, enforcedLabels }: Limits) {
     this.#policies = policies;
-    this.#enforced = enforcedLabels;
+    this.#tenantEnforcedLabels = enforcedLabels;
     this.#compiled = compilePolicies(policies.mapping);
   }
 
@@ -28,11 +32,11 @@ export class Policies {
   /** Labels that a stream of this policy must have. */
   enforced(policy: string): readonly string[] {
     const { enforcedLabels } = this.#policies;
-    if (enforcedLabels.size === 0) return this.#enforced;
+    if (enforcedLabels.size === 0) return this.#tenantEnforcedLabels;
     const policyLabels = policy === "" ? [] : (enforcedLabels.get(policy) ?? []);
     return [
       ...new Set([
-        ...this.#enforced,
+        ...this.#tenantEnforcedLabels,
         ...(enforcedLabels.get(WILDCARD_POLICY) ?? []),
         ...policyLabels,
       ]),

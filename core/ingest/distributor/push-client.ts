@@ -9,7 +9,10 @@ import type { Pusher } from "../../ports/pusher.ts";
 import type { RpcPeer } from "../../ports/rpc.ts";
 import { encodePush } from "../codec/encode-proto.ts";
 
-/** The message is encoded before the first await, after which the rows may be released. */
+/**
+ * Creates a Pusher that sends to `peer`. Each push is encoded before its first await, so the caller
+ * need not keep the rows until the response.
+ */
 export function remotePusher(peer: RpcPeer, timeoutMs: number): Pusher {
   return {
     push: async (tenant, streams) => {

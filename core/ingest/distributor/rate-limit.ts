@@ -11,7 +11,7 @@ const MAX_BUCKETS = 50_000;
 export class RateLimiter {
   readonly #buckets = new Map<Tenant, TokenBucket>();
   readonly #clock: Clock;
-  readonly #distributors: () => number;
+  readonly #countDistributors: () => number;
 
   /**
    * `distributors` returns the number of distributors that divide a tenant's rate under the global
@@ -19,13 +19,13 @@ export class RateLimiter {
    */
   constructor(clock: Clock, distributors: () => number = () => 1) {
     this.#clock = clock;
-    this.#distributors = distributors;
+    this.#countDistributors = distributors;
   }
 
   /** Throws LimitExceeded (429) if the push exceeds the tenant's available tokens. */
   take(tenant: Tenant, limits: Limits, push: { lines: number; bytes: number }): void {
-    const rate = this.#rate(limits);
-    const isAllowed = this.#bucket(tenant, limits).take(
+    const rate = this.#getLocalRate(limits);
+    const isAllowed = this.#getOrCreateBucket(tenant, limits).take(
       push.bytes,
       { rate, burst: limits.ingestionBurstBytes },
       this.#clock.ticksMs(),
@@ -40,12 +40,12 @@ export class RateLimiter {
     );
   }
 
-  #rate(limits: Limits): number {
+  #getLocalRate(limits: Limits): number {
     if (limits.ingestionRateStrategy === "local") return limits.ingestionRateBytes;
-    return limits.ingestionRateBytes / Math.max(1, this.#distributors());
+    return limits.ingestionRateBytes / Math.max(1, this.#countDistributors());
   }
 
-  #bucket(tenant: Tenant, limits: Limits): TokenBucket {
+  #getOrCreateBucket(tenant: Tenant, limits: Limits): TokenBucket {
     const existing = this.#buckets.get(tenant);
     if (existing !== undefined) return existing;
     const bucket = new TokenBucket(limits.ingestionBurstBytes, this.#clock.ticksMs());

@@ -12,6 +12,7 @@ import type {
   TotalStreamRate,
 } from "../../ports/stream-rates.ts";
 
+/** The weight of the latest poll in the moving average. */
 const NEWEST_WEIGHT = 0.4;
 /** A stream is forgotten once its average falls below this many bytes per second. */
 const MIN_BYTES_PER_SECOND = 1;
@@ -79,20 +80,20 @@ export class RateStore implements StreamRateLookup {
     const { meter } = this.#deps;
     const expired = this.#averages.size - averages.size;
     if (expired > 0) meter.count("loki_rate_store_expired_streams_total", expired);
-    let fastest = 0;
-    let fastestShard = 0;
-    let shardsMax = 0;
+    let maxStreamRate = 0;
+    let maxShardRate = 0;
+    let maxShards = 0;
     for (const [key, { bytesPerSecond, pushesPerSecond, shards }] of newest) {
       if (!averages.has(key)) averages.set(key, { bytesPerSecond, pushesPerSecond });
-      fastest = Math.max(fastest, bytesPerSecond);
-      fastestShard = Math.max(fastestShard, bytesPerSecond / shards);
-      shardsMax = Math.max(shardsMax, shards);
+      maxStreamRate = Math.max(maxStreamRate, bytesPerSecond);
+      maxShardRate = Math.max(maxShardRate, bytesPerSecond / shards);
+      maxShards = Math.max(maxShards, shards);
     }
     this.#averages = averages;
     meter.gauge("loki_rate_store_streams", averages.size);
-    meter.gauge("loki_rate_store_max_stream_shards", shardsMax);
-    meter.gauge("loki_rate_store_max_stream_rate_bytes", fastestShard);
-    meter.gauge("loki_rate_store_max_unique_stream_rate_bytes", fastest);
+    meter.gauge("loki_rate_store_max_stream_shards", maxShards);
+    meter.gauge("loki_rate_store_max_stream_rate_bytes", maxShardRate);
+    meter.gauge("loki_rate_store_max_unique_stream_rate_bytes", maxStreamRate);
   }
 }
 

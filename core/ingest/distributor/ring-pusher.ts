@@ -17,8 +17,8 @@ import type { Ring, RingInstance } from "../../ports/ring.ts";
 export interface RingPusherDeps {
   readonly ring: Ring;
   /**
-   * Returns the client for an ingester. It must copy the rows it needs before its first await,
-   * since a push is acknowledged before its last replica.
+   * Returns the client for an ingester. The client must copy the rows it needs before its first
+   * await, because a push may be acknowledged while one replica's write is still in flight.
    */
   readonly pusherAt: (instance: RingInstance) => Pusher;
   readonly clock: Clock;
@@ -47,7 +47,7 @@ export class RingPusher implements Pusher {
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     const replicas = this.#groupByReplica(tenant, streams);
     const outcome = new PushOutcome(streams.length);
-    const inFlight = new Map<Replica, Promise<unknown>>();
+    const inFlight = new Map<ReplicaWrite, Promise<unknown>>();
     for (const replica of replicas.values()) {
       const { instance, streams: assigned, quorums } = replica;
       const sent = this.#pushTo(
@@ -74,7 +74,7 @@ export class RingPusher implements Pusher {
   }
 
   async #trackBacklog(
-    { instance: { id }, streams }: Replica,
+    { instance: { id }, streams }: ReplicaWrite,
     sent: Promise<unknown>,
   ): Promise<void> {
     const bytes = streams.reduce((sum, { rows }) => sum + lineBytes(rows), 0);
@@ -85,8 +85,11 @@ export class RingPusher implements Pusher {
     else this.#backlog.delete(id);
   }
 
-  #groupByReplica(tenant: Tenant, streams: readonly PushStream[]): ReadonlyMap<string, Replica> {
-    const replicas = new Map<string, Replica>();
+  #groupByReplica(
+    tenant: Tenant,
+    streams: readonly PushStream[],
+  ): ReadonlyMap<string, ReplicaWrite> {
+    const replicas = new Map<string, ReplicaWrite>();
     for (const stream of streams) {
       const token = streamToken(tenant, stream.labelText);
       const { instances, errorsMax } = this.#deps.ring.replicas(token, "write");
@@ -140,7 +143,7 @@ export class RingPusher implements Pusher {
  * One ingester's part of a push. `quorums[i]` tracks `streams[i]`, and is shared with that stream's
  * other replicas.
  */
-interface Replica {
+interface ReplicaWrite {
   readonly instance: RingInstance;
   readonly streams: PushStream[];
   readonly quorums: StreamQuorum[];
@@ -182,7 +185,8 @@ class PushOutcome {
       this.#reject(error);
       return;
     }
-    // All streams of one call share its rejection.
+    // An ingester returns one error for all the streams sent to it, so record each message only
+    // once.
     if (!this.#rejections.some(({ message }) => message === error.message))
       this.#rejections.push(error);
     this.#markStreamDecided();

@@ -23,7 +23,7 @@ import { selectRows } from "./validate.ts";
  * The maximum number of streams whose last assignment is cached. An evicted stream restarts at
  * shard 0.
  */
-const MAX_STREAMS = 100_000;
+const MAX_CACHED_ASSIGNMENTS = 100_000;
 const MAX_SHARDS = 1024;
 
 export interface StreamSharderDeps {
@@ -93,7 +93,7 @@ export class StreamSharder {
   #remember(key: string, assignment: Assignment): void {
     this.#assignments.delete(key);
     this.#assignments.set(key, assignment);
-    if (this.#assignments.size <= MAX_STREAMS) return;
+    if (this.#assignments.size <= MAX_CACHED_ASSIGNMENTS) return;
     const [oldest] = this.#assignments.keys();
     this.#assignments.delete(oldest!);
   }
@@ -119,9 +119,9 @@ export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate:
   return Math.min(MAX_SHARDS, Math.max(1, Math.ceil(expected / desiredRate)));
 }
 
-// Moves old lines into streams labelled `__time_shard__`, each covering half the maximum chunk age.
-// Ingesters reject lines further than that behind a stream's newest, so this lets old and new lines
-// arrive in any order.
+// Sharding by time. Ingesters reject a line that is more than half the maximum chunk age older than
+// its stream's newest line. Old lines therefore go into separate streams, labelled
+// `__time_shard__`, that each span only that long. Old and new lines can then arrive in any order.
 
 const TIME_SHARD = "__time_shard__";
 

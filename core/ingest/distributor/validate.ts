@@ -66,7 +66,7 @@ export function* validate(
   let bytes = 0;
   for (const { rows } of streams) {
     lines += rows.rows;
-    bytes += rateBytes(rows);
+    bytes += countRateLimitedBytes(rows);
     yield;
   }
   const { rejectedLines } = validation;
@@ -167,7 +167,7 @@ class Validation {
 }
 
 /** Returns the bytes of lines plus metadata. */
-function rateBytes(block: Block): number {
+function countRateLimitedBytes(block: Block): number {
   let bytes = lineBytes(block);
   const { metadata } = block;
   if (metadata === undefined) return bytes;
@@ -194,8 +194,8 @@ function validateLabels(
   if (maxNames > 0 && count > maxNames) return tooManyNames(text, count, maxNames);
   let previousName: string | undefined;
   for (const [name, value] of labels) {
-    if (isLonger(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
-    if (isLonger(value, limits.maxLabelValueLength)) return valueTooLong(text, value);
+    if (exceedsByteLimit(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
+    if (exceedsByteLimit(value, limits.maxLabelValueLength)) return valueTooLong(text, value);
     if (name === previousName) return duplicateName(text, name);
     previousName = name;
   }
@@ -218,7 +218,7 @@ function countNames(labels: Labels, limits: Limits): number {
  * Whether the text exceeds a limit in UTF-8 bytes. A UTF-16 unit takes one to three bytes, so most
  * texts need not be encoded.
  */
-function isLonger(text: string, maxBytes: number): boolean {
+function exceedsByteLimit(text: string, maxBytes: number): boolean {
   if (maxBytes === 0 || text.length * 3 <= maxBytes) return false;
   return text.length > maxBytes || utf8(text).length > maxBytes;
 }
@@ -318,8 +318,8 @@ function truncateLines(block: Block, maxSize: number, identifier: string): Trunc
 }
 
 /**
- * If an entry has its predecessor's original or adjusted timestamp but a different line, moves it
- * one nanosecond past the predecessor.
+ * Gives consecutive, different lines distinct timestamps: t, t, t becomes t, t + 1 ns, t + 2 ns. An
+ * entry is moved if its timestamp equals the original or adjusted timestamp of the entry before it.
  */
 function incrementDuplicateTimestamps(block: Block): void {
   const { times } = block;

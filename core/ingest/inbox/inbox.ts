@@ -22,6 +22,7 @@ export interface InboxDeps {
 }
 
 export class Inbox implements Pusher {
+  /** Tells the caller that it may reuse the buffer of the rows once `push` has settled. */
   readonly returnsRows = true;
   readonly #deps: InboxDeps;
 

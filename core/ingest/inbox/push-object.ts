@@ -51,7 +51,10 @@ export function decodePushObject(bytes: Uint8Array): PushStream[] {
   );
 }
 
-/** Whether a later release may be able to read the object. */
+/**
+ * Whether the object has a newer format version, "LKP2" to "LKP9". Such an object is unreadable
+ * here, but need not be damaged.
+ */
 export function isLaterPushVersion(bytes: Uint8Array): boolean {
   return /^LKP[2-9]/.test(String.fromCharCode(...bytes.subarray(0, 4)));
 }

@@ -51,15 +51,18 @@ export interface StorePushesOptions {
 export interface StoredPushes {
   readonly pushes: number;
   readonly lines: number;
-  /** Unreadable pushes, which stay in the bucket. */
+  /**
+   * The number of pushes that could not be stored. They stay in the inbox or, if permanently
+   * damaged, are moved to `DAMAGED_PUSHES_PREFIX`.
+   */
   readonly damaged: number;
 }
 
 /** Compressed bytes per batch. The decoded lines take several times as much. */
 const BATCH_BYTES = 2 << 20;
 /**
- * Each push costs two requests, and platforms limit the requests of a run. A batch over that limit
- * would never finish.
+ * The maximum number of pushes in a batch. Each costs a GET and a DELETE, and serverless platforms
+ * limit the requests per run. A batch over that limit would never finish.
  */
 const BATCH_PUSHES = 400;
 
@@ -100,7 +103,7 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
 
 async function storeBatch(
   keys: readonly string[],
-  streamsMax: number,
+  maxStreams: number,
   options: StorePushesOptions,
 ): Promise<StoredPushes & { readonly streams: number }> {
   const { objects, sink, logger, encoding, ...deps } = options;
@@ -123,7 +126,7 @@ async function storeBatch(
       const deferred: PushStream[] = [];
       for (const stream of decodePushObject(bytes)) {
         const id = `${tenant}/${stream.labelText}`;
-        if (streamIds.size < streamsMax) streamIds.add(id);
+        if (streamIds.size < maxStreams) streamIds.add(id);
         (streamIds.has(id) ? streams : deferred).push(stream);
       }
       await ingester.push(tenant, streams);

@@ -2,7 +2,8 @@
  * Appends the rows of a push to an in-memory stream. Duplicates of the previous entry are dropped,
  * rows that are rate-limited or too old are rejected, and the rest go into the open chunk.
  *
- * If late lines are accepted, they go into a separate chunk for their day. Adding them to the open
+ * A line is "late" if it is more than half the maximum chunk age older than the stream's newest. If
+ * late lines are accepted, they go into a separate chunk for their day. Adding them to the open
  * chunk would put that chunk into the index of every day in between.
  */
 
@@ -39,6 +40,7 @@ export interface AppendContext {
   readonly rate: { readonly rate: number; readonly burst: number } | undefined;
   /** With stream sharding, the rate limit is decided once for the whole push. */
   readonly pushRate: PushRateDecision | undefined;
+  /** How many rejected entries the error message lists individually. */
   readonly listedErrorsMax: number;
   readonly newChunk: ChunkFactory;
 }
@@ -181,7 +183,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     const isHighest =
       lanes[2 * lastAcceptedRow] === newestLow &&
       (lanes[2 * lastAcceptedRow + 1]! | 0) === newestHigh;
-    // Usually both fields can share one BigInt.
+    // The last entry is usually also the newest, so reuse its BigInt instead of allocating another.
     stream.highestTime = isHighest ? stream.lastTime : joinHalves(newestHigh, newestLow);
   }
   return {

@@ -38,7 +38,10 @@ export function flushReason(
   return undefined;
 }
 
-/** Returns the streams with chunks to flush, and calls `empty` for those without chunks. */
+/**
+ * Returns the streams with chunks to flush, longest waiting first. Calls `empty` for each stream
+ * that has no chunks.
+ */
 export async function findStreamsToFlush(
   instances: Iterable<Instance>,
   deps: FlushPolicyDeps,
@@ -114,8 +117,8 @@ export class EarlyFlushTrigger {
   #bytes = 0;
   #sinceMs = 0;
 
-  constructor(bytesMax: number, clock: Clock) {
-    this.#maxBytes = bytesMax;
+  constructor(maxBytes: number, clock: Clock) {
+    this.#maxBytes = maxBytes;
     this.#clock = clock;
   }
 

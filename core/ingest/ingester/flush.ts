@@ -33,7 +33,7 @@ import { gaugeFlushQueue, recordFlushMetrics } from "./metrics.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
-const FLUSHING_BYTES = 8 << 20;
+const MAX_IN_FLIGHT_BYTES = 8 << 20;
 /** The flusher yields to the event loop before it encodes a chunk of at least this size. */
 const YIELD_BYTES = 256 << 10;
 
@@ -46,7 +46,10 @@ export interface FlushOptions {
   readonly signal?: AbortSignal;
 }
 
-/** The number of streams processed so far, and the number that the sweep selected. */
+/**
+ * `due` is the number of streams that the sweep selected. `stored` counts those processed so far,
+ * including any whose upload failed.
+ */
 export interface FlushProgress {
   readonly stored: number;
   readonly due: number;
@@ -161,7 +164,7 @@ export class Flusher {
       gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
       await pacer.step();
     };
-    const bounds = { width: settings.concurrentFlushes, bytesMax: FLUSHING_BYTES };
+    const bounds = { width: settings.concurrentFlushes, bytesMax: MAX_IN_FLIGHT_BYTES };
     await forEachConcurrent(streams, flush, {
       ...bounds,
       sizeOf: largestUnflushedChunkBytes,
@@ -328,7 +331,8 @@ class RetainedChunks {
       if (chunk.flushedMs! > retainCutoffMs || indexedMs > visibleCutoffMs) break;
       count++;
       stream.removeChunk(chunk);
-      // New queries cannot find the chunk. Running ones have leased its blocks or own them.
+      // Releasing the blocks is safe. New queries cannot find the chunk, and the buffer of a block
+      // is not reused while a running query holds it.
       for (const block of chunk.builder.blocks) block.release();
       stream.summary = undefined;
       if (stream.chunks.length === 0) empty(retained);

@@ -133,7 +133,8 @@ export class Ingester implements Pusher {
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     if (this.#rejectReason !== undefined) throw new Unavailable(this.#rejectReason);
-    // Fails before appending, or the agents' retries would accumulate in memory.
+    // If the WAL is still unwritable, fail before appending. Otherwise the lines of every retry
+    // would accumulate in memory.
     if (this.#wal?.failing) await this.#wal.tryAgain();
     const { observe, clock } = this.deps;
     const appender = new PushAppender(this.#appenderDeps, this.instance(tenant), {
@@ -164,8 +165,8 @@ export class Ingester implements Pusher {
   }
 
   /**
-   * Returns whether the WAL can be discarded because every line in memory is indexed. If so, the
-   * remaining streams are marked to write their series records again.
+   * Returns whether the WAL can be discarded because every line in memory is indexed. If so, marks
+   * each stream as needing a new series record, the WAL record that declares its labels.
    */
   prepareWalReset(): boolean {
     const streams = [...this.#instances].flatMap((instance) => [...instance.streams()]);

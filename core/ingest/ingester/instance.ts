@@ -16,10 +16,10 @@ const MAX_RESERVED_FINGERPRINT = 1n << 20n;
 export class Instance {
   readonly tenant: Tenant;
   readonly index = new LabelIndex<Stream>();
-  readonly #byText = new Map<string, Stream>();
+  readonly #byLabelText = new Map<string, Stream>();
   readonly #byFingerprint = new Map<bigint, Stream>();
   /** Replacement fingerprints of colliding streams, kept for the life of the process. */
-  readonly #mapped = new Map<string, bigint>();
+  readonly #remappedFingerprints = new Map<string, bigint>();
   /**
    * The initial entry counter for new streams, which is at least that of every removed stream. WAL
    * replay skips entries whose counter it has already seen, so a recreated stream must not reuse
@@ -32,15 +32,15 @@ export class Instance {
   }
 
   get streamCount(): number {
-    return this.#byText.size;
+    return this.#byLabelText.size;
   }
 
   streams(): Iterable<Stream> {
-    return this.#byText.values();
+    return this.#byLabelText.values();
   }
 
   find(labelText: string): Stream | undefined {
-    return this.#byText.get(labelText);
+    return this.#byLabelText.get(labelText);
   }
 
   byFingerprint(fp: bigint): Stream | undefined {
@@ -58,13 +58,16 @@ export class Instance {
     return stream;
   }
 
-  /** Restores a stream under its WAL reference, so that later records find it. */
+  /**
+   * Recreates a stream during WAL replay. `ref` is the fingerprint by which WAL records refer to
+   * it. The stream keeps that fingerprint unless another stream has it.
+   */
   restore(labels: Labels, ref: bigint): Stream {
     const labelText = printLabels(labels);
-    const existing = this.#byText.get(labelText);
+    const existing = this.#byLabelText.get(labelText);
     if (existing !== undefined) return existing;
     if (this.#byFingerprint.has(ref)) return this.create(labels, labelText);
-    if (ref <= MAX_RESERVED_FINGERPRINT) this.#mapped.set(labelText, ref);
+    if (ref <= MAX_RESERVED_FINGERPRINT) this.#remappedFingerprints.set(labelText, ref);
     const stream = new Stream({ labels: internLabels(labels), labelText, fingerprint: ref });
     this.#add(stream);
     return stream;
@@ -72,7 +75,7 @@ export class Instance {
 
   remove(stream: Stream): void {
     this.raiseCounter(stream.entryCount);
-    this.#byText.delete(stream.labelText);
+    this.#byLabelText.delete(stream.labelText);
     this.#byFingerprint.delete(stream.fingerprint);
     this.index.delete(stream);
   }
@@ -83,20 +86,20 @@ export class Instance {
   }
 
   #add(stream: Stream): void {
-    this.#byText.set(stream.labelText, stream);
+    this.#byLabelText.set(stream.labelText, stream);
     this.#byFingerprint.set(stream.fingerprint, stream);
     this.index.add(stream);
   }
 
   #allocateFingerprint(labels: Labels, labelText: string): bigint {
-    const mapped = this.#mapped.get(labelText);
+    const mapped = this.#remappedFingerprints.get(labelText);
     if (mapped !== undefined) return mapped;
     const hash = fingerprint(labels);
     if (hash > MAX_RESERVED_FINGERPRINT && !this.#byFingerprint.has(hash)) return hash;
-    const used = new Set(this.#mapped.values());
+    const used = new Set(this.#remappedFingerprints.values());
     let next = 1n;
     while (used.has(next)) next++;
-    this.#mapped.set(labelText, next);
+    this.#remappedFingerprints.set(labelText, next);
     return next;
   }
 }

@@ -63,8 +63,9 @@ export class LabelIndex<T extends { readonly labels: Labels }> {
   }
 
   /**
-   * Returns the matching items in insertion order, for memory locality. It looks up the most
-   * selective equality and tests the other matchers, unless all items satisfy them.
+   * Returns the matching items in insertion order, for memory locality. The `=` matcher with the
+   * fewest postings supplies the candidates, and the other matchers filter them. A matcher known to
+   * match every item is skipped.
    */
   select(matchers: readonly Matcher[]): Iterable<T> {
     const { items, rest } = this.#findCandidates(matchers.map(compileMatcher));

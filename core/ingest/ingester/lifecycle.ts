@@ -87,7 +87,10 @@ export class IngesterLifecycle {
     ]);
   }
 
-  /** Flushes everything. After `waitMs` it returns the progress and continues in the background. */
+  /**
+   * Flushes everything. Returns "done" if that finishes within `waitMs`. Otherwise it returns the
+   * progress so far, and the flush continues in the background.
+   */
   async flush(waitMs: number): Promise<FlushProgress | "done"> {
     const done = new AbortController();
     const flushed = this.flusher.flush().finally(() => done.abort());

@@ -60,7 +60,11 @@ export interface AppendedBatch {
   readonly filled: number;
 }
 
-/** State across the slices of one stream, which share one error and count as one push. */
+/**
+ * State shared by all slices of the stream being appended. Their rejections form one error.
+ * `isCounted` is set once the push has been added to the stream's rate, which must happen only
+ * once.
+ */
 interface CurrentStream {
   readonly pushed: PushStream;
   pushRate?: PushRateDecision;
@@ -236,17 +240,20 @@ export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlic
   yield batch;
 }
 
-/** Takes rows from `first` until their weight reaches `weightMax`. */
+/**
+ * Takes rows from `first` until their weight reaches the limit. Returns the exclusive end row and
+ * the weight taken.
+ */
 function findSliceEnd(
   rows: Block,
   first: number,
-  weightMax: number,
+  maxWeight: number,
 ): { end: number; weight: number } {
   const { starts, ends } = rows;
   const firsts = rows.metadata?.firsts;
   let end = first;
   let weight = 0;
-  for (; end < rows.rows && weight < weightMax; end++) {
+  for (; end < rows.rows && weight < maxWeight; end++) {
     weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES_PER_WEIGHT) | 0);
     if (firsts !== undefined) weight += firsts[end + 1]! - firsts[end]!;
   }

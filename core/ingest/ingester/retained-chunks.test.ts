@@ -38,7 +38,7 @@ const END = EPOCH + 60n * SECOND;
 const IDLE_MS = 1000;
 
 async function setup() {
-  // The second call drops the spare buffers of earlier tests.
+  // Drop the pooled buffers of earlier tests. This takes two calls.
   releaseIdleBuffers();
   releaseIdleBuffers();
   const clock = new SimClock(EPOCH + 600n * SECOND);

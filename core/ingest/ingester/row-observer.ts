@@ -28,7 +28,7 @@ interface ObservedBatch {
   readonly groups: readonly Pick<EntriesToLog, "rows" | "selection">[];
 }
 
-/** Rows between two checks of the time slice. */
+/** The number of rows passed to the observer before checking whether to yield to the event loop. */
 const ROWS_PER_SLICE = 4096;
 
 export async function observeAll(

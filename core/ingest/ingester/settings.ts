@@ -1,6 +1,6 @@
 /**
  * The settings of the `ingester` configuration block, in milliseconds and bytes. The defaults match
- * Loki 2.9.1.
+ * Loki 2.9.1. "lokits only" marks settings that Loki does not have.
  */
 import type { EncodingName } from "../../ports/codecs.ts";
 
@@ -40,6 +40,7 @@ export interface IngesterSettings {
 
 export interface WalSettings {
   readonly enabled: boolean;
+  /** The interval between checkpoints. The name follows Loki's `checkpoint_duration`. */
   readonly checkpointDurationMs: number;
   readonly flushOnShutdown: boolean;
   readonly replayMemoryCeiling: number;

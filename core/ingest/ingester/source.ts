@@ -42,7 +42,8 @@ export class IngesterSource implements LogSource {
     const found: StreamSpans[] = [];
     const { clock } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
-    // A chunk released during a yield is in the store, which is queried afterwards.
+    // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
+    // in the store, which is queried afterwards.
     for (const stream of [...this.#findMatchingStreams(select)]) {
       const pause = pacer.step();
       if (pause !== undefined) await pause;
@@ -218,8 +219,9 @@ function streamOverlaps(stream: Stream, select: Select, innerRange: InnerRange):
 }
 
 /**
- * Whether a chunk overlaps the range at millisecond precision, like the index. Grafana requests the
- * labels of a line with its timestamp truncated to milliseconds.
+ * Whether a chunk overlaps the range at millisecond precision, like the index. Nanoseconds would be
+ * too strict: Grafana truncates a line's timestamp to milliseconds when it requests that line's
+ * labels.
  */
 function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): boolean {
   if (builder.rows === 0) return false;
@@ -227,6 +229,7 @@ function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): bo
   return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);
 }
 
+/** Whether a chunk overlaps [from, through), in nanoseconds. */
 function chunkOverlaps({ builder }: MemChunk, { from, through }: Select): boolean {
   if (builder.rows === 0) return false;
   const { minTime, maxTime } = builder.bounds();

@@ -36,6 +36,10 @@ export function indexedSize(bytes: number): number {
   return bytes < SMALL_BYTES ? bytes : roundToKb(bytes) * 1024;
 }
 
+/**
+ * Computes the summary. A stream without rows gets infinite bounds, so that it never lies within a
+ * range.
+ */
 function summarize(stream: Stream): StreamSummary {
   let chunks = 0;
   let entries = 0;

@@ -35,9 +35,13 @@ export class Stream implements StreamId {
   readonly labels: Labels;
   readonly labelText: string;
   readonly fingerprint: bigint;
+  /** A slot in which `StreamNumbering` caches this stream's number; 0 if unassigned. */
   cachedNumber = 0;
   readonly chunks: MemChunk[] = [];
-  /** The latest chunk for late lines of each day. These are also in `chunks`. */
+  /**
+   * For each day since the Unix epoch, the latest chunk of late lines: those more than half the
+   * maximum chunk age older than the stream's newest. These chunks are also in `chunks`.
+   */
   lateChunks: Map<number, MemChunk> | undefined;
   /** A cache that must be cleared whenever the chunks change. */
   summary: StreamSummary | undefined;
@@ -53,11 +57,15 @@ export class Stream implements StreamId {
    * checkpoints omit it.
    */
   #lastPairs: readonly string[] | undefined;
-  /** Every push writes the stream's series record until one such write is confirmed. */
+  /**
+   * True until the WAL has confirmed a series record, which declares the stream's labels. Until
+   * then, every push writes one.
+   */
   needsSeriesRecord = false;
   /**
-   * The last entry's counter while its WAL write is unconfirmed. A duplicate of that entry must be
-   * logged too, since it may be acknowledged while the first write fails.
+   * The last entry's counter while its WAL write is unconfirmed. In that time a duplicate must also
+   * be written to the WAL. If it were dropped and acknowledged, a failure of the first write would
+   * lose the line.
    */
   unloggedCounter: number | undefined;
   /** The stream's rate limiter, created by the first push to which a limit applies. */
@@ -98,13 +106,17 @@ export class Stream implements StreamId {
     // Returning false is safe, since the chunk also detects duplicates.
     if (this.unloggedCounter !== undefined || pairs === undefined) return false;
     if (rows.times[row] !== this.lastTime) return false;
-    const last = { text: lastLine, starts: START, ends: Uint32Array.of(lastLine.length) };
+    const last = {
+      text: lastLine,
+      starts: SINGLE_LINE_STARTS,
+      ends: Uint32Array.of(lastLine.length),
+    };
     if (!sameLine(last, 0, rows, row)) return false;
     return samePairs(pairsFromStrings(pairs), getRowPairs(rows.metadata, row));
   }
 }
 
-const START = Uint32Array.of(0);
+const SINGLE_LINE_STARTS = Uint32Array.of(0);
 
 const NO_PAIRS: readonly string[] = [];
 

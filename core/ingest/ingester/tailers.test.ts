@@ -1,4 +1,7 @@
-/** Tests the buffering of lines for live tail subscribers that read too slowly. */
+/**
+ * Tests the buffering of lines for live tail subscribers that read too slowly. `dropped` lists the
+ * dropped entries up to a limit, and `droppedMore` counts those beyond it.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";

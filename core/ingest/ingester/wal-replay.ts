@@ -27,7 +27,7 @@ import type { MemChunk, Stream } from "./stream.ts";
 /** The replayed bytes between memory checks. */
 const MEMORY_CHECK_BYTES = 8 << 20;
 
-export interface Recovered {
+export interface RecoveryCounts {
   readonly entries: number;
   /**
    * The number of entry groups (one stream's rows in a WAL record) that the checkpoint already
@@ -56,7 +56,7 @@ interface RecoveryDeps {
 /** Applies WAL records to the ingester's in-memory streams. */
 export class Recovery {
   readonly #deps: RecoveryDeps;
-  readonly #refs = new Map<Tenant, Map<bigint, Stream>>();
+  readonly #streamsByRef = new Map<Tenant, Map<bigint, Stream>>();
   readonly #seenSeries = new Set<Stream>();
   #entries = 0;
   #duplicateGroups = 0;
@@ -83,7 +83,7 @@ export class Recovery {
     if (this.#bytesSinceCheck > MEMORY_CHECK_BYTES) return this.#flushIfNearCeiling();
   }
 
-  done(): Recovered {
+  done(): RecoveryCounts {
     return { entries: this.#entries, known: this.#duplicateGroups, unknown: this.#orphanedGroups };
   }
 
@@ -135,7 +135,7 @@ export class Recovery {
 
   #replayEntries({ tenant, groups }: EntriesRecord): void {
     const instance = this.#deps.instances.getOrCreate(requireTenant(tenant));
-    const refs = this.#refs.get(instance.tenant);
+    const refs = this.#streamsByRef.get(instance.tenant);
     for (const { ref, counter, rows } of groups) {
       const stream = refs?.get(ref);
       if (stream === undefined) {
@@ -165,8 +165,8 @@ export class Recovery {
     if (labels.length === 0) throw new Corrupt(`stream ${ref} of tenant ${tenantId} has no labels`);
     const instance = this.#deps.instances.getOrCreate(requireTenant(tenantId));
     const stream = instance.restore(labels, ref);
-    let refs = this.#refs.get(instance.tenant);
-    if (refs === undefined) this.#refs.set(instance.tenant, (refs = new Map()));
+    let refs = this.#streamsByRef.get(instance.tenant);
+    if (refs === undefined) this.#streamsByRef.set(instance.tenant, (refs = new Map()));
     refs.set(ref, stream);
     return stream;
   }

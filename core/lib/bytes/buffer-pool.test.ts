@@ -16,8 +16,8 @@ import { bytesEqual } from "./equal.ts";
 
 const SIZE = 300_000;
 /**
- * The pool's limit is raised after a lease ends. This many returned buffers restore the normal
- * limit.
+ * The pool's limit is raised after a lease ends. Returning this many buffers restores the normal
+ * limit of 6 MiB.
  */
 const MANY_RETURNS = 2000;
 

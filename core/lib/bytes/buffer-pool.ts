@@ -41,7 +41,8 @@ const sharedPool = new FreeList({
 const refCounts = new WeakMap<ArrayBufferLike, number>();
 
 /**
- * Returns at least `size` bytes of stale content. Expose only the part that has been overwritten.
+ * Returns a buffer of at least `size` bytes. It may hold old data, so expose only the part that has
+ * been overwritten.
  */
 export function takeBuffer(size: number): Uint8Array {
   if (size < MIN_SIZE || size > MAX_SIZE) return new Uint8Array(size);

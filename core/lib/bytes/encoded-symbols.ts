@@ -8,7 +8,10 @@ export class EncodedSymbols {
   readonly #symbols: readonly string[];
   /** The length-prefixed symbols. The first is "", which is used for an index past the table. */
   readonly #encoded = new ByteWriter(64);
-  /** The start and end offset of each symbol. An end of 0 means that it is not encoded yet. */
+  /**
+   * The [start, end) offsets in `#encoded`: first of "", then of each symbol. An end of 0 means
+   * that the symbol is not encoded yet.
+   */
   readonly #bounds: number[];
 
   constructor(symbols: readonly string[]) {

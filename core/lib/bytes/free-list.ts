@@ -1,5 +1,5 @@
 /**
- * A free list of buffers of one kind, matched by approximate size. buffer-pool.ts tracks those in
+ * Keeps unused buffers for reuse, matched by approximate size. buffer-pool.ts tracks the buffers in
  * use.
  */
 import { release } from "./release.ts";
@@ -60,8 +60,8 @@ export class FreeList {
     this.#shrink(0);
   }
 
-  #shrink(bytesMax: number): void {
-    while (this.#bytes > bytesMax) release(new Uint8Array(this.#remove(0)));
+  #shrink(maxBytes: number): void {
+    while (this.#bytes > maxBytes) release(new Uint8Array(this.#remove(0)));
   }
 
   #remove(at: number): ArrayBufferLike {

@@ -8,8 +8,8 @@
 export const MAX_WASTED_COMPARISONS = 8;
 
 /**
- * Returns the offset of the first `needle` in text[from, end), or -1. Text bytes are mapped through
- * `fold`.
+ * Returns the offset of the first `needle` in text[from, end), or -1. `fold` is a table that maps
+ * each byte of the text before it is compared, for example to lower case.
  */
 export function findLinear(
   text: Uint8Array | Uint16Array,

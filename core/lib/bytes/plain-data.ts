@@ -11,6 +11,7 @@ import { ByteCursor } from "./cursor.ts";
 import { fromUtf8, utf8 } from "./text.ts";
 import { ByteWriter } from "./writer.ts";
 
+/** The supported typed arrays, which this file calls columns. */
 const COLUMNS = { Uint8Array, Int32Array, Uint32Array, Float64Array } as const;
 
 export function encodePlain(value: unknown): Uint8Array {

@@ -11,6 +11,7 @@ const MAX_SIZE = 80;
 export class TextCache {
   readonly #texts: string[] = new Array(SLOTS).fill("");
 
+  /** Decodes bytes[start, end) as UTF-8. Only ASCII strings are served from the cache. */
   read(bytes: Uint8Array, start: number, end: number): string {
     const size = end - start;
     if (size === 0) return "";

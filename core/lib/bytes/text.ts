@@ -85,7 +85,7 @@ export function compareText(a: string, b: string): number {
     const x = a.charCodeAt(index);
     const y = b.charCodeAt(index);
     if (x !== y) {
-      // Surrogates stand for code points above all other units.
+      // A surrogate is part of a code point above U+FFFF, so it sorts after any other code unit.
       const xIsSurrogate = (x & 0xf800) === 0xd800 ? 1 : 0;
       const yIsSurrogate = (y & 0xf800) === 0xd800 ? 1 : 0;
       return xIsSurrogate !== yIsSurrogate ? xIsSurrogate - yIsSurrogate : x - y;

@@ -32,7 +32,9 @@ export function writeVarint64(
   return at;
 }
 
-/** Returns the number of bytes that `writeUvarint` writes for the value. */
+/**
+ * Returns the number of bytes that `writeUvarint` writes: ceil(significant bits / 7), at least 1.
+ */
 export function uvarintSize(value: number): number {
   return ((38 - Math.clz32(value | 1)) / 7) | 0;
 }

@@ -10,6 +10,7 @@ interface Int64 {
   low: number;
 }
 
+/** The five primes of the specification. */
 const P1 = int64(0x9e3779b1, 0x85ebca87);
 const P2 = int64(0xc2b2ae3d, 0x27d4eb4f);
 const P3 = int64(0x165667b1, 0x9e3779f9);

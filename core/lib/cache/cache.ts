@@ -132,9 +132,10 @@ export class CacheRegion<T> {
   }
 
   /**
-   * Loads and caches a value that `get` has missed. Concurrent callers share one load, which must
-   * reject when the `signal` of its caller aborts; the next caller then takes over. This avoids an
-   * AbortController per load. Failures and undefined results are not cached.
+   * Loads and caches a value that `get` has missed. Failures and undefined results are not cached.
+   *
+   * Concurrent callers share the first caller's load. `loader` must reject when `signal` aborts,
+   * and the next waiting caller then runs its own loader. This avoids an AbortController per load.
    */
   async load(
     key: string,

@@ -4,6 +4,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { type CacheRegion, MemoryCache } from "./cache.ts";
 
 export interface EmbeddedCacheOptions {
+  /** The cache whose byte budget this one shares. Without it, only `bytesMax` limits the size. */
   readonly memory?: MemoryCache;
   readonly bytesMax: number;
   /** How long a value stays valid. 0 means no expiry. */

@@ -37,7 +37,7 @@ test("compressing with zstd is rejected", () => {
   assert.throws(() => portableCodecs.compress(ENCODINGS.zstd, new Uint8Array(1)), Unavailable);
 });
 
-/** A chunk's symbol table, followed by the bytes that Loki compressed it to in each encoding. */
+/** A chunk's symbol table. RECORDED has the bytes that Loki compressed it to in each encoding. */
 const SYMBOLS = "\x07traceID\x03abc\x04user\x03bob";
 const RECORDED = {
   zstd: "28b52ffd0400a90000077472616365494403616263047573657203626f62c2c4f3c9",
@@ -81,6 +81,7 @@ test("zstd input is rejected when truncated, damaged or over the limit", () => {
   expectCorrupt(bomb, 1 << 20);
 });
 
+/** The offset of the window size in the header of a zstd frame. */
 const WINDOW_BYTE = 5;
 
 test("concatenated and skippable zstd frames are read", () => {

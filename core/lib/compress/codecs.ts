@@ -18,7 +18,10 @@ import { zstdDecode } from "./zstd.ts";
 export interface Codec {
   /** `hard` requests a higher, slower compression level. */
   compress(bytes: Uint8Array, hard: boolean): Uint8Array | Promise<Uint8Array>;
-  /** The input is never empty. `sizeHint` estimates the output size. */
+  /**
+   * The input is never empty. `sizeMax` limits the output size in bytes, and `sizeHint` estimates
+   * it.
+   */
   decompress(
     bytes: Uint8Array,
     sizeMax: number,
@@ -84,11 +87,11 @@ function lz4(blockId: Lz4BlockId): Codec {
 function webStream(format: "gzip" | "deflate-raw"): Codec {
   return {
     compress: (bytes) => deflate(format, bytes),
-    decompress: (bytes, sizeMax) => inflate(format, bytes, sizeMax),
+    decompress: (bytes, maxSize) => inflate(format, bytes, maxSize),
   };
 }
 
-function checkSize(bytes: Uint8Array, sizeMax: number): Uint8Array {
-  if (bytes.length > sizeMax) throw new Corrupt(`${bytes.length} bytes stored, limit ${sizeMax}`);
+function checkSize(bytes: Uint8Array, maxSize: number): Uint8Array {
+  if (bytes.length > maxSize) throw new Corrupt(`${bytes.length} bytes stored, limit ${maxSize}`);
   return bytes;
 }

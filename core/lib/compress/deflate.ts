@@ -10,8 +10,8 @@ import { concatBytes } from "./concat.ts";
 export type DeflateFormat = "gzip" | "deflate-raw";
 
 /**
- * The header that Loki's gzip writer produces: Go's zero time, no level, unknown OS. Readers accept
- * any; using the same gives identical bytes whenever the deflate output is identical.
+ * The header that Loki's gzip writer produces: Go's zero time, no level, unknown OS. Any header
+ * would be readable. With this one, our output equals Loki's whenever the compressed data does.
  */
 const GZIP_HEADER = Uint8Array.of(0x1f, 0x8b, 0x08, 0, 0, 0x09, 0x6e, 0x88, 0, 0xff);
 
@@ -28,7 +28,11 @@ export function withLokiHeader(member: Uint8Array): Uint8Array {
 }
 
 export async function deflate(format: DeflateFormat, bytes: Uint8Array): Promise<Uint8Array> {
-  const compressed = await collect(new CompressionStream(format), bytes, Number.POSITIVE_INFINITY);
+  const compressed = await runTransform(
+    new CompressionStream(format),
+    bytes,
+    Number.POSITIVE_INFINITY,
+  );
   return format === "gzip" ? withLokiHeader(compressed) : compressed;
 }
 
@@ -63,7 +67,7 @@ export async function inflate(
   maxSize: number,
 ): Promise<Uint8Array> {
   try {
-    return await collect(new DecompressionStream(format), bytes, maxSize);
+    return await runTransform(new DecompressionStream(format), bytes, maxSize);
   } catch (error) {
     if (error instanceof Corrupt) throw error;
     throw new Corrupt(`${format} data of ${bytes.length} bytes is damaged`, { cause: error });
@@ -100,7 +104,7 @@ export async function* gunzipStream(
 
 type Transform = ReadableWritablePair<Uint8Array, BufferSource>;
 
-async function collect(transform: Transform, bytes: Uint8Array, maxSize: number) {
+async function runTransform(transform: Transform, bytes: Uint8Array, maxSize: number) {
   const feeding = feed(transform.writable.getWriter(), bytes);
   // The reader sees the same failure. This prevents an unhandled rejection.
   feeding.catch(() => {});

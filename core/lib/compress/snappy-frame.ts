@@ -25,7 +25,7 @@ import { readBlockSize } from "./snappy-size.ts";
 const IDENTIFIER = Uint8Array.of(0xff, 6, 0, 0, 0x73, 0x4e, 0x61, 0x50, 0x70, 0x59);
 const HEADER_SIZE = 4;
 const CRC_SIZE = 4;
-/** Header, crc and declared size of a frame. */
+/** The bytes of a frame's header, CRC and declared size, which is a varint of up to 5 bytes. */
 const FRAME_OVERHEAD = HEADER_SIZE + CRC_SIZE + 5;
 const COMPRESSED = 0x00;
 const UNCOMPRESSED = 0x01;
@@ -81,7 +81,7 @@ export function snappyUnframe(bytes: Uint8Array, maxSize: number): Uint8Array {
 }
 
 interface Frame {
-  /** The offsets of the payload in the stream. */
+  /** The payload is at [start, end) in the stream. */
   readonly start: number;
   readonly end: number;
   /** Whether the payload is uncompressed. */

@@ -62,17 +62,20 @@ function installTags(memory: Uint8Array): void {
   }
 }
 
-const HASH_TABLE = TAGS_END;
+const HASH_TABLE_OFFSET = TAGS_END;
 const MAX_HASH_BITS = 14;
 const MIN_HASH_BITS = 8;
-const PAGE = 65_536;
+const PAGE_SIZE = 65_536;
 
 /** The offset in the kernel's memory to which input is copied. */
-export const INPUT_OFFSET = HASH_TABLE + 2 * (1 << MAX_HASH_BITS);
+export const INPUT_OFFSET = HASH_TABLE_OFFSET + 2 * (1 << MAX_HASH_BITS);
 /** Bytes to leave free after input and after output. */
 export const SLOP = 64;
 
-/** Below this an element could be read or compared past the end of the input. */
+/**
+ * Shorter inputs are encoded as one literal, because the search for matches could read past their
+ * end.
+ */
 const MIN_ENCODE_SIZE = 16;
 
 /** The limit on the kernel's memory, which never shrinks. */
@@ -106,12 +109,12 @@ function instantiate(): SnappyKernel | undefined {
   installTags(bytes);
   return {
     decode: (at, end, out, outEnd) => decode(at, end, out, outEnd) === outEnd,
-    encode: (at, end, out) => encode(at, end, out, HASH_TABLE, hashBits(end - at)),
+    encode: (at, end, out) => encode(at, end, out, HASH_TABLE_OFFSET, hashBits(end - at)),
     crc32c: (at, end) => crc32c(at, end, 0) >>> 0,
     reserve: (size) => {
       const missing = INPUT_OFFSET + size - bytes.length;
       if (missing > 0) {
-        memory.grow(Math.ceil(missing / PAGE));
+        memory.grow(Math.ceil(missing / PAGE_SIZE));
         bytes = new Uint8Array(memory.buffer);
       }
       return bytes;

@@ -1,8 +1,7 @@
 /**
- * Snappy blocks without WebAssembly, for edge workers and for blocks too large for the kernel. It
- * uses snappyjs, which is also the reference for testing the kernel. snappyjs trusts its input
- * (reads past the end give zeros, and the output may fall short), so the elements are validated
- * first.
+ * Encodes and decodes Snappy blocks with snappyjs. This is the fallback for edge workers, and for
+ * blocks too large for the WebAssembly codec. Blocks are validated before decoding, because
+ * snappyjs trusts its input: it reads zeros past the end, and may produce too few bytes.
  */
 import { compress, uncompress } from "snappyjs";
 import { Corrupt } from "../../model/errors.ts";

@@ -11,7 +11,7 @@ export class AsyncQueue<T> implements AsyncIterable<T> {
     this.#wake?.();
   }
 
-  /** Values that are already queued are still delivered. */
+  /** Ends the iteration once the queued values have been delivered. */
   end(): void {
     this.#ended = true;
     this.#wake?.();

@@ -1,4 +1,7 @@
-/** Tests how `forEachConcurrent` handles an input iterator that throws. */
+/**
+ * Tests how `forEachConcurrent` handles an input iterator that throws. The `width` option is the
+ * concurrency limit.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settle } from "../../sim/clock.ts";

@@ -1,4 +1,10 @@
-/** Tests how concurrent tasks reserve memory from a shared budget. */
+/**
+ * Tests how concurrent tasks reserve memory from a shared budget. `share()` creates a task's
+ * reservation, `isFirst` gives it priority, and `hold()` grows it.
+ *
+ * In these 64 MB pools, a reservation of up to 2 MB is small. Large ones may fill the pool only up
+ * to 56 MB.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryExhausted } from "../../model/errors.ts";

@@ -79,7 +79,7 @@ export class MemoryReservation {
     this.#onClose = onClose;
   }
 
-  /** The peak number of bytes requested. */
+  /** The largest size requested so far, even if it was denied, rounded up to STEP bytes. */
   get peak(): number {
     return this.#peak;
   }

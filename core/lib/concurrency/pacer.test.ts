@@ -1,4 +1,4 @@
-/** Tests when a Pacer makes long-running work yield to the event loop. */
+/** Tests when a Pacer makes long-running work yield to the event loop. A time slice is 4 ms. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Clock } from "../../ports/clock.ts";

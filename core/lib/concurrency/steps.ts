@@ -22,7 +22,7 @@ export function runStepsSync<T>(steps: Steps<T>): T {
   }
 }
 
-/** Short work completes without yielding. */
+/** Runs the steps, and yields to the event loop whenever the pacer's time slice is over. */
 export async function runStepsPaced<T>(steps: Steps<T>, pacer: Pacer): Promise<T> {
   for (;;) {
     const step = steps.next();

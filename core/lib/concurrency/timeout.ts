@@ -13,8 +13,9 @@ export interface Timeout {
 }
 
 /**
- * Runs `work` with a signal that aborts on timeout or with the outer signal. The result then rejects
- * even if `work` ignores its signal: with the outer signal's reason, or with `createError()`.
+ * Runs `work` with a signal that aborts on timeout or when `timeout.signal` aborts. In both cases
+ * the result rejects, even if `work` ignores its signal. The error is `createError()` on timeout,
+ * and the abort reason otherwise.
  */
 export async function withTimeout<T>(
   timeout: Timeout,

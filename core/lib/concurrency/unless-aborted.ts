@@ -1,7 +1,8 @@
 /**
- * Resolves to the promise's value, or to undefined if the signal aborts first. `Promise.race` with
- * a long-lived promise would retain every value, such as all messages of a stream that stays open
- * for weeks.
+ * Resolves to the promise's value, or to undefined if the signal aborts first.
+ *
+ * `Promise.race` against a long-lived abort promise would leak, because that promise retains the
+ * result of every race. A stream that stays open for weeks would keep all its messages.
  */
 export function unlessAborted<T>(signal: AbortSignal, promise: Promise<T>): Promise<T | undefined> {
   return new Promise((resolve, reject) => {

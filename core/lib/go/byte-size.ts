@@ -48,17 +48,17 @@ function split(text: string): { digits: string; unit: string } {
   };
 }
 
-/** Formats like a label filter: `9B`, `1.5kB`, `123kB`, with one decimal below ten. */
+/** Formats a size as it appears in a printed label filter: `9B`, `1.5kB`, `123kB`. */
 export function printByteSize(bytes: number): string {
   return print(bytes, 1000, DECIMAL_UNITS, "");
 }
 
-/** Formats like logcli's statistics: `9 B`, `1.5 kB`. */
+/** Formats a size as it appears in logcli's statistics: `9 B`, `1.5 kB`. */
 export function printSpacedByteSize(bytes: number): string {
   return print(bytes, 1000, DECIMAL_UNITS, " ");
 }
 
-/** Formats like limit errors: `9 B`, `2.0 GiB`. */
+/** Formats a size as it appears in errors about limits: `9 B`, `2.0 GiB`. */
 export function printBinarySize(bytes: number): string {
   return print(bytes, 1024, BINARY_UNITS, " ");
 }

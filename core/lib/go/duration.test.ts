@@ -15,8 +15,8 @@ import {
 } from "./duration.ts";
 import { GoError } from "./go-error.ts";
 
-const MINUTE = 60_000_000_000n;
-const HOUR = 60n * MINUTE;
+const MINUTE_NS = 60_000_000_000n;
+const HOUR_NS = 60n * MINUTE_NS;
 
 test("parseGoDuration() accepts the same syntax as Go", () => {
   const check = (text: string, ns: bigint) => assert.equal(parseGoDuration(text), ns, text);
@@ -24,17 +24,17 @@ test("parseGoDuration() accepts the same syntax as Go", () => {
   check("+0", 0n);
   check("5s", 5_000_000_000n);
   check("-5s", -5_000_000_000n);
-  check("1h2m", HOUR + 2n * MINUTE);
-  check("1.5h", HOUR + 30n * MINUTE);
+  check("1h2m", HOUR_NS + 2n * MINUTE_NS);
+  check("1.5h", HOUR_NS + 30n * MINUTE_NS);
   check("1s30ms", 1_030_000_000n);
-  check("30s5m", 5n * MINUTE + 30_000_000_000n);
+  check("30s5m", 5n * MINUTE_NS + 30_000_000_000n);
   check("1ns", 1n);
   check("1us", 1000n);
   check("1µs", 1000n);
   check("1μs", 1000n);
   check(".5s", 500_000_000n);
   check("1.s", 1_000_000_000n);
-  check("0.3333333333333333333h", 20n * MINUTE);
+  check("0.3333333333333333333h", 20n * MINUTE_NS);
   check("9223372036854775807ns", 2n ** 63n - 1n);
   check("-9223372036854775808ns", -(2n ** 63n));
   check("0.9223372036854775807h", 3320413933267n);
@@ -67,9 +67,9 @@ test("printGoDuration() prints as Go does", () => {
   check(150_000_000n, "150ms");
   check(1_500_000_000n, "1.5s");
   check(90n * 1_000_000_000n, "1m30s");
-  check(HOUR, "1h0m0s");
-  check(-HOUR - 500_000_000n, "-1h0m0.5s");
-  check(800n * HOUR, "800h0m0s");
+  check(HOUR_NS, "1h0m0s");
+  check(-HOUR_NS - 500_000_000n, "-1h0m0.5s");
+  check(800n * HOUR_NS, "800h0m0s");
   check(-(2n ** 63n), "-2562047h47m16.854775808s");
 });
 
@@ -110,11 +110,11 @@ test("goDurationSeconds() agrees with parseGoDuration()", () => {
 test("parsePromDuration() reads days, weeks and years", () => {
   const check = (text: string, ns: bigint) => assert.equal(parsePromDuration(text), ns, text);
   check("0", 0n);
-  check("5m", 5n * MINUTE);
-  check("1d12h", 36n * HOUR);
+  check("5m", 5n * MINUTE_NS);
+  check("1d12h", 36n * HOUR_NS);
   check("1500ms", 1_500_000_000n);
-  check("1y2w3d", 382n * 24n * HOUR);
-  check("1w", 168n * HOUR);
+  check("1y2w3d", 382n * 24n * HOUR_NS);
+  check("1w", 168n * HOUR_NS);
 });
 
 test("parsePromDuration() rejects invalid input with Prometheus's messages", () => {
@@ -134,12 +134,12 @@ test("parsePromDuration() rejects invalid input with Prometheus's messages", () 
 test("printPromDuration() uses years and weeks only for exact multiples", () => {
   const check = (ns: bigint, text: string) => assert.equal(printPromDuration(ns), text);
   check(0n, "0s");
-  check(90n * MINUTE, "1h30m");
-  check(36n * HOUR, "1d12h");
-  check(382n * 24n * HOUR, "382d");
-  check(14n * 24n * HOUR, "2w");
-  check(365n * 24n * HOUR, "1y");
-  check(721n * HOUR, "30d1h");
+  check(90n * MINUTE_NS, "1h30m");
+  check(36n * HOUR_NS, "1d12h");
+  check(382n * 24n * HOUR_NS, "382d");
+  check(14n * 24n * HOUR_NS, "2w");
+  check(365n * 24n * HOUR_NS, "1y");
+  check(721n * HOUR_NS, "30d1h");
   check(1_500_000_000n, "1s500ms");
   check(999_999n, "0s");
 });

@@ -113,7 +113,10 @@ function scan(text: string): bigint | string {
   return sum > MAX_NS ? invalid() : sum;
 }
 
-/** To match Go to the nanosecond, uses the digits that fit in 63 bits and multiplies as doubles. */
+/**
+ * Converts the digits after the decimal point to nanoseconds. To match Go exactly, it uses only the
+ * digits that fit in 63 bits, and multiplies as doubles.
+ */
 function parseFraction(digits: string, unit: number): bigint {
   let value = 0n;
   let scale = 1;

@@ -7,6 +7,7 @@ export function formatBinaryFloat(value: number): string {
   return `${mantissa}p${formatSigned(exponent, 1)}`;
 }
 
+/** A double's fraction has 52 bits, which are 13 hex digits. */
 const FRACTION_BITS = 52n;
 
 /** Formats as `0x1.8p+00`. `alternate` is the `#` flag, which pads with zeros. */

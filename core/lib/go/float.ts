@@ -58,7 +58,10 @@ function formatSpecial(value: number, zeroHasDigits = false): string | undefined
   return value > 0 ? "+Inf" : "-Inf";
 }
 
-/** The pattern is unambiguous, because `\d+\.?\d*` backtracks quadratically on a failed match. */
+/**
+ * Matches a decimal number. The simpler `\d+\.?\d*` would backtrack quadratically on a failed
+ * match.
+ */
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/;
 const HEX = /^([+-]?)0[xX]([\da-fA-F]*)(?:\.([\da-fA-F]*))?[pP]([+-]?\d+)$/;
 /** The number of hex digits that are converted, about ten times the precision of a double. */
@@ -116,8 +119,8 @@ function readHex(text: string): number | undefined {
   if (whole === "" && fraction === "") return undefined;
   const digits = `${whole}${fraction}`.replace(/^0+/, "");
   if (digits === "") return sign === "-" ? -0 : 0;
-  // Further digits affect rounding only by being non-zero, and would make the power of five too
-  // slow.
+  // Too many digits would make the BigInt arithmetic below slow. For rounding it only matters
+  // whether any dropped digit is non-zero, so one extra digit records that.
   const kept = digits.slice(0, MAX_HEX_DIGITS);
   const rest = digits.length - kept.length;
   const hasNonZeroTail = rest > 0 && /[^0]/.test(digits.slice(kept.length));

@@ -4,8 +4,9 @@
  */
 import type { Labels } from "../../model/labels.ts";
 
+/** Matches text that no variant escapes. */
 const PLAIN = /^[\w./:@ -]*$/;
-const MAX_PLAIN = 64;
+const MAX_PLAIN_LENGTH = 64;
 const HTML = /[<>&\u2028\u2029]/;
 const HTML_ALL = /[<>&\u2028\u2029]/g;
 const SEPARATORS = /[\u2028\u2029]/g;
@@ -41,7 +42,7 @@ const SHORT_ESCAPES: Readonly<Record<string, string>> = {
 };
 
 function isPlain(text: string): boolean {
-  return text.length <= MAX_PLAIN && PLAIN.test(text);
+  return text.length <= MAX_PLAIN_LENGTH && PLAIN.test(text);
 }
 
 function escapeUnit(char: string): string {

@@ -56,7 +56,10 @@ function skipText(value: string, text: string): string | undefined {
 
 type NumberField = "year" | "month" | "day" | "yearDay" | "hour" | "minute" | "second";
 
-/** The numeric layout elements: pattern, field, minimum and maximum. */
+/**
+ * The numeric layout elements: pattern, field, and inclusive minimum and maximum. Any day is
+ * accepted here, because `resolveDate` validates it once the month and year are known.
+ */
 const NUMERIC_ELEMENTS: Readonly<Record<string, readonly [RegExp, NumberField, number, number]>> = {
   "2006": [/^\d{4}/, "year", 0, 9999],
   "01": [/^\d\d/, "month", 1, 12],
@@ -202,8 +205,6 @@ function readZoneName(value: string, fields: Fields): string | undefined {
   return value.slice(match[0].length);
 }
 
-// Resolves the parsed fields of a time to a timestamp, as Go does.
-
 interface ZonedTime {
   /** Unix nanoseconds. */
   readonly ns: bigint;
@@ -211,7 +212,9 @@ interface ZonedTime {
   readonly zone: Zone;
 }
 
-/** The fields that have been parsed so far. */
+/**
+ * The fields that have been parsed so far. `month`, `day` and `yearDay` are -1 until they are read.
+ */
 interface Fields {
   year: number;
   month: number;

@@ -97,7 +97,9 @@ class DatabaseZone implements Zone {
   }
 }
 
-/** Each locale has only the abbreviations of its own region. */
+/**
+ * The locales in which to look for a zone's abbreviation. Each knows only those of its own region.
+ */
 const LOCALES = ["en-US", "en-GB", "en-AU", "en-IN", "en-ZA", "ja-JP"];
 
 function abbreviate(name: string, timeMs: number, seconds: number): string {

@@ -25,8 +25,8 @@ export function comparePrinted(a: Labels, b: Labels): number {
 const QUOTE = 0x22;
 
 /**
- * Compares two different values as if quoted. Returns 0 if the first difference may involve an
- * escape.
+ * Compares two different values as if they were quoted. A result of 0 means undecided: the first
+ * differing character may be printed as an escape.
  */
 function compareQuoted(a: string, b: string): number {
   const size = Math.min(a.length, b.length);
@@ -37,7 +37,10 @@ function compareQuoted(a: string, b: string): number {
   return left < 0 || right < 0 ? 0 : left - right;
 }
 
-/** Returns the character's code, the closing quote past the end, or -1 if it may be escaped. */
+/**
+ * Returns the code of the character printed for position `at`. At the end of the value, that is the
+ * closing quote. Returns -1 if the character may be escaped.
+ */
 function printedAt(value: string, at: number): number {
   if (at === value.length) return QUOTE;
   const code = value.charCodeAt(at);

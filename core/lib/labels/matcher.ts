@@ -50,8 +50,8 @@ const WORDS = /^[\w|-]*$/;
 const MAX_WORDS_CHARS = 1000;
 
 /**
- * Compiles a pattern for the whole value. It rejects `a)|(b`, which would be valid inside an
- * anchored group.
+ * Compiles a pattern that must match the whole value. A pattern with `)` is also parsed on its own,
+ * because the invalid `a)|(b` would become valid when wrapped in `^(?:…)$`.
  */
 function compileAnchored(pattern: string): Pick<Regex, "test"> {
   // Fast path: a list of words such as `shop|batch` is a set lookup. Building an automaton would

@@ -12,15 +12,15 @@ import type { Labels } from "../../model/labels.ts";
 import { labelsEqual } from "./labels.ts";
 
 /**
- * The table holds at least this many streams before a reset. Each retains a few hundred bytes of
- * labels.
+ * The table is reset before it exceeds this many streams, unless a single query needs more room.
+ * Each stream retains a few hundred bytes of labels.
  */
 export const MAX_INTERNED_STREAMS = 2 ** 18;
 /**
  * A fingerprint is normally a hash of the labels. After a hash collision, a source assigns a
  * "mapped" fingerprint up to this value instead, which may differ between sources.
  */
-const MAX_MAPPED = 2 ** 20;
+const MAX_MAPPED_FINGERPRINT = 2 ** 20;
 const TWO_POW_32 = 2 ** 32;
 const MIN_SLOTS = 2 ** 10;
 
@@ -45,8 +45,8 @@ export class StreamNumbering {
   }
 
   /**
-   * Ensures capacity for `size` more streams. Until the next call, numbers stay valid and below
-   * `count`.
+   * Makes room for `size` more streams, resetting the table if it would overflow. Numbers stay
+   * valid until the next call, and are always below `count`.
    */
   prepare(size: number): void {
     if (this.count + size <= Math.max(MAX_INTERNED_STREAMS, 2 * size)) return;
@@ -102,7 +102,7 @@ export class StreamNumbering {
  * Whether the fingerprint may be unrelated to the labels. Such a stream never caches its number.
  */
 export function hasMappedFingerprint({ fingerprint }: StreamId): boolean {
-  return Number(fingerprint) <= MAX_MAPPED;
+  return Number(fingerprint) <= MAX_MAPPED_FINGERPRINT;
 }
 
 /** Returns the high 32 bits of a fingerprint, or all of a small one. */

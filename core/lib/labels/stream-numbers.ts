@@ -95,8 +95,8 @@ function numbersByText(lists: StreamLists): Uint32Array[] {
 }
 
 /**
- * Numbers streams through the shared table. Unless `mapped` is set, it returns undefined if any
- * fingerprint was remapped after a collision.
+ * Numbers streams through the shared table. `mapped` says whether mapped fingerprints are allowed.
+ * If they are not and a stream has one, the result is undefined.
  */
 function numbersFromTable(
   lists: StreamLists,
@@ -104,7 +104,10 @@ function numbersFromTable(
 ): Uint32Array[] | undefined {
   const size = lists.reduce((sum, list) => sum + list.length, 0);
   NUMBERING.prepare(size);
-  /** By global number: the local number plus one, or 0 if not seen yet. */
+  /**
+   * Maps a stream's number in the shared table to its number in the result plus one. 0 means not
+   * seen yet.
+   */
   const localNumbers = new Uint32Array(NUMBERING.count + size);
   const results: Uint32Array[] = [];
   let count = 0;

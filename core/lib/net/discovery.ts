@@ -8,7 +8,10 @@
 import type { Logger } from "../../ports/logger.ts";
 import type { Resolver } from "../../ports/resolver.ts";
 
-/** Returns distinct `host:port` addresses. Rejects if resolution fails. */
+/**
+ * Resolves one entry to `host:port` addresses. Rejects if resolution fails, but skips a failing SRV
+ * target as long as another one resolves.
+ */
 export async function findMembers(
   entry: string,
   resolver: Resolver,

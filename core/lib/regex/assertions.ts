@@ -1,10 +1,16 @@
 /** Evaluates zero-width assertions such as `^`, `$` and `\b` at a position. */
 import { CONDITION } from "./program.ts";
 
-/** The kind of character before a position. */
+/**
+ * The kind of character before a position, or `begin` at the start of the text. The character after
+ * a position is classified with the same values.
+ */
 export const BEFORE = { begin: 0, newline: 1, word: 2, other: 3 } as const;
 
-/** The conditions that must distinguish word characters and newlines. */
+/**
+ * The CONDITION bits of the assertions that depend on a neighbouring character: word and line
+ * boundaries.
+ */
 export const LOOK_AROUND =
   CONDITION.wordBoundary | CONDITION.noWordBoundary | CONDITION.beginLine | CONDITION.endLine;
 

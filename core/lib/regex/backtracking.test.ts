@@ -47,7 +47,10 @@ test("estimateBacktrackingCost() bounds the steps from one start position", () =
   assert.ok(bounded > 500, `${bounded} patterns had a bound`);
 });
 
-/** Counts each node twice, for entering it and for backtracking. */
+/**
+ * Returns the pattern's size, the constant factor of the step bound. Each node counts twice, for
+ * entering it and for backtracking. A counted repetition has at most four copies in these patterns.
+ */
 function weightedSize(node: Node): number {
   const weight = node.kind === "literal" ? node.runes.length : node.kind === "repeat" ? 4 : 1;
   return 2 * weight + getChildren(node).reduce((sum, part) => sum + weightedSize(part), 0) * weight;

@@ -82,7 +82,8 @@ class CostAnalysis {
   }
 
   #visitOptional(sub: Node, next: FirstSet): FirstSet {
-    // RegExp does not let an optional part match the empty text, RE2 does.
+    // RE2 lets an optional part match the empty text, but RegExp does not. Report no bound, so that
+    // RegExp is not used.
     if (isNullable(sub)) this.isUnbounded = true;
     return this.#visitAlternatives([sub, EMPTY], next);
   }

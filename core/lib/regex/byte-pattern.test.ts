@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";
 import { utf8 } from "../bytes/text.ts";
-import { bytePattern } from "./byte-pattern.ts";
+import { compileBytePattern } from "./byte-pattern.ts";
 import { compileRegex } from "./regex.ts";
 
 const latin1 = (bytes: Uint8Array) =>
@@ -13,7 +13,7 @@ const latin1 = (bytes: Uint8Array) =>
 
 /** Searches the joined text and returns the lines with a hit. */
 function findCandidates(pattern: string, lines: readonly string[]): Set<string> {
-  const compiled = bytePattern(pattern);
+  const compiled = compileBytePattern(pattern);
   if (compiled === undefined) return new Set(lines);
   const text = latin1(utf8(lines.join("\n")));
   const regex = new RegExp(compiled.source, "gm");
@@ -79,12 +79,12 @@ test("a byte pattern finds each line that the pattern matches", () => {
 
 test("nullable or expensive patterns have no byte pattern", () => {
   for (const pattern of ["a*", "", "(a*)*b", "(a|ab)*(b|ba)*c"])
-    assert.equal(bytePattern(pattern), undefined, pattern);
-  assert.ok(bytePattern("user=[0-9]+ .* 50[03]")!.lineBytesMax > 100);
+    assert.equal(compileBytePattern(pattern), undefined, pattern);
+  assert.ok(compileBytePattern("user=[0-9]+ .* 50[03]")!.lineBytesMax > 100);
 });
 
 test("a pattern with several ambiguous loops is reduced to a part with at most one", () => {
-  assert.equal(bytePattern("a.*b.*timeout")?.source, "timeout");
-  assert.equal(bytePattern(".*refused|panic")?.source, "refused|panic");
-  assert.match(bytePattern(".*error.*timeout.*x")!.source, /^error\[[^\]]+\]\*timeout$/);
+  assert.equal(compileBytePattern("a.*b.*timeout")?.source, "timeout");
+  assert.equal(compileBytePattern(".*refused|panic")?.source, "refused|panic");
+  assert.match(compileBytePattern(".*error.*timeout.*x")!.source, /^error\[[^\]]+\]\*timeout$/);
 });

@@ -29,7 +29,7 @@ const MAX_LOOP_STEPS = 1 << 11;
 const MAX_CHOICES = 64;
 
 /** Returns undefined if the pattern has no required part that is cheap to search for. */
-export function bytePattern(pattern: string): BytePattern | undefined {
+export function compileBytePattern(pattern: string): BytePattern | undefined {
   const part = findCheapPart(parseRegex(pattern));
   if (part === undefined) return undefined;
   const steps = part.loops ? MAX_LOOP_STEPS : MAX_STEPS;

@@ -41,8 +41,8 @@ export class Dfa {
   /** For each rune set of the program, the rune classes that it accepts. */
   readonly #accepts: readonly ClassSet[];
   /**
-   * The lookbehind context that each class creates. An extra last class represents the end of the
-   * text.
+   * The BEFORE value of each class: newline, word character or other. An extra last class
+   * represents the end of the text.
    */
   readonly #contexts: Uint8Array;
   readonly #columns: number;
@@ -196,7 +196,7 @@ export class Dfa {
     const members: number[] = [];
     for (const pc of this.#closure.compute(from, 0)) {
       if (ops[pc] === OP.match) return undefined;
-      // A begin-of-text assertion cannot hold later.
+      // Drop a begin-of-text assertion after the first character, since it can no longer hold.
       const isPast =
         ops[pc] === OP.assert && args[pc] === CONDITION.beginText && before !== BEFORE.begin;
       if (!isPast) members.push(pc);

@@ -21,7 +21,7 @@ export function collapse(kind: "concat" | "alternate", subs: Node[]): Node {
 
 function factor(subs: Node[]): Node[] {
   if (subs.length < 2) return subs;
-  const merged = mergeChars(factorFirstParts(factorPrefixes(subs)));
+  const merged = mergeCharRuns(factorLeadingNodes(factorPrefixes(subs)));
   return merged.filter((sub, at) => sub.kind !== "empty" || merged[at + 1]?.kind !== "empty");
 }
 
@@ -50,18 +50,18 @@ function factorPrefixes(subs: readonly Node[]): Node[] {
 }
 
 /** Factors an equal first node out of each run of adjacent alternatives, as in `[ab]c|[ab]d`. */
-function factorFirstParts(subs: readonly Node[]): Node[] {
+function factorLeadingNodes(subs: readonly Node[]): Node[] {
   const out: Node[] = [];
   let start = 0;
   let first: Node | undefined;
   for (let at = 0; at <= subs.length; at++) {
-    const next = at < subs.length ? leadingPart(subs[at]!) : undefined;
+    const next = at < subs.length ? leadingNode(subs[at]!) : undefined;
     if (first !== undefined && next !== undefined && isFixed(first) && sameNode(first, next)) {
       continue;
     }
     if (at === start + 1) out.push(subs[start]!);
     else if (at > start) {
-      const suffixes = subs.slice(start, at).map(withoutFirst);
+      const suffixes = subs.slice(start, at).map(withoutLeadingNode);
       out.push({ kind: "concat", subs: [first!, collapse("alternate", suffixes)] });
     }
     start = at;
@@ -71,7 +71,7 @@ function factorFirstParts(subs: readonly Node[]): Node[] {
 }
 
 /** Runs of single characters become one class. */
-function mergeChars(subs: readonly Node[]): Node[] {
+function mergeCharRuns(subs: readonly Node[]): Node[] {
   const out: Node[] = [];
   for (let at = 0; at < subs.length; ) {
     const start = at;
@@ -147,7 +147,7 @@ function withoutPrefix(node: Node, size: number): Node {
   return runes.length === 0 ? EMPTY : { ...node, runes };
 }
 
-function leadingPart(node: Node): Node | undefined {
+function leadingNode(node: Node): Node | undefined {
   const first = node.kind === "concat" ? node.subs[0]! : node;
   return first.kind === "empty" ? undefined : first;
 }
@@ -161,7 +161,7 @@ function isFixed(node: Node): boolean {
   return isOneChar(node);
 }
 
-function withoutFirst(node: Node): Node {
+function withoutLeadingNode(node: Node): Node {
   if (node.kind !== "concat") return EMPTY;
   const rest = node.subs.slice(1);
   return rest.length === 1 ? rest[0]! : { kind: "concat", subs: rest };

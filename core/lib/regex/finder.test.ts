@@ -37,6 +37,7 @@ const text = fc
   })
   .map((parts) => parts.join(""));
 
+/** `room` is the capacity of the DFA table. A small one splits the text into segments. */
 function createFinder(source: string, room?: number): Finder {
   const node = parseRegex(source);
   const groups = getGroupNames(node).length;
@@ -146,7 +147,8 @@ test("matchAll() takes linear time for patterns that scan far ahead", () => {
     const large = work(160_000);
     let smallMs = Number.POSITIVE_INFINITY;
     let largeMs = Number.POSITIVE_INFINITY;
-    // Each of three doublings may cost 2.5 times; quadratic work would take 64 times as long.
+    // The large text is 2^3 times as long. Allow 2.5^3 times the time; quadratic work would take 64
+    // times. Repeat the measurement to rule out noise.
     for (let round = 0; round < 40 && !(round >= 2 && largeMs <= 2.5 ** 3 * smallMs); round++) {
       smallMs = Math.min(smallMs, measureCpuMs(small));
       largeMs = Math.min(largeMs, measureCpuMs(large));

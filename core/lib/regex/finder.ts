@@ -14,7 +14,10 @@ import type { Node } from "./ast.ts";
 import { compileProgram, OP, type Program } from "./program.ts";
 import { hasInstruction, type InstructionSet, ReverseDfa } from "./reverse-dfa.ts";
 
-/** The largest buffer that is kept for reuse, in positions of four bytes. */
+/**
+ * A row buffer is kept for reuse if it covers at most this many text positions. Each takes four
+ * bytes.
+ */
 const MAX_POOLED_POSITIONS = 1 << 16;
 
 export class Finder {
@@ -147,8 +150,6 @@ export class Sweep implements SweptText {
   }
 }
 
-// Follows the highest-priority path from a match's start to find its end and its groups.
-
 /** The live instructions at each position of a text. */
 interface SweptText {
   readonly text: string;
@@ -161,6 +162,7 @@ interface SweptText {
   enter(position: number): number;
 }
 
+/** Follows the highest-priority path from a match's start to find its end and its groups. */
 class Walk {
   readonly #program: Program;
   /** The start and end offsets of each group, or -1. Group 0 is the whole match. */

@@ -76,8 +76,9 @@ function prefixRange(address: Address | undefined, digits: string): AddressRange
 }
 
 /**
- * At each possible start, takes the longest run that could be an address. A run that does not match
- * is skipped with the byte after it, so `192.168.0.5.` is not an address.
+ * Scans the text for an address in the range. Each candidate is the longest run of address bytes,
+ * so `192.168.0.5.` with its trailing dot is not an address. After a mismatch, the scan skips the
+ * run and the byte after it.
  */
 function containsAddress(
   text: Uint8Array,

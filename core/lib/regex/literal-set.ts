@@ -4,10 +4,17 @@
  */
 import { type Node, runesToString } from "./ast.ts";
 
+/** The maximum number of strings that one alternation or concatenation expands to. */
 const MAX_TEXTS = 20_000;
-const MAX_SIZE = 1024 * 1024;
+/** The maximum total length of the strings that one concatenation expands to. */
+const MAX_TOTAL_LENGTH = 1024 * 1024;
 
-/** Returns every string that the pattern matches in full, or undefined if there are too many. */
+/**
+ * Returns every string that the pattern matches in full. Returns undefined if:
+ * - it uses anything but literals, classes, groups, `?` and `|`, such as `*`, `{2}` or `^`;
+ * - a literal is case-insensitive;
+ * - a class, alternation or concatenation exceeds one of the limits in this file.
+ */
 export function expandToLiteralSet(node: Node): ReadonlySet<string> | undefined {
   const texts = expand(node);
   return texts && new Set(texts);
@@ -50,16 +57,17 @@ function crossProduct(heads: readonly string[], tails: readonly string[] | undef
   if (tails === undefined || heads.length * tails.length > MAX_TEXTS) return undefined;
   const all = heads.flatMap((head) => tails.map((tail) => head + tail));
   const size = all.reduce((sum, text) => sum + text.length, 0);
-  return size > MAX_SIZE ? undefined : all;
+  return size > MAX_TOTAL_LENGTH ? undefined : all;
 }
 
-const MAX_RUNES = 16;
+/** Character classes with more code points than this are not expanded. */
+const MAX_CLASS_RUNES = 16;
 
 function expandRanges(ranges: readonly number[]): string[] | undefined {
   const texts: string[] = [];
   for (let index = 0; index < ranges.length; index += 2) {
     for (let rune = ranges[index]!; rune <= ranges[index + 1]!; rune++) {
-      if (texts.push(String.fromCodePoint(rune)) > MAX_RUNES) return undefined;
+      if (texts.push(String.fromCodePoint(rune)) > MAX_CLASS_RUNES) return undefined;
     }
   }
   return texts;

@@ -28,6 +28,7 @@ interface TextFilter {
   readonly fold: boolean;
 }
 
+/** Loki rewrites only concatenations of up to this many parts, such as `.*foo.*`. */
 const MAX_CONCAT = 3;
 
 /** Undefined if Loki evaluates the pattern as a regex. Throws BadRequest if it is invalid. */
@@ -82,7 +83,10 @@ function collectTextFilters(rewrite: LokiRewrite | undefined): TextFilter[] {
   return rewrite !== undefined && "literal" in rewrite ? [rewrite] : [];
 }
 
-/** Whether a lower-case literal has a letter with two lower cases in common use, or came from `İ`. */
+/**
+ * Whether lower-casing and case folding may disagree on a lower-case literal. They do for letters
+ * with two lower-case forms, such as σ and ς, and for `İ`.
+ */
 function foldsIrregularly(literal: string): boolean {
   return /\u0345|[\u00b5σς]|i\u0307/.test(literal);
 }
@@ -140,7 +144,10 @@ function simplify(node: Node, mode: SimplifyMode): LokiRewrite | undefined {
   }
 }
 
-/** Every branch must be rewritable. Always-true branches are dropped, and the rest decide. */
+/**
+ * Combines branches with OR, or returns undefined if any has no rewrite. Like Loki, it drops
+ * always-true branches, so `foo|.*` becomes `foo`.
+ */
 function combineBranches(branches: readonly (LokiRewrite | undefined)[]): LokiRewrite | undefined {
   const filters: LokiRewrite[] = [];
   for (const branch of branches) {
@@ -158,7 +165,10 @@ interface Prefix {
   readonly fold: boolean;
 }
 
-/** Handles one literal with `.*` beside it or alternatives after it. */
+/**
+ * Rewrites one literal with `.*` beside it or alternatives after it, such as `.*foo.*` or
+ * `foo(bar|quux)`.
+ */
 function simplifyConcat(
   parts: readonly Node[],
   outer: Prefix | undefined,

@@ -8,7 +8,10 @@ import { RE2JS } from "re2js";
 import { NativeRegex } from "./native.ts";
 import { parseRegex } from "./parse.ts";
 
-/** Returns the longest run of `x`, as a power of two, that the pattern may search natively. */
+/**
+ * Returns the length of the longest run of `x` that the pattern may search natively, or 0 if there
+ * is none. Only powers of two up to 2^20 are tried.
+ */
 function maxNativeLength(pattern: string): number {
   const native = NativeRegex.tryCreate(parseRegex(pattern));
   const isSafe = (length: number) => native?.isSafeFor("x".repeat(length)) ?? false;
@@ -17,7 +20,7 @@ function maxNativeLength(pattern: string): number {
   return isSafe(1) ? length : 0;
 }
 
-test("linear patterns run natively on any text", () => {
+test("linear patterns run natively on long texts", () => {
   const check = (pattern: string) => assert.equal(maxNativeLength(pattern), 1 << 20, pattern);
   check("abc");
   check("\\d{3}-\\d{4}");

@@ -17,7 +17,10 @@ const MAX_STEPS = 1 << 18;
 /** The step limit for a linear search, whose cost per character depends only on the pattern. */
 const MAX_LINEAR_STEPS = 1 << 22;
 
-/** Longer prefixes are truncated, which can only overcount start positions. */
+/**
+ * Occurrences of the pattern's literal prefix give the positions where a match can start. The
+ * prefix is truncated to this length, which can only overcount them.
+ */
 const MAX_PREFIX = 32;
 
 /**
@@ -29,8 +32,8 @@ const MAX_STARTS = 8;
 export class NativeRegex {
   readonly #search: RegExp;
   /**
-   * Where a match can begin: at the start of the text, at the search offset (a leading `.*` in
-   * single-line text), or anywhere.
+   * Where a match can begin. "text" is for a leading `^`: only at offset 0. "line" is for a leading
+   * `.*`: only at the search offset, provided that the text has no newline.
    */
   readonly #start: "text" | "line" | "anywhere";
   readonly #degree: number;
@@ -106,7 +109,9 @@ function losesCaptures(node: Node): boolean {
   return getChildren(node).some(losesCaptures);
 }
 
-/** V8 also tries the position inside a surrogate pair, where \B and negative lookaheads match. */
+/**
+ * Whether the pattern contains `\B`, which V8 wrongly matches in the middle of a surrogate pair.
+ */
 function hasNonBoundaryAssertion(node: Node): boolean {
   return node.kind === "noWordBoundary" || getChildren(node).some(hasNonBoundaryAssertion);
 }

@@ -16,9 +16,9 @@ const DIGIT = [0x30, 0x39];
 const SPACE = [0x09, 0x0a, 0x0c, 0x0d, 0x20, 0x20];
 const WORD = [0x30, 0x39, 0x41, 0x5a, 0x5f, 0x5f, 0x61, 0x7a];
 
-const PERL: Readonly<Record<string, Ranges>> = { d: DIGIT, s: SPACE, w: WORD };
+const PERL_CLASSES: Readonly<Record<string, Ranges>> = { d: DIGIT, s: SPACE, w: WORD };
 
-const POSIX: Readonly<Record<string, Ranges>> = {
+const POSIX_CLASSES: Readonly<Record<string, Ranges>> = {
   alnum: [0x30, 0x39, 0x41, 0x5a, 0x61, 0x7a],
   alpha: [0x41, 0x5a, 0x61, 0x7a],
   ascii: [0x00, 0x7f],
@@ -64,7 +64,7 @@ export function readClassEscape(
   if (pattern[at] !== "\\") return undefined;
   const letter = pattern[at + 1] ?? "";
   if (letter === "p" || letter === "P") return readUnicode(pattern, at, fold);
-  const group = PERL[letter.toLowerCase()];
+  const group = PERL_CLASSES[letter.toLowerCase()];
   if (group === undefined) return undefined;
   return { value: applyFlags(group, { fold, negate: letter < "a" }), end: at + 2 };
 }
@@ -106,10 +106,10 @@ function readPosixClass(
   const inside = pattern.slice(at + 2, close);
   const negate = inside.startsWith("^");
   const name = negate ? inside.slice(1) : inside;
-  if (!Object.hasOwn(POSIX, name)) {
+  if (!Object.hasOwn(POSIX_CLASSES, name)) {
     throw regexError("invalid character class range", pattern.slice(at, end));
   }
-  return { value: applyFlags(POSIX[name]!, { fold, negate }), end };
+  return { value: applyFlags(POSIX_CLASSES[name]!, { fold, negate }), end };
 }
 
 function readRange(
@@ -138,14 +138,21 @@ function readClassChar(pattern: string, at: number, classAt: number): ParseResul
   return { value: char.codePointAt(0)!, end: at + char.length };
 }
 
-const CONTROL: Readonly<Record<string, number>> = { a: 7, f: 12, n: 10, r: 13, t: 9, v: 11 };
+const CONTROL_ESCAPES: Readonly<Record<string, number>> = {
+  a: 7,
+  f: 12,
+  n: 10,
+  r: 13,
+  t: 9,
+  v: 11,
+};
 
 /** Parses an escape for a single rune, such as `\n`, `\x{263a}`, `\012` or `\.`. */
 export function readEscape(pattern: string, start: number): ParseResult<number> {
   const char = runeText(pattern, start + 1);
   if (char === "") throw regexError("trailing backslash at end of expression", "");
   const end = start + 1 + char.length;
-  const control = Object.hasOwn(CONTROL, char) ? CONTROL[char] : undefined;
+  const control = Object.hasOwn(CONTROL_ESCAPES, char) ? CONTROL_ESCAPES[char] : undefined;
   if (control !== undefined) return { value: control, end };
   if (char === "x") return readHex(pattern, start);
   const octal = /^\\(?:0[0-7]{0,2}|[1-7][0-7]{1,2})/.exec(pattern.slice(start, start + 4));

@@ -97,8 +97,8 @@ export class NodeStack {
   }
 
   /**
-   * Merges the top two literals. This is deferred because a repetition applies only to the last
-   * rune.
+   * Merges the top two literals. This waits until the next node arrives, because in `ab*` the star
+   * must apply only to `b`.
    */
   #joinLiterals(): void {
     const [below, top] = this.#items.slice(-2);

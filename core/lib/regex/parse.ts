@@ -36,8 +36,7 @@ class Parser {
   #captureCount = 0;
   #nesting = 0;
   /**
-   * The offset of the previous element if it was a repetition operator, which may not be followed
-   * by another.
+   * The offset of the previous element if it was a repetition operator. It is used to reject `a**`.
    */
   #repeatAt: number | undefined;
 

@@ -16,7 +16,10 @@ export function extractLiterals(node: Node): readonly string[] {
   return extractLiteralSets(node)[0] ?? [];
 }
 
-/** Every match contains one literal from each set. The most selective set is first. */
+/**
+ * Returns sets such that every match contains one literal from each. For example,
+ * `level=(warn|error)` gives `["level="]` and `["warn", "error"]`. The most selective set is first.
+ */
 export function extractLiteralSets(node: Node): readonly (readonly string[])[] {
   const sets = collectLiteralSets(node).filter(
     (set) => !set.some((text) => text.includes("\ufffd")),

@@ -76,7 +76,10 @@ export class ReverseDfa {
   /** Predecessors that consume a rune, and those that do not. */
   readonly #runeEdges: Edges;
   readonly #epsilonEdges: Edges;
-  /** Columns per class: one for each lookbehind context that the pattern distinguishes. */
+  /**
+   * The number of contexts, and thus of columns per class: 4 (the BEFORE values) with word or line
+   * assertions, 2 if only the start of the text matters, and otherwise 1.
+   */
   readonly #contextCount: number;
   /**
    * The context column for each preceding class. An extra last class represents the start of the
@@ -136,7 +139,7 @@ export class ReverseDfa {
     const context = this.#contextByClass[this.#classBefore(text, text.length)]!;
     const existing = this.#endRows[context]!;
     if (existing !== 0) return existing;
-    const conditions = conditionsAt(this.#getContext(context), BEFORE.other, true);
+    const conditions = conditionsAt(this.#contextToCharKind(context), BEFORE.other, true);
     const row = this.internState(this.#computeClosure([], conditions));
     this.#endRows[context] = row;
     return row;
@@ -168,8 +171,9 @@ export class ReverseDfa {
   }
 
   /**
-   * Scans left from a position and records each position's row in `rows` (0 inside a surrogate
-   * pair). Returns the position reached: `until`, or short of it if the table fills.
+   * Scans backwards from position `from`, whose state is `row`, down to `until` inclusive. Records
+   * each position's row in `rows`, or 0 inside a surrogate pair. Returns the last position
+   * recorded, which is above `until` if the table filled up.
    */
   sweep(
     text: string,
@@ -223,7 +227,7 @@ export class ReverseDfa {
     const { args } = this.#program;
     const { first, from } = this.#runeEdges;
     const conditions = conditionsAt(
-      this.#getContext(context),
+      this.#contextToCharKind(context),
       this.#charKindByClass[classId]!,
       false,
     );
@@ -278,7 +282,7 @@ export class ReverseDfa {
     return this.#classes.classify((unit & 0xf800) === 0xd800 ? 0xfffd : unit);
   }
 
-  #getContext(context: number): number {
+  #contextToCharKind(context: number): number {
     return this.#contextCount === 4 || context === 0 ? context : BEFORE.other;
   }
 }

@@ -89,7 +89,9 @@ export class ClassSet {
   }
 }
 
-/** Returns the runes at which any set starts or has just ended. */
+/**
+ * Returns the first rune of each interval: 0, the start of every range, and the rune after its end.
+ */
 function findIntervalStarts(sets: readonly Ranges[]): Int32Array {
   const starts = new Set([0]);
   for (const ranges of sets) {

@@ -64,13 +64,13 @@ test("simplifyRegex() turns label filters into comparisons", () => {
 });
 
 test("simplifyRegex() anchors the regexes of labels only", () => {
-  const test = (mode: SimplifyMode, text: string) => {
+  const matches = (mode: SimplifyMode, text: string) => {
     const filter = simplifyRegex("4..", mode)[0]!;
     return filter.kind === "regex" && filter.regex.test(text);
   };
-  assert.equal(test("label", "404"), true);
-  assert.equal(test("label", "x404"), false);
-  assert.equal(test("line", "x404"), true);
+  assert.equal(matches("label", "404"), true);
+  assert.equal(matches("label", "x404"), false);
+  assert.equal(matches("line", "x404"), true);
 });
 
 test("simplifyRegex() rejects invalid patterns with Go's messages", () => {

@@ -27,7 +27,8 @@ test("indexOf() gives up on needles that cause quadratic comparisons", () => {
   const needle = new Uint8Array(100_000).fill(0x61);
   needle[0] = 0x62;
   const { length } = text;
-  // Comparing at every place would take twenty billion steps.
+  // A full search would take twenty billion steps. On giving up, `indexOf` returns the offset that
+  // it reached, so the result is not -1 although the needle is absent.
   for (let round = 0; round < 100; round++) {
     assert.ok(new Needle(needle).indexOf(text, 0, length) >= 0);
   }

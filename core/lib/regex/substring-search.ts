@@ -9,7 +9,9 @@ const MAX_COMPARISONS_PER_BYTE = 8;
 
 export class Needle {
   readonly bytes: Uint8Array;
-  /** The shift for each byte value under the needle's end. */
+  /**
+   * How far the needle may move right, indexed by the text byte that is aligned with its last byte.
+   */
   readonly #skips: Int32Array;
 
   constructor(bytes: Uint8Array) {

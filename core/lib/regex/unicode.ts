@@ -27,9 +27,9 @@ export function foldRanges(ranges: Ranges): Ranges {
 }
 
 /**
- * Private-use runes without case variants. One is temporarily added to the class, because re2js
- * would otherwise reduce `[Dd]` to a literal and hide the other case. A class that is adjacent to
- * both is too large to be reduced.
+ * Private-use runes without case variants. `foldRanges` temporarily adds one that the class neither
+ * contains nor touches. Without it, re2js would reduce `[Dd]` to a literal and hide the other case.
+ * If neither qualifies, the class is already too large to be reduced.
  */
 const GUARDS = [0xe000, 0xf000];
 

@@ -1,7 +1,7 @@
 /**
- * Byte-based string operations. Go strings are bytes, so a template may cut within a rune; the
- * stray bytes are escaped as in bytes/raw-text.ts. On output they are rejoined, and those that are
- * still invalid become U+FFFD.
+ * String operations that count bytes, as Go does. A template may therefore cut a UTF-8 character
+ * apart. Each stray byte is then escaped as a lone surrogate (see bytes/raw-text.ts). On output,
+ * such bytes are rejoined, and those that are still invalid become U+FFFD.
  */
 
 import { rawBytes, rawText } from "../bytes/raw-text.ts";

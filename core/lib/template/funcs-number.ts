@@ -1,4 +1,7 @@
-/** Loki's template functions for arithmetic and for parsing numbers, sizes, durations and JSON. */
+/**
+ * Loki's template functions for arithmetic and for parsing numbers, sizes, durations and JSON, as
+ * well as `default`.
+ */
 import { byteSizeError, parseByteSize } from "../go/byte-size.ts";
 import { goDurationError, goDurationSeconds } from "../go/duration.ts";
 import { GoError } from "../go/go-error.ts";
@@ -92,8 +95,8 @@ function extreme(first: Value, values: readonly Value[], sign: 1 | -1): bigint {
 }
 
 /**
- * Like Sprig, rounds up if the remaining fraction reaches the threshold, so a negative value rounds
- * down.
+ * Like Sprig, rounds up if the dropped fraction is at least `threshold`, and down otherwise. A
+ * negative value has a negative fraction, so -2.1 rounds to -3.
  */
 function round(value: number, places: number, threshold: number): number {
   const power = 10 ** places;

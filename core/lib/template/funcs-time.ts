@@ -53,6 +53,10 @@ const UNITS: Readonly<Record<number, bigint>> = {
   19: 1n,
 };
 
+/**
+ * Parses a Unix timestamp, inferring its unit from its length. The odd `%!w(<nil>)` is part of
+ * Loki's error message.
+ */
 function unixToTime(text: string): Time {
   const value = parseDecimal(text);
   if (typeof value === "string") {

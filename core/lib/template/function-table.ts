@@ -1,4 +1,4 @@
-/** All functions that a template may call. */
+/** Looks up the functions that a LogQL template may call: Go's built-ins and Loki's own. */
 import { BUILTINS } from "./builtins.ts";
 import { NUMBER_FUNCTIONS } from "./funcs-number.ts";
 import { TEXT_FUNCTIONS } from "./funcs-text.ts";

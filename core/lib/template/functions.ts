@@ -4,7 +4,8 @@ import type { TemplateBudget } from "./limits.ts";
 import type { Int, TemplateRow, Time, Value } from "./values.ts";
 
 /**
- * The parameter types. `any` is interface{}, and `value` is reflect.Value, which may be missing.
+ * Maps each Go parameter type to its representation here. `any` stands for interface{}, and `value`
+ * for reflect.Value. Both accept every value, even a missing one.
  */
 export interface Types {
   string: string;

@@ -31,7 +31,10 @@ export function checkSize(size: number): void {
   }
 }
 
-/** Each row may use this many steps and matches, plus one per byte, without charging the query. */
+/**
+ * Each row may use this many steps and matches, plus one per byte of its line. Only work beyond
+ * that counts towards MAX_WORK.
+ */
 const ROW_ALLOWANCE = 2000;
 
 /** The limit on work beyond that allowance, summed over all rows of a query. */

@@ -95,7 +95,10 @@ function clampToInt64(ns: bigint): bigint {
   return ns < low ? low : ns > high ? high : ns;
 }
 
-/** Rounds down to a multiple of the duration since Go's zero time. */
+/**
+ * Rounds down to a multiple of `unit` since Go's zero time. That is the start of the year 1, or
+ * 62,135,596,800 seconds before the Unix epoch.
+ */
 function truncate(ns: bigint, unit: bigint): bigint {
   if (unit <= 0n) return ns;
   const since = ns + 62_135_596_800n * SECOND_NS;

@@ -1,4 +1,7 @@
-/** The syntax tree of a template, and the formatting of its nodes in Go's error messages. */
+/**
+ * The syntax tree of a template, and the formatting of its nodes in Go's error messages. A node's
+ * `pos` is its offset in the template text.
+ */
 import { quote } from "../go/quote.ts";
 
 export interface TextNode {
@@ -32,17 +35,18 @@ export interface TemplateNode {
   readonly pipe: PipeNode | undefined;
 }
 
-export interface LoopNode {
+export interface LoopControlNode {
   readonly kind: "break" | "continue";
   readonly pos: number;
 }
 
-export type Node = TextNode | ActionNode | BranchNode | TemplateNode | LoopNode;
+export type Node = TextNode | ActionNode | BranchNode | TemplateNode | LoopControlNode;
 
 /** A pipeline with optional variables, such as `$a, $b := first | second`. */
 export interface PipeNode {
   readonly kind: "pipe";
   readonly pos: number;
+  /** True for `=`, which sets existing variables. False for `:=`, which declares new ones. */
   readonly isAssign: boolean;
   readonly variables: readonly VariableNode[];
   readonly commands: readonly CommandNode[];

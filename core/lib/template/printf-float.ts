@@ -3,7 +3,10 @@ import { formatExponent, formatFixed, formatV } from "../go/float.ts";
 import { formatBinaryFloat, formatHexFloat } from "../go/float-binary.ts";
 import { type Digits, roundToDigits, shortestDigits } from "../go/float-digits.ts";
 
-/** An internal flag for the numeric meaning of # (keep the point and zeros), as opposed to %#v. */
+/**
+ * An internal flag that makes %v keep the decimal point and trailing zeros. Other verbs use `#` for
+ * that, but %#v means "Go syntax" instead.
+ */
 export const KEEP_POINT_FLAG = ".";
 
 /** No double has more decimal places, so a higher precision only adds zeros. */

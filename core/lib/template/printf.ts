@@ -202,8 +202,8 @@ function formatCollection(verb: string, arg: Value, spec: Spec): string {
 
 /**
  * Formats Go's marker for a verb that does not suit the value, such as `%!d(string=hi)`. The value
- * is printed as %v with the same width and precision. The # flag keeps its numeric meaning and does
- * not select %#v.
+ * is printed as %v with the same width and precision. Here `#` only keeps a float's point and
+ * zeros: `%#d` prints 1.5 as `%!d(float64=1.50000)`.
  */
 function formatBadVerb(verb: string, arg: Value, spec: Spec): string {
   const flags = spec.flags.replaceAll("#", KEEP_POINT_FLAG);

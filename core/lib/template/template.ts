@@ -13,8 +13,8 @@ import { LabelMap, type TemplateData, type TemplateRow } from "./values.ts";
 
 export interface Template {
   /**
-   * The labels referenced as fields. As in Loki, those reached by `index` or `range` are not
-   * included.
+   * The labels referenced as `.a` or `$.a`. As in Loki, labels reached through `index . "a"` or
+   * `range .` are not included.
    */
   readonly fields: ReadonlySet<string>;
   /**

@@ -7,8 +7,8 @@ import { DEFAULT_LAYOUT, formatTime } from "../go/time-layout.ts";
 import type { Zone } from "../go/zone.ts";
 
 /**
- * undefined is a missing value, null a nil interface (JSON null), and number a float64. Arrays and
- * objects come from functions such as fromJson.
+ * A template value. `undefined` is a missing value, `null` is Go's nil (JSON null), and a number is
+ * a float64. Arrays and objects come from functions such as fromJson.
  */
 export type Value =
   | undefined

@@ -21,8 +21,8 @@ function normalize(name: string): string {
 }
 
 /**
- * Counts insertions, deletions, substitutions and transpositions. It returns `max` early once that
- * is certain to be reached.
+ * Counts the insertions, deletions, substitutions and transpositions between two strings. Returns
+ * `max` as soon as the distance is known to be at least that.
  */
 function editDistance(left: string, right: string, max: number): number {
   if (Math.abs(left.length - right.length) >= max) return max;

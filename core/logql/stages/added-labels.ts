@@ -17,7 +17,7 @@ export const METADATA = 1;
 export const PARSED = 2;
 
 /** The form of a value that has already been decoded to a string. */
-const READY = 0;
+const DECODED = 0;
 /** The form of a raw value without escapes. Decoding turns invalid UTF-8 into spaces. */
 export const CLEAN = 1;
 /** The form of a raw value that is decoded verbatim. */
@@ -65,8 +65,8 @@ export class AddedLabels {
   }
 
   /**
-   * Whether the value is undecoded and has no escapes, so that it is exactly the line's bytes from
-   * `start(slot)` to `end(slot)`.
+   * Whether the value is undecoded and has no escapes, so that it is exactly the bytes
+   * [start(slot), end(slot)) of the line's buffer.
    */
   isPlain(slot: number): boolean {
     return this.#forms[slot] === CLEAN || this.#forms[slot] === EXACT;
@@ -81,7 +81,7 @@ export class AddedLabels {
   }
 
   value(slot: number): string {
-    if (this.#forms[slot] !== READY) this.#decode(slot);
+    if (this.#forms[slot] !== DECODED) this.#decode(slot);
     return this.#values[slot]!;
   }
 
@@ -107,7 +107,7 @@ export class AddedLabels {
   /** Applies `read` to an undecoded, unescaped value; otherwise returns NaN. */
   readBytes(id: number, read: (bytes: Uint8Array, start: number, end: number) => number): number {
     const slot = this.findSlot(id);
-    if (slot < 0 || this.#forms[slot] === READY || this.#forms[slot] === JSON_ESCAPED) return NaN;
+    if (slot < 0 || this.#forms[slot] === DECODED || this.#forms[slot] === JSON_ESCAPED) return NaN;
     return read(this.#text, this.#starts[slot]!, this.#ends[slot]!);
   }
 
@@ -133,7 +133,7 @@ export class AddedLabels {
     const slot = this.#getOrCreateSlot(id);
     this.#values[slot] = value;
     this.#hashes[slot] = hash;
-    this.#forms[slot] = READY;
+    this.#forms[slot] = DECODED;
     this.#categories[slot] = category;
   }
 
@@ -198,7 +198,7 @@ export class AddedLabels {
           : this.#valueCache.clean(this.#text, start, end);
       this.#hashes[slot] = this.#valueCache.hash;
     }
-    this.#forms[slot] = READY;
+    this.#forms[slot] = DECODED;
   }
 
   #grow(): void {

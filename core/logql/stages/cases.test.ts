@@ -83,6 +83,10 @@ function toRangeAggregation(expr: Expr): RangeAggregation {
   return pushed;
 }
 
+/**
+ * A `keeps` outcome lists only the labels added to the stream's, whereas a `labels` outcome lists
+ * all of them.
+ */
 function formatExpected(stream: Labels, { line }: CaseLine, outcome: Outcome): string {
   switch (outcome.kind) {
     case "value":

@@ -13,7 +13,7 @@ import { DecolorizeStage } from "./decolorize.ts";
 import { DropStage, KeepStage } from "./drop-keep.ts";
 import { JsonStage } from "./json.ts";
 import { JsonExpressionStage } from "./json-expressions.ts";
-import type { BuilderHints, EarlyTests, LabelPredicate } from "./label-builder.ts";
+import type { BuilderHints, EarlyFilters, LabelPredicate } from "./label-builder.ts";
 import { compileLabelFilter, LabelFilterStage } from "./label-filter.ts";
 import { LabelFormatStage } from "./label-format.ts";
 import { compileLineFilter, type LineFilter, RowLineFilter } from "./line-filter.ts";
@@ -75,7 +75,7 @@ function compileRowStages({ work }: StageGroup, context: Context): RowStage[] {
   return work.flatMap((stage) => {
     const built = withStageContext([stage], () => buildStage(stage, context));
     const { isParser } = TRAITS[stage.kind];
-    // Parsers with unused labels are built for validation, then omitted.
+    // If the query needs no parsed label, the parser was built only to validate it.
     if (isParser && context.hints.skip) return [];
     const compiled = context.substitute?.(stage, context) ?? built;
     return isParser
@@ -87,20 +87,20 @@ function compileRowStages({ work }: StageGroup, context: Context): RowStage[] {
 /** Precedes a parser and sets the filters that each label must pass as soon as it is parsed. */
 class SetEarlyFiltersStage implements RowStage {
   readonly labelsOnly = true;
-  readonly #tests: EarlyTests;
+  readonly #filters: EarlyFilters;
 
-  constructor(tests: EarlyTests) {
-    this.#tests = tests;
+  constructor(tests: EarlyFilters) {
+    this.#filters = tests;
   }
 
   run({ labels }: Row): boolean {
-    labels.earlyTests = this.#tests;
+    labels.earlyTests = this.#filters;
     return true;
   }
 }
 
 /** Compiles the early filters of a parser into an array indexed by label name ID. */
-function compileEarlyFilters(parser: WorkStage, { hints, names }: Context): EarlyTests {
+function compileEarlyFilters(parser: WorkStage, { hints, names }: Context): EarlyFilters {
   const tests: (LabelPredicate | undefined)[] = [];
   for (const [name, filter] of hints.early(parser)) {
     const test = compileLabelFilter(filter, names);
@@ -110,7 +110,10 @@ function compileEarlyFilters(parser: WorkStage, { hints, names }: Context): Earl
   return Array.from(tests);
 }
 
-/** Suppresses a test's error, which the filter reports again at its own position. */
+/**
+ * Keeps an early filter from setting the row's error. The original filter sets it later, at its own
+ * position in the pipeline.
+ */
 function suppressErrors(test: LabelPredicate): LabelPredicate {
   return {
     test(labels) {

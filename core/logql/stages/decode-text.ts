@@ -52,7 +52,10 @@ function decodeInvalid(bytes: Uint8Array, start: number, end: number): string {
   return out + DECODER.decode(bytes.subarray(validStart, end));
 }
 
-/** Writes the text at the start of `target`, which must have three bytes for each UTF-16 unit. */
+/**
+ * Writes the text as UTF-8 at the start of `target`, and returns the number of bytes written.
+ * `target` must have three bytes for each UTF-16 unit.
+ */
 export function encodeInto(text: string, target: Uint8Array): number {
   return ENCODER.encodeInto(text, target).written;
 }

@@ -19,7 +19,10 @@ export interface DroppingStage {
   readonly stage: string;
   /** The number of lines that reached the stage. */
   readonly before: number;
-  /** For a single-label filter, the label's values in those lines, most frequent first. */
+  /**
+   * If the stage filters on a single label: up to MAX_VALUES of its values in the lines that
+   * reached the stage, most frequent first.
+   */
   readonly label?: { readonly name: string; readonly values: readonly string[] };
 }
 

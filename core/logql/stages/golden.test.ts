@@ -66,7 +66,7 @@ function assertMatchesRecordings(
     count++;
     const actual = run(expr, recording, corpus);
     const expected = [recording, ...(recording.alt ? [{ ...recording, ...recording.alt }] : [])];
-    const matchesLoki = expected.some((response) => isSame(actual, response));
+    const matchesLoki = expected.some((response) => matchesRecording(actual, response));
     if (matchesLoki === KNOWN_LOKI_BUGS.has(recording.id))
       failures.push(describeDifference(actual, recording));
   }
@@ -74,7 +74,10 @@ function assertMatchesRecordings(
   assert.deepEqual(failures, []);
 }
 
-/** Parses the recorded query, if it is a valid log query. */
+/**
+ * Parses the query of a recorded range request. Returns undefined for other requests, for metric
+ * queries, and if Loki responded with an error that does not name a pipeline stage.
+ */
 function parseRecordedQuery({ path, params, body }: Recording): LogExpr | undefined {
   if (path !== "/loki/api/v1/query_range" || params.start === undefined) return undefined;
   if (typeof body === "string" && !body.includes(": stage '")) return undefined;
@@ -117,7 +120,10 @@ function run(
   }
 }
 
-function isSame(actual: ResultStream[] | string, recording: Pick<Recording, "body">): boolean {
+function matchesRecording(
+  actual: ResultStream[] | string,
+  recording: Pick<Recording, "body">,
+): boolean {
   return JSON.stringify(normalize(actual)) === JSON.stringify(normalize(getExpected(recording)));
 }
 

@@ -10,11 +10,11 @@
 import type { Extraction } from "../syntax/ast-stages.ts";
 import { cleanText, decodeClean } from "./decode-text.ts";
 import {
-  blockEnd,
   CLOSE_ARRAY,
   CLOSE_OBJECT,
   COLON,
   COMMA,
+  findContainerEnd,
   JSON_DETAILS,
   JSON_ERROR,
   NO_END,
@@ -154,7 +154,7 @@ export class JsonExpressionStage implements RowStage {
     const first = this.#text[at];
     if (first === QUOTE) return stringEnd(this.#text, at + 1, this.#end) !== NO_END;
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      return blockEnd(this.#text, at, this.#end) >= 0;
+      return findContainerEnd(this.#text, at, this.#end) >= 0;
     }
     return tokenKind(this.#text, at, tokenEnd(this.#text, at, this.#end)) !== TOKEN_UNKNOWN;
   }
@@ -172,7 +172,7 @@ export class JsonExpressionStage implements RowStage {
       return (closingQuote < 0 ? ~closingQuote : closingQuote) + 1;
     }
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) return at;
-    const valueEnd = blockEnd(this.#text, at, this.#end);
+    const valueEnd = findContainerEnd(this.#text, at, this.#end);
     return valueEnd < 0 ? this.#end : valueEnd;
   }
 
@@ -198,7 +198,7 @@ export class JsonExpressionStage implements RowStage {
       return cleanText(unescapeText(text, at + 1, ~closingQuote) ?? "");
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      const valueEnd = blockEnd(text, at, end);
+      const valueEnd = findContainerEnd(text, at, end);
       const isObject = first === OPEN_OBJECT;
       if (valueEnd < 0) return this.#fail(isObject ? JSON_DETAILS.object : JSON_DETAILS.array);
       return isObject

@@ -22,7 +22,7 @@ import type { BlockPredicate } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
 /** Limits the number of prefilters, because each costs a pass over the remaining rows. */
-const MAX_TESTS = 3;
+const MAX_PREFILTERS = 3;
 /**
  * The eligible label names. A leading underscore is excluded, because such a name may come from a
  * stage or from a key that starts with a digit.
@@ -30,8 +30,9 @@ const MAX_TESTS = 3;
 const FIELD_NAME = /^[A-Za-z]\w{0,63}$/;
 
 /**
- * Creates prefilters for the label filters that follow a plain `json` stage. The caller must skip a
- * prefilter if the stream or its structured metadata has a label of that name.
+ * Creates prefilters for the label filters that follow a plain `json` stage. Only neutral stages
+ * (see traits.ts) may precede the parser or lie between it and a filter. The caller must skip a
+ * prefilter if the stream or its structured metadata has the filtered label.
  */
 export function createJsonFieldPrefilters(stages: readonly LokiStage[]): JsonFieldPrefilter[] {
   const parserIndex = stages.findIndex(({ kind }) => !TRAITS[kind].isNeutral);
@@ -42,7 +43,7 @@ export function createJsonFieldPrefilters(stages: readonly LokiStage[]): JsonFie
     if (!TRAITS[stage.kind].isNeutral) break;
     if (stage.kind === "label-filter") prefilters.push(...createFieldPrefilters(stage.filter));
   }
-  return prefilters.slice(0, MAX_TESTS);
+  return prefilters.slice(0, MAX_PREFILTERS);
 }
 
 /** Returns false if the escape-free value in text[start, end) certainly fails the filter. */
@@ -61,7 +62,8 @@ function compileValuePredicate(filter: LabelFilter): ValuePredicate | undefined 
   switch (filter.kind) {
     case "string": {
       const { op, value } = filter.matcher;
-      // Decoding can turn other bytes into spaces or U+FFFD.
+      // Only printable ASCII without spaces can be compared as bytes, because decoding turns some
+      // other bytes into spaces or U+FFFD.
       if (op !== "=" || !/^[!-~]+$/.test(value)) return undefined;
       const bytes = utf8(value);
       return (text, start, end) => end - start === bytes.length && matchesAt(text, bytes, start);

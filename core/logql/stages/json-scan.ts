@@ -49,7 +49,10 @@ export function stringEnd(text: Uint8Array, at: number, end: number): number {
   return NO_END;
 }
 
-/** Marks an unterminated string. */
+/**
+ * Marks an unterminated string. It is not -1, because a negative result means that the string has
+ * escapes.
+ */
 export const NO_END = 0x7fff_ffff;
 
 function escapedEnd(text: Uint8Array, at: number, end: number): number {
@@ -65,7 +68,7 @@ function escapedEnd(text: Uint8Array, at: number, end: number): number {
  * Returns the end offset of the object or array that opens at `at`, or -1 if it is unterminated.
  * Only brackets of the same kind are balanced.
  */
-export function blockEnd(text: Uint8Array, at: number, end: number): number {
+export function findContainerEnd(text: Uint8Array, at: number, end: number): number {
   const open = text[at]!;
   const close = open === OPEN_OBJECT ? CLOSE_OBJECT : CLOSE_ARRAY;
   let depth = 0;
@@ -97,7 +100,10 @@ export const TOKEN_UNKNOWN = 0;
 export const TOKEN_VALUE = 1;
 export const TOKEN_NULL = 2;
 
-/** Numbers are recognized by their first byte and not validated. */
+/**
+ * Classifies the unquoted token in text[at, end). TOKEN_VALUE means a boolean or a number. Numbers
+ * are recognized by their first byte and not validated.
+ */
 export function tokenKind(text: Uint8Array, at: number, end: number): number {
   const first = text[at]!;
   if ((first >= 0x30 && first <= 0x39) || first === 0x2d) return TOKEN_VALUE;

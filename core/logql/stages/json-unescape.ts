@@ -55,7 +55,10 @@ export function unescapeText(
   return out + decodeText(bytes, literalStart, end);
 }
 
-/** Returns 12 for a surrogate pair, 6 for a single unit, and 0 for a disallowed lone surrogate. */
+/**
+ * Returns the byte length of the `\u` escape at `at`: 12 for a surrogate pair, 6 for a single code
+ * unit, or 0 for a lone surrogate in JSON, which is invalid.
+ */
 function unicodeEscapeLength(
   bytes: Uint8Array,
   at: number,

@@ -11,11 +11,11 @@
 
 import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
 import {
-  blockEnd,
   CLOSE_ARRAY,
   CLOSE_OBJECT,
   COLON,
   COMMA,
+  findContainerEnd,
   JSON_DETAILS,
   JSON_ERROR,
   NO_END,
@@ -195,7 +195,7 @@ export class JsonStage implements RowStage {
   /** Skips or enters an object or array. */
   #readContainer(text: Uint8Array, start: number, end: number): number {
     const isArray = text[start] === OPEN_ARRAY;
-    const nextOffset = blockEnd(text, start, end);
+    const nextOffset = findContainerEnd(text, start, end);
     if (nextOffset < 0) return isArray ? BAD_ARRAY : BAD_OBJECT;
     const inner = isArray && !this.#arrays ? undefined : this.#key.inner;
     if (inner === undefined) return nextOffset;

@@ -10,9 +10,9 @@ import { matchesAt } from "./find-bytes.ts";
 export interface Key {
   /** The raw key from the line. */
   readonly bytes: Uint8Array;
-  /** The ID of the label name. */
+  /** The ID of the label name. Use it only if `wanted` is true. */
   readonly id: number;
-  /** Whether the key becomes a label. */
+  /** Whether the query needs this key as a label. */
   readonly wanted: boolean;
   /** The key has an invalid escape or invalid UTF-8. */
   readonly isInvalid: boolean;

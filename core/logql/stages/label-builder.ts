@@ -16,9 +16,9 @@ export interface LabelPredicate {
   test(labels: LabelBuilder): boolean;
 }
 
-/** Parser hints, indexed by name ID. */
+/** Tells the builder which labels the query needs from the parsers. */
 export interface BuilderHints {
-  /** 1 for each needed name ID, unless all labels are needed. */
+  /** Indexed by name ID: 1 if the query needs that label. Unused if it needs all labels. */
   readonly wanted: Uint8Array;
   /** Parsers stop after finding this many needed labels. With 0, they read the whole line. */
   readonly wantedCount: number;
@@ -30,7 +30,7 @@ export interface BuilderHints {
 }
 
 /** For each name ID, the filter that a value must pass as soon as it is parsed. */
-export type EarlyTests = readonly (LabelPredicate | undefined)[];
+export type EarlyFilters = readonly (LabelPredicate | undefined)[];
 
 export class LabelBuilder extends AddedLabels {
   readonly names: NameTable;
@@ -46,7 +46,7 @@ export class LabelBuilder extends AddedLabels {
   /** The value of `__error_details__`, or "". */
   details = "";
   /** The early filters of the running parser. */
-  earlyTests: EarlyTests = [];
+  earlyTests: EarlyFilters = [];
 
   constructor(names: NameTable, base: BaseLabels, hints: BuilderHints) {
     super();
@@ -74,7 +74,7 @@ export class LabelBuilder extends AddedLabels {
     return this.count === 0 && this.#deleted.length === 0 && this.error === "";
   }
 
-  /** True if the query requests errors, so that a failed row still counts. */
+  /** Whether the row has `__preserve_error__`, so that its error does not fail a metric query. */
   get isPreserved(): boolean {
     return this.get(this.#preserveErrorId) === "true";
   }

@@ -72,7 +72,8 @@ function either(left: LabelPredicate, right: LabelPredicate): LabelPredicate {
 type StringFilter = Extract<LabelFilter, { kind: "string" }>;
 
 /**
- * A missing label has the value "". Of the two error labels, only `__error__` can be filtered on.
+ * Compiles `=`, `!=`, `=~` or `!~`. A missing label has the value "". A filter can read the row's
+ * `__error__`, but not its `__error_details__`.
  */
 function compileStringFilter(
   { name, op, value }: StringFilter["matcher"],
@@ -146,6 +147,7 @@ class QuantityPredicate implements LabelPredicate {
 
 type QuantityFilter = Extract<LabelFilter, { kind: "number" | "duration" | "bytes" }>;
 
+/** Returns the number that the filter compares with. A duration is converted to seconds. */
 export function getThreshold(filter: QuantityFilter): number {
   if (filter.kind === "number") return filter.value;
   if (filter.kind === "bytes") return Number(filter.value);

@@ -67,7 +67,10 @@ export class LabelFormatStage implements RowStage {
     return true;
   }
 
-  /** All templates of the stage see the labels as they were when the first one ran. */
+  /**
+   * Returns the labels that the templates read. Several templates share a snapshot, so that none
+   * sees the output of another. A single template needs no copy.
+   */
   #getTemplateData(labels: LabelBuilder): TemplateData {
     if (this.#templateCount > 1) return createSnapshotData(labels);
     this.#liveData ??= createLiveData(labels);

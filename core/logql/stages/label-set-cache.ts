@@ -91,7 +91,7 @@ export class LabelSetCache {
     this.#count = 0;
     this.#shapeHash = 0;
     this.#entryHash = 0;
-    // Error details alone are ignored.
+    // A row that has error details but no error also counts as unchanged.
     if (labels.isUnchanged && this.#projection.kind !== "by") return;
     const projection = labels.error === "" ? this.#projection : KEEP_ALL;
     if (projection.kind === "by") {
@@ -215,9 +215,6 @@ function mixHash(hash: number, a: number, b: number): number {
   return Math.imul((mixed ^ (mixed >>> 13)) + b, 0xc2b2ae35);
 }
 
-// A shape is the sorted list of a row's final label names, computed once for all rows that share
-// it.
-
 /**
  * Selects the labels that a row keeps, like a `by` or `without` clause. A row with an error keeps
  * all its labels.
@@ -227,6 +224,10 @@ export type Projection =
   | { readonly kind: "by"; readonly ids: readonly number[] }
   | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
 
+/**
+ * The layout of a label set, without the values. `names` holds the sorted final label names.
+ * `nameHashes`, `categories` (the origins) and `sources` are parallel to it.
+ */
 interface Shape {
   /**
    * The name IDs in which the rows differ from their stream (complemented if deleted), and their

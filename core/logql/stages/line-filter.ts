@@ -121,7 +121,10 @@ function createLiteralPrefilters(regex: Regex, search: ByteSearch): LinePredicat
     .map((texts) => anyOf(texts.map((text) => contains(text, search))));
 }
 
-/** Single literals that every match contains, besides the most selective set. */
+/**
+ * Returns further literals that every match contains. It skips the regex's first literal set, which
+ * the caller handles, and sets with several alternatives.
+ */
 function getSecondaryLiterals(regex: Regex): (readonly string[])[] {
   return regex
     .literalSets()

@@ -20,6 +20,7 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const contains = (needle: string): LinePredicate =>
   new ContainsPredicate(portableSearch, utf8(needle));
 
+/** Returns the rows that match the predicate, or those that do not if `wanted` is false. */
 function selectRows(test: LinePredicate, block: Block, wanted = true): number[] {
   const selection = new Selection();
   selection.fill(0, block.rows);
@@ -27,6 +28,7 @@ function selectRows(test: LinePredicate, block: Block, wanted = true): number[] 
   return [...selection.copy()];
 }
 
+/** Builds a block that has the bytes of `filler` between its lines. */
 function blockOfLines(lines: readonly string[], filler: string): Block {
   return blockOf(
     lines.map((line) => ({ time: 0n, line })),

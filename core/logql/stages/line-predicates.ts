@@ -33,13 +33,16 @@ export function markEach(
   }
 }
 
-/** Block search covers rows about sixteen times faster than line-by-line search. */
+/**
+ * Per byte, one search over the whole buffer is about this many times faster than a search per
+ * line.
+ */
 const SPARSE_RATIO = 16;
 
 /**
- * Whether the selected lines make up so little of the bytes from the first to the last that
- * searching each is faster. It counts bytes rather than rows, because the buffer may hold other
- * data between rows.
+ * Whether searching line by line is faster. That is so if the selected lines fill less than
+ * 1/SPARSE_RATIO of the byte range that they span. Bytes are counted instead of rows, because the
+ * buffer may hold other data between rows.
  */
 function isSparse({ starts, ends }: Block, rows: Uint32Array): boolean {
   let remaining = ends[rows[rows.length - 1]!]! - starts[rows[0]!]!;

@@ -6,7 +6,7 @@ import type { Extraction } from "../syntax/ast-stages.ts";
 import { cleanText, decodeClean } from "./decode-text.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
 import type { LabelBuilder } from "./label-builder.ts";
-import { LOGFMT_ERROR, logfmtKey } from "./logfmt.ts";
+import { decodeLogfmtKey, LOGFMT_ERROR } from "./logfmt.ts";
 import { LogfmtScanner } from "./logfmt-scan.ts";
 import type { NameTable } from "./name-table.ts";
 import { parseLogfmtKey } from "./path-parser.ts";
@@ -25,8 +25,8 @@ export class LogfmtExpressionStage implements RowStage {
   constructor(extractions: readonly Extraction[], names: NameTable, options: { strict: boolean }) {
     this.#strict = options.strict;
     this.#ids = extractions.map(({ name }) => names.id(name));
-    // A key equal to a target label's name also sets that label, unless an expression maps the key
-    // elsewhere.
+    // With `a="key"`, both `key=…` and `a=…` in the line set the label `a`. The latter does not
+    // apply if another expression reads that key, as `b="a"` does.
     const targets = new Map(extractions.map(({ name }) => [name, names.id(name)]));
     for (const { name, path } of extractions) {
       targets.set(sanitizeName(parseLogfmtKey(path)), names.id(name));
@@ -71,7 +71,7 @@ export class LogfmtExpressionStage implements RowStage {
   }
 
   #createKey(bytes: Uint8Array): Key {
-    const { name, isInvalid } = logfmtKey(bytes);
+    const { name, isInvalid } = decodeLogfmtKey(bytes);
     const id = isInvalid ? undefined : this.#targets.get(name);
     return { bytes, id: id ?? -1, wanted: id !== undefined, isInvalid, inner: undefined };
   }

@@ -15,7 +15,9 @@ export class LogfmtScanner {
   #end = 0;
   keyStart = 0;
   keyEnd = 0;
-  /** The bytes of the value; empty when there is none. */
+  /**
+   * The value is at [valueStart, valueEnd), without its quotes. The range is empty for a bare key.
+   */
   valueStart = 0;
   valueEnd = 0;
   /** True if the value has escapes and must be read with unescape(). */

@@ -88,14 +88,14 @@ export class LogfmtStage implements RowStage {
   }
 
   #createKey(bytes: Uint8Array): Key {
-    const { name, isInvalid } = logfmtKey(bytes);
+    const { name, isInvalid } = decodeLogfmtKey(bytes);
     const wanted = name !== "" && !isInvalid && wantsName(this.#hints, name);
     return { bytes, id: wanted ? this.#names.id(name) : -1, wanted, isInvalid, inner: undefined };
   }
 }
 
 /** Returns a key's label name. A key with invalid UTF-8 or U+FFFD is invalid. */
-export function logfmtKey(bytes: Uint8Array): { name: string; isInvalid: boolean } {
+export function decodeLogfmtKey(bytes: Uint8Array): { name: string; isInvalid: boolean } {
   const text = decodeText(bytes, 0, bytes.length);
   return { name: sanitizeName(text), isInvalid: text.includes("\ufffd") };
 }

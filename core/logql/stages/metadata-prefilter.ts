@@ -37,7 +37,8 @@ function getFilterPairs(filter: LabelFilter): Labels[] {
     }
     case "string": {
       const { name, op, value } = filter.matcher;
-      // A missing label equals "", and `__` labels have other sources.
+      // Neither `a=""` nor `__error__="x"` requires a pair: a missing label equals "", and stages
+      // can set labels that start with `__`.
       return op !== "=" || value === "" || name.startsWith("__") ? [] : [[[name, value]]];
     }
     default:
@@ -63,9 +64,8 @@ export class MetadataPrefilter implements BlockPredicate {
   }
 
   /**
-   * Sets `marks[i]` to 1 if row `rows[i]` has one of the values. Row r owns the pairs from
-   * `firsts[r]` up to `firsts[r + 1]`, and each pair is two indexes into `symbols`: name, then
-   * value.
+   * Sets `marks[i]` to 1 if row `rows[i]` has one of the values. Row r owns the pairs [firsts[r],
+   * firsts[r + 1]). Each pair is two indexes into `symbols`: name, then value.
    */
   mark({ metadata }: Block, rows: Uint32Array, marks: Uint8Array): void {
     if (metadata === undefined) return;

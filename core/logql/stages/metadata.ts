@@ -10,12 +10,16 @@ import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 
-/** Sentinels used instead of a name ID. */
+/**
+ * Sentinels used instead of a name ID. In order, they mean: not looked up yet, ignored, `__error__`
+ * and `__error_details__`.
+ */
 const UNRESOLVED = -1;
 const NO_LABEL = -2;
 const IS_ERROR = -3;
 const IS_DETAILS = -4;
 
+/** `group()` stores each group's number plus one in a byte. */
 const MAX_GROUPS = 255;
 
 export class MetadataReader {

@@ -31,7 +31,7 @@ class MultiLiteralPredicate implements LinePredicate {
    */
   readonly #needles: Uint8Array[] = [];
   readonly #fold: Uint8Array;
-  /** The prefix length in bytes. */
+  /** The number of leading bytes of each needle that are hashed, and thus the window's size. */
   readonly #prefixLength: number;
   readonly #prefixes = new Uint8Array(1 << HASH_BITS);
   readonly #fallback: LinePredicate;

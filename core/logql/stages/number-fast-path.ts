@@ -8,15 +8,15 @@ const DOT = 0x2e;
 const MINUS = 0x2d;
 
 /**
- * Integers of this many digits and powers of ten up to 22 are exact doubles, so only one rounding
- * occurs.
+ * Integers of up to this many digits are exact as doubles, and so are the POWERS. Dividing one by
+ * the other therefore rounds only once.
  */
 const MAX_DIGITS = 15;
 const POWERS = Array.from({ length: MAX_DIGITS + 1 }, (_, power) => 10 ** power);
 
 /**
- * The result of the last scan: all digits as an integer, the integer part, the decimal places and
- * the end offset.
+ * The result of the last scan. For `59.08ms`, `digits` is 5908, `wholePart` is 59, `places` is 2
+ * and `unitStart` is the offset of `ms`.
  */
 let digits = 0;
 let wholePart = 0;

@@ -19,8 +19,8 @@ export interface ParserHints {
   /** Rows with parser errors are kept on purpose: the query asks for `__error__`. */
   readonly preserveErrors: boolean;
   /**
-   * Single-label filters that a parser applies as it extracts, so that it stops parsing a failing
-   * row.
+   * Returns a parser's early filters by label name. The parser applies such a filter as soon as it
+   * extracts the label, so that it can abandon a rejected row.
    */
   readonly early: (parser: Stage) => ReadonlyMap<string, LabelFilter>;
   /** Whether an early filter may set its error at the parser, where later stages see it. */

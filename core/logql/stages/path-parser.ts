@@ -39,7 +39,10 @@ class PathParser {
   readonly #wordKind: TokenKind;
   #offset = 0;
   #token: Token = END;
-  /** An unrecognized character. A syntax error takes precedence over it. */
+  /**
+   * An unrecognized character, which the scanner treats as the end of the input. It is reported
+   * only if the text before it parses.
+   */
   #unknownChar: string | undefined;
 
   constructor(text: string, word: TokenKind) {

@@ -4,7 +4,7 @@
  */
 import { BadRequest } from "../../model/errors.ts";
 import { findBytes } from "./find-bytes.ts";
-import { type PatternPart, patternParts } from "./pattern-parts.ts";
+import { type PatternPart, parsePatternParts } from "./pattern-parts.ts";
 
 export class PatternFilter {
   readonly #literals: readonly Uint8Array[];
@@ -13,7 +13,7 @@ export class PatternFilter {
   readonly #isEmpty: boolean;
 
   constructor(pattern: string) {
-    const parts = patternParts(pattern);
+    const parts = parsePatternParts(pattern);
     rejectNamedCaptures(parts);
     rejectAdjacentCaptures(parts);
     this.#literals = parts.flatMap((part) => (part.kind === "literal" ? [part.bytes] : []));

@@ -11,7 +11,7 @@ export type PatternPart =
   /** `name` is undefined for the wildcard `<_>`. */
   | { readonly kind: "capture"; readonly name: string | undefined };
 
-export function patternParts(pattern: string): PatternPart[] {
+export function parsePatternParts(pattern: string): PatternPart[] {
   return splitPattern(pattern).map((text) => {
     const name = captureName(text);
     if (name === undefined) return { kind: "literal", bytes: utf8(text) };

@@ -8,7 +8,7 @@ import { findBytes } from "./find-bytes.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
 import { wantsName } from "./parser-hints.ts";
-import { type PatternPart, patternParts } from "./pattern-parts.ts";
+import { type PatternPart, parsePatternParts } from "./pattern-parts.ts";
 import type { Row, RowStage } from "./row.ts";
 
 /** A capture and the literal that ends it. */
@@ -25,15 +25,15 @@ export class PatternStage implements RowStage {
   readonly #prefix: Uint8Array;
   readonly #steps: readonly Step[];
   /** Steps after the last needed capture are skipped. */
-  readonly #stepsWanted: number;
+  readonly #neededStepCount: number;
 
   /** The query parser has already rejected adjacent captures. */
   constructor(pattern: string, hints: ParserHints, names: NameTable) {
-    const parts = patternParts(pattern);
+    const parts = parsePatternParts(pattern);
     const first = parts[0];
     this.#prefix = first?.kind === "literal" ? first.bytes : new Uint8Array(0);
     this.#steps = compileSteps(parts, (name) => (wantsName(hints, name) ? names.id(name) : -1));
-    this.#stepsWanted = this.#steps.findLastIndex((step) => step.id >= 0) + 1;
+    this.#neededStepCount = this.#steps.findLastIndex((step) => step.id >= 0) + 1;
   }
 
   run(row: Row): boolean {
@@ -42,7 +42,7 @@ export class PatternStage implements RowStage {
     let at = row.start;
     if (at === end || !startsWith(text, at, end, this.#prefix)) return true;
     at += this.#prefix.length;
-    for (let index = 0; index < this.#stepsWanted; index++) {
+    for (let index = 0; index < this.#neededStepCount; index++) {
       const { id, until } = this.#steps[index]!;
       const found = until === undefined ? -1 : findBytes(text, until, at, end);
       // If the literal is missing, the capture takes the rest of the line.

@@ -133,7 +133,8 @@ class StreamPipeline {
 }
 
 /**
- * Splits off the extension stages, which must come last because they operate on the whole result.
+ * Splits off the tail: the stages that Loki does not have, such as `sort`. They operate on the
+ * whole result, so an ordinary stage after them throws BadRequest.
  */
 export function splitTail(stages: readonly Stage[]): {
   stages: LokiStage[];

@@ -133,7 +133,8 @@ function createLinePredicate(
 }
 
 /**
- * Returns the longest part that must appear verbatim. Spaces and U+FFFD may come from other bytes.
+ * Returns the longest part of a value that must appear verbatim in the line. Spaces and U+FFFD need
+ * not, because decoding also produces them from other bytes.
  */
 function longestVerbatimPart(text: string): string {
   return text.split(/[ \ufffd]/).reduce((best, part) => (part.length > best.length ? part : best));

@@ -206,7 +206,7 @@ test("results are the same for split, backward and scattered rows", LONG_TIMEOUT
         ...run(expr, block, { first: middle, end: rows.length }),
       ];
       assert.deepEqual(pieces, all);
-      assert.deepEqual(run(expr, scattered(block)), all);
+      assert.deepEqual(run(expr, toScatteredBlock(block)), all);
       const range = { first: 0, end: rows.length };
       assert.deepEqual(run(expr, block, range, { limit: 3 }), all.slice(0, 3));
       const last = run(expr, block, range, { limit: 3, backward: true });
@@ -283,7 +283,7 @@ function formatRow(row: number, labels: Labels, line: string): string {
 }
 
 /** Returns a block with the same rows, but with their bytes stored in reverse row order. */
-function scattered(block: Block): Block {
+function toScatteredBlock(block: Block): Block {
   const { rows, starts, ends } = block;
   const lines = Array.from({ length: rows }, (_, row) => block.text.slice(starts[row], ends[row]));
   const mirrored = blockOf(lines.toReversed().map((bytes) => ({ time: 0n, line: bytes })));

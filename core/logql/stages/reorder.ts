@@ -20,6 +20,10 @@ export interface StageGroup {
   readonly work: readonly WorkStage[];
 }
 
+/**
+ * Splits the stages into groups. A new group starts after each stage that replaces the line, such
+ * as `line_format`.
+ */
 export function reorder(stages: readonly LokiStage[]): StageGroup[] {
   const groups: { filters: LineFilterStage[]; work: WorkStage[] }[] = [];
   let current = { filters: [] as LineFilterStage[], work: [] as WorkStage[] };

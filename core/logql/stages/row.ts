@@ -21,7 +21,7 @@ export interface RowStage {
 
 export class Row {
   readonly labels: LabelBuilder;
-  /** The bytes of the line: valid after load(). */
+  /** After load(), the line is text[start, end). */
   text: Uint8Array = new Uint8Array(0);
   start = 0;
   end = 0;

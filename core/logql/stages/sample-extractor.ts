@@ -38,8 +38,8 @@ type InWindow = (block: Block, row: number) => boolean;
 
 export interface ExtractorOptions extends StageRunnerOptions {
   /**
-   * By default, an error in any row fails the query. If this is set, errors are ignored in the rows
-   * for which it returns false, which lie outside all query windows.
+   * Whether a row counts, meaning that it lies in one of the query's time windows. Only an error in
+   * such a row fails the query. By default, every row counts.
    */
   readonly counts?: InWindow;
   /**
@@ -67,7 +67,8 @@ const PUSHDOWN_OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
 
 /**
  * Pushes the grouping of a `sum` into its inner range aggregation, or returns undefined if it
- * cannot. The sum must still be evaluated; each group then has one series.
+ * cannot. For `sum by (a) (rate(…))`, samples then keep only the label `a`. The caller must still
+ * evaluate the sum, which now gets one series per group.
  */
 export function pushGrouping(outer: VectorAggregation): RangeAggregation | undefined {
   const { op, inner } = outer;

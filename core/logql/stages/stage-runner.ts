@@ -37,6 +37,7 @@ export interface StageRunnerOptions {
   readonly categorize?: boolean;
   /** The memory limit for the query's distinct label sets. */
   readonly labelBytesMax?: number;
+  /** Lets the caller replace per-row stages with its own implementations. */
   readonly substitute?: Substitute;
 }
 
@@ -92,7 +93,7 @@ export class StageRunner {
       ...findRequiredPairs(stages).map((pairs) => new MetadataPrefilter(pairs, names)),
       ...createPrefilters(stages, names, options.search),
     ];
-    // Streams retain these IDs, so they must be pinned.
+    // Register the error labels before `pinAll`, because each stream's cache keeps their IDs.
     for (const name of ERROR_LABELS) names.id(name);
     this.row = new Row(new LabelBuilder(names, NO_STREAM, createBuilderHints(hints, names)));
     this.sets = new LabelSetInterner({

@@ -7,7 +7,10 @@ import { LimitExceeded } from "../../model/errors.ts";
 /** The limit on output beyond the per-row allowance, in UTF-16 units summed over all rows. */
 const MAX_GROWTH = 2 * 1024 * 1024;
 
-/** The output always allowed per row, in addition to four times the line size. */
+/**
+ * A template may always output this many UTF-16 units per row, plus four per byte of the input
+ * line.
+ */
 const ROW_ALLOWANCE = 1024;
 
 export class GrowthLimiter {

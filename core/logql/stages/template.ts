@@ -28,6 +28,10 @@ export interface StageTemplateOptions extends TemplateOptions {
   readonly growth: GrowthLimiter;
 }
 
+/**
+ * A compiled template of either stage. It returns execution errors as values, but throws
+ * LimitExceeded.
+ */
 export class LabelTemplate {
   readonly #template: Template;
   readonly #growth: GrowthLimiter;

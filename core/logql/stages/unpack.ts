@@ -5,10 +5,10 @@
 
 import { cleanText, decodeClean } from "./decode-text.ts";
 import {
-  blockEnd,
   CLOSE_OBJECT,
   COLON,
   COMMA,
+  findContainerEnd,
   JSON_DETAILS,
   JSON_ERROR,
   NO_END,
@@ -30,7 +30,10 @@ import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
 
 const ENTRY = "_entry";
-/** The sentinel ID of the `_entry` key. Keys such as `@entry` are ordinary labels. */
+/**
+ * Used in place of a name ID for the exact key `_entry`. A key such as `@entry` is an ordinary
+ * label, even though it is sanitized to the same name.
+ */
 const ENTRY_ID = -2;
 const NO_OBJECT = "expecting json object(6), but it is not";
 
@@ -120,7 +123,7 @@ export class UnpackStage implements RowStage {
       return (closing < 0 ? ~closing : closing) + 1;
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
-      const valueEnd = blockEnd(text, at, end);
+      const valueEnd = findContainerEnd(text, at, end);
       if (valueEnd >= 0) return valueEnd;
       return first === OPEN_OBJECT ? JSON_DETAILS.object : JSON_DETAILS.array;
     }
@@ -150,7 +153,10 @@ export class UnpackStage implements RowStage {
   }
 }
 
-/** Returns undefined for an invalid escape. */
+/**
+ * Decodes a JSON string, or returns undefined for an invalid escape. `closing` is the offset of the
+ * closing quote, or its bitwise complement if the string has escapes.
+ */
 function decodeString(text: Uint8Array, start: number, closing: number): string | undefined {
   if (closing >= 0) return decodeClean(text, start, closing);
   const unescaped = unescapeText(text, start, ~closing);

@@ -253,10 +253,10 @@ class Diagnosis {
   }
 }
 
-// Advice for semantic errors, which are located by the text that the error message quotes.
+// Where the mistake is in a query and, if known, how to fix it.
 
 interface Advice {
-  /** The range to highlight, in UTF-16 units of the query. */
+  /** The range [start, end) to highlight, in UTF-16 units of the query. */
   readonly start: number;
   readonly end: number;
   readonly fix: string | undefined;
@@ -269,6 +269,9 @@ function highlightAt(text: string, offset: number, fix: string | undefined): Adv
   return { start: offset, end: offset + (word ?? char).length, fix };
 }
 
+/**
+ * Handles errors without a position, by searching the query for the text that the message quotes.
+ */
 function getSemanticAdvice(
   text: string,
   message: string,
@@ -307,7 +310,8 @@ function getRegexAdvice(text: string, message: string): Advice | undefined {
   return { start, end: start + Math.max(1, pattern.length), fix };
 }
 
-// Recognizes syntax from PromQL, SQL, shells and JavaScript, and suggests the LogQL equivalent.
+// Advice for syntax borrowed from PromQL, SQL, shells or JavaScript. `fix` gives the LogQL
+// equivalent.
 
 interface Mistake {
   readonly start: number;

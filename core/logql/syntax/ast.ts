@@ -133,6 +133,7 @@ export interface BinaryExpr {
   readonly op: BinaryOp;
   readonly left: MetricExpr;
   readonly right: MetricExpr;
+  /** The `bool` modifier, with which a comparison yields 1 or 0 instead of filtering. */
   readonly bool: boolean;
   readonly matching?: VectorMatching;
 }

@@ -10,7 +10,10 @@ import { type Case, printTree, readCases } from "./testing/cases.ts";
 
 const FOLDER = new URL("../../../fixtures/logql-parse/", import.meta.url);
 
-/** The check for each keyword with which a case in the fixture files can start. */
+/**
+ * Maps the keyword that starts a case to its check. `refuse` expects a parse error, and `same`
+ * expects two queries to give the same AST.
+ */
 const CHECKS: Readonly<Record<string, (testCase: Case) => void>> = {
   refuse: ({ query, expected }) => {
     assert.equal(getParseError(query), expected);

@@ -21,12 +21,12 @@ interface Recording extends RecordedResponse {
   readonly id: string;
   readonly path: string;
   readonly params: Readonly<Record<string, unknown>>;
-  /** The other version's response. */
+  /** The response of the other Loki version, which is also accepted. */
   readonly alt?: RecordedResponse;
 }
 
 test("parseQuery() agrees with every recorded response", () => {
-  const recordings = ["answers.json", "answers-3x.json"].flatMap(read);
+  const recordings = ["answers.json", "answers-3x.json"].flatMap(readRecordings);
   const withQuery = recordings.filter(({ params }) => typeof params["query"] === "string");
   assert.ok(withQuery.length > 300);
   for (const recording of withQuery) {
@@ -42,7 +42,7 @@ test("parseQuery() agrees with every recorded response", () => {
 });
 
 test("prettyExpr() agrees with every recorded format_query", () => {
-  const formatted = read("answers.json").filter(
+  const formatted = readRecordings("answers.json").filter(
     ({ path, status }) => path.endsWith("/format_query") && status === 200,
   );
   assert.ok(formatted.length > 0);
@@ -52,7 +52,7 @@ test("prettyExpr() agrees with every recorded format_query", () => {
   }
 });
 
-function read(name: string): Recording[] {
+function readRecordings(name: string): Recording[] {
   return JSON.parse(readFileSync(join(GOLDEN, name), "utf8"));
 }
 

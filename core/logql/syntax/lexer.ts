@@ -46,9 +46,9 @@ const CALL = new RegExp(String.raw`${GAP}(?:(?:by|without)${GAP})?\(`, "iuy");
 const COMPARISON = /\s*[=<>]/uy;
 
 /**
- * The keywords of the stages that lokits adds to LogQL. A word is a keyword only if the text after
- * it matches the `before` pattern. Such text is a syntax error in Loki, so no valid Loki query
- * changes its meaning.
+ * The keywords of the stages that lokits adds to LogQL. A word is a keyword only when it stands
+ * `before` text that matches the pattern: `| first 5` is a stage, but `| first=5` is a label
+ * filter. Such text is a syntax error in Loki, so no valid Loki query changes its meaning.
  */
 const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly before: RegExp }> =
   new Map([
@@ -58,7 +58,10 @@ const STAGE_WORDS: ReadonlyMap<string, { readonly kind: TokenKind; readonly befo
     ["last", { kind: tokenKind("last"), before: /\s+\d/uy }],
   ]);
 
-/** These are unambiguous because Loki never allows two identifiers in a row. */
+/**
+ * The directions in `| sort by a desc`. They are keywords only after an identifier, where Loki
+ * never allows a second one.
+ */
 const ORDER_WORDS: ReadonlyMap<string, TokenKind> = new Map([
   ["asc", tokenKind("asc")],
   ["desc", tokenKind("desc")],

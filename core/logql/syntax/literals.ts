@@ -61,7 +61,10 @@ export function unquote(body: string): string | undefined {
   return hasBytes ? text?.replace(ESCAPED_BYTES, joinBytes) : text;
 }
 
-/** Escaped bytes above 0x7f are held as lone low surrogates until their run is complete. */
+/**
+ * Matches a run of escaped bytes such as `\xc3\xa9`. Each is held as a lone surrogate until the
+ * whole run is decoded as UTF-8.
+ */
 const ESCAPED_BYTES = /(?:(?<![\ud800-\udbff])[\udc80-\udcff])+/g;
 
 function joinBytes(units: string): string {

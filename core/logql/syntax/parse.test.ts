@@ -80,7 +80,7 @@ test("parseSelector() takes bare selectors only", () => {
   assert.throws(() => parseSelector('{a="b"'), ParseError);
 });
 
-test("parseSelector() accepts match-all selectors unless checked", () => {
+test("parseSelector() rejects match-all selectors only with the `checked` option", () => {
   assert.deepEqual(parseSelector("{}"), []);
   assert.throws(() => parseSelector("{}", { checked: true }), ParseError);
   assert.throws(() => parseSelector('{a=~".*"}', { checked: true }), ParseError);

@@ -22,7 +22,10 @@ import { encodeTokenKind, IDENTIFIER, type Token, tokenKind } from "./tokens.ts"
 import { checkExpr } from "./validate.ts";
 import { collectLogExprs, measureDepth } from "./visit.ts";
 
-/** Queries of this size are rejected, as in Loki 3.x; 2.9.1 accepts fewer than 5120 bytes. */
+/**
+ * Queries of this size or larger are rejected, as in Loki 3.x. In Loki 2.9.1 the limit is 5120
+ * bytes.
+ */
 const MAX_BYTES = 131_072;
 
 /** The parser's memo table takes about 4 kB per token. */
@@ -72,7 +75,7 @@ function guessTokenName(char: string): string {
 
 /**
  * Parses a bare selector for the series and label endpoints. Match-all selectors such as `{}` are
- * allowed unless `checked`.
+ * rejected only if the `checked` option is set.
  */
 export function parseSelector(
   text: string,

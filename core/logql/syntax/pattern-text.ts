@@ -20,6 +20,6 @@ export function captureName(part: string | undefined): string | undefined {
     : undefined;
 }
 
-export function captures(parts: readonly string[]): string[] {
+export function listCaptureNames(parts: readonly string[]): string[] {
   return parts.flatMap((part) => captureName(part) ?? []);
 }

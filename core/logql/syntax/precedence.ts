@@ -47,7 +47,7 @@ export type Connector = "and" | "or" | "," | "";
 
 /**
  * Builds the tree for a chain of label filters. A comma or mere adjacency means `and`, but has no
- * precedence in Loki's grammar, so the filters around it group to the right.
+ * precedence in Loki's grammar and groups to the right: `a, b or c` is `a and (b or c)`.
  */
 export function foldFilters(
   filters: readonly LabelFilter[],

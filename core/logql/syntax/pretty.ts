@@ -67,8 +67,8 @@ function formatLines(expr: Expr, level: number): string[] {
 }
 
 /**
- * Formats one operand of a binary expression. Loki never parenthesizes a multiline operand, but
- * this does where precedence requires it.
+ * Formats one operand of a binary expression. Unlike Loki, it parenthesizes a multiline operand
+ * where precedence requires it.
  */
 function formatOperand(expr: BinaryExpr, side: "left" | "right", level: number): string[] {
   const operand = expr[side];
@@ -135,7 +135,10 @@ function formatRange({ log, unwrap, range, offset }: LogRange, level: number): s
   return [...body.slice(0, -1), `${body.at(-1)} [${printPromDuration(range)}]${offsetText}`];
 }
 
-/** Uses the Prometheus format unless it would not round-trip: it has no nanoseconds or sign. */
+/**
+ * Uses the Prometheus duration format if it parses back to the same value, and Go's format
+ * otherwise.
+ */
 function formatOffset(offset: bigint): string {
   const text = printPromDuration(offset);
   return readDuration(text) === offset ? text : printGoDuration(offset);

@@ -1,6 +1,6 @@
 /**
- * Prints an AST as Loki does, such that parsing the text gives the same AST. Where 2.9.1 loses
- * information (rounded sizes, `by ()`), it is printed in full, as in 3.x.
+ * Prints an AST as Loki does, such that parsing the text gives the same AST. Loki 2.9.1 rounds
+ * sizes and drops `by ()`; like Loki 3.x, this printer preserves both.
  */
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration, printPromDuration } from "../../lib/go/duration.ts";
@@ -133,8 +133,8 @@ function printFilter(filter: LabelFilter): string {
 }
 
 /**
- * Loki prints a regex in backticks unless it has simplified the regex. Double quotes are also used
- * if the regex contains a backtick.
+ * Like Loki, prints a `=~` regex in backticks. It uses double quotes instead if Loki would rewrite
+ * the regex to a string test, or if the regex contains a backtick.
  */
 function printFilterMatcher(matcher: Matcher): string {
   const { name, op, value } = matcher;
@@ -149,8 +149,8 @@ function printMatcher({ name, op, value }: Matcher): string {
 }
 
 /**
- * Uses Loki's short form if it is exact, and bytes otherwise. `0B` and `1EB` do not parse: they lex
- * as a binary number and an incomplete exponent.
+ * Prints a short form such as `1.5kB` if it is exact, and plain bytes otherwise. It avoids `0B` and
+ * `1EB`, because the lexer reads `0B` as a binary prefix and `1E` as an exponent.
  */
 function printBytes(bytes: bigint): string {
   if (bytes === 0n) return "0kB";

@@ -1,8 +1,10 @@
 /**
  * Reproduces Loki's `syntax error: unexpected X, expecting A or B`. That text depends on the state
- * of Loki's LALR(1) parser, so the failed query is parsed again with two LALR tables: one for the
- * grammar of Loki 2.9.1, and one that adds the syntax that only lokits accepts. Loki's error is
- * reported unless it comes earlier in the query, which means that it concerns such added syntax.
+ * of Loki's LALR(1) parser, so the failed query is parsed again with two LALR tables: LOKI_TABLE
+ * for Loki 2.9.1, and OUR_TABLE, which adds the newer syntax that lokits accepts.
+ *
+ * Loki's error is normally reported. If Loki's table fails earlier in the query than ours, it has
+ * only tripped over the newer syntax, so our error is reported instead.
  */
 
 import { ParseError } from "./errors.ts";

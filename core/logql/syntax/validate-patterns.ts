@@ -1,11 +1,14 @@
-/** Validates the regexes and patterns in a query's strings, as far as Loki does at parse time. */
+/**
+ * Validates the regexes and patterns in a query's strings, as far as Loki does at parse time. Also
+ * parses the count of the `first` and `last` stages.
+ */
 import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { compileRegex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { ParseError } from "./errors.ts";
 import { readInteger } from "./literals.ts";
-import { captureName, captures, splitPattern } from "./pattern-text.ts";
+import { captureName, listCaptureNames, splitPattern } from "./pattern-text.ts";
 
 /** Rejects a matcher whose pattern is not valid RE2. */
 export function checkMatcher(matcher: Matcher): void {
@@ -48,7 +51,7 @@ export function checkPatternParser(expression: string): string {
       "parse error at line 1, col 1: syntax error: unexpected $end, expecting IDENTIFIER or LITERAL",
     );
   }
-  const names = captures(parts).filter((name) => name !== "_");
+  const names = listCaptureNames(parts).filter((name) => name !== "_");
   if (names.length === 0) throw createError("at least one capture is required");
   const second = parts.findIndex(
     (part, index) => captureName(part) !== undefined && captureName(parts[index - 1]) !== undefined,

@@ -70,8 +70,8 @@ function largest(values: readonly bigint[]): bigint {
 }
 
 /**
- * Returns the maximum nesting of expressions and filters. It is iterative because it guards the
- * recursive walkers.
+ * Returns the maximum nesting of expressions and filters. It must not recurse, because the parser
+ * uses it to reject trees that would overflow the stack.
  */
 export function measureDepth(expr: Expr): number {
   type NestedNode = MetricExpr | LabelFilter;

@@ -1,4 +1,7 @@
-/** Runs the LogQL evaluation cases in fixtures/logql/eval. */
+/**
+ * Runs the LogQL evaluation cases in fixtures/logql/eval. A case has input entries, a query, and
+ * the expected result as lines of text (`want`).
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
@@ -22,6 +25,7 @@ for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test")))
   }
 }
 
+/** Runs a case and checks its result. An expected error has the form `fail [status] "message"`. */
 async function check(testCase: Case): Promise<void> {
   const failure = testCase.want.find((line) => line.startsWith("fail "));
   if (failure !== undefined) {

@@ -199,18 +199,23 @@ class TrackedSpans {
   held = 0;
   peakHeld = 0;
 
-  constructor(count: number, { estimated, real }: { estimated: number; real: number }) {
-    this.spans = Array.from({ length: count }, (_, index) => this.#span(index, estimated, real));
+  constructor(
+    count: number,
+    { estimated: estimatedBytes, real: actualBytes }: { estimated: number; real: number },
+  ) {
+    this.spans = Array.from({ length: count }, (_, index) =>
+      this.#span(index, estimatedBytes, actualBytes),
+    );
   }
 
-  #span(index: number, estimated: number, real: number): Span {
+  #span(index: number, estimatedBytes: number, actualBytes: number): Span {
     return createStoredSpan({
       minTime: BigInt(index),
       maxTime: BigInt(index),
-      bytes: estimated,
-      heldBytes: () => real,
+      bytes: estimatedBytes,
+      heldBytes: () => actualBytes,
       open: async () => {
-        this.held += real;
+        this.held += actualBytes;
         this.peakHeld = Math.max(this.peakHeld, this.held);
         for (let turn = 0; turn < 5; turn++) await undefined;
         return [] as BlockHandle[];

@@ -54,6 +54,7 @@ export interface CountContext {
 /** The maximum number of distinct fields that a `field_counts` request reports. */
 export const MAX_COUNTED_FIELDS = 1000;
 const MAX_TALLY_BYTES = 128 << 20;
+/** The estimated memory overhead of one key in a `Tally`. */
 const TALLY_ENTRY_BYTES = 64;
 
 /**
@@ -66,6 +67,8 @@ const METRIC_LIMIT_ERROR = /^(maximum (number )?of series|\[interval\] value exc
 /**
  * Executes a count request. It tries metric queries first, and reads the matching lines if the
  * request has no metric form or exceeds a limit on metric queries.
+ *  `isGlobal` means that a stage such as `distinct` must see all lines in one process. Such a
+ * request is forwarded whole if the service supports that.
  */
 export async function runCount(request: CountRequest, context: CountContext): Promise<Counts> {
   const { service, tenants, warn, signal } = context;

@@ -219,6 +219,7 @@ function assertClose(got: QueryResult, want: QueryResult, query: string): void {
   });
 }
 
+/** Generates entries 10 ms apart, starting at `START_TIME`. */
 function generateEntries(
   count: number,
   getLabels: (index: number) => Record<string, string>,

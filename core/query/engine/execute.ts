@@ -39,13 +39,17 @@ export function buildLogResult(plan: LogPlan, lines: readonly LineEntry[]): Quer
   return { kind: "streams", streams };
 }
 
+/**
+ * Scans the input into the plan's leaves (its range aggregations), then evaluates the rest of the
+ * expression over them.
+ */
 async function runMetrics(plan: MetricPlan, limits: Limits, context: QueryContext) {
   const { steps } = plan;
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
   const leaves = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
-  const runs = openLeaves({ leaves, steps }, budget);
+  const leafRuns = openLeaves({ leaves, steps }, budget);
   for (const scan of plan.scans)
-    await context.scanner.aggregate(planMetricScan({ scan, leaves, steps }), runs, context);
+    await context.scanner.aggregate(planMetricScan({ scan, leaves, steps }), leafRuns, context);
   const pacer = new Pacer(context.clock, context.signal);
-  return await buildMetricResult(plan, runs, { budget, context, pacer });
+  return await buildMetricResult(plan, leafRuns, { budget, context, pacer });
 }

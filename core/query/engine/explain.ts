@@ -36,6 +36,7 @@ interface OriginalScan extends Pick<ScanRequest, "matchers" | "from" | "through"
   readonly pipelines: readonly Pick<LogPlan, "log" | "from" | "through">[];
 }
 
+/** Returns the explanation both as text and as JSON. The query runs only if `analyze` is set. */
 export async function explainQuery(
   { expr, params, scope }: ValidatedQuery,
   analyze: boolean,
@@ -62,7 +63,7 @@ export async function explainQuery(
   const found = printResultSize(await runPlan(plan, params.limits, { ...context, scanner }));
   scanner.finishSequences?.();
   const ms = clock.ticksMs() - startMs;
-  const scans: (ScanMeasure & StageCounts)[] = [];
+  const scans: (ScanMeasurement & StageCounts)[] = [];
   for (const [index, measure] of scanner.measures.entries()) {
     // A log query runs its pipeline outside the scanner, so copy the count from the query's
     // statistics.
@@ -71,7 +72,7 @@ export async function explainQuery(
     scans.push({ ...measure, ...counts });
   }
   for (const [index, note] of notes.entries())
-    note.push(...(scans[index] ? printMeasure(scans[index]) : ["did not read"]));
+    note.push(...(scans[index] ? printMeasurement(scans[index]) : ["did not read"]));
   const { warnings } = context.stats;
   const text = [
     explainPlan(plan, notes),
@@ -83,7 +84,7 @@ export async function explainQuery(
 }
 
 /** Measurements of one scan, taken while the query ran. */
-export interface ScanMeasure {
+export interface ScanMeasurement {
   readonly stats: ScanStats;
   readonly streams: number;
   /** Stored blocks that were decoded. */
@@ -97,11 +98,14 @@ export interface ScanMeasure {
 
 /** Wraps a scanner to record separate statistics for each scan. */
 class MeasuringScanner implements Scanner {
-  readonly measures: ScanMeasure[] = [];
+  readonly measures: ScanMeasurement[] = [];
   /** The time range that was scanned, if the query stopped the scan early. */
   covered: Pick<ScanRequest, "from" | "through"> | undefined;
   readonly sequences: Scanner["sequences"];
-  /** Finishes measuring a `sequences` scan. Call it when the query ends. */
+  /**
+   * Finishes measuring a `sequences` scan, which reads local files in file order. Call it when the
+   * query ends.
+   */
   finishSequences: (() => void) | undefined;
   readonly #scanner: Scanner;
 
@@ -220,7 +224,7 @@ function printEstimate({ streams, chunks, entries, bytes }: IndexStats): string 
   return `would read ${streams} streams, ${chunks} chunks, ${entries} lines, ${size}`;
 }
 
-function* printMeasure(measure: ScanMeasure & StageCounts): Generator<string> {
+function* printMeasurement(measure: ScanMeasurement & StageCounts): Generator<string> {
   const { stats, streams, blocks, lines, readMs, workMs, pipelines } = measure;
   const chunks = stats.chunksDownloaded + stats.ingesterChunks;
   const bytes = printBinarySize(stats.headBytes + stats.decompressedBytes);

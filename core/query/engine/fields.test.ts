@@ -52,7 +52,7 @@ function arbitraryEntries(formatLine: LineFormatter): fc.Arbitrary<TestEntry[]> 
   const row = fc.record({
     given: fields,
     ms: fc.nat(60_000),
-    /** One line in nine is truncated. */
+    /** The line is truncated if this is 0, which happens to one line in nine. */
     cut: fc.integer({ min: 0, max: 8 }),
     level: fc.constantFrom(undefined, "info", "error"),
   });
@@ -142,7 +142,7 @@ test("the first field in the line wins when two map to the same label", async ()
   }
 });
 
-test("streams that share evaluation state keep the queried labels, and error rows keep all labels", async () => {
+test("grouping, filtering and errors see each stream's own labels when fields are read from columns", async () => {
   const input = Array.from({ length: 12 }, (_, index) => ({
     labels: createLabels({ app: "x", pod: `p${index % 3}`, ...(index % 3 === 2 && { n: "7" }) }),
     metadata: [],

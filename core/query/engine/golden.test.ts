@@ -62,7 +62,8 @@ async function handleRequest(request: Recorded, scanner: MemoryScanner): Promise
   try {
     const instant = request.path.endsWith("/query");
     const params = (instant ? instantParams : rangeParams)(request.params, RECORDED_AT, limits);
-    // The frontend checks the steps of log queries, too, and before it looks at the query.
+    // Loki's frontend checks the number of steps before it parses the query, so the check also
+    // applies to log queries.
     if (!instant && (params.end - params.start) / params.step > 11_000n) {
       throw new BadRequest(
         "exceeded maximum resolution of 11,000 points per time series. Try increasing the value of the step parameter",

@@ -13,6 +13,10 @@ import { collectLabelFilters, collectLogExprs } from "../../logql/syntax/visit.t
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 
+/**
+ * A regex filter of the query. `text` is its LogQL form, `patterns` are its `or` alternatives, and
+ * `mode` says whether it tests lines or a label.
+ */
 interface RegexFilter {
   readonly text: string;
   readonly patterns: readonly string[];

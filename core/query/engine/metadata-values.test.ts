@@ -20,7 +20,10 @@ const LINES_PER_STREAM = 400;
 /** A storage layout in which all lines are flushed and have index segments. */
 const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
 
-/** The last stream has `trace_id` as a label too. */
+/**
+ * Each line has a unique `trace_id` in its metadata. The last stream also has a stream label of
+ * that name, so queries see its metadata as `trace_id_extracted`.
+ */
 const LINES: TestEntry[] = Array.from(
   { length: STREAM_COUNT * LINES_PER_STREAM },
   (_, lineIndex) => {
@@ -97,8 +100,8 @@ test("chunks that lack the trace ID are not fetched", async () => {
     const { stats } = await querier
       .prepare([SINGLE_TENANT], request)
       .run(new AbortController().signal);
-    const fetched = query === selected ? 1 : 0;
+    const expectedDownloads = query === selected ? 1 : 0;
     const { chunksRef, chunksDownloaded } = stats.scan;
-    assert.deepEqual([chunksRef, chunksDownloaded], [STREAM_COUNT - 1, fetched], query);
+    assert.deepEqual([chunksRef, chunksDownloaded], [STREAM_COUNT - 1, expectedDownloads], query);
   }
 });

@@ -95,8 +95,8 @@ export class TenantSource implements LogSource {
 }
 
 /**
- * Combines the limits of several tenants. The strictest value wins, and a limit is off only if it
- * is off for all.
+ * Combines the limits of several tenants. The strictest value wins, so a value is unlimited only if
+ * it is unlimited for all tenants.
  */
 export function mergeTenantLimits(all: readonly Limits[]): Limits {
   return all.reduce(mergeLimitPair);

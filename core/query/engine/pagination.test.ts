@@ -54,14 +54,18 @@ function createFakeService(times: readonly bigint[], bytesEach: number): QuerySe
   } as unknown as QueryService;
 }
 
+/**
+ * Follows cursors to the end, with a limit of 1000 bytes per page. Returns the lines (`found`) and
+ * the number of pages (`count`).
+ */
 async function readAllPages(
   times: readonly bigint[],
   direction: Direction,
   limit: number,
-  bytes: number,
+  bytesPerCall: number,
 ) {
   const prepare = limitPageBytes({
-    query: createFakeService(times, bytes),
+    query: createFakeService(times, bytesPerCall),
     clock: new SimClock(),
     bytesMax: 1000,
   });

@@ -17,7 +17,10 @@ interface PageOptions {
   readonly bytesMax: number;
 }
 
-/** The first slice of a page is the range divided by this. Each next one is twice as long. */
+/**
+ * A page's first slice is the length of the time range divided by this. Each later slice is twice
+ * as long as the previous one.
+ */
 const FIRST_SLICE_DIVISOR = 64n;
 
 /** Wraps `QueryService.prepare`. Only log queries that have a cursor parameter are affected. */

@@ -48,7 +48,7 @@ import { linesMemory } from "./operators/ordered-rows.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "./prepare-query.ts";
-import { collectNeighbors, collectPage, runWithStats } from "./response.ts";
+import { collectPage, collectWithContext, runWithStats } from "./response.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import { createQueryScope, type Scope, type ScopeDeps } from "./scope.ts";
@@ -77,8 +77,8 @@ export class Querier implements QueryService {
     const query = this.#validate(tenants, request);
     const { expr } = query;
     const kind = classifyQuery(expr);
-    // This request may be one time split of a larger query. The length and byte limits apply to
-    // that larger query.
+    // If the request is one time split of a larger query, `pieceOf` holds that query's range. The
+    // length and byte limits apply to the larger query.
     const parent = request.kind === "range" && request.pieceOf;
     const fullQuery = parent ? this.#validate(tenants, { ...request, ...parent }) : query;
     const isLog = request.kind === "range" && expr.kind === "log";
@@ -96,7 +96,7 @@ export class Querier implements QueryService {
         const lines = open(signal, memory);
         if (isPage) return collectPage(this.#deps.clock, lines);
         const budget = new Budget(query.scope.limits.maxQueryMemoryBytes, memory);
-        return collectNeighbors(this.#deps.clock, lines, request.direction, budget);
+        return collectWithContext(this.#deps.clock, lines, request.direction, budget);
       });
     };
     return { kind, run };
@@ -282,7 +282,7 @@ export class Querier implements QueryService {
   #validate(
     tenants: readonly Tenant[],
     request: QueryRequest,
-    entriesMax?: number,
+    maxEntries?: number,
   ): ValidatedQuery {
     const { schema, clock } = this.#deps;
     const start = request.kind === "instant" ? request.time : request.start;
@@ -291,7 +291,7 @@ export class Querier implements QueryService {
       this.#deps,
       resolveShards(request.shards, schema, start),
     );
-    return validateQuery(scope, request, { entriesMax, now: clock.now() });
+    return validateQuery(scope, request, { entriesMax: maxEntries, now: clock.now() });
   }
 }
 

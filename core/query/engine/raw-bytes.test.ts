@@ -23,7 +23,7 @@ const ENTRIES = LINES.map((line, index) => ({
   metadata: [],
 }));
 
-/** Maps each filter to the indexes of the lines that pass. */
+/** Maps each filter to the indexes of the lines that pass. In UTF-8, "é" is the bytes 0xc3 0xa9. */
 const FILTERS: Readonly<Record<string, readonly number[]>> = {
   '|= "\\xc3"': [0],
   '|= "the order of the caf\\xc3"': [0],

@@ -60,15 +60,15 @@ for (const [file, withMetadata] of [
       );
       return objects.chunks;
     };
-    const fetched = await replayAll("intact");
+    const fetchedWhenIntact = await replayAll("intact");
 
     [...segments].forEach(([key, bytes], index) => {
       void objects.put(key, CORRUPTIONS[index % CORRUPTIONS.length]!(bytes));
     });
     const fetchedWhenCorrupt = await replayAll("damaged");
     assert.ok(
-      fetched < fetchedWhenCorrupt,
-      `${fetched} chunks fetched, ${fetchedWhenCorrupt} without`,
+      fetchedWhenIntact < fetchedWhenCorrupt,
+      `${fetchedWhenIntact} chunks fetched, ${fetchedWhenCorrupt} without`,
     );
 
     for (const key of segments.keys()) await objects.delete(key);

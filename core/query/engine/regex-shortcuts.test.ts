@@ -33,7 +33,10 @@ import { matchRows } from "./scan/match-rows.ts";
 
 const SEED = 1;
 
-/** Spellings of one word, of which only some are equal under RE2's case folding. */
+/**
+ * Each row lists look-alike texts, such as spellings of one word. Only some of them are equal under
+ * RE2's case folding.
+ */
 const SPELLINGS = [
   ["err", "error", "ERROR", "Err"],
   ["disk", "DISK", "di\u017f\u212a", "dis\u212a", "dısk"],
@@ -96,7 +99,7 @@ function randomTexts(random: Random): string[] {
 
 const TEXTS = ["", "err disk", "errordisk", ...WORDS, ...randomTexts(new Random(SEED))];
 const ROWS = [...TEXTS.keys()];
-/** Parsers replace U+FFFD with a space. */
+/** The texts as a parser extracts them: parsers replace U+FFFD with a space. */
 const PARSED_TEXTS = TEXTS.map((text) => text.replaceAll("\ufffd", " "));
 /**
  * The texts as log entries. In odd rows, U+FFFD is replaced by the invalid byte 0xff, which RE2

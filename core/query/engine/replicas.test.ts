@@ -21,7 +21,10 @@ import { SourceScanner } from "./scan/scanner.ts";
 const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
 const MAX_BLOCK_ROWS = 20;
 
-/** Generates entries of which adjacent ones may differ in only one byte of the line or metadata. */
+/**
+ * Generates entries that are nearly duplicates: neighbors may differ in only one byte of the line
+ * or metadata.
+ */
 function generateEntries(random: Random): TestEntry[] {
   let time = 1n;
   return Array.from({ length: 400 }, (_, index) => ({
@@ -77,7 +80,8 @@ for (const direction of ["forward", "backward"] as const) {
         expected.map(Number.parseFloat),
         `seed ${seed}`,
       );
-      // The order of equal timestamps is known only if the first replica has both lines.
+      // With gaps, ignore the order of lines with equal timestamps. It is defined only if the first
+      // replica has all of them.
       assert.deepEqual(hasGaps ? found.sort() : found, hasGaps ? expected.sort() : expected);
       assert.ok(
         blocks.every(({ rows }) => rows <= 3 * MAX_BLOCK_ROWS),

@@ -7,6 +7,9 @@ import { groupLines } from "./operators/group-by-stream.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
 import type { Budget } from "./runtime/budget.ts";
 
+/**
+ * Times `run`, and returns its result with the statistics and warnings that it recorded in `scan`.
+ */
 export async function runWithStats(
   clock: Clock,
   run: (stats: ScanStats) => Promise<QueryResult>,
@@ -32,7 +35,7 @@ export async function collectPage(clock: Clock, lines: LinesOutput): Promise<Que
  * Collects matches and their context lines into one response. The query's limit counts only
  * matches, so `budget` bounds the memory.
  */
-export function collectNeighbors(
+export function collectWithContext(
   clock: Clock,
   lines: LinesOutput,
   direction: Direction,

@@ -65,20 +65,23 @@ const QUERIES = [
 
 /** A storage layout in which all lines are flushed and have index segments. */
 const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushed: 10, skips: true };
-const stored = () => NAMES.stored;
-const normalized = () => NAMES.normalized;
-const mixed = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
+const getStoredNames = () => NAMES.stored;
+const getNormalizedNames = () => NAMES.normalized;
+const getMixedNames = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
 
 for (const [title, layout, getNames, otherNames] of [
-  ["in memory", MEMORY, stored, 0],
-  ["in a segment", INDEXED_LAYOUT, stored, 0],
-  ["in a segment with both spellings", INDEXED_LAYOUT, mixed, 0],
-  ["in a segment with more names than columns", INDEXED_LAYOUT, mixed, 600],
-  ["in a segment with columns for one spelling only", INDEXED_LAYOUT, mixed, 506],
+  ["in memory", MEMORY, getStoredNames, 0],
+  ["in a segment", INDEXED_LAYOUT, getStoredNames, 0],
+  ["in a segment with both spellings", INDEXED_LAYOUT, getMixedNames, 0],
+  ["in a segment with more names than columns", INDEXED_LAYOUT, getMixedNames, 600],
+  ["in a segment with columns for one spelling only", INDEXED_LAYOUT, getMixedNames, 506],
 ] as const) {
   test(`stored metadata names are normalized ${title}`, async () => {
     const querier = await createLayoutQuerier(generateEntries(getNames, otherNames), layout);
-    const reference = await createLayoutQuerier(generateEntries(normalized, otherNames), MEMORY);
+    const reference = await createLayoutQuerier(
+      generateEntries(getNormalizedNames, otherNames),
+      MEMORY,
+    );
     for (const query of QUERIES) {
       const expected = await runRangeQuery(reference, query);
       assert.ok(Object.values(expected).some((it) => Array.isArray(it) && it.length > 0));
@@ -88,7 +91,7 @@ for (const [title, layout, getNames, otherNames] of [
 }
 
 test("a delete request finds stored metadata by its normalized name", () => {
-  const block = blockOf(generateEntries(stored));
+  const block = blockOf(generateEntries(getStoredNames));
   const rows: number[] = [];
   new CompiledQuery('{app="x"} | x_request_id="r41"', portableSearch)
     .forStream([])!

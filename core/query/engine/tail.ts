@@ -16,6 +16,10 @@ import { LinePipeline, type PipelineContext } from "./operators/pipeline.ts";
 /** Subscribes to the incoming lines of matching streams. */
 export type SubscribeToTail = (tenant: Tenant, matchers: readonly Matcher[]) => TailSubscription;
 
+/**
+ * A buffer of live lines. `wait` waits for new lines, and `take` empties the buffer. `dropped`
+ * lists the lines that were lost because the reader fell behind.
+ */
 export interface TailSubscription {
   take(): {
     rows: StreamBlock[];
@@ -37,6 +41,10 @@ interface TailDeps extends PipelineContext {
   readonly signal: AbortSignal;
 }
 
+/**
+ * Yields the history as one batch, then batches of live lines until the signal aborts. Live lines
+ * that were already in the history are skipped.
+ */
 export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
   const { tenant, expr, request, follow, clock, signal } = deps;
   const pipeline = new LinePipeline(expr, deps);
@@ -84,7 +92,10 @@ function runPipeline(pipeline: LinePipeline, { stream, block }: StreamBlock): Ta
   });
 }
 
-/** Reverses a backward result, so that equal timestamps are in arrival order. */
+/**
+ * Flattens a backward query's result into entries, oldest first. Equal timestamps of one stream end
+ * up in arrival order.
+ */
 function toTailEntries(result: QueryResult): TailEntry[] {
   if (result.kind !== "streams") return [];
   return result.streams

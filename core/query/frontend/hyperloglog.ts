@@ -10,6 +10,7 @@ import { toBase64, utf8 } from "../../lib/bytes/text.ts";
 const PRECISION = 14;
 /** The number of leading hash bits in an entry. */
 const INDEX_BITS = 25n;
+/** This constant and the following ones are parameters of MetroHash64. */
 const SEED = 1337n;
 const TAIL_ROTATIONS = [55n, 26n, 48n, 37n];
 

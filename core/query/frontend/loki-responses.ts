@@ -37,6 +37,7 @@ export function adaptForLokiFrontends(fetch: Fetch): Fetch {
   };
 }
 
+/** Matches the start of a scalar response. The second group is its time in milliseconds. */
 const SCALAR = /^(\{"status":"success","data":\{"resultType":"scalar","result":\[)(\d+)/;
 
 /** Loki's frontend expects a scalar's time in seconds, and converts it to milliseconds itself. */
@@ -62,7 +63,10 @@ async function handleVolume(fetch: Fetch, request: Request): Promise<Response> {
   return jsonResponse({ volumes: found, limit: Number(url.searchParams.get("limit") ?? 100) });
 }
 
-/** A volume vector in the form that Loki's components exchange. */
+/**
+ * Converts a volume result to the `{ name, volume }` list that Loki's components exchange. A name
+ * is a label name or a printed label set, depending on `aggregateBy`.
+ */
 export function namedVolumes(result: QueryResult, aggregateBy: string | null) {
   return (result.kind === "vector" ? result.samples : []).map(({ labels, value: volume }) => ({
     name: aggregateBy === "labels" ? labels[0]![0] : printLabels(labels),

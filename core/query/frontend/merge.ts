@@ -22,8 +22,8 @@ export async function mergeLines(
   responses: readonly QueryOutput[],
   { direction, limit }: Pick<LogPlan, "direction" | "limit">,
 ): Promise<LineEntry[]> {
-  // The streams arrive in arbitrary order, so use a watermark that holds back all output until
-  // every stream is added.
+  // The merge emits a line once the watermark has passed it. The streams arrive in arbitrary order,
+  // so use a watermark before all timestamps: nothing is emitted until every stream is added.
   const watermark = direction === "forward" ? -(2n ** 63n) : 2n ** 63n;
   const runs = responses
     .flatMap(({ result }) => (result.kind === "streams" ? result.streams : []))

@@ -25,8 +25,9 @@ import type { TimeRange } from "./results-cache.ts";
 const CACHEABLE_RANGE = { start: START, end: START + msToNs(1_200_000) };
 
 /**
- * `getGeneration` returns the frontend's cache generation, which changes when lines are deleted.
- * The querier's generation never changes.
+ * Creates a frontend with all caches enabled; `parts` overrides its options. `getGeneration`
+ * returns the frontend's cache generation, which changes when lines are deleted. The querier's
+ * generation never changes.
  */
 function createCachingFrontend(getGeneration = () => "") {
   const cache = new EmbeddedCache({ bytesMax: 1 << 24, ttlMs: 0, clock: new SimClock() });

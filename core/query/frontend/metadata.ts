@@ -55,6 +55,7 @@ const MAX_SPLITS = 32n;
 /** Keeps these cache keys apart from those of Loki's frontends, which may share the memcached. */
 const CACHE_KEY_PREFIX = "lokits-answer:2:";
 
+/** Implements the metadata methods of `QueryService` by calling queriers. */
 export function metadataService(
   options: MetadataOptions,
 ): Pick<QueryService, "labelNames" | "labelValues" | "series" | "indexStats" | "volume"> {

@@ -50,7 +50,10 @@ interface JsonStore {
   readonly chunk?: Readonly<Record<string, number>>;
 }
 
-/** For an instant query, pass the evaluation time as `time`. */
+/**
+ * Converts a response body to a result with statistics and warnings. For an instant query, pass the
+ * evaluation time as `time`.
+ */
 export function parseQuerierResponse(
   { data, warnings = [] }: QuerierJsonResponse,
   time?: bigint,

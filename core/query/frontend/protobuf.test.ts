@@ -1,4 +1,7 @@
-/** Tests the protobuf request types for which there is no recording from Loki. */
+/**
+ * Tests the protobuf requests that Loki's frontends send to queriers. It covers the request types
+ * for which there is no recording from Loki.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { testServices } from "../../../fixtures/http/fakes.ts";
@@ -13,6 +16,10 @@ import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
 
 const BASE_REQUEST = { query: '{app="auth"}', start: START, end: END };
 
+/**
+ * Passes a protobuf request through a querier's HTTP API, and returns the decoded protobuf
+ * response.
+ */
 async function send(draft: MessageInit<typeof TYPED_REQUEST>) {
   const app = createHttpApp(testServices({ query: createTestFrontend(0).querier }));
   const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };

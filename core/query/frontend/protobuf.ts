@@ -98,6 +98,7 @@ function detectionEndpoint(typed: TypedRequest): Endpoint {
   return [path, { ...params, limit, line_limit: lineLimit }];
 }
 
+/** Converts an HTTP response to the protobuf response type that matches the request. */
 export function toTypedResponse(typed: TypedRequest, http: HttpResponseMessage): TypedResponse {
   const text = fromUtf8(http.body);
   if (http.code >= 400) return { status: { code: http.code, message: text.replace(/\n$/, "") } };

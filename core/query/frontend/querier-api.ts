@@ -118,6 +118,7 @@ function responseError({ code, body }: HttpResponseMessage): Error {
   return code < 500 ? new BadRequest(text, { status: code }) : new Unavailable(text);
 }
 
+/** Returns the URL parameters that query and explain requests share. */
 export function queryParams(request: QueryRequest): Params {
   const { query, limit, direction } = request;
   const params = { query, limit, direction: direction.toUpperCase() };

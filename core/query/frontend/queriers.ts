@@ -10,9 +10,9 @@ import {
 
 export interface Queriers {
   /**
-   * `tenant` may list several tenants, separated by `|`. Throws LimitExceeded if the tenant's queue
-   * is full, and Unavailable if no querier is reachable. A querier's error response is returned,
-   * not thrown.
+   * Sends a request to one querier. `tenant` may list several tenants, separated by `|`. Throws
+   * LimitExceeded if the tenant's queue is full, and Unavailable if no querier is reachable. A
+   * querier's error response is returned, not thrown.
    */
   ask(tenant: string, request: HttpRequestDraft, signal: AbortSignal): Promise<HttpResponseMessage>;
 }

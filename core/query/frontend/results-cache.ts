@@ -76,7 +76,7 @@ export async function lookUpSplits(
   const entries = (await cache.get(keys)).map(decodeExtents);
   return {
     generation,
-    hits: splits.flatMap((split, i) => entries[i]!.flatMap((extent) => clip(extent, split))),
+    hits: splits.flatMap((split, i) => entries[i]!.flatMap((extent) => clipExtent(extent, split))),
     /** The uncached ranges in ascending order. None crosses a split boundary. */
     gaps: splits.flatMap((split, i) => {
       const gaps = findGaps(split, step, entries[i]!);
@@ -85,7 +85,8 @@ export async function lookUpSplits(
     /** Caches the response for one gap, or for adjacent gaps together. */
     store(range: TimeRange, { result, warnings }: QueryOutput): void {
       const lines = resultEntries(result);
-      // A result that reached its limit has not read all of the range.
+      // Skip results that may be incomplete or stale: those with warnings, those from another cache
+      // generation, and log results that stopped at their limit.
       if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
         return;
       // Do not cache recent steps, which may still receive lines.
@@ -93,10 +94,10 @@ export async function lookUpSplits(
       const end = range.end < lastCacheableStep ? range.end : lastCacheableStep;
       const extent = { start: range.start, end, series: resultSeries(result) };
       splits.forEach((split, i) => {
-        const [newExtent] = clip(extent, split);
+        const [newExtent] = clipExtent(extent, split);
         if (newExtent === undefined || (isLog && newExtent.end < split.end)) return;
         if (lines.some(({ time }) => time >= split.start && time <= split.end)) return;
-        entries[i] = insert(entries[i]!, newExtent, step);
+        entries[i] = insertExtent(entries[i]!, newExtent, step);
         void cache.put(keys[i]!, encodeExtents(entries[i]));
       });
     },
@@ -114,8 +115,8 @@ function findGaps({ start, end }: TimeRange, step: bigint, extents: readonly Ext
 }
 
 /** Adds an extent, keeping the list sorted and disjoint and merging adjacent extents. */
-function insert(extents: readonly Extent[], newExtent: Extent, step: bigint): Extent[] {
-  const added = findGaps(newExtent, step, extents).flatMap((gap) => clip(newExtent, gap));
+function insertExtent(extents: readonly Extent[], newExtent: Extent, step: bigint): Extent[] {
+  const added = findGaps(newExtent, step, extents).flatMap((gap) => clipExtent(newExtent, gap));
   const sorted = [...extents, ...added].sort((a, b) => Number(a.start - b.start));
   return coalesce(sorted, step, Infinity).map((group) => ({
     start: group[0]!.start,
@@ -138,7 +139,7 @@ export function coalesce<T extends TimeRange>(ranges: readonly T[], step: bigint
   return groups;
 }
 
-function clip(extent: Extent, range: TimeRange): Extent[] {
+function clipExtent(extent: Extent, range: TimeRange): Extent[] {
   const start = extent.start > range.start ? extent.start : range.start;
   const end = extent.end < range.end ? extent.end : range.end;
   if (start > end) return [];

@@ -160,7 +160,7 @@ test("lines() returns every line by paginating through the querier", async () =>
 
 test("client errors pass through, and querier errors are retried", async () => {
   let failures = 0;
-  const failing =
+  const failFirstRequests =
     (failureCount: number) =>
     (queriers: Queriers): Queriers => ({
       ask: async (...asked) => {
@@ -173,9 +173,9 @@ test("client errors pass through, and querier errors are retried", async () => {
     createTestFrontend(0, through && { through })
       .frontend.prepare(TENANTS, range(query))
       .run(signal);
-  await runQuery('{app="auth"}', failing(4));
+  await runQuery('{app="auth"}', failFirstRequests(4));
   failures = 0;
-  await assert.rejects(runQuery('{app="auth"}', failing(5)), {
+  await assert.rejects(runQuery('{app="auth"}', failFirstRequests(5)), {
     name: "Unavailable",
     message: "oh",
   });

@@ -118,6 +118,10 @@ export function createFrontend(options: FrontendOptions): QueryService {
   }
 }
 
+/**
+ * Streams a log query's lines by requesting one page after another, each of up to `pageLines`
+ * lines.
+ */
 function pagedLines(
   request: LinesRequest,
   pageLines: number,

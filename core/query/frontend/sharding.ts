@@ -163,7 +163,7 @@ async function* combineShards(
   const stepIndexByTime = new Map(
     Array.from({ length: steps.count }, (_, i) => [stepTimeMs(steps, i), i]),
   );
-  const combined = async ([key, parts]: [string, MatrixSeries[]]) => {
+  const combineSeries = async ([key, parts]: [string, MatrixSeries[]]) => {
     const points = new Map<number, number>();
     for (const { times, values } of parts) {
       values.forEach((value, index) => {
@@ -178,5 +178,5 @@ async function* combineShards(
     return { labels: parts[0]!.labels, key, steps, values };
   };
   const sorted = await sortCooperatively([...byLabels], ([a], [b]) => (a < b ? -1 : 1), pacer);
-  yield* inBatches(sorted, combined, pacer);
+  yield* inBatches(sorted, combineSeries, pacer);
 }

@@ -26,7 +26,8 @@ const COUNT_QUERY = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m])
 
 /**
  * Returns a function that runs a query, checks its result against the querier's, and returns the
- * number of range requests sent.
+ * number of range requests sent. In `overrides`, `parts` sets frontend options and `through` wraps
+ * the transport to the querier.
  */
 function createRequestCounter(overrides: TestFrontendOptions = {}) {
   const { frontend, querier, asked } = createTestFrontend(120_000, {

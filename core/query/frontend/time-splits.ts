@@ -38,6 +38,10 @@ import { readsBoltIndex, runSharded } from "./sharding.ts";
 
 type Request = RangeRequest & QueryRequest;
 
+/**
+ * Runs a range query split by split and returns the merged response. A log query stops once it has
+ * reached its limit.
+ */
 export async function runSplits(
   query: FrontendQuery,
   request: Request,
@@ -140,7 +144,10 @@ function splitSize({ expr, params }: FrontendQuery): bigint {
   return interval > 0n && longest > interval ? longest : interval;
 }
 
-/** Divides the steps of a range at multiples of `size`, earliest first. */
+/**
+ * Divides a range at multiples of `size`, earliest first. Both ends of each split are steps: 0..90
+ * with a step of 10 and a size of 50 gives 0..40 and 50..90.
+ */
 export function splitRange(range: TimeRange, step: bigint, size: bigint): TimeRange[] {
   if (size <= 0n || range.end <= range.start) return [range];
   const splits: TimeRange[] = [];

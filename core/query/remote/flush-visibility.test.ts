@@ -25,8 +25,9 @@ const SECOND = 1_000_000_000n;
 const LINES = 40;
 
 /**
- * Creates ingesters and a querier over one store. Ingesters release indexed lines after
- * `indexSeenMs`. `within` puts the querier in the first ingester's process.
+ * Creates three ingesters and a querier over one store. An ingester keeps lines in memory for
+ * `indexSeenMs` after it uploads their index. If `within` is set, the querier shares the first
+ * ingester's view of the store, as in a single process.
  */
 async function setup(indexSeenMs: number, { within = false } = {}) {
   const objects = new MemoryObjectStore();

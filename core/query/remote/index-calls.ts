@@ -41,7 +41,7 @@ export function indexRequest({ matchers, from, through }: Select) {
 
 export type IndexRequest = ReturnType<typeof indexRequest>;
 
-/** An empty selector means every stream. */
+/** Converts an index RPC's request to a `Select`. An empty selector matches every stream. */
 export function parseIndexRequest(request: IndexRequest, call: ServerCallContext): Select {
   const matchers = request.matchers === "" ? [] : parseSelector(request.matchers);
   const range = { from: msToNs(request.from), through: msToNs(request.through) };

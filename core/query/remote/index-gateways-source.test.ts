@@ -29,6 +29,10 @@ import { StreamCache } from "./stream-cache.ts";
 const START = 1_698_807_600_000_000_000n;
 const END = 1_698_809_420_000_000_000n;
 
+/**
+ * Stores the recorded lines, and returns two sources for them: `local` reads the index directly,
+ * and `remote` goes through two gateways.
+ */
 async function setup({ asLoki = false } = {}) {
   const objects = new MemoryObjectStore();
   const limits = { of: () => DEFAULT_LIMITS };
@@ -75,6 +79,10 @@ async function setup({ asLoki = false } = {}) {
   return { net, names, clock, links, local: buckets.source, remote: new IndexGatewaysSource(deps) };
 }
 
+/**
+ * Makes a gateway behave like Loki's, by ignoring `byStream`: the lokits extension to GetChunkRef
+ * that requests stream labels and sizes.
+ */
 function withoutExtension(handlers: RpcHandlers): RpcHandlers {
   const { path, request } = INDEX_GATEWAY.chunkRefs;
   const handler = handlers[path]!;

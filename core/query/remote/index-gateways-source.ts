@@ -32,6 +32,7 @@ export interface IndexGatewaysOptions extends Network {
 
 /** How long gateways are bypassed after all have failed. */
 const BACKOFF_MS = 15_000;
+/** The metric name that Loki's legacy index gives every stream. */
 const metricName = "logs";
 
 export class IndexGatewaysSource implements LogSource {

@@ -28,7 +28,9 @@ const signal = new AbortController().signal;
 
 interface SetupOptions {
   readonly sliceBytes?: number;
+  /** The `query_ingesters_within` setting. */
   readonly withinMs?: number;
+  /** Makes the ingesters behave like Loki's. */
   readonly asLoki?: boolean;
   readonly flushedToBolt?: boolean;
   readonly hasMetadata?: boolean;
@@ -36,7 +38,10 @@ interface SetupOptions {
   readonly taskBytes?: number;
 }
 
-/** Returns no pair, one pair, or also a pair whose name collides with a label. */
+/**
+ * Returns zero, one or two metadata pairs for a line, depending on its length. The second pair's
+ * name collides with a stream label.
+ */
 function createMetadata({ length }: string) {
   const pairs = [
     { name: "trace", value: `t${length % 7}` },

@@ -55,7 +55,7 @@ export class IngestersSource implements LogSource {
   }
 
   async streams(select: Select): Promise<StreamSpans[]> {
-    if (await this.#isFlushed(select)) return [];
+    if (await this.#canSkipIngesters(select)) return [];
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = { clock, release, schema, known: this.#streamCache, permits: this.#permits };
     return await readStreams({ ...shared, sliceBytes, select, quorum: this.#quorum(select) });
@@ -67,7 +67,7 @@ export class IngestersSource implements LogSource {
 
   /** Returns the values of a label, or the label names if `name` is omitted. */
   async labelValues(select: Select, name?: string): Promise<string[]> {
-    if (await this.#isFlushed(select)) return [];
+    if (await this.#canSkipIngesters(select)) return [];
     const { matchers, from: start, through: end } = select;
     const query = matchers.length === 0 ? "" : printMatchers(matchers);
     const request = { name: name ?? "", values: name !== undefined, start, end, query };
@@ -76,13 +76,13 @@ export class IngestersSource implements LogSource {
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    if (await this.#isFlushed(select)) return [];
+    if (await this.#canSkipIngesters(select)) return [];
     return distinctStreams(await listSeries(this.#quorum(select), select, this.#streamCache));
   }
 
   /** Keys of stored chunks that may not be in a visible index yet. */
   async chunkNames(select: Select): Promise<string[]> {
-    if (await this.#isFlushed(select)) return [];
+    if (await this.#canSkipIngesters(select)) return [];
     const request = { matchers: indexSelector(select), start: select.from, end: select.through };
     const responses = await this.#quorum(select).unary(QUERIER.chunkIds, request);
     return responses.flatMap(({ chunkIDs }) => chunkIDs);
@@ -106,7 +106,7 @@ export class IngestersSource implements LogSource {
    * Whether the ingesters can be skipped: the range ended more than `withinMs` ago, and no ingester
    * holds lines that old.
    */
-  async #isFlushed({ tenant, through }: Select): Promise<boolean> {
+  async #canSkipIngesters({ tenant, through }: Select): Promise<boolean> {
     const { clock, withinMs = 0 } = this.#options;
     const cutoff = clock.now() - msToNs(withinMs);
     if (withinMs <= 0 || through > cutoff) return false;

@@ -34,7 +34,7 @@ import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { planSlices, type Slice, type SliceBounds } from "./slice-planner.ts";
-import type { SnapshotRequest } from "./snapshot.ts";
+import type { SnapshotOptions } from "./snapshot.ts";
 import { openSnapshots } from "./snapshot.ts";
 import type { StreamCache } from "./stream-cache.ts";
 
@@ -54,7 +54,7 @@ const LATE_FETCH_WARNING =
 const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
-interface IngesterRead extends SnapshotRequest {
+interface IngesterRead extends SnapshotOptions {
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
   readonly schema: Schema;
@@ -68,8 +68,8 @@ type LinesByStream = Map<string, StreamBlock>;
 export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   const { select, sliceBytes, permits, release, clock } = read;
   const deadlineMs = clock.ticksMs() + RETAINED_MS;
-  const fetchAll = async (bytesMax?: number) =>
-    Array.from((await fetchLines(read, select, bytesMax)).values(), fetchedSpans);
+  const fetchAll = async (maxBytes?: number) =>
+    Array.from((await fetchLines(read, select, maxBytes)).values(), fetchedSpans);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
@@ -79,7 +79,8 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   if (snapshots !== undefined) return snapshots;
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
-    // A filter may match only a few lines, so try a single size-limited fetch first.
+    // A filter may match only a few lines, so try a single size-limited fetch first. The pipeline
+    // itself can be sent only if `release`, the plan version, is set.
     const isFiltered = select.literals?.length || (release && select.encodedPipeline);
     if (isFiltered) return await fetchAll(SMALL_FETCH_FRACTION * sliceBytes);
   } catch (error) {
@@ -111,7 +112,7 @@ async function slicedSpans(
   const slices = await planSlices(whole, {
     bytesMax: read.sliceBytes,
     byStream,
-    fits: (bounds) => utf8Size(logQuery(bounds, select)) < QUERY_SIZE_LIMIT,
+    fits: (bounds) => utf8Size(buildLogQuery(bounds, select)) < QUERY_SIZE_LIMIT,
     estimateBytes: (bounds) => estimateBytes(read, bounds),
   });
   const fetch = (slice: Slice) =>
@@ -184,16 +185,19 @@ async function estimateBytes(
   return streams === 0 ? undefined : Math.ceil(streams * GUESSED_STREAM_BYTES * fraction);
 }
 
-/** Throws TOO_MANY_LINES when an ingester sends more than `bytesMax`. */
+/**
+ * Fetches the lines within the bounds from a quorum of ingesters, and deduplicates them. Throws
+ * TOO_MANY_LINES if one ingester sends more than the byte limit.
+ */
 async function fetchLines(
   read: IngesterRead,
   bounds: SliceBounds,
-  bytesMax = Infinity,
+  maxBytes = Infinity,
 ): Promise<LinesByStream> {
   const { select, release, quorum, known: streamCache } = read;
   const log = release === undefined ? undefined : select.encodedPipeline?.();
   const request = QUERIER.query.request.encode({
-    selector: logQuery(bounds, select),
+    selector: buildLogQuery(bounds, select),
     start: bounds.from,
     end: bounds.through,
     limit: ALL_ENTRIES,
@@ -210,7 +214,7 @@ async function fetchLines(
         options,
       )) {
         bytes += message.length;
-        if (bytes > bytesMax) throw TOO_MANY_LINES;
+        if (bytes > maxBytes) throw TOO_MANY_LINES;
         for (const { stream, block } of decodeResponseStreams(message, streamCache)) {
           if (block.rows === 0 || select.wants?.(stream) === false) continue;
           getOrInsert(blocks, stream, () => []).push(trimBlockText(block));
@@ -235,7 +239,7 @@ async function fetchLines(
  * Builds the LogQL query for the ingesters: the selector, with the required literals as line
  * filters.
  */
-function logQuery({ matchers }: SliceBounds, { literals = [] }: Select): string {
+function buildLogQuery({ matchers }: SliceBounds, { literals = [] }: Select): string {
   const filters = literals.map((alternatives) =>
     alternatives.length === 1
       ? ` |= ${quote(alternatives[0]!)}`

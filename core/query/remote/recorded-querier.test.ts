@@ -46,7 +46,10 @@ interface Exchange {
   readonly response: HttpResponseMessage;
 }
 
-/** Matches queries for lines that other recording steps pushed or deleted. */
+/**
+ * Matches queries that cannot be compared, because their lines were pushed or deleted separately
+ * during the recording.
+ */
 const OUTSIDE_CORPUS = /late|live|gone|cron|bytes_over_time|token/;
 
 function loadExchanges(version: (typeof RECORDED_VERSIONS)[number]): Exchange[] {
@@ -72,7 +75,11 @@ function loadExchanges(version: (typeof RECORDED_VERSIONS)[number]): Exchange[] 
   });
 }
 
-/** Requests and responses alternate after the exchange of the querier's ID. */
+/**
+ * Pairs the messages of a frontend's direct stream to a querier. The first two exchange the
+ * querier's ID, and then requests and responses alternate. The querier is the gRPC client, so an
+ * HTTP request arrives in the RPC's `answer` and its response is sent as the RPC's `request`.
+ */
 function parseDirectExchanges(messages: readonly RecordedMessage[]): Exchange[] {
   return messages.flatMap(({ by, bytes }, at) => {
     if (by !== "client" || at < 2) return [];
@@ -140,7 +147,10 @@ function sortKeys(value: unknown): unknown {
     .sort();
 }
 
-/** Recorded label responses also include labels from other steps. */
+/**
+ * Matches label requests. Their recorded responses also include labels of lines that this test does
+ * not push.
+ */
 const LABELS = /^\/loki\/api\/v1\/label/;
 
 for (const version of RECORDED_VERSIONS) {

@@ -6,6 +6,10 @@ import { compileMatcher, matchesAll, printMatchers } from "../../lib/labels/matc
 import { planSlices, type SliceBounds } from "./slice-planner.ts";
 
 const SECOND = 1_000_000_000n;
+/**
+ * The `pod` values need escaping in a regex or a quoted string, or would match a badly escaped one.
+ * The last stream has no `pod`.
+ */
 const streams = ["a.b", "a|b", '"', "\\", "(", "axb", "a", undefined].map((pod, index) => ({
   labels: createLabels({ app: "x", ...(pod && { pod }) }),
   fingerprint: BigInt(index),

@@ -15,8 +15,9 @@ import type { Select } from "../../ports/log-source.ts";
 const MAX_SLICES = 1024;
 const MIN_SLICE_NS = 1_000_000_000n;
 /**
- * Ingesters rarely hold more than two hours of lines. The empty start of a longer range is trimmed,
- * because stored chunks that overlap a slice must be read line by line.
+ * Ingesters rarely hold more than two hours of lines, so the start of a longer range is usually
+ * empty. It is trimmed because a stored chunk that overlaps a slice must be read line by line to
+ * remove duplicates.
  */
 const RECENT_NS = 2n * 3600n * 1_000_000_000n;
 /**

@@ -99,6 +99,7 @@ function randomReplicas(all: readonly TestEntry[], random: Random): Replica[] {
   });
 }
 
+/** Returns a random delete request (`deletes`) and the entries that survive it (`left`). */
 function randomDelete(all: readonly TestEntry[], random: Random) {
   const [startMs, endMs] = [0, 1].map(() => nsToMs(random.pick(all).time)).sort((a, b) => a - b);
   const text = random.pick(["", "warn"]);

@@ -48,9 +48,10 @@ type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
 type Response = MessageOf<typeof SNAPSHOT_RESPONSE>;
 type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
 
-export interface SnapshotRequest {
+export interface SnapshotOptions {
   readonly select: Select;
   readonly quorum: Quorum;
+  /** The streams seen so far, so that equal labels map to the same object. */
   readonly known: StreamCache;
   readonly clock: Clock;
   /** The query plan version, which must match the ingester's. Undefined disables snapshots. */
@@ -68,7 +69,7 @@ const WINDOWS_PER_MESSAGE = 8000;
  * Opens snapshots on a quorum of ingesters. Returns undefined if a required ingester runs Loki, has
  * a different plan version, or fails.
  */
-export async function openSnapshots(request: SnapshotRequest): Promise<StreamSpans[] | undefined> {
+export async function openSnapshots(request: SnapshotOptions): Promise<StreamSpans[] | undefined> {
   const { select, quorum, known: streamCache, clock, release } = request;
   const { allowsPushdown, signal, from, through, shards = [] } = select;
   if (release === undefined || !allowsPushdown || signal === undefined) return undefined;

@@ -11,7 +11,7 @@ export class StreamCache {
   readonly #labels = new LabelCache();
   readonly #streams = new WeakMap<Labels, StreamId>();
 
-  /** Takes label text such as `{app="x"}`. */
+  /** Returns the stream for label text such as `{app="x"}`. */
   fromText(text: string): StreamId {
     const { labels } = this.#labels.get(text);
     let stream = this.#streams.get(labels);

@@ -16,8 +16,10 @@ import type { StreamCache } from "./stream-cache.ts";
 type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
 
 /**
- * The table is big-endian. For each entry of `labels`: fingerprint u64 and chunk count u32, then for each
- * chunk from and through as f64, and checksum, KiB and entries as u32.
+ * The record sizes of `table`, which is big-endian. Each entry of `labels` has one stream record,
+ * followed by its chunk records.
+ *  Stream: fingerprint (u64), chunk count (u32).
+ *  Chunk: fromMs, throughMs (f64 each), checksum, KiB, entries (u32 each).
  */
 const STREAM_BYTES = 12;
 const CHUNK_BYTES = 28;

@@ -20,6 +20,10 @@ const RECONNECT_MS = 5000;
 /** How long a line is remembered, so that its copies from other replicas are dropped. */
 const DEDUPLICATION_WINDOW_MS = 30_000;
 
+/**
+ * Returns a function that subscribes to live lines. Each subscription keeps one gRPC stream open to
+ * every healthy ingester until it is closed.
+ */
 export function tailIngesters({
   ring,
   peers,
@@ -35,7 +39,7 @@ export function tailIngesters({
     // Request only new lines. The caller queries the history separately.
     const query = { query: printMatchers(matchers), start: clock.now() };
 
-    async function follow(address: string): Promise<void> {
+    async function tailIngesterAt(address: string): Promise<void> {
       connected.add(address);
       const request = singleMessage(QUERIER.tail.request.encode(query));
       const options = asTenant(tenant, { signal });
@@ -55,7 +59,7 @@ export function tailIngesters({
     async function maintain(): Promise<void> {
       while (!signal.aborted) {
         for (const { address } of ring.healthy("read"))
-          if (!connected.has(address)) void follow(address);
+          if (!connected.has(address)) void tailIngesterAt(address);
         await clock.sleep(RECONNECT_MS, signal);
         const expiredMs = clock.ticksMs() - DEDUPLICATION_WINDOW_MS;
         for (const [key, seenMs] of seen) {

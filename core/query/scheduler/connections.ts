@@ -34,7 +34,10 @@ interface Client {
 const MIN_REOPEN_DELAY_MS = 100;
 const MAX_REOPEN_DELAY_MS = 1000;
 
-/** Resolves when the signal has aborted and all streams have ended. */
+/**
+ * Looks up the addresses periodically, and opens or closes streams to match. Resolves when the
+ * signal has aborted and all streams have ended.
+ */
 export async function keepConnected(
   client: Client,
   { addresses, lookupMs, clock, random, logger }: DiscoveryOptions,

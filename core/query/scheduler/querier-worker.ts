@@ -37,13 +37,15 @@ export interface WorkerOptions extends DiscoveryOptions {
   /** Identifies this querier. A queue treats all connections with the same ID as one querier. */
   readonly id: string;
   readonly fetch: Fetch;
+  /** Connections to the schedulers or frontends from which requests are pulled. */
   readonly queues: PeerPool;
   /** Connections for delivering responses to frontends when requests come from a scheduler. */
   readonly frontends: PeerPool;
+  /** The largest response body to send. A larger one is replaced by a 413 error. */
   readonly sendBytesMax: number;
 }
 
-const NOTICE_TIMEOUT_MS = 5000;
+const SHUTDOWN_NOTICE_TIMEOUT_MS = 5000;
 const RESULT_TIMEOUT_MS = 30_000;
 
 /** Works until the signal aborts, then finishes the running requests. */
@@ -57,7 +59,12 @@ export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<
       streams: (index, total) => Math.max(1, Math.ceil((concurrency - index) / total)),
       connect: async (address, closing) => serve(queues.at(address), closing, options),
       beforeClose: (address) =>
-        callUnary(queues.at(address), querierLeaves, { id }, { timeoutMs: NOTICE_TIMEOUT_MS }),
+        callUnary(
+          queues.at(address),
+          querierLeaves,
+          { id },
+          { timeoutMs: SHUTDOWN_NOTICE_TIMEOUT_MS },
+        ),
     },
     options,
     signal,

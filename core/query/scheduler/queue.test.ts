@@ -19,6 +19,11 @@ import { SchedulerClient } from "./scheduler-client.ts";
 
 const signal = new AbortController().signal;
 
+/**
+ * Starts a queue in the component that `kind` names. `waitingMax` limits a tenant's queued
+ * requests, `queriersMax` limits its queriers (0 means all), and `concurrency` is the number of
+ * streams per querier.
+ */
 function setup(
   kind: "scheduler" | "frontend",
   { waitingMax = 100, concurrency = 2, queriersMax = 0 } = {},
@@ -33,21 +38,21 @@ function setup(
   const shutdown = new AbortController();
   let queriers: Queriers;
   if (kind === "frontend") {
-    const queued = new LocalQueue(limits);
-    net.listen("frontend", queued.handlers());
-    queriers = queued;
+    const localQueue = new LocalQueue(limits);
+    net.listen("frontend", localQueue.handlers());
+    queriers = localQueue;
   } else {
     net.listen("scheduler", scheduler.handlers());
-    const scheduled = new SchedulerClient({
+    const schedulerClient = new SchedulerClient({
       ...baseOptions,
       addresses: async () => ["scheduler"],
       concurrency: 5,
       ownAddress: "frontend",
       schedulers: pool("frontend"),
     });
-    net.listen("frontend", scheduled.handlers());
-    void scheduled.run(shutdown.signal);
-    queriers = scheduled;
+    net.listen("frontend", schedulerClient.handlers());
+    void schedulerClient.run(shutdown.signal);
+    queriers = schedulerClient;
   }
   /** Starts a querier and returns functions that stop or kill it. */
   const startQuerier = (id: string, fetch: Fetch) => {

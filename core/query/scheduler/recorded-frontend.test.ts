@@ -1,4 +1,7 @@
-/** Tests the frontend against calls recorded from Loki's queriers and ruler. */
+/**
+ * Tests the frontend against gRPC calls recorded from Loki's queriers and ruler. A method's
+ * `request` and `answer` are the codecs of its request and response messages.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";

@@ -1,4 +1,8 @@
-/** Replays recorded frontend messages and compares what the scheduler sends to queriers. */
+/**
+ * Replays messages recorded from Loki's frontends, and checks that the scheduler sends queriers the
+ * same messages as Loki's did. A method's `request` and `answer` are the codecs of the messages to
+ * and from the scheduler.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../fixtures/grpc/calls.ts";
@@ -16,7 +20,7 @@ const { frontendLoop, querierLoop } = SCHEDULER;
 type Dispatched = ReturnType<typeof querierLoop.answer.decode>;
 
 /** Removes the queue time, which varies. */
-function withoutTime({ httpRequest, queryRequest, ...rest }: Dispatched): unknown {
+function withoutQueueTime({ httpRequest, queryRequest, ...rest }: Dispatched): unknown {
   const isTime = (name: string) => name === "X-Query-Queue-Time";
   return {
     ...rest,
@@ -55,7 +59,7 @@ for (const version of RECORDED_VERSIONS) {
       if (path !== querierLoop.path) continue;
       for (const { bytes } of messages.filter(({ by }) => by === "server")) {
         const dispatched = querierLoop.answer.decode(bytes);
-        recordedById.set(dispatched.queryID, withoutTime(dispatched));
+        recordedById.set(dispatched.queryID, withoutQueueTime(dispatched));
       }
     }
     let compared = 0;
@@ -72,7 +76,7 @@ for (const version of RECORDED_VERSIONS) {
         const { value } = await requests.next();
         const recorded = recordedById.get(message.queryID);
         if (recorded !== undefined) {
-          assert.deepEqual(withoutTime(value!), recorded);
+          assert.deepEqual(withoutQueueTime(value!), recorded);
           compared++;
         }
         ready.put({});

@@ -37,7 +37,7 @@ type Status = MessageOf<typeof SCHEDULER_TO_FRONTEND>;
 interface Stream {
   /** Aborts with an Unavailable error when the stream ends. */
   readonly ended: AbortSignal;
-  /** Undefined if the stream ends before the scheduler replies. */
+  /** Sends a message and returns the scheduler's reply, or undefined if the stream ends first. */
   send(message: Message): Promise<Status | undefined>;
 }
 
@@ -53,7 +53,7 @@ const CONNECT_POLL_MS = 100;
 export class SchedulerClient implements Queriers {
   readonly #options: SchedulerClientOptions;
   readonly #pending = new Map<bigint, (response: HttpResponseMessage) => void>();
-  /** In round-robin order. */
+  /** The open streams to all schedulers, in round-robin order. */
   readonly #streams = new Set<Stream>();
   #nextId: bigint;
 

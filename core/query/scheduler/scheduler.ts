@@ -44,7 +44,7 @@ interface Frontend {
 }
 
 const REPORT_TIMEOUT_MS = 5000;
-const QUEUE_TIME = "X-Query-Queue-Time";
+const QUEUE_TIME_HEADER = "X-Query-Queue-Time";
 
 export class Scheduler {
   readonly #options: SchedulerOptions;
@@ -78,7 +78,10 @@ export class Scheduler {
     meter.gauge("cortex_query_scheduler_queue_length", this.#queue.size);
   }
 
-  /** Frontends learn of the shutdown with their next request. Running requests finish. */
+  /**
+   * Stops accepting and dispatching requests. Running requests finish, and frontends learn of the
+   * shutdown with their next request.
+   */
   stop(): void {
     this.#stopping.abort(new RpcFailure(RPC_CODES.unknown, "queue is stopped"));
   }
@@ -152,11 +155,11 @@ export class Scheduler {
 
 function withQueueTime(message: FromFrontend, waitedMs: number): ToQuerier {
   const time = printGoDuration(BigInt(Math.round(Math.max(0, waitedMs) * 1e6)));
-  const header = { key: QUEUE_TIME, values: [time] };
+  const header = { key: QUEUE_TIME_HEADER, values: [time] };
   const { httpRequest: http, queryRequest: typed } = message;
   return {
     ...message,
     httpRequest: http && { ...http, headers: [...http.headers, header] },
-    queryRequest: typed && { ...typed, metadata: { ...typed.metadata, [QUEUE_TIME]: time } },
+    queryRequest: typed && { ...typed, metadata: { ...typed.metadata, [QUEUE_TIME_HEADER]: time } },
   };
 }

@@ -30,7 +30,10 @@ export interface AuthenticatorSettings {
     readonly verifier: TokenVerifier;
   };
   readonly certificates: readonly KnownCertificate[];
-  /** The grants of any other certificate from the client CA. If undefined, those are rejected. */
+  /**
+   * The grants of a certificate that the client CA signed but `certificates` does not list. If
+   * undefined, such certificates are rejected.
+   */
   readonly certificate?: Grants;
   readonly throttle: ThrottleSettings;
 }
@@ -138,8 +141,8 @@ export class Authenticator {
   }
 
   /**
-   * Certificates cannot be guessed, so this does not throttle the address. The logged digest can be
-   * used to list the certificate.
+   * Rejects a certificate without throttling the address, because certificates cannot be guessed.
+   * The digest is logged so that an operator can add it to `auth.certificates`.
    */
   #rejectCertificate(certificate: ClientCertificate, peer: string, why: string): AuthResult {
     const { logger, meter } = this.#deps;

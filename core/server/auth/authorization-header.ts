@@ -27,7 +27,10 @@ export function parseAuthorization(header: string | null): ParsedAuthorization {
   }
 }
 
-/** RFC 7617: the user ends at the first colon, the password may have more of them. */
+/**
+ * Parses base64 `user:password`. The user name ends at the first colon, so the password may contain
+ * colons (RFC 7617).
+ */
 function parseBasic(value: string): ParsedAuthorization {
   const bytes = fromBase64(value);
   if (bytes === undefined) return { kind: "unknown" };

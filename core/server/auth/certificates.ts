@@ -32,7 +32,7 @@ export function findCertificate(
 const MATCHERS: Readonly<
   Record<CertificateField, (value: string, certificate: ClientCertificate) => boolean>
 > = {
-  // Several common names are ambiguous, so none of them matches.
+  // A certificate with several common names is ambiguous, so it never matches by common name.
   common_name: (value, { commonNames }) => commonNames.length === 1 && commonNames[0] === value,
   alt_name: (value, { altNames }) =>
     altNames.some((name) => normalizeAltName(name) === normalizeAltName(value)),

@@ -14,6 +14,7 @@ export interface Grants extends Readonly<Record<Access, readonly string[]>> {
 
 const EVERY_TENANT = "*";
 
+/** Whether the grants allow this access to every one of the tenants. */
 export function permits(
   grants: Grants,
   { access, tenants }: { access: Access; tenants: readonly string[] },
@@ -22,7 +23,7 @@ export function permits(
   return list.includes(EVERY_TENANT) || tenants.every((tenant) => list.includes(tenant));
 }
 
-/** Whether process-wide routes are allowed, which affect every tenant. */
+/** Whether the grants include `admin` on all tenants, which process-wide routes require. */
 export function administersAll(grants: Grants): boolean {
   return grants.admin.includes(EVERY_TENANT);
 }

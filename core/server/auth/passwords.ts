@@ -24,8 +24,8 @@ const CACHE_TTL_MS = 5 * 60_000;
 const MAX_CACHE_SIZE = 1_000;
 
 /**
- * The limits on concurrent hashes, each of which may use 64 MiB and a core, and on waiting
- * requests.
+ * Each hash may use 64 MiB and a CPU core, so only a few run at once. Other requests wait in a
+ * bounded queue.
  */
 const MAX_CONCURRENT_HASHES = 2;
 const MAX_WAITING_REQUESTS = 64;

@@ -7,9 +7,10 @@ import { FileReloader, reloadEvery } from "./reload.ts";
 const PERIOD_MS = 10_000;
 
 /**
- * Sets up a reloader for two in-memory files, "cert" and "key", which load successfully only if
- * their contents are equal. The result has accessors for the content in use and the number of load
- * attempts, and `poll` checks the files after advancing the clock by one period.
+ * Sets up a reloader for two in-memory files, "cert" and "key", which load only if their contents
+ * are equal. In the result, `group` is the reloader, `lines` is its log, `used()` returns the
+ * content in use and `loads()` counts load attempts. `poll()` advances the clock by one period and
+ * checks the files.
  */
 async function setup() {
   const files = new Map([

@@ -88,8 +88,8 @@ export class FileReloader {
   }
 
   /**
-   * Records the digests of all known files even on failure, so that an early error is not retried
-   * at every poll.
+   * Records the digests of all known files even if the load fails before it reads them all.
+   * Otherwise the unread files would look changed at every poll.
    */
   async #loadAndRecordDigests(contents: FileContents): Promise<void> {
     try {

@@ -1,7 +1,7 @@
 /**
- * Counts authentication failures per peer. After too many in a window, further attempts are
- * rejected unchecked, which slows guessing and saves CPU. The table is bounded and evicts its
- * oldest entry.
+ * Counts authentication failures per peer. After too many in a window, the peer must wait before
+ * its credentials are checked again, which slows guessing and saves CPU. When too many peers are
+ * tracked, the oldest is forgotten.
  */
 import type { Clock } from "../../ports/clock.ts";
 

@@ -55,8 +55,9 @@ interface RequestOptions {
 }
 
 /**
- * Returns a function that runs a request through the middleware. It resolves to the rejection, or
- * to "in <tenant>" if the request is admitted.
+ * Returns a function that runs a request from the address `peer` through the middleware. It
+ * resolves to the rejection, or to "in <tenant>" if the request is admitted. Authentication is
+ * disabled unless `overrides.signIn` supplies an authenticator.
  */
 async function setup(overrides: Partial<AuthMiddlewareOptions> = {}, peer = "9.9.9.9") {
   const middleware = createAuthMiddleware({
@@ -238,7 +239,7 @@ test("the access that a route requires can depend on the method", () => {
     assert.equal(requiredAccess(ROUTES.get(path)!, method), access, path);
 });
 
-test("the closed callback fires only for rejected operator requests", async () => {
+test("the `closed` callback reports only the operator requests that were rejected as remote", async () => {
   const reported: string[] = [];
   const closed = (path: string, peer: string) => void reported.push(`${path} ${peer}`);
   const remote = await setup({ closed });

@@ -159,8 +159,8 @@ function forbiddenResponse(action: string): Response {
 }
 
 /**
- * Browsers open their login dialog for the Basic scheme. Scripts get X-Basic instead, so that the
- * page can show its own.
+ * Builds the 401 response. The Basic scheme makes browsers open their login dialog. Requests from
+ * scripts get X-Basic instead, so that the page can show its own login form.
  */
 function challengeResponse(challenge: string, { headers }: Request): Response {
   const response = textResponse(401, "sign in to use this server\n");

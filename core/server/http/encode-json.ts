@@ -45,8 +45,8 @@ export function* encodeQueryResponse(
   const flags =
     options.categorize && result.kind === "streams" ? `"encodingFlags":["categorize-labels"],` : "";
   let piece = `{"status":"success",${warningsJson}"data":{"resultType":"${result.kind}",${flags}"result":`;
-  for (const part of encodeResult(result, options)) {
-    piece += part;
+  for (const fragment of encodeResult(result, options)) {
+    piece += fragment;
     if (piece.length < PIECE_CHARS) continue;
     yield piece;
     piece = "";
@@ -96,9 +96,9 @@ function* encodeStream(stream: ResultStream, options: EncodeOptions): Generator<
   const { entries } = stream;
   for (let first = 0; first < entries.length; ) {
     if (first > 0) yield ",";
-    const part = (options.categorize ? encodeCategorizedBatch : encodePlainBatch)(entries, first);
-    first += part.count;
-    yield part.text;
+    const batch = (options.categorize ? encodeCategorizedBatch : encodePlainBatch)(entries, first);
+    first += batch.count;
+    yield batch.text;
   }
   yield "]}";
 }
@@ -109,7 +109,10 @@ interface EncodedBatch {
   readonly count: number;
 }
 
-/** One `JSON.stringify` call for many entries is faster than one call each. */
+/**
+ * Encodes one batch, starting at index `first`. One `JSON.stringify` call for many entries is
+ * faster than one call each.
+ */
 function encodePlainBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   const pairs: string[][] = [];
   for (let index = first, chars = 0; index < entries.length && chars < BATCH_CHARS; index++) {
@@ -121,7 +124,10 @@ function encodePlainBatch(entries: readonly ResultEntry[], first: number): Encod
   return { text: escapeHtmlInJson(JSON.stringify(pairs)).slice(1, -1), count: pairs.length };
 }
 
-/** Measures the encoded text, because labels may be far longer than their line. */
+/**
+ * Encodes one batch with each entry's own labels. The batch is limited by its encoded length,
+ * because labels may be far longer than their line.
+ */
 function encodeCategorizedBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
   let text = "";
   let index = first;

@@ -36,6 +36,7 @@ export function unwrapDownstreamError(error: unknown): unknown {
   return error instanceof DownstreamError ? error.cause : error;
 }
 
+/** Chooses the status, response text and log level for an error. */
 export function toHttpError(error: unknown): HttpError {
   if (error instanceof DownstreamError) {
     const { cause } = error;

@@ -19,7 +19,7 @@ test("invalid escapes and semicolon separators in a URL are reported", async () 
   assert.deepEqual(await send(`${QUERY};limit=5`), [400, "invalid semicolon separator in query"]);
 });
 
-test("a form body is validated likewise, and its media type is parsed as in Go", async () => {
+test("invalid escapes in a form body are reported, and its media type is parsed as in Go", async () => {
   const post = (type: string, body: string) =>
     send("", { method: "POST", headers: { "Content-Type": type }, body });
   assert.equal((await post(`${FORM.toUpperCase()}; charset=utf-8`, QUERY))[0], 200);

@@ -114,7 +114,7 @@ function rejectInvalidUtf8(text: string): void {
 export interface ReadBytesOptions {
   /** Creates the error for a body that is too large. */
   readonly tooLargeError?: (bytes: number) => Error;
-  /** Called before this many more bytes are buffered. It may throw. */
+  /** Reserves memory before this many more bytes are buffered. It may throw to reject the body. */
   readonly hold?: (bytes: number) => void;
 }
 

@@ -43,7 +43,9 @@ export function createGatewayAuth(authMiddleware: AuthMiddleware, settings: Tena
         !settings.authEnabled &&
         (access === "read" || access === "write" || access === "admin")
       ) {
-        // The auth middleware ignored the tenant header, but the upstream server may not.
+        // In single-tenant mode the auth middleware ignores the tenant header, but the upstream
+        // server may use it. Replace the header if it names a tenant that the caller may not
+        // access.
         const singleTenant = resolveTenant(null, settings);
         const tenants = resolveTenants(request.headers.get(TENANT_HEADER) || singleTenant, {
           ...settings,

@@ -38,6 +38,7 @@ function findUpstream(path: string): Upstream | undefined {
   return ROUTES.find((route) => route.path.test(path))?.to;
 }
 
+/** Returns a handler that forwards each request to the role that serves its path. */
 export function createGateway(deps: GatewayDeps) {
   return async (request: Request, env: unknown): Promise<Response> => {
     const path = new URL(request.url).pathname;

@@ -37,6 +37,7 @@ export function acceptsGzip({ headers }: Request): boolean {
   return (weights.get("gzip") ?? weights.get("*") ?? 0) > 0;
 }
 
+/** Compresses the body unless it is too short. Only its start is buffered to find that out. */
 async function compressResponse(response: Response): Promise<Response> {
   const { status, headers, body } = response;
   if (body === null) return response;
@@ -56,7 +57,7 @@ async function compressResponse(response: Response): Promise<Response> {
     return new Response(new Blob(buffered), { status, headers });
   headers.set("Content-Encoding", "gzip");
   headers.delete("Content-Length");
-  const rest = new ReadableStream<Uint8Array<ArrayBuffer>>({
+  const uncompressed = new ReadableStream<Uint8Array<ArrayBuffer>>({
     async pull(controller) {
       const piece = buffered.shift() ?? (await reader.read()).value;
       if (piece === undefined) controller.close();
@@ -64,5 +65,5 @@ async function compressResponse(response: Response): Promise<Response> {
     },
     cancel: (reason) => reader.cancel(reason),
   });
-  return new Response(rest.pipeThrough(new CompressionStream("gzip")), { status, headers });
+  return new Response(uncompressed.pipeThrough(new CompressionStream("gzip")), { status, headers });
 }

@@ -7,7 +7,10 @@ import type { Meter } from "../../ports/meter.ts";
 
 export interface InflightPushLimiterOptions {
   readonly pushesMax: number;
-  /** Counts both compressed and decompressed body bytes. */
+  /**
+   * The limit on the total body size of in-flight pushes. Both compressed and decompressed bytes
+   * count.
+   */
   readonly bytesMax: number;
   readonly meter: Meter;
 }

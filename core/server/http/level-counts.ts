@@ -2,7 +2,7 @@
  * Builds a histogram of log lines: counts per log level in fixed-width time buckets, called steps.
  * A line's level comes from its labels if they name one, and is otherwise detected from its text.
  */
-import { detectLevel, type LevelNames } from "../../ingest/distributor/detect-level.ts";
+import { detectLevel, type LevelFieldSettings } from "../../ingest/distributor/detect-level.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
 import type { EntryLabels, LineEntry } from "../../ports/query-service.ts";
@@ -15,13 +15,13 @@ export interface LevelStep {
 }
 
 /**
- * Consumes lines sorted by time and, after each batch, yields the steps that it completed. Steps
+ * Consumes lines sorted by time. After each batch, it yields the steps that are now complete. Steps
  * without lines are omitted. `step` is the bucket width in nanoseconds, and `names` lists the
  * fields that may hold a level.
  */
 export async function* countLevelsByStep(
   batches: AsyncIterable<readonly LineEntry[]>,
-  { step, names }: { readonly step: bigint; readonly names: LevelNames },
+  { step, names }: { readonly step: bigint; readonly names: LevelFieldSettings },
 ): AsyncGenerator<readonly LevelStep[]> {
   const levelCache = new WeakMap<EntryLabels, string>();
   let current: { time: bigint; levels: Map<string, number> } | undefined;
@@ -46,7 +46,7 @@ export async function* countLevelsByStep(
 }
 
 /** Returns "" if no label gives the level. */
-function levelFromLabels({ labels }: EntryLabels, { logLevelFields }: LevelNames): string {
+function levelFromLabels({ labels }: EntryLabels, { logLevelFields }: LevelFieldSettings): string {
   for (const name of [DETECTED_LEVEL, ...logLevelFields]) {
     const value = labelValue(labels, name);
     if (value !== "") return LEVEL_NAMES.get(value.toLowerCase()) ?? "unknown";

@@ -1,7 +1,7 @@
 /**
  * Streams log lines as NDJSON, `{"labels":{…},"line":"…","timestamp":"…"}`, with backpressure. The
- * status is sent first, so later outcomes are trailing objects: `{"error":"…"}`, `{"warnings":[…]}`
- * and `{"cursor":"…"}`.
+ * HTTP status is sent before the query ends, so the outcome follows the lines as separate objects:
+ * `{"error":"…"}`, `{"warnings":[…]}` or `{"cursor":"…"}`.
  */
 
 import { jsonLabels, quoteJson } from "../../lib/go/json-text.ts";
@@ -100,6 +100,10 @@ async function* encodeBatches(
   if (next !== undefined) yield `{"cursor":${quoteJson(next)}}\n`;
 }
 
+/**
+ * Encodes one line. If context lines were requested, `group` identifies a run of adjacent lines and
+ * `match` marks those that matched the query.
+ */
 function encodeLine({ time, line, group, match }: LineEntry, labels: string): string {
   const contextFields = group === undefined ? "" : `,"group":${group},"match":${match === true}`;
   return `{${labels},"line":${quoteJson(line)},"timestamp":"${printNanos(time)}"${contextFields}}\n`;

@@ -74,16 +74,18 @@ function buildOperation(route: Route, method: Method): JsonObject {
     deprecated,
     urlOnly,
   } = route;
-  const inPath = [...toPathTemplate(path).matchAll(/\{(\w+)\}/g)].map(([, name]) => name!);
+  const pathParameterNames = [...toPathTemplate(path).matchAll(/\{(\w+)\}/g)].map(
+    ([, name]) => name!,
+  );
   const takesForm = method === "POST" && body === undefined && urlOnly === undefined;
-  const isForm = takesForm && parameters.length > inPath.length;
-  const nonPathParameters = parameters.filter(({ name }) => !inPath.includes(name));
-  const header = `#/components/parameters/${tenants === "many" ? "tenants" : "tenant"}`;
+  const hasFormBody = takesForm && parameters.length > pathParameterNames.length;
+  const nonPathParameters = parameters.filter(({ name }) => !pathParameterNames.includes(name));
+  const tenantHeaderRef = `#/components/parameters/${tenants === "many" ? "tenants" : "tenant"}`;
   const listed: Json[] = [
-    ...(tenants === "none" ? [] : [{ $ref: header }]),
-    ...inPath.map((name) => inPathParameter(name, parameters)),
+    ...(tenants === "none" ? [] : [{ $ref: tenantHeaderRef }]),
+    ...pathParameterNames.map((name) => inPathParameter(name, parameters)),
     // A form body can supply any parameter, so none is required in the URL.
-    ...nonPathParameters.map((parameter) => queryParameter(parameter, isForm)),
+    ...nonPathParameters.map((parameter) => queryParameter(parameter, hasFormBody)),
   ];
   return {
     operationId: `${method.toLowerCase()}${path.replace(/[^A-Za-z0-9]+/g, "_")}`,
@@ -92,7 +94,7 @@ function buildOperation(route: Route, method: Method): JsonObject {
     ...(deprecated === undefined ? {} : { deprecated: true, description: deprecated }),
     ...(isExtension === undefined ? {} : { "x-lokits": true }),
     ...(listed.length === 0 ? {} : { parameters: listed }),
-    ...requestBody(isForm ? nonPathParameters : [], method === "GET" ? undefined : body),
+    ...requestBody(hasFormBody ? nonPathParameters : [], method === "GET" ? undefined : body),
     responses: buildResponses(responses, tenants, requiredAccess(route, method)),
   };
 }
@@ -162,14 +164,14 @@ function inPathParameter(name: string, parameters: readonly ParameterDoc[]): Jso
   return { name, in: "path", required: true, description, schema: { type: "string" } };
 }
 
-function queryParameter(parameter: ParameterDoc, isForm: boolean): JsonObject {
+function queryParameter(parameter: ParameterDoc, hasFormBody: boolean): JsonObject {
   const { name, required } = parameter;
   return {
     name,
     in: "query",
     description: describeParameter(parameter),
     schema: buildSchema(parameter),
-    ...(required === undefined || isForm ? {} : { required: true }),
+    ...(required === undefined || hasFormBody ? {} : { required: true }),
   };
 }
 

@@ -53,7 +53,10 @@ export function parseLinesRequest(form: Form, now: bigint): LinesRequest {
   return { ...parseRangeFields(form, { now, readLimit }), ...parseLineOptions(form) };
 }
 
-/** Parses the lokits-only parameters `cursor`, `before` and `after`. */
+/**
+ * Parses the lokits-only parameters. `cursor=true` requests the first page and becomes an empty
+ * cursor. `before` and `after` become `around`, the numbers of context lines.
+ */
 function parseLineOptions(form: Form): Pick<RangeRequest, "cursor" | "around"> {
   const cursor = form.get("cursor");
   const before = form.get("before");
@@ -205,7 +208,7 @@ function withParameterName<T>(name: string, parse: () => T): T {
 const MAX_INT64 = 2n ** 63n - 1n;
 /**
  * Parses fractional seconds, whole seconds (up to 10 characters), nanoseconds or RFC 3339. Returns
- * undefined for "".
+ * undefined for "". As in Loki, any other text throws the error for an invalid integer.
  */
 export function parseTime(text: string): bigint | undefined {
   if (text === "") return undefined;

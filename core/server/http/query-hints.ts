@@ -14,6 +14,10 @@ import type { Form } from "./form.ts";
  */
 const DRILLDOWN_TAG = /(^|,)\s*source\s*=\s*grafana-lokiexplore-app\s*(,|$)/i;
 
+/**
+ * Reads the hints of a request. In the result, `isFresh` bypasses caches, and `pieceOf` is the
+ * larger query that Grafana split.
+ */
 export function parseQueryHints({ headers }: Request, form: Form): QueryHints {
   const tags = headers.get("x-query-tags") ?? "";
   const partialSeries = DRILLDOWN_TAG.test(tags);

@@ -31,7 +31,8 @@ export interface QueryLogDeps {
   readonly logger: Logger;
   readonly meter: Meter;
   /**
-   * Slower queries get an extra line with their plan. 0 disables it, and a negative value logs all.
+   * Queries slower than this get an extra log line with their plan. 0 disables that line, and a
+   * negative value logs it for every query.
    */
   readonly slowMs?: number;
   readonly explain?: QueryService["explain"];
@@ -47,6 +48,7 @@ export interface QueryInfo {
 export interface QuerySummary {
   readonly stats: Pick<QueryOutput["stats"], "scan" | "queueMs" | "splits" | "shards">;
   readonly warnings: readonly string[];
+  /** The number of log lines returned; 0 for a metric query. */
   readonly lines: number;
   /** The number of lines in a log result, or of samples in a metric result. */
   readonly entries: number;

@@ -38,8 +38,8 @@ export class QueryTracker {
   }
 
   /**
-   * Starts a streamed query, which runs until its batches are read or it is cancelled. With `strict`
-   * it fails as soon as an object could not be read.
+   * Starts a streamed query, which runs until its batches are read or it is cancelled. With
+   * `strict`, the first warning, such as one about an unreadable chunk, fails the query.
    */
   streamLines(
     call: RouteCall,

@@ -31,6 +31,7 @@ export interface ReadRequest {
 }
 
 export interface WithWarnings<T> {
+  /** The result of the work. */
   readonly found: T;
   readonly warnings: readonly string[];
 }

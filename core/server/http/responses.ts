@@ -33,7 +33,10 @@ export function jsonResponse(
   return sizedResponse(text, { status, headers: { "Content-Type": type, ...headers } });
 }
 
-/** Sends a single piece with its length, and streams several pieces as they are produced. */
+/**
+ * Builds a response from pieces of text. A single piece is sent with a `Content-Length`. Several
+ * pieces are streamed as they are produced.
+ */
 export function chunkedResponse(
   pieces: Iterator<string>,
   type: string,

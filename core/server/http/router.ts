@@ -20,6 +20,7 @@ export interface MountOptions {
   readonly gate?: AuthMiddleware | undefined;
 }
 
+/** Creates the Hono app that serves the routes. */
 export function mountRoutes(routes: readonly Route[], options: MountOptions): Hono {
   const { prefix, observer } = options;
   const app = new Hono({ getPath: normalizeRequestPath });
@@ -54,7 +55,8 @@ async function serve(
   const request = context.req.raw;
   const done = observer.begin(request, label);
   const params = context.req.param();
-  // An escaped slash also separates segments, so such a path matches no route.
+  // An escaped slash (%2F) counts as a path separator. A parameter that contains one therefore
+  // gives 404, unless the route allows it.
   if (
     Object.entries(params).some(
       ([name, part]) => part.includes("/") && name !== route.allowsSlashIn,

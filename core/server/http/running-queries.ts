@@ -42,7 +42,7 @@ export class RunningQueries {
     }
   }
 
-  /** Returns the tenants' queries, oldest first. */
+  /** Returns the queries that read only from these tenants, oldest first. */
   list(tenants: readonly Tenant[]): readonly RunningQuery[] {
     return [...this.#running.values()].filter(({ info }) =>
       info.tenants.every((tenant) => tenants.includes(tenant)),

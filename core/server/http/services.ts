@@ -111,8 +111,8 @@ export interface BuildInfo {
 
 export interface IngesterAdmin {
   /**
-   * Flushes all in-memory chunks. If that takes too long, returns how many of the due streams are
-   * stored so far and continues in the background.
+   * Flushes all in-memory chunks. If that takes too long, it continues in the background and
+   * returns its progress: `stored` of the `due` streams are flushed.
    */
   flush(): Promise<{ readonly stored: number; readonly due: number } | "done">;
   /**

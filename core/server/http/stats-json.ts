@@ -115,12 +115,12 @@ function encodeStore(stats: StoreStats): string {
     headChunkStructuredMetadataBytes: 0,
     decompressedStructuredMetadataBytes: stats.metadataBytes ?? 0,
   });
-  const rest = encodeNumbers({
+  const totals = encodeNumbers({
     totalChunksRef: stats.chunksRef ?? 0,
     totalChunksDownloaded: stats.chunksDownloaded ?? 0,
     chunksDownloadTime: stats.downloadNs ?? 0,
   });
-  return `${rest.slice(0, -1)},"chunk":${chunk}}`;
+  return `${totals.slice(0, -1)},"chunk":${chunk}}`;
 }
 
 function encodeNumbers(numbers: Readonly<Record<string, number>>): string {

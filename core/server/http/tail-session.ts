@@ -141,8 +141,8 @@ class FrameQueue {
     this.#dropped.addUnlisted(droppedMore);
     for (let offset = 0; offset < entries.length; offset += MAX_ENTRIES_PER_FRAME) {
       const frame = entries.slice(offset, offset + MAX_ENTRIES_PER_FRAME);
-      const isBacklog = this.#frames.length >= MAX_QUEUED_FRAMES && offset === 0;
-      if (isBacklog) {
+      const wasQueueFull = this.#frames.length >= MAX_QUEUED_FRAMES && offset === 0;
+      if (wasQueueFull) {
         this.#drop(entries);
         break;
       }

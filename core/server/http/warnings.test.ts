@@ -9,9 +9,12 @@ import { Corrupt } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
 import { throwOnWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
 
-const LINES = 12;
+const LINES_PER_STREAM = 12;
 
-/** Flushes streams `a` and `b`, then damages one chunk or index file. */
+/**
+ * Flushes streams `a` and `b`, then damages one chunk or index file. If `damage` returns undefined,
+ * the object is deleted.
+ */
 async function setup(
   damage: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
@@ -21,7 +24,7 @@ async function setup(
     const at = (second: number) => [second, `${app} ${second}`] as const;
     await server.push(
       { app },
-      Array.from({ length: LINES }, (_, second) => at(second)),
+      Array.from({ length: LINES_PER_STREAM }, (_, second) => at(second)),
     );
     await server.flush();
   }
@@ -109,7 +112,7 @@ for (const [name, damage] of DAMAGES) {
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
     assert.ok(last.warnings[0]?.includes(damagedKey));
-    assert.ok(lines.length > LINES, "the other stream is whole");
+    assert.ok(lines.length > LINES_PER_STREAM, "the other stream is whole");
   });
 }
 
@@ -149,7 +152,7 @@ test("a complete response has no warnings, strict or not", async () => {
     assert.ok(!text.includes("warnings"), text);
     const { data } = JSON.parse(text) as Body;
     const count = data.result.reduce((sum, { values }) => sum + values.length, 0);
-    assert.equal(count, 2 * LINES);
+    assert.equal(count, 2 * LINES_PER_STREAM);
   }
 });
 

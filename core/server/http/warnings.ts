@@ -61,7 +61,10 @@ function escapeHeaderText(text: string): string {
   );
 }
 
-/** Truncates between warnings, unless the first one alone is too long. */
+/**
+ * Truncates between warnings, unless the first one alone is too long. `fitting` is the header so
+ * far, and `longer` is the header with the warning that did not fit.
+ */
 function truncateHeader(fitting: string, longer: string): string {
   if (fitting.includes(";")) return `${fitting}; ...`;
   return `${longer.slice(0, MAX_HEADER_BYTES).replace(/%[0-9A-F]?$/, "")}...`;

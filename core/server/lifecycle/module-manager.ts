@@ -91,7 +91,7 @@ export class ModuleManager {
     }
   }
 
-  /** Returns the states of the modules that the target names. */
+  /** Returns the states of the requested modules, without those that run only as dependencies. */
   states(): ServiceState[] {
     return this.#names.map((name) => {
       const module = this.#modules.find((other) => other.name === name)!;

@@ -35,6 +35,10 @@ export interface ModuleDefinition<T> extends Pick<Module, "name" | "needs"> {
   unready?(instance: T): string | undefined;
 }
 
+/**
+ * Creates a module from its `open` and `close` functions. Reading `instance` before the module has
+ * started throws.
+ */
 export function defineModule<T>({
   name,
   needs,

@@ -10,8 +10,8 @@ import type { Clock } from "../../ports/clock.ts";
 import type { StoreCallTracker } from "../../storage/store/objects/shutdown-timeout.ts";
 
 /**
- * How long an unresponsive store may delay a shutdown that does not need it. Docker kills after ten
- * seconds.
+ * How long shutdown waits for an unresponsive store when the WAL already has all lines. It is short
+ * because Docker kills a container after ten seconds.
  */
 const STORE_STALL_MS = 3000;
 /** The time reserved for cleanup after requests and store calls have ended. */

@@ -64,7 +64,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
 
   async function setLogLevel({ request }: RouteCall): Promise<Response> {
     const form = await readForm(request, { clock, settings });
-    return logLevelResponse(admin, form.get("log_level"));
+    return applyLogLevel(admin, form.get("log_level"));
   }
 
   return [
@@ -140,7 +140,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
   ];
 }
 
-function logLevelResponse(admin: Admin, name: string): Response {
+function applyLogLevel(admin: Admin, name: string): Response {
   const level = parseLogLevel(name);
   if (level === undefined) {
     const text = `unrecognized log level ${JSON.stringify(name)}`;

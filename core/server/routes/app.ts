@@ -51,7 +51,10 @@ export function createHttpApp(
   return mountRoutes(routes, { prefix: settings.pathPrefix, observer, gate: services.gate });
 }
 
-/** Lists all routes, both for mounting and for the API description. */
+/**
+ * Lists all routes, both for mounting and for the API description. Placeholders stand in for the
+ * memberlist page and, on a querier, for the rule routes, unless `extraRoutes` has the real ones.
+ */
 export function createRoutes(
   services: Services,
   settings: HttpSettings,

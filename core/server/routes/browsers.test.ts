@@ -26,7 +26,8 @@ test("cross-site writes are rejected, based on Sec-Fetch-Site or Origin", () => 
     ["POST", { origin: HOST, "content-type": FORM }, false],
     ["POST", { origin: "http://evil.example", "content-type": FORM }, true],
     ["POST", { origin: "null", "content-type": "text/plain;charset=utf-8" }, true],
-    // These requests need a CORS preflight, which the server never approves.
+    // These requests are allowed: from another site they would need a CORS preflight, which the
+    // server never approves.
     ["POST", { origin: "http://evil.example", "content-type": "application/json" }, false],
     ["POST", { origin: "http://proxy.example", "x-requested-with": "lokits" }, false],
     ["POST", { origin: "http://proxy.example", "x-forwarded-host": "proxy.example" }, false],
@@ -78,10 +79,10 @@ const base64url = (text: string) =>
     .replace(/=+$/, "");
 
 test("WebSocket subprotocols carry the tenant and authorization headers", () => {
-  const extractHeaders = (protocols: string[], own: Record<string, string> = {}) => {
+  const extractHeaders = (protocols: string[], existingHeaders: Record<string, string> = {}) => {
     const request = createRequest("GET", {
       "sec-websocket-protocol": protocols.join(", "),
-      ...own,
+      ...existingHeaders,
     });
     applySubprotocolHeaders(request);
     return [request.headers.get("x-scope-orgid"), request.headers.get("authorization")];

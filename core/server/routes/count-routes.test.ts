@@ -131,7 +131,7 @@ function queryFrontendAndQuerier(path: string, params: Record<string, string>) {
 }
 
 for (const lastStage of ["", "| distinct level", "| sort by level", "| first 30", "| last 3"]) {
-  test(`a query frontend gives the querier's counts of | logfmt ${lastStage}`, async () => {
+  test(`a query frontend and its querier return the same counts for | logfmt ${lastStage}`, async () => {
     const query = `${ALL_STREAMS} |= "token" | logfmt ${lastStage}`;
     for (const path of ["top_values", "line_counts", "field_counts"]) {
       const params = { query, field: "level", by: "app", step: "120" };
@@ -142,14 +142,14 @@ for (const lastStage of ["", "| distinct level", "| sort by level", "| first 30"
   });
 }
 
-test("max_query_range does not limit counts, since it does not limit their query", async () => {
+test("max_query_range does not apply to the count routes", async () => {
   const server = await new InMemoryServer({ limits: { maxQueryRangeMs: 60_000 } }).start();
   await server.push({ app: "x" }, [[1, "a"]]);
   const response = await server.get("top_values", { query: ALL_STREAMS, field: "app" });
   assert.match(await response.text(), /"lines":1,/);
 });
 
-test("the volume of all streams includes those without a label of the selector", async () => {
+test("the volume of all streams includes streams that lack a label named in the selector", async () => {
   const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
   await server.push({ app: "x", env: "a" }, [[1, "x".repeat(2048)]]);
   await server.push({ app: "y" }, [[1, "y".repeat(4096)]]);

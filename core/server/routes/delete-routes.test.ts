@@ -1,6 +1,7 @@
 /**
  * Tests the delete API: creating, listing and cancelling requests, with their status codes and
- * error messages.
+ * error messages. A long request is split by time into "parts". A "receipt" reports what was
+ * removed when a part was processed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,7 +23,7 @@ import { createHttpApp } from "./app.ts";
 import { deleteRoutes } from "./delete-routes.ts";
 
 const PATH = "/loki/api/v1/delete";
-const NOW = 1_700_000_000;
+const NOW_SECONDS = 1_700_000_000;
 const TENANT = "t" as Tenant;
 const RECEIPT = {
   processedMs: 1_700_000_100_500,
@@ -33,7 +34,7 @@ const RECEIPT = {
 };
 
 function setup(options: { intervalMaxMs?: number } = {}) {
-  const clock = new SimClock(BigInt(NOW) * 1_000_000_000n + 815_000_000n);
+  const clock = new SimClock(BigInt(NOW_SECONDS) * 1_000_000_000n + 815_000_000n);
   const metrics = new Metrics();
   const limits = {
     of: (tenant: Tenant) => ({

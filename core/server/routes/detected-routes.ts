@@ -156,7 +156,10 @@ function listResponse(json: string, warnings: readonly string[]): Response {
   return jsonResponse(`${json}\n`, JSON_TYPE.data, 200, warningHeaders(warnings));
 }
 
-/** Builds the request for the newest `line_limit` lines. `limit` counts fields, not lines. */
+/**
+ * Builds the query for the newest `line_limit` lines. The form's `limit` is not used here, because
+ * it counts fields.
+ */
 function buildSampleRequest({ form, now }: ReadRequest): RangeRequest {
   const { start, end } = parseBounds(form, now);
   // The step is unused, but an invalid one is still rejected.

@@ -133,9 +133,9 @@ test("an unsupported method gets 405 with an empty body, for any tenant", async 
   const allMethods = ["GET", "POST", "PUT", "DELETE", "PATCH", "OPTIONS", "constructor", "toString"]
     // Some runtimes do not support every method name.
     .filter((method) => new Request("http://x", { method }).method === method);
-  // The first two accept any method, and `/` is a 404 for most clients.
-  const anyMethod = ["/metrics", "/memberlist", "/"];
-  for (const row of ROUTE_CASES.filter(({ path }) => !anyMethod.includes(path))) {
+  // `/metrics` and `/memberlist` accept any method, and `/` is a 404 for most clients.
+  const exemptPaths = ["/metrics", "/memberlist", "/"];
+  for (const row of ROUTE_CASES.filter(({ path }) => !exemptPaths.includes(path))) {
     for (const method of allMethods.filter((word) => !row.methods.split(" ").includes(word))) {
       for (const tenant of [undefined, "a", "a|b", ".."]) {
         const label = `${method} ${row.path} ${tenant}`;

@@ -41,8 +41,7 @@ test("histogram counts every line by its level, newest step first", async () => 
     const noMatches = await getHistogram('{app="a"} |= "n=7 "');
     assert.deepEqual(noMatches, []);
     const singleMatch = await getHistogram('{app="a"} |= "n=77"');
-    // START is 20 seconds past the minute, so the step that contains second 77 begins at START + 40
-    // s.
+    // START is 20 seconds past the minute, so second 77 is in the step that begins at second 40.
     assert.deepEqual(singleMatch, [{ time: String(START + 40_000_000_000n), levels: { info: 1 } }]);
   }
 });

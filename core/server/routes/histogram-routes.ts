@@ -28,7 +28,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
       end,
       stepMs,
       interval: 0n,
-      // Users look at the newest steps first.
+      // Read all lines, newest first, because users look at the newest steps first.
       limit: Number.POSITIVE_INFINITY,
       direction: "backward",
     };

@@ -12,7 +12,7 @@ import {
 import { OPERATOR_GROUP, parameter, textResponseDoc } from "../http/route-docs.ts";
 import type { IngesterAdmin, ShutdownMarker } from "../http/services.ts";
 
-const SHUTDOWN: readonly ParameterDoc[] = [
+const SHUTDOWN_PARAMETERS: readonly ParameterDoc[] = [
   parameter("flush", "Write everything to the store first.", {
     type: "boolean",
     defaultValue: "true",
@@ -48,19 +48,22 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
       const text = form.get(name);
       return text === "" ? defaultValue : text === "true";
     };
-    return stop({
+    return stopIngester({
       flush: flag("flush", true),
       deleteRingTokens: flag("delete_ring_tokens", false),
       terminate: flag("terminate", true),
     });
   }
 
-  async function stop(options: Parameters<IngesterAdmin["shutdown"]>[0]): Promise<Response> {
+  async function stopIngester(
+    options: Parameters<IngesterAdmin["shutdown"]>[0],
+  ): Promise<Response> {
     if (await ingester.shutdown(options)) return noContent();
     throw new BadRequest("Ingester is stopping or already stopped.", { status: 503 });
   }
 
-  const flushShutdown = () => stop({ flush: true, deleteRingTokens: false, terminate: false });
+  const flushShutdown = () =>
+    stopIngester({ flush: true, deleteRingTokens: false, terminate: false });
   return [
     route(["GET", "POST"], "/flush", flush, {
       hasSideEffects: true,
@@ -75,7 +78,7 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
       hasSideEffects: true,
       ...OPERATOR_GROUP,
       summary: "Stops the ingester.",
-      parameters: SHUTDOWN,
+      parameters: SHUTDOWN_PARAMETERS,
       responses: { 204: { text: "Stopped." }, 503: textResponseDoc("It is stopping already.") },
     }),
     route(["POST"], "/ingester/flush_shutdown", flushShutdown, {

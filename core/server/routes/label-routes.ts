@@ -168,8 +168,8 @@ function trailingWarnings(warnings: readonly string[]): string {
 }
 
 /**
- * Parses the time range and the optional selector. By default, `{}` matches every stream. With
- * `checked`, it is rejected, as on Loki's label values route.
+ * Parses the time range and the optional selector. The empty selector `{}` matches every stream,
+ * unless `checked` is set: then it is rejected, as on Loki's label values route.
  */
 function parseSelectorRequest(
   { form, now }: ReadRequest,

@@ -26,7 +26,7 @@ async function getJson(server: InMemoryServer, path: string, params: Record<stri
   return (await response.json()) as Record<string, unknown>;
 }
 
-test("a start near 1970 succeeds, whereas Loki scans every day since", async () => {
+test("a query that starts near 1970 succeeds, whereas Loki scans every day from then on", async () => {
   const server = await setup({ limits: { maxQueryLengthMs: 0 } });
   // Users often send milliseconds, which are read as nanoseconds.
   for (const start of ["1699999200000", "0", "-1"]) {

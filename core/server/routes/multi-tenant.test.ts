@@ -36,7 +36,7 @@ async function getData(
   return (JSON.parse(text) as { data: unknown }).data;
 }
 
-interface Streams {
+interface QueryData {
   readonly result: readonly {
     readonly stream: Record<string, string>;
     readonly metric: Record<string, string>;
@@ -45,8 +45,12 @@ interface Streams {
   }[];
 }
 
-async function lines(server: InMemoryServer, query: string, tenants?: string): Promise<unknown> {
-  const data = (await getData(server, "query_range", { query }, tenants)) as Streams;
+async function queryTenantLines(
+  server: InMemoryServer,
+  query: string,
+  tenants?: string,
+): Promise<unknown> {
+  const data = (await getData(server, "query_range", { query }, tenants)) as QueryData;
   return data.result
     .flatMap(({ stream, values }) => values.map(([, line]) => [stream["__tenant_id__"], line]))
     .sort();
@@ -54,24 +58,26 @@ async function lines(server: InMemoryServer, query: string, tenants?: string): P
 
 test("each line has a __tenant_id__ label that selectors can match", async () => {
   const server = await setup();
-  assert.deepEqual(await lines(server, '{app="x"}'), [
+  assert.deepEqual(await queryTenantLines(server, '{app="x"}'), [
     ["a", "one"],
     ["a", "two"],
     ["b", "uno"],
   ]);
-  assert.deepEqual(await lines(server, '{app="x", __tenant_id__="b"}'), [["b", "uno"]]);
-  assert.deepEqual(await lines(server, '{app="x", __tenant_id__!~"a.*"}'), [["b", "uno"]]);
-  assert.deepEqual(await lines(server, '{__tenant_id__="a"}'), [
+  assert.deepEqual(await queryTenantLines(server, '{app="x", __tenant_id__="b"}'), [["b", "uno"]]);
+  assert.deepEqual(await queryTenantLines(server, '{app="x", __tenant_id__!~"a.*"}'), [
+    ["b", "uno"],
+  ]);
+  assert.deepEqual(await queryTenantLines(server, '{__tenant_id__="a"}'), [
     ["a", "one"],
     ["a", "two"],
   ]);
-  assert.deepEqual(await lines(server, '{app="x", __tenant_id__="c"}'), []);
-  assert.deepEqual(await lines(server, '{app="x"}', "b"), [[undefined, "uno"]]);
+  assert.deepEqual(await queryTenantLines(server, '{app="x", __tenant_id__="c"}'), []);
+  assert.deepEqual(await queryTenantLines(server, '{app="x"}', "b"), [[undefined, "uno"]]);
 });
 
 test("a stream's own __tenant_id__ label is renamed", async () => {
   const server = await setup();
-  const data = (await getData(server, "query_range", { query: '{app="y"}' })) as Streams;
+  const data = (await getData(server, "query_range", { query: '{app="y"}' })) as QueryData;
   assert.deepEqual(data.result[0]!.stream, {
     __tenant_id__: "b",
     app: "y",
@@ -83,7 +89,7 @@ test("metric queries return one series per tenant, and sum() aggregates across t
   const server = await setup();
   const time = String(1_700_000_060n * 10n ** 9n);
   const values = async (query: string) => {
-    const data = (await getData(server, "query", { query, time })) as Streams;
+    const data = (await getData(server, "query", { query, time })) as QueryData;
     return data.result.map(({ metric, value }) => [metric["__tenant_id__"], value[1]]);
   };
   assert.deepEqual(await values('count_over_time({app="x"}[1m])'), [
@@ -109,7 +115,7 @@ test("the label and series routes cover all requested tenants", async () => {
   assert.deepEqual(await getData(server, "labels", {}, "a"), ["app"]);
 });
 
-test("the strictest limits of the tenants hold", async () => {
+test("a multi-tenant query gets the strictest of its tenants' limits", async () => {
   const server = await setup({
     tenants: { a: { maxEntriesLimitPerQuery: 50 }, b: { maxEntriesLimitPerQuery: 10 } },
   });

@@ -25,7 +25,7 @@ async function pushRecord({ resource, record, type = "application/json", body }:
   const server = await new InMemoryServer({ tenants, limits, http: { authEnabled: true } }).start();
   const logRecords = [{ timeUnixNano: "1700000000000000000", ...record }];
   const request = { resourceLogs: [{ resource, scopeLogs: [{ logRecords }] }] };
-  const found = [];
+  const results = [];
   for (const tenant of ["all", "none"]) {
     const response = await server.request("/otlp/v1/logs", {
       method: "POST",
@@ -33,9 +33,9 @@ async function pushRecord({ resource, record, type = "application/json", body }:
       body: body ?? JSON.stringify(request),
     });
     const entries = await queryAllEntries(server, tenant);
-    found.push({ status: response.status, entries: entries.length, ...entries[0] });
+    results.push({ status: response.status, entries: entries.length, ...entries[0] });
   }
-  return { found: found[0]!, withoutLabels: found[1]! };
+  return { found: results[0]!, withoutLabels: results[1]! };
 }
 
 test("a Content-Type may have parameters and capitals", async () => {

@@ -27,7 +27,7 @@ export function otlpRoutes(
       );
       return partial === undefined
         ? new Response(null, { status: 204 })
-        : partialResponse(partial, request.headers.get("content-type") ?? "");
+        : partialSuccessResponse(partial, request.headers.get("content-type") ?? "");
     } catch (error) {
       const { status, text, level } = toHttpError(error);
       // A missing tenant gets the same plain 401 as on other routes.
@@ -62,7 +62,10 @@ export function otlpRoutes(
  * Builds an `ExportLogsServiceResponse{1: {1: rejected_log_records, 2: error_message}}`, as JSON or
  * protobuf to match the request.
  */
-function partialResponse({ rejectedRecords, message }: PartialSuccess, type: string): Response {
+function partialSuccessResponse(
+  { rejectedRecords, message }: PartialSuccess,
+  type: string,
+): Response {
   if (/^\s*application\/json/i.test(type)) {
     const partialSuccess = { rejectedLogRecords: String(rejectedRecords), errorMessage: message };
     return jsonResponse(JSON.stringify({ partialSuccess }), JSON_TYPE.metric);

@@ -27,7 +27,7 @@ async function setup(): Promise<InMemoryServer> {
   return server;
 }
 
-async function patterns(
+async function fetchPatterns(
   server: InMemoryServer,
   params: Record<string, string>,
 ): Promise<Pattern[]> {
@@ -54,7 +54,7 @@ test("the response matches Loki's byte for byte", async () => {
 
 test("the filter of each pattern finds as many lines as were counted", async () => {
   const server = await setup();
-  for (const { pattern, samples } of await patterns(server, { query: '{app="x"}' })) {
+  for (const { pattern, samples } of await fetchPatterns(server, { query: '{app="x"}' })) {
     const query = `{app="x"} |> ${quote(pattern)}`;
     const response = await server.get("query_range", { query });
     const { data } = (await response.json()) as { data: { result: { values: unknown[] }[] } };
@@ -70,7 +70,9 @@ test("the filter of each pattern finds as many lines as were counted", async () 
 test("patterns respect the step, bounds and selector", async () => {
   const server = await setup();
   const samples = async (params: Record<string, string>) =>
-    (await patterns(server, { query: '{app="x"}', ...params })).map((series) => series.samples);
+    (await fetchPatterns(server, { query: '{app="x"}', ...params })).map(
+      (series) => series.samples,
+    );
   assert.deepEqual(await samples({ step: "60s" }), [
     [[1_699_999_980, 2]],
     [[1_699_999_980, 1]],
@@ -81,8 +83,8 @@ test("patterns respect the step, bounds and selector", async () => {
     [[1_700_000_000, 1]],
     [[1_700_000_000, 1]],
   ]);
-  assert.deepEqual(await patterns(server, { query: '{app="y"}' }), []);
-  assert.deepEqual(await patterns(server, { query: '{app="x"}', start: "2", end: "1" }), []);
+  assert.deepEqual(await fetchPatterns(server, { query: '{app="y"}' }), []);
+  assert.deepEqual(await fetchPatterns(server, { query: '{app="x"}', start: "2", end: "1" }), []);
 });
 
 test("invalid queries get 400, and a server without patterns responds 404", async () => {
@@ -96,8 +98,8 @@ test("invalid queries get 400, and a server without patterns responds 404", asyn
     assert.deepEqual(await send({ query }), [400, "only label matchers are supported"]);
   }
   assert.equal((await send({ query: "" }))[0], 400);
-  const without = await new InMemoryServer().start();
-  assert.deepEqual(await send({ query: '{app="x"}' }, without), [404, "not found"]);
+  const serverWithoutPatterns = await new InMemoryServer().start();
+  assert.deepEqual(await send({ query: '{app="x"}' }, serverWithoutPatterns), [404, "not found"]);
 });
 
 test("empty steps between the first and last line have a count of 0", async () => {
@@ -107,7 +109,7 @@ test("empty steps between the first and last line have a count of 0", async () =
     [41, "job 2 done"],
   ]);
   const samples = async (step: string) =>
-    (await patterns(server, { query: '{app="x"}', step })).map((series) => series.samples);
+    (await fetchPatterns(server, { query: '{app="x"}', step })).map((series) => series.samples);
   assert.deepEqual(await samples("20s"), [
     [
       [1_700_000_000, 1],
@@ -129,7 +131,7 @@ test("lines that were rejected make no patterns", async () => {
       [2, "this is far too much"],
     ]),
   );
-  const found = await patterns(server, { query: '{app="x"}' });
+  const found = await fetchPatterns(server, { query: '{app="x"}' });
   assert.deepEqual(
     found.map(({ pattern }) => pattern),
     ["one"],

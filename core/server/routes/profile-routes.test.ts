@@ -61,7 +61,11 @@ function decodePacked(packed: number | Uint8Array | undefined): number[] {
   return numbers;
 }
 
-/** Decodes a pprof profile. Frames are formatted as `parse /x/parse.ts:12`. */
+/**
+ * Decodes a pprof profile. Frames are formatted as `parse /x/parse.ts:12`. The numbers are field
+ * numbers of profile.proto: 1 sample types, 2 samples, 4 locations, 5 functions and 6 the string
+ * table.
+ */
 function decodeProfile(bytes: Uint8Array) {
   const profile = decodeFields(bytes);
   const strings = profile.get(6)!.map((text) => new TextDecoder().decode(text as Uint8Array));

@@ -1,6 +1,6 @@
 /**
- * Serves CPU and heap profiles in pprof format at Go's paths. Profiles that only Go has get 501
- * with the reason.
+ * Serves CPU and heap profiles in pprof format under `/debug/pprof/`, as Go programs do. A request
+ * for a Go-only profile, such as `goroutine`, gets a 501 with the reason.
  */
 
 import { ENCODINGS } from "../../ports/codecs.ts";

@@ -18,10 +18,10 @@ const BASE_TIME = 1_700_000_000_000_000_000n;
 const POD_LABELS =
   '{app="shop", component="api", container="api", filename="/var/log/pods/prod_shop-7d9_1f/api/0.log", instance="shop", job="prod/shop", namespace="prod", node_name="n1", pod="shop-7d9", stream="stderr"}';
 
-type Stored = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
+type StoredStream = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
 
 /** The expected streams of each file, in request order. */
-const EXPECTED: Readonly<Record<string, readonly Stored[]>> = {
+const EXPECTED: Readonly<Record<string, readonly StoredStream[]>> = {
   promtail: [
     [
       POD_LABELS,
@@ -99,7 +99,7 @@ const EXPECTED: Readonly<Record<string, readonly Stored[]>> = {
 
 for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".http"))) {
   test(`the request ${name} is accepted and its lines are stored unchanged`, async () => {
-    const stored: [Tenant, Stored][] = [];
+    const stored: [Tenant, StoredStream][] = [];
     const pusher = {
       push: async (tenant: Tenant, streams: readonly PushStream[]) => {
         for (const stream of streams)
@@ -122,10 +122,12 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".http")))
 }
 
 function parseRawRequest(bytes: Uint8Array): Request {
-  const split = Buffer.from(bytes).indexOf("\r\n\r\n");
-  const [first = "", ...lines] = new TextDecoder().decode(bytes.subarray(0, split)).split("\r\n");
+  const headersEnd = Buffer.from(bytes).indexOf("\r\n\r\n");
+  const [first = "", ...lines] = new TextDecoder()
+    .decode(bytes.subarray(0, headersEnd))
+    .split("\r\n");
   const [method = "", path = ""] = first.split(" ");
-  const body = new Uint8Array(bytes.subarray(split + 4));
+  const body = new Uint8Array(bytes.subarray(headersEnd + 4));
   const request = new Request(`http://loki:3100${path}`, { method, body });
   request.headers.delete("content-type");
   for (const line of lines) {

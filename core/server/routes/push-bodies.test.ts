@@ -342,9 +342,9 @@ test("size limits apply to compressed and decompressed bodies in every encoding"
   for (const { size, ...input } of cases) {
     const at = await createPushApp({ pushDecompressedBytesMax: size }).push(input);
     assert.equal(at.status, 204, `${input.encoding}: ${at.text}`);
-    const over = await createPushApp({ pushDecompressedBytesMax: size - 1 }).push(input);
+    const overLimit = await createPushApp({ pushDecompressedBytesMax: size - 1 }).push(input);
     const text = `request body too large: over ${size - 1} bytes decompressed, limit ${size - 1} (distributor.max_decompressed_size)`;
-    assert.deepEqual([over.status, over.text.trim()], [413, text], `${input.encoding}`);
+    assert.deepEqual([overLimit.status, overLimit.text.trim()], [413, text], `${input.encoding}`);
   }
   const bomb = { ...otlp, body: zstd, encoding: "zstd" };
   assert.equal((await createPushApp({ pushDecompressedBytesMax: 65_535 }).push(bomb)).status, 413);
@@ -355,9 +355,11 @@ test("size limits apply to compressed and decompressed bodies in every encoding"
     (await createPushApp({ pushDecompressedBytesMax: message.length }).push(proto)).status,
     204,
   );
-  const over = await createPushApp({ pushDecompressedBytesMax: message.length - 1 }).push(proto);
-  assert.equal(over.status, 413);
-  assert.match(over.text, /request body too large: \d+ bytes decompressed, limit \d+/);
+  const overLimit = await createPushApp({ pushDecompressedBytesMax: message.length - 1 }).push(
+    proto,
+  );
+  assert.equal(overLimit.status, 413);
+  assert.match(overLimit.text, /request body too large: \d+ bytes decompressed, limit \d+/);
 
   const plain = await createPushApp({ pushBytesMax: VALID_BODY.length }).push({ body: VALID_BODY });
   assert.equal(plain.status, 204);
@@ -510,14 +512,14 @@ test("pushes over the in-flight limit get 503 until there is capacity again", as
     release = resolve;
   });
   const body = '{"streams":[{"stream":{"a":"b"},"values":[["1","x"]]}]}';
-  const first = [push({ body }), push({ body })];
+  const inFlight = [push({ body }), push({ body })];
   const third = await push({ body });
   assert.deepEqual(
     [third.status, third.text],
     [503, "too many pushes in flight: 2, limit 2 (distributor.max_inflight_pushes)\n"],
   );
   release();
-  for (const { status } of await Promise.all(first)) assert.equal(status, 204);
+  for (const { status } of await Promise.all(inFlight)) assert.equal(status, 204);
   assert.equal((await push({ body })).status, 204);
   assert.match(metrics.print(), /lokits_pushes_refused_total\{limit="max_inflight_pushes"\} 1/);
 });
@@ -531,12 +533,12 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   slow.until = new Promise((resolve) => {
     release = resolve;
   });
-  const first = [push({ body }), push({ body })];
+  const inFlight = [push({ body }), push({ body })];
   await new Promise((resolve) => setTimeout(resolve, 0));
   const rejected = new RegExp(
     `^pushes in flight use too much memory: ${2 * body.length} bytes and \\d+ more, limit ${max} \\(distributor.max_inflight_push_bytes\\)`,
   );
-  const piece = new ReadableStream<Uint8Array>({
+  const chunkedBody = new ReadableStream<Uint8Array>({
     start: (controller) => {
       controller.enqueue(utf8(body));
       controller.close();
@@ -544,7 +546,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   });
   const compressed = gzipSync(body);
   assert.ok(compressed.length < 100);
-  for (const input of [{ body }, { body: piece }, { path: OTLP, body }]) {
+  for (const input of [{ body }, { body: chunkedBody }, { path: OTLP, body }]) {
     const { status, text } = await push(input);
     assert.equal(status, 503, text);
     assert.match(text, rejected);
@@ -553,6 +555,6 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   const bomb = await push({ body: compressed, encoding: "gzip" });
   assert.deepEqual([bomb.status, /use too much memory/.test(bomb.text)], [503, true]);
   release();
-  for (const { status } of await Promise.all(first)) assert.equal(status, 204);
+  for (const { status } of await Promise.all(inFlight)) assert.equal(status, 204);
   for (let round = 0; round < 5; round++) assert.equal((await push({ body })).status, 204);
 });

@@ -169,7 +169,7 @@ for (const [name, format] of Object.entries(FORMATS)) {
         const { status, text } = await push(format, bytes);
         const where = `byte ${offset} ^ ${bits}: ${status} ${text}`;
         assert.ok([204, 400, 413].includes(status), where);
-        // Only a per-stream rejection may store the other streams.
+        // A rejected push must store nothing, unless the error concerns a single stream.
         if (status !== 204 && !/stream '|required per stream/.test(text))
           assert.deepEqual(lines(), [], where);
       }

@@ -107,7 +107,7 @@ const CHUNK_LAYOUTS = {
 
 for (const [sizes, ingester] of Object.entries(CHUNK_LAYOUTS)) {
   for (const [index, run] of RECORDED_RUNS.entries()) {
-    test(`run ${index + 1}, ${sizes}: the entries are Loki's in memory, after a restart, after a flush`, async () => {
+    test(`run ${index + 1}, ${sizes}: the entries match Loki's in memory, after a restart and after a flush`, async () => {
       const server = await setup({ ingester });
       for (const push of run.pushes) await replayPush(server, push);
       await assertStoredEntries(server, run, "in memory");

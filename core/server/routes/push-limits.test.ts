@@ -431,8 +431,8 @@ test("good streams of a push are stored, and each bad one is reported", async ()
   assert.deepEqual(server.samples(/^loki_ingester_streams_created/), [
     'loki_ingester_streams_created_total{tenant="t"} 2',
   ]);
-  // Both ingester rejections are reported. The last comes first, because Loki reports only that
-  // one.
+  // The ingester rejects both streams. The last stream's error is listed first, because it is the
+  // only one that Loki reports.
   const later = await server.push(
     stream({ app: "third" }, [now, "new"]),
     stream({ app: "good" }, [now, "aaaaaaaa"], [now, "bbbbbbbb"]),

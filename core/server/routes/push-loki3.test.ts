@@ -29,6 +29,10 @@ const MAPPING = [
   createPolicy("audit", 2, { name: "audit", value: "yes" }),
   createPolicy("beta", 1, { op: "=~", value: "mon.*" }),
 ];
+/**
+ * Returns limits with the policies of `MAPPING`. In `blockedUntilMs`, "*" blocks the streams
+ * without a policy. In `enforcedLabels`, it applies to all streams.
+ */
 const limitsWithPolicies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
   policies: {
     mapping: MAPPING,
@@ -38,7 +42,7 @@ const limitsWithPolicies = (overrides: Partial<StreamPolicies>): Partial<Limits>
   },
 });
 
-test("block_ingestion_policy_until: streams of the policy are rejected until then, others stored", async () => {
+test("block_ingestion_policy_until rejects a policy's streams until that time, and stores the other streams", async () => {
   const until = Number(START / 1_000_000n) + MINUTE_MS;
   const server = createPushServer(
     limitsWithPolicies({ blockedUntilMs: new Map([["audit", until]]) }),

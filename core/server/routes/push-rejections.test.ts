@@ -274,7 +274,7 @@ test("the error points out timestamps that are not in nanoseconds", async () => 
   );
 });
 
-test("the error for JSON without its content type names the header", async () => {
+test("a JSON body with the wrong content type gets an error that names the required header", async () => {
   const body = JSON.stringify({ streams: [stream({ app: "x" }, [now, "l"])] });
   const headers = { "Content-Type": "application/x-www-form-urlencoded", "X-Scope-OrgID": "t" };
   const reply = await createPushServer({}).request("/loki/api/v1/push", {
@@ -303,7 +303,7 @@ test("a partly rejected OTLP push is a partial success", async () => {
     return [response.status, await response.text()] as const;
   };
   assert.deepEqual(await push([now, "new"]), [204, ""]);
-  // The distributor rejects the long one, the ingester the late ones.
+  // The distributor rejects the long line, and the ingester rejects the two-hour-old lines.
   const late = secondsAgo(2 * 3600);
   const [status, text] = await push([now, "more"], [late, "a"], [now, "too long"], [late, "b"]);
   const { partialSuccess } = JSON.parse(text);

@@ -1,7 +1,7 @@
 /**
  * Tests every query limit just under, at and over its value, checking the status and Loki's
- * message. As in Loki, messages that its queriers produce end with a newline, and those of its
- * query frontend do not.
+ * message. A message ends with a newline if Loki produces it in a querier, but not if Loki produces
+ * it in the query frontend.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -39,8 +39,8 @@ async function setup(limits: Partial<Limits>, tenants: PerTenant = {}): Promise<
 const LOG_QUERY_PARAMS = { query: '{all="yes"}', end: timestampAt(100), direction: "forward" };
 
 /**
- * Each case has a request, a reader of its response, and the expected value for a number of visible
- * lines.
+ * Each case has a request and two functions. `read` extracts a value from the response, and `want`
+ * gives the expected value when that many lines lie within the lookback.
  */
 const LOOKBACK_CASES: readonly (readonly [
   name: string,
@@ -156,7 +156,7 @@ test("max_query_length applies after max_query_lookback has clamped the range", 
   });
 });
 
-test("blocked_queries: by text, by pattern, by hash, and by kind", async () => {
+test("blocked_queries matches queries by text, regex, hash and kind", async () => {
   const rule = { pattern: "", regex: false, types: [], hash: 0 } as const;
   const limited = '{app="a1"}';
   const filter = '{app="a1"} |= "x"';
@@ -278,7 +278,10 @@ test("a query fails once it reaches query_timeout", async () => {
 
 const REQUEST_INIT = { headers: { "X-Scope-OrgID": "a", upgrade: "websocket" } };
 
-/** Opens tails over fake sockets and records their close reasons. */
+/**
+ * Sets up tails over fake sockets. `follow()` opens a tail, `closes` records each close code and
+ * reason, and aborting `gone[i]` disconnects the client of tail i.
+ */
 function setupTails(overrides: Partial<Services>, limits: Partial<Limits>) {
   const closes: string[] = [];
   const gone: AbortController[] = [];

@@ -1,4 +1,8 @@
-/** Tests that the retention route is read-only and shows a tenant only its own data. */
+/**
+ * Tests that the retention route is read-only and shows a tenant only its own data. In its
+ * response, `would_go` is what retention would delete, `waiting` lists shortened periods that need
+ * confirmation, and `if_confirmed` is what those would delete.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createAllServices } from "../../../fixtures/http/routes.ts";

@@ -29,6 +29,10 @@ export interface RetentionRouteDeps {
   readonly settings: HttpSettings;
 }
 
+/**
+ * Creates the route. In its response, `would_go` is what retention would delete, `waiting` lists
+ * shortened periods that need confirmation, and `if_confirmed` is what those would delete.
+ */
 export function retentionRoutes({
   forecast,
   freeBytes,

@@ -100,7 +100,10 @@ interface RuleCall extends RouteCall {
   readonly group: string | undefined;
 }
 
-/** An error that Loki's ruler returns as 500, with a JSON body and a text content type. */
+/**
+ * Imitates the errors of Loki's ruler, which responds 500 even to some bad requests. The body is
+ * JSON, although its content type is text.
+ */
 export class ServerError extends BadRequest {
   readonly json = JSON.stringify({
     status: "error",

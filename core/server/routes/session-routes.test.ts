@@ -1,4 +1,8 @@
-/** Tests the identity, tenants and features that the session route reports. */
+/**
+ * Tests the identity, tenants and features that the session route reports. In its response, `parts`
+ * lists the optional features, `tenants.wanted` means that requests must name a tenant, and
+ * `tenants.several` means that multi-tenant queries are allowed.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createFullApp } from "../../../fixtures/http/routes.ts";
@@ -9,7 +13,7 @@ import { createAuthMiddleware } from "../http/auth-middleware.ts";
 
 const PATH = "/loki/api/v1/session";
 
-/** A stub with only the method that the auth middleware calls. */
+/** Accepts any Authorization header as the user "ann", and challenges a request without one. */
 const STUB_AUTHENTICATOR = {
   authenticate: async (authorization: string | null) =>
     authorization === null
@@ -24,7 +28,11 @@ const STUB_AUTHENTICATOR = {
         },
 } as unknown as Authenticator;
 
-const gate = createAuthMiddleware({
+/**
+ * The authentication middleware. The app takes it as `gate`, and it takes its authenticator as
+ * `signIn`.
+ */
+const authMiddleware = createAuthMiddleware({
   signIn: STUB_AUTHENTICATOR,
   tenants: { authEnabled: true, multiTenantQueries: false },
   openPaths: [],
@@ -56,14 +64,14 @@ test("without authentication all permissions are granted, and features follow th
 });
 
 test("an authenticated user gets its identity and grants", async () => {
-  const app = createFullApp({ authEnabled: true }, { gate });
+  const app = createFullApp({ authEnabled: true }, { gate: authMiddleware });
   const session = await (await app.request(PATH, { headers: { Authorization: "x" } })).json();
   assert.deepEqual([session.name, session.kind], ["ann", "user"]);
   assert.deepEqual(session.tenants.read, ["shop", "web"]);
 });
 
 test("a script's request gets an X-Basic challenge, which opens no browser dialog", async () => {
-  const app = createFullApp({ authEnabled: true }, { gate });
+  const app = createFullApp({ authEnabled: true }, { gate: authMiddleware });
   const challenge = async (headers: Record<string, string>) => {
     const response = await app.request(PATH, { headers });
     assert.equal(response.status, 401);

@@ -15,9 +15,13 @@ import { type Route, type RouteCall, route } from "../http/route.ts";
 import { BOUNDS, jsonResponseDoc, METADATA_GROUP, parameter, QUERY } from "../http/route-docs.ts";
 import { warningHeaders } from "../http/warnings.ts";
 
-const TARGET_BYTES = parameter("targetBytesPerShard", "Target size of a shard, such as `600MB`.", {
-  defaultValue: "600MB",
-});
+const TARGET_BYTES_PARAMETER = parameter(
+  "targetBytesPerShard",
+  "Target size of a shard, such as `600MB`.",
+  {
+    defaultValue: "600MB",
+  },
+);
 
 /** Loki's default of `tsdb_max_bytes_per_shard`. */
 const DEFAULT_TARGET_BYTES = 600 * 2 ** 20;
@@ -46,7 +50,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
       errorsEndWithNewline: false,
       ...METADATA_GROUP,
       summary: "Fingerprint ranges of a target size.",
-      parameters: [QUERY, ...BOUNDS, TARGET_BYTES],
+      parameters: [QUERY, ...BOUNDS, TARGET_BYTES_PARAMETER],
       responses: {
         200: jsonResponseDoc(
           "Shards that together cover all fingerprints.",
@@ -58,7 +62,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
 }
 
 export interface SizedShard {
-  /** First and last fingerprint. */
+  /** The shard's first and last fingerprint, both inclusive. */
   readonly min: bigint;
   readonly max: bigint;
   readonly stats: IndexStats;

@@ -123,7 +123,7 @@ for (const [place, flushed] of STORAGE_LOCATIONS) {
     );
   });
 
-  test(`context gives a line's neighbours of its stream, from ${place}`, async () => {
+  test(`the context route returns a line's neighbours in the same stream, from ${place}`, async () => {
     const server = await setup(flushed);
     const send = async (params: Record<string, string>) => {
       const response = await server.get("context", params);
@@ -180,7 +180,7 @@ for (const [place, flushed] of STORAGE_LOCATIONS) {
     ]);
   });
 
-  test(`before and after give groups as grep does, from ${place}`, async () => {
+  test(`the before and after parameters group context lines as grep does, from ${place}`, async () => {
     const server = await setup(flushed);
     const groups = async (params: Record<string, string>) => {
       const records = await readNdjson(

@@ -46,24 +46,27 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
   const tails = new TailMetrics(metrics);
 
   function adjustActive(tenant: Tenant, change: number): number {
-    const tails = (tailCountByTenant.get(tenant) ?? 0) + change;
-    if (tails === 0) tailCountByTenant.delete(tenant);
-    else tailCountByTenant.set(tenant, tails);
-    return tails;
+    const count = (tailCountByTenant.get(tenant) ?? 0) + change;
+    if (count === 0) tailCountByTenant.delete(tenant);
+    else tailCountByTenant.set(tenant, count);
+    return count;
   }
 
-  /** Checks the tenant's concurrent tail limit, then yields the query's batches. */
+  /**
+   * Checks the tenant's concurrent tail limit, then yields the query's batches. The count of active
+   * tails already includes this one.
+   */
   async function* batches(
     tenant: Tenant,
     request: TailRequest,
     signal: AbortSignal,
   ): AsyncGenerator<TailBatch> {
-    const tails = tailCountByTenant.get(tenant) ?? 0;
+    const activeCount = tailCountByTenant.get(tenant) ?? 0;
     const maxTails = limits.of(tenant).maxConcurrentTailRequests;
-    if (maxTails > 0 && tails > maxTails) {
+    if (maxTails > 0 && activeCount > maxTails) {
       throw new LimitExceeded(
         "max_concurrent_tail_requests",
-        `max concurrent tail requests limit exceeded, count > limit (${tails} > ${maxTails})`,
+        `max concurrent tail requests limit exceeded, count > limit (${activeCount} > ${maxTails})`,
       );
     }
     yield* query.tail(tenant, request, signal);

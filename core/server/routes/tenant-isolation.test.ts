@@ -97,7 +97,7 @@ const QUERIES = [
 ];
 
 /** Returns a URL with valid parameters for every read route. */
-function readUrls(queries: readonly string[] = QUERIES.slice(0, 1)): string[] {
+function listReadRouteUrls(queries: readonly string[] = QUERIES.slice(0, 1)): string[] {
   const reads = createAllRoutes().filter(({ path }) =>
     /^\/(loki|api\/prom|config\/tenant)\//.test(path),
   );
@@ -118,7 +118,7 @@ test("control: the victim can read its own secret", async () => {
   const server = await setup();
   const headers = { "X-Scope-OrgID": VICTIM };
   const seen = new Set<string>();
-  for (const url of readUrls()) {
+  for (const url of listReadRouteUrls()) {
     const text = await (await server.request(url, { headers })).text();
     if (text.includes(SECRET)) seen.add(url.replace(/\?.*/, ""));
   }
@@ -133,7 +133,7 @@ for (const multiTenantQueries of [false, true]) {
   test(`${mode}: no variant of the victim's tenant ID can read the victim's data`, async () => {
     const server = await setup({ multiTenantQueries });
     for (const tenant of HOSTILE_TENANT_IDS) {
-      for (const url of readUrls()) {
+      for (const url of listReadRouteUrls()) {
         const response = await server.request(url, { headers: { "X-Scope-OrgID": tenant } });
         assertNoLeak(await response.text(), `${tenant} at ${url}`);
       }
@@ -144,7 +144,7 @@ for (const multiTenantQueries of [false, true]) {
 test("only X-Scope-OrgID selects the tenant", async () => {
   const server = await setup();
   for (const others of OTHER_HEADERS) {
-    for (const url of readUrls()) {
+    for (const url of listReadRouteUrls()) {
       const attackerResponse = await server.request(url, {
         headers: { "X-Scope-OrgID": "attacker", ...others },
       });
@@ -154,7 +154,7 @@ test("only X-Scope-OrgID selects the tenant", async () => {
       assertNoLeak(text, `${JSON.stringify(others)} alone at ${url}`);
       // These routes expose no tenant data.
       if (!/format_query|buildinfo|session/.test(url)) {
-        // The test server has no delete routes.
+        // 404 is accepted because the test server has no delete routes.
         assert.ok([401, 404, 405].includes(anonymous.status), `${anonymous.status} ${url}`);
       }
     }
@@ -166,7 +166,7 @@ test("a repeated tenant header does not expose the second tenant", async () => {
     const server = await setup({ multiTenantQueries });
     const headers = new Headers({ "X-Scope-OrgID": "attacker" });
     headers.append("X-Scope-OrgID", VICTIM);
-    for (const url of readUrls(QUERIES)) {
+    for (const url of listReadRouteUrls(QUERIES)) {
       assertNoLeak(await (await server.request(url, { headers })).text(), url);
     }
   }

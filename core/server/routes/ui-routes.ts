@@ -31,29 +31,29 @@ const SECURITY_HEADERS: Headers = {
   "Referrer-Policy": "no-referrer",
 };
 
-const TYPES: Readonly<Record<string, string>> = {
+const CONTENT_TYPES: Readonly<Record<string, string>> = {
   html: "text/html; charset=utf-8",
   js: "text/javascript; charset=utf-8",
   css: "text/css; charset=utf-8",
 };
 
-const INDEX = "index.html";
-const COMPRESSED = ["text/html", "text/javascript", "text/css"];
+const INDEX_FILE = "index.html";
+const COMPRESSIBLE_TYPES = ["text/html", "text/javascript", "text/css"];
 
 export function uiRoutes(page: UiSource): Route[] {
   async function index({ request }: RouteCall): Promise<Response> {
     const { method, headers } = request;
     const isPageRequest =
       (method === "GET" || method === "HEAD") && acceptsHtml(headers.get("accept") ?? "");
-    const text = isPageRequest ? await page.file(INDEX) : undefined;
+    const text = isPageRequest ? await page.file(INDEX_FILE) : undefined;
     if (text === undefined) return notFound();
-    return fileResponse(INDEX, text, { "Cache-Control": "no-cache", Vary: "Accept" });
+    return fileResponse(INDEX_FILE, text, { "Cache-Control": "no-cache", Vary: "Accept" });
   }
 
   /** Asset names contain a content hash, so they can be cached indefinitely. */
   async function file({ params }: RouteCall): Promise<Response> {
     const name = params["name"] ?? "";
-    const text = name === INDEX ? undefined : await page.file(name);
+    const text = name === INDEX_FILE ? undefined : await page.file(name);
     if (text === undefined) return notFound();
     return fileResponse(name, text, { "Cache-Control": "public, max-age=31536000, immutable" });
   }
@@ -70,7 +70,7 @@ export function uiRoutes(page: UiSource): Route[] {
           404: textResponseDoc("The request does not accept `text/html`."),
         },
       }),
-      COMPRESSED,
+      COMPRESSIBLE_TYPES,
     ),
     withGzip(
       route(["GET"], "/page/:name", file, {
@@ -83,7 +83,7 @@ export function uiRoutes(page: UiSource): Route[] {
           404: textResponseDoc("There is no such file."),
         },
       }),
-      COMPRESSED,
+      COMPRESSIBLE_TYPES,
     ),
   ];
 }
@@ -96,7 +96,7 @@ function acceptsHtml(accept: string): boolean {
 }
 
 function fileResponse(name: string, text: string, headers: Headers): Response {
-  const type = TYPES[name.slice(name.lastIndexOf(".") + 1)] ?? "text/plain; charset=utf-8";
+  const type = CONTENT_TYPES[name.slice(name.lastIndexOf(".") + 1)] ?? "text/plain; charset=utf-8";
   return sizedResponse(text, {
     headers: { "Content-Type": type, ...SECURITY_HEADERS, ...headers },
   });

@@ -95,11 +95,13 @@ test("a reloaded limit applies to the next push of that tenant only", async () =
   assert.deepEqual([await status("a"), await status("b")], [400, 204]);
   assert.deepEqual(logged, []);
   const texts = ["overrides: {a: {max_line_size: 9}}", file.text];
-  const [old, now] = await Promise.all(texts.map(async (text) => toHex(await sha256(text))));
+  const [oldHash, newHash] = await Promise.all(
+    texts.map(async (text) => toHex(await sha256(text))),
+  );
   assert.deepEqual(metrics().toSorted(), [
     ...[
-      `loki_runtime_config_hash{sha256="${old}"} 0`,
-      `loki_runtime_config_hash{sha256="${now}"} 1`,
+      `loki_runtime_config_hash{sha256="${oldHash}"} 0`,
+      `loki_runtime_config_hash{sha256="${newHash}"} 1`,
     ].sort(),
     "loki_runtime_config_last_reload_successful 1",
   ]);
@@ -149,9 +151,9 @@ test("per_tenant_override_config works as a legacy alias of runtime_config.file"
   stop();
   const args = ["-config.file=c.yaml", "-limits.per-user-override-config=o.yaml"];
   const config = await loadConfig({ args, readFile: async () => CONFIG, env: {}, nowMs: 1.7e12 });
-  const older = new TenantLimits(config, async () => text);
-  await older.reload();
-  assert.equal(older.of("a" as never).maxLineSize, 9);
+  const legacyLimits = new TenantLimits(config, async () => text);
+  await legacyLimits.reload();
+  assert.equal(legacyLimits.of("a" as never).maxLineSize, 9);
 });
 
 test("overrides configure policies, field discovery and time sharding", async () => {

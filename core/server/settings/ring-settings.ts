@@ -11,7 +11,10 @@ import type { Config } from "../../config/config.ts";
 import { type Role, rolesOf } from "../../config/targets.ts";
 import { RING_KEYS, type RingName } from "../../ports/ring.ts";
 
-/** The configuration block of each ring. The ingester's block has different key names. */
+/**
+ * The configuration block of each ring. The ingester's block has different key names from the
+ * others. The pattern ingester ring reuses that block.
+ */
 const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
   ingester: "ingester.lifecycler",
   distributor: "distributor.ring",

@@ -61,7 +61,8 @@ const LEGACY_INDEX_TYPES = [
 ];
 
 /**
- * Explains why the schema cannot be written now, and how to fix it. Returns undefined if it can.
+ * Checks that lokits can write the index of the current period and recognizes all index types.
+ * Returns the problem and its fix, or undefined if there is none.
  */
 export function findSchemaWriteProblem(config: Config, nowMs: number): string | undefined {
   const schema = readPeriods(config);
@@ -125,7 +126,7 @@ export function formatMigratedConfig(config: Config): string {
       from: String(item["from"]),
       store: store.startsWith("boltdb") ? "tsdb" : store,
       objectStore: String(item["object_store"]),
-      // v9 to v11 use the same chunk keys.
+      // Replacing v9 or v10 with v11 is safe, because all three use the same chunk keys.
       schema: schema === "v9" || schema === "v10" ? "v11" : schema,
       prefix: String(item["index.prefix"]),
       path: String(item["index.path_prefix"] ?? ""),

@@ -40,6 +40,7 @@ export class TenantLimits implements LimitsProvider {
     return this.#byTenant.get(tenant) ?? this.#base;
   }
 
+  /** Returns the tenants that have overrides. */
   overridden(): Iterable<Tenant> {
     return this.#byTenant.keys() as Iterable<Tenant>;
   }
@@ -100,6 +101,7 @@ export class TenantLimits implements LimitsProvider {
   }
 }
 
+/** Converts the `limits_config` block to `Limits`. */
 export function limitsFrom(config: Config): Limits {
   const keyPath = (key: string) => `limits_config.${key}`;
   const number = (key: string) => config.number(keyPath(key));

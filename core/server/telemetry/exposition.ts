@@ -79,8 +79,9 @@ function printFamily(name: string, family: Family, format: Format): string {
 }
 
 /**
- * OpenMetrics names a counter family without `_total`, which its samples must have. Loki's counters
- * without that suffix keep their names for dashboards, and get the type `unknown`.
+ * Returns a family's name and type in OpenMetrics. There, the counter `a_total` belongs to the
+ * family `a`, and the suffix is mandatory. Some of Loki's counters lack it. They keep their names,
+ * which dashboards use, and get the type `unknown`.
  */
 function openMetricsName(name: string, kind: Kind): readonly [name: string, type: string] {
   if (kind !== "counter") return [name, kind];

@@ -69,7 +69,10 @@ function isNested(value: unknown): boolean {
   return typeof value === "object" && value !== null && !(value instanceof Error);
 }
 
-/** Converts a field value for output. An error becomes its message, with secrets redacted. */
+/**
+ * Converts a field value for output. An error becomes its message, with secrets redacted. Another
+ * object becomes JSON: it is printed as `{"value":…}`, and that wrapper is sliced off.
+ */
 function toScalar(value: unknown): string | number | boolean | null {
   if (value instanceof Error) {
     const { name, message, cause } = value;

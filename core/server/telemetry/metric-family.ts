@@ -25,4 +25,5 @@ export function seriesPerValue(label: string, values: readonly string[]): readon
   return values.map((value) => ({ [label]: value }));
 }
 
+/** Two series: `status="success"` and `status="failure"`. */
 export const OUTCOMES = seriesPerValue("status", ["success", "failure"]);

@@ -81,7 +81,7 @@ export class Metrics implements Meter {
   }
 }
 
-/** Derives a help text from the name: `lokits inflight pushes.` */
+/** Derives a help text from the name: `a_lines_total` becomes "a lines." */
 function defaultHelp(name: string): string {
   return `${name.replace(/_total$/, "").replaceAll("_", " ")}.`;
 }

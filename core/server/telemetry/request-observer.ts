@@ -45,6 +45,10 @@ function methodLabel(method: string): string {
   return METHODS.has(method) ? method : "other";
 }
 
+/**
+ * Creates the observer. A failure at error level also counts as a panic, unless corrupt data caused
+ * it.
+ */
 export function createRequestObserver(options: ObserverOptions): RequestObserver {
   const { clock, meter, logger, logAtInfo, tracer } = options;
   const inflight = new Map<string, number>();

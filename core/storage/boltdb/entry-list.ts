@@ -17,13 +17,14 @@ export class EntryList {
    */
   #starts = new Uint32Array(2049);
   /**
-   * For each entry, the number assigned to its row key (0 if it has none), and the bytes that the
-   * row key and its separator take.
+   * For each entry, `#rowKeyIds` holds the ID of its row key, or 0 if it has none. `#rowKeySizes`
+   * holds the length of that row key in bytes, including the separator.
    */
   #rowKeyIds = new Uint32Array(1024);
   #rowKeySizes = new Uint32Array(1024);
   readonly #idsByRowKey = new Map<string, number>();
   #count = 0;
+  /** The entry numbers in key order, without duplicates. Set by `sort`. */
   #order = new Uint32Array();
 
   /** The number of distinct keys. Valid after `sort`. */
@@ -98,7 +99,8 @@ export class EntryList {
   }
 
   /**
-   * Returns an order-preserving prefix of each key: the rank of its row and the next four bytes.
+   * Returns a number for each key that sorts like the start of the key. It combines the position of
+   * the row key in sorted order with the first four bytes of the range key.
    */
   #buildSortPrefixes(bytes: Uint8Array): Float64Array {
     const ranks = new Float64Array(this.#idsByRowKey.size + 1);

@@ -7,6 +7,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 
 export const PAGE_HEADER_BYTES = 16;
+/** The size of an element: the fixed-size descriptor that a page has for each of its keys. */
 export const ELEMENT_BYTES = 16;
 /** The size of a bucket header: root page and sequence. */
 export const BUCKET_BYTES = 16;
@@ -33,7 +34,7 @@ export interface Meta {
   readonly pageSize: number;
   /** The root page of the top-level bucket. */
   readonly root: number;
-  /** Pages in use: no page has this number or a higher one. */
+  /** The number of pages in use. Every page number is below it. */
   readonly pages: number;
   readonly transaction: bigint;
 }
@@ -44,7 +45,8 @@ export interface Meta {
  */
 export function readMeta(head: Uint8Array): Meta {
   const first = parseMetaPage(head, 0);
-  // If the first page is damaged, the page size is unknown, so try each.
+  // The second meta page starts one page into the file. If the first is damaged, the page size is
+  // unknown, so try every possible size.
   const sizes = first === undefined ? allPageSizes() : [first.pageSize];
   const second = sizes.map((size) => parseMetaPage(head, size)).find((meta) => meta !== undefined);
   const newest = first === undefined || isNewer(second, first) ? second : first;
@@ -108,7 +110,7 @@ export function writePageHeader(
     readonly number: number;
     readonly kind: number;
     readonly count: number;
-    /** How many further pages belong to this one. */
+    /** The number of following pages into which this page's content overflows. */
     readonly overflow: number;
   },
 ): void {

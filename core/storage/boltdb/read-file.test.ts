@@ -18,9 +18,10 @@ const EXPECTED = { index: [555, 305_676], "team-a": [566, 574_247] };
 test("readBoltFile() reads live entries and ignores freed pages at every page size", async () => {
   for (const pageSize of [1024, 4096, 65_536]) {
     const file = gunzipSync(readFileSync(resolve(FIXTURES, `churned-${pageSize}.gz`)));
-    for (const size of [file.length, 10_000]) {
+    for (const bufferSize of [file.length, 10_000]) {
       const source = function* () {
-        for (let at = 0; at < file.length; at += size) yield file.subarray(at, at + size);
+        for (let at = 0; at < file.length; at += bufferSize)
+          yield file.subarray(at, at + bufferSize);
       };
       const buckets = new Map<string, string[]>();
       await readBoltFile(source, (bucket, { bytes, keyAt, end }) => {
@@ -37,7 +38,10 @@ test("readBoltFile() reads live entries and ignores freed pages at every page si
   }
 });
 
-/** All keys have the same length, so sorting the entries sorts by key. */
+/**
+ * Hashes the entries in key order. Each is a key followed by its value. All keys have the same
+ * length, so a plain sort orders them by key.
+ */
 function checksum(entries: readonly string[]): number {
   let sum = 0;
   for (const entry of entries.toSorted()) {

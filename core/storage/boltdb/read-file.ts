@@ -22,7 +22,10 @@ import {
 } from "./meta.ts";
 import { type ByteSource, readPageHeader, scanPages } from "./scan-pages.ts";
 
-/** The offsets of a key and value in a page. The object is reused for the next entry. */
+/**
+ * An entry within the page `bytes`: the key is `[keyAt, valueAt)` and the value is `[valueAt,
+ * end)`. The object is reused for the next entry.
+ */
 export interface BoltEntry {
   bytes: Uint8Array;
   keyAt: number;
@@ -96,6 +99,7 @@ interface Bucket {
   readonly inline?: Uint8Array;
 }
 
+/** Walks the pages loaded by the first pass to find the buckets and their leaves. */
 class Tree {
   /**
    * Maps the page number of each leaf to the index of its bucket. It is filled when the buckets are

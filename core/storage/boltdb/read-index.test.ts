@@ -50,8 +50,8 @@ interface TableOptions {
   readonly periodEndMs?: number;
 }
 
-/** Reads the streams and chunks of a file and writes them to a new one. */
-async function rewrite(file: Uint8Array, { schema, day, periodEndMs = Infinity }: TableOptions) {
+/** Converts a BoltDB index file to TSDB and back. */
+async function roundTrip(file: Uint8Array, { schema, day, periodEndMs = Infinity }: TableOptions) {
   const entries = new IndexEntries({
     schema,
     rowShards: 16,
@@ -71,7 +71,7 @@ async function rewrite(file: Uint8Array, { schema, day, periodEndMs = Infinity }
 test("files from Loki's ingester and compactor are rewritten with identical entries", async () => {
   const check = async (name: string, options: Partial<TableOptions> = {}) => {
     const file = readFixture(name);
-    const written = await rewrite(file, { schema: "v11", day: 19658, ...options });
+    const written = await roundTrip(file, { schema: "v11", day: 19658, ...options });
     assert.deepEqual(await readEntries(written), await readEntries(file), name);
   };
   await check("v11.gz");
@@ -94,7 +94,7 @@ test("entries of every schema version round-trip, and the version is detected", 
       );
     }
     const file = await encodeFile(list);
-    const written = await rewrite(file, { schema, day: tableNumber(table)! });
+    const written = await roundTrip(file, { schema, day: tableNumber(table)! });
     assert.deepEqual(await readEntries(written), entries.toSorted(), `${schema} ${table}`);
     const read = await readBoltIndex(() => [file]);
     assert.equal(read.schema, schema === "v13" ? "v12" : schema);

@@ -13,7 +13,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { SchemaVersion } from "../../model/schema.ts";
 import { ChunkColumns } from "../tsdb/chunk-columns.ts";
-import { writeList } from "../tsdb/chunk-list.ts";
+import { writeChunkColumns } from "../tsdb/chunk-list.ts";
 import { MergedTenant } from "../tsdb/merged-tenant.ts";
 import type { RawSeries } from "../tsdb/series-walk.ts";
 import { TENANT_LABEL } from "../tsdb/table.ts";
@@ -24,7 +24,10 @@ import type { ByteSource } from "./scan-pages.ts";
 export interface ConvertedIndex {
   /** The index in TSDB format. */
   readonly bytes: Uint8Array;
-  /** The schema inferred from the entries. Those of v13 are identical to v12. */
+  /**
+   * The schema version inferred from the entries. v13 has the same entries as v12, so it is
+   * reported as v12.
+   */
   readonly schema: SchemaVersion;
 }
 
@@ -45,7 +48,7 @@ const LABEL = 0x38;
 const NAMES = 0x39;
 const COLON = 0x3a;
 const SLASH = 0x2f;
-/** The length of a series id. */
+/** The length of a series ID, which is a SHA-256 hash in unpadded base64. */
 const SERIES_ID_LENGTH = 43;
 
 class BoltIndexConverter {
@@ -126,15 +129,15 @@ class BoltIndexConverter {
       this.#tenant = this.#internTenant(fromUtf8(bytes, offsets.keyAt, tenantEnd));
     }
     const series = this.#series.intern(this.#tenant, bytes, offsets.rowEnd - SERIES_ID_LENGTH);
-    const nameAt = bytes.indexOf(0, offsets.rowEnd + 1) + 2;
-    const key = new ChunkKeyReader(bytes, nameAt + tenantEnd - offsets.keyAt + 1, offsets.end);
+    const chunkKeyAt = bytes.indexOf(0, offsets.rowEnd + 1) + 2;
+    const key = new ChunkKeyReader(bytes, chunkKeyAt + tenantEnd - offsets.keyAt + 1, offsets.end);
     const [high, low] = key.readFingerprint();
     if (key.separator === SLASH) this.#hasV12ChunkKeys = true;
     const fromMs = key.readNumber();
     const throughMs = key.readNumber();
     const checksum = key.readNumber();
     if (!key.isValid)
-      throw new Corrupt(`${fromUtf8(bytes, nameAt, offsets.end)} is not a chunk key`);
+      throw new Corrupt(`${fromUtf8(bytes, chunkKeyAt, offsets.end)} is not a chunk key`);
     this.#chunks.add(series, high, low, fromMs, throughMs, checksum);
   }
 
@@ -217,7 +220,7 @@ class BoltIndexConverter {
       columns.add(cells.cell(row, 3), cells.cell(row, 4), cells.cell(row, 5), 0, 0);
     }
     list.reset();
-    writeList(list, columns);
+    writeChunkColumns(list, columns);
     return {
       fingerprintHigh: this.#chunks.cell(rows[0]!, 1),
       fingerprintLow: this.#chunks.cell(rows[0]!, 2),
@@ -352,7 +355,10 @@ class RowTable {
     return this.#cells[this.#columnCount * row + column]!;
   }
 
-  /** Returns a lookup from a first-column value below `count` to its rows, in insertion order. */
+  /**
+   * Returns a function that lists the rows with a given value in the first column, in insertion
+   * order. All values in that column must be below `count`.
+   */
   groupByFirstColumn(count: number): (first: number) => Uint32Array {
     const ends = new Uint32Array(count + 1);
     for (let row = 0; row < this.#count; row++) ends[this.cell(row, 0) + 1]!++;
@@ -367,13 +373,18 @@ class RowTable {
 // Assigns consecutive numbers to the series of a file, by tenant and id, without allocating
 // strings. An id is a hash, so its first twenty characters are enough to identify it.
 
-/** The words of a key: one for the tenant, and five with four id characters each. */
+/**
+ * A lookup key has six 32-bit words: the tenant's number, then five words that each pack four
+ * characters of the series ID.
+ */
 const KEY_WORDS = 6;
 
 class SeriesInterner {
   #count = 0;
   #keys = new Uint32Array(KEY_WORDS * 512);
-  /** Open addressing: the number of a series plus one, 0 for a free slot. */
+  /**
+   * A hash table with open addressing. A slot holds a series number plus one, or 0 if it is free.
+   */
   #slots = new Uint32Array(1024);
   readonly #key = new Uint32Array(KEY_WORDS);
 
@@ -382,7 +393,8 @@ class SeriesInterner {
   }
 
   /**
-   * Returns the number of the series whose id starts at `at`, assigning the next one if it is new.
+   * Returns the number of the series whose ID starts at `bytes[at]`. A new series gets the next
+   * free number.
    */
   intern(tenant: number, bytes: Uint8Array, at: number): number {
     const key = this.#key;

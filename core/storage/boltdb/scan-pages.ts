@@ -1,6 +1,7 @@
 /**
- * Streams the pages of a bolt file in file order. A large page overflows into the pages after it. A
- * freed page may still claim overflow pages that are now in use.
+ * Streams the pages of a BoltDB file in file order. Content too large for one page continues in the
+ * following "overflow" pages, which are joined to it here. The stale header of a freed page may
+ * claim overflow pages that have since been reused, so overflow pages are never skipped.
  */
 import { Corrupt } from "../../model/errors.ts";
 import { PAGE_HEADER_BYTES } from "./meta.ts";
@@ -11,7 +12,9 @@ export type ByteSource = () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 export interface PageHeader {
   readonly number: number;
   readonly kind: number;
+  /** The number of entries in a leaf page, or of children in a branch page. */
   readonly count: number;
+  /** The number of overflow pages that follow. */
   readonly overflow: number;
 }
 

@@ -16,9 +16,10 @@ import { readBoltFile } from "./read-file.ts";
 import type { ByteSource } from "./scan-pages.ts";
 import { writeBoltFile } from "./write-file.ts";
 
-type Content = ReadonlyMap<string, ReadonlyMap<string, string>>;
+/** Maps each bucket name to the bucket's keys and values. */
+type Buckets = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
-async function encodeFile(content: Content): Promise<Uint8Array> {
+async function encodeFile(content: Buckets): Promise<Uint8Array> {
   const buckets = [...content].map(([name, pairs]) => {
     const entries = new EntryList();
     for (const [key, value] of pairs) {
@@ -35,7 +36,7 @@ async function encodeFile(content: Content): Promise<Uint8Array> {
   return new Uint8Array(await new Blob(pieces as BlobPart[]).arrayBuffer());
 }
 
-async function read(pieces: ByteSource): Promise<Content> {
+async function decodeFile(pieces: ByteSource): Promise<Buckets> {
   const content = new Map<string, Map<string, string>>();
   await readBoltFile(pieces, (bucket, { bytes, keyAt, valueAt, end }) => {
     const pairs = content.get(bucket) ?? new Map<string, string>();
@@ -51,18 +52,18 @@ async function read(pieces: ByteSource): Promise<Content> {
 function generatePairs(count: number, seed: number): ReadonlyMap<string, string> {
   const pairs = new Map<string, string>();
   let state = seed;
-  const next = (below: number) => {
+  const randomInt = (below: number) => {
     state = (Math.imul(state, 1103515245) + 12345) >>> 0;
     return (state >>> 8) % below;
   };
   for (let index = 0; index < count; index++) {
-    const key = `${next(1 << 24).toString(36)}-${"k".repeat(next(20) === 0 ? next(3000) : next(60))}`;
-    pairs.set(key, "v".repeat(next(50) === 0 ? next(20_000) : next(40)));
+    const key = `${randomInt(1 << 24).toString(36)}-${"k".repeat(randomInt(20) === 0 ? randomInt(3000) : randomInt(60))}`;
+    pairs.set(key, "v".repeat(randomInt(50) === 0 ? randomInt(20_000) : randomInt(40)));
   }
   return pairs;
 }
 
-const SAMPLES: readonly Content[] = [
+const SAMPLES: readonly Buckets[] = [
   new Map([["index", new Map([["a", "1"]])]]),
   new Map([["index", generatePairs(3000, 7)]]),
   new Map([
@@ -80,7 +81,7 @@ test("readBoltFile() reads what writeBoltFile() wrote, at any buffer size", asyn
       const pieces = function* () {
         for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
       };
-      assert.deepEqual(await read(pieces), content);
+      assert.deepEqual(await decodeFile(pieces), content);
     }
   }
 });
@@ -91,7 +92,7 @@ test("arbitrary keys and values round-trip through a bolt file", async () => {
   const property = fc.asyncProperty(pairs, async (list) => {
     const content = new Map([["index", new Map(list)]]);
     const bytes = await encodeFile(content);
-    assert.deepEqual(await read(() => [bytes]), content);
+    assert.deepEqual(await decodeFile(() => [bytes]), content);
   });
   await fc.assert(property, { seed: 16, numRuns: 60 });
 });
@@ -119,7 +120,7 @@ test("a damaged bolt file is read through its other meta page, or rejected with 
   const readDamaged = async (damage: (bytes: Uint8Array) => Uint8Array | undefined) => {
     const bytes = intact.slice();
     const damaged = damage(bytes) ?? bytes;
-    return await read(() => [damaged]);
+    return await decodeFile(() => [damaged]);
   };
   assert.deepEqual(await readDamaged((bytes) => void bytes.fill(0, 0, 4096)), content);
   assert.deepEqual(await readDamaged((bytes) => void bytes.fill(0, 4096, 8192)), content);

@@ -40,7 +40,10 @@ const FLUSH_BYTES = 1 << 20;
 /** The layout of a page that is yet to be written. */
 interface PagePlan {
   readonly kind: typeof LEAF | typeof BRANCH;
-  /** The range of a leaf's entries, or of a branch's children in the level below. */
+  /**
+   * The page holds the items `[first, end)`. For a leaf these are entries; for a branch they are
+   * pages of the level below.
+   */
   readonly first: number;
   readonly end: number;
   readonly number: number;
@@ -49,6 +52,7 @@ interface PagePlan {
   readonly firstEntry: number;
 }
 
+/** Encodes the buckets as a BoltDB file, and passes it to `sink` piece by piece. */
 export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): Promise<void> {
   let nextPage = FIRST_PAGE;
   const planned = buckets
@@ -137,13 +141,14 @@ function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
   const { first, end, number } = plan;
   const count = end - first;
   writePageHeader(out, { number, kind: LEAF, count, overflow: countPages(plan) - 1 });
-  let position = ELEMENT_BYTES * count;
+  let keyOffset = ELEMENT_BYTES * count;
   for (let at = first; at < end; at++) {
     const keySize = entries.keySize(at);
     const valueSize = entries.valueSize(at);
-    for (const value of [0, position, keySize, valueSize]) out.u32le(value);
-    // A position is relative to its own element.
-    position += keySize + valueSize - ELEMENT_BYTES;
+    for (const value of [0, keyOffset, keySize, valueSize]) out.u32le(value);
+    // A key's offset is counted from the element that describes it, and the next element starts
+    // `ELEMENT_BYTES` later.
+    keyOffset += keySize + valueSize - ELEMENT_BYTES;
   }
   for (let at = first; at < end; at++) entries.write(at, out);
   padToPage(out);
@@ -159,13 +164,13 @@ function writeBranch(
   const { number } = plan;
   const overflow = countPages(plan) - 1;
   writePageHeader(out, { number, kind: BRANCH, count: children.length, overflow });
-  let position = ELEMENT_BYTES * children.length;
+  let keyOffset = ELEMENT_BYTES * children.length;
   for (const child of children) {
     const keySize = entries.keySize(child.firstEntry);
-    out.u32le(position);
+    out.u32le(keyOffset);
     out.u32le(keySize);
     writeU64le(out, child.number);
-    position += keySize - ELEMENT_BYTES;
+    keyOffset += keySize - ELEMENT_BYTES;
   }
   for (const child of children) entries.writeKey(child.firstEntry, out);
   padToPage(out);
@@ -184,10 +189,10 @@ function encodeRootPage(
   );
   const out = new ByteWriter(size + PAGE_SIZE);
   writePageHeader(out, { number, kind: LEAF, count, overflow: countPages({ size }) - 1 });
-  let position = ELEMENT_BYTES * count;
+  let keyOffset = ELEMENT_BYTES * count;
   for (const name of names) {
-    for (const value of [IS_BUCKET, position, name.length, BUCKET_BYTES]) out.u32le(value);
-    position += name.length + BUCKET_BYTES - ELEMENT_BYTES;
+    for (const value of [IS_BUCKET, keyOffset, name.length, BUCKET_BYTES]) out.u32le(value);
+    keyOffset += name.length + BUCKET_BYTES - ELEMENT_BYTES;
   }
   buckets.forEach(({ root }, index) => {
     out.raw(names[index]!);

@@ -36,6 +36,7 @@ export interface BoltTable {
   readonly tenant?: string | undefined;
 }
 
+/** Writes all series of `reader` to `sink` as a BoltDB index file for one table. */
 export async function writeBoltIndex(
   reader: IndexReader,
   { table, schema, tenant }: BoltTable,
@@ -171,7 +172,8 @@ export function computeSeriesId(labels: Labels): string {
 }
 
 /**
- * The row shard of a series: the first four characters of its id as a number, modulo the shards.
+ * Returns the shard prefix of a series' row keys, such as "07". It reads the first four characters
+ * of the ID as a 32-bit number and takes that modulo `shards`.
  */
 export function computeRowShard(seriesId: string, shards: number): string {
   let number = 0;

@@ -1,4 +1,8 @@
-/** Tests block cutting, size accounting, checkpoints and closing of an in-memory chunk. */
+/**
+ * Tests size accounting, checkpoints and closing of an in-memory chunk. Rows go into an open block,
+ * the "head", which is "cut" (made immutable and compressed) when it is full. A test row is
+ * `[timestamp, line, metadata?]`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -42,23 +46,33 @@ test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row"
     row: TestRow,
     expected: boolean,
   ) => assert.equal(createBuilder(rows, options).hasSpaceFor(rowsToBlock([row]), 0), expected);
-  const half: TestRow[] = [[1n, "x".repeat(50)]];
-  const next = (size: number): TestRow => [2n, "y".repeat(size)];
-  testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(49), true);
-  testCase({ format: 3, targetSize: 100, blockSize: 100 }, half, next(50), false);
+  const halfFullChunk: TestRow[] = [[1n, "x".repeat(50)]];
+  const rowOfSize = (size: number): TestRow => [2n, "y".repeat(size)];
+  testCase({ format: 3, targetSize: 100, blockSize: 100 }, halfFullChunk, rowOfSize(49), true);
+  testCase({ format: 3, targetSize: 100, blockSize: 100 }, halfFullChunk, rowOfSize(50), false);
   // In a cut block, the row takes two more bytes, for its timestamp and its length.
-  testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(47), true);
-  testCase({ format: 3, targetSize: 100, blockSize: 50 }, half, next(48), false);
+  testCase({ format: 3, targetSize: 100, blockSize: 50 }, halfFullChunk, rowOfSize(47), true);
+  testCase({ format: 3, targetSize: 100, blockSize: 50 }, halfFullChunk, rowOfSize(48), false);
   // Format 4 counts the existing symbols and also the new row's metadata, even if they are the same
   // strings.
-  const tagged: TestRow[] = [[1n, "x".repeat(50), [["kö", "v"]]]];
-  testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(33), [["kö", "v"]]], true);
-  testCase({ targetSize: 100, blockSize: 100 }, tagged, [2n, "y".repeat(34), [["kö", "v"]]], false);
+  const withMetadata: TestRow[] = [[1n, "x".repeat(50), [["kö", "v"]]]];
+  testCase(
+    { targetSize: 100, blockSize: 100 },
+    withMetadata,
+    [2n, "y".repeat(33), [["kö", "v"]]],
+    true,
+  );
+  testCase(
+    { targetSize: 100, blockSize: 100 },
+    withMetadata,
+    [2n, "y".repeat(34), [["kö", "v"]]],
+    false,
+  );
   // Without a target size, a chunk is full at ten blocks.
   const blocks = (count: number) =>
     Array.from({ length: count }, (_, index): TestRow => [BigInt(index), "x".repeat(10)]);
-  testCase({}, blocks(9), next(1), true);
-  testCase({}, blocks(10), next(1), false);
+  testCase({}, blocks(9), rowOfSize(1), true);
+  testCase({}, blocks(10), rowOfSize(1), false);
 });
 
 test("the reported sizes include lines, metadata pairs and symbols", async () => {
@@ -142,9 +156,9 @@ test("close() rebuilds only the overlapping blocks of a large chunk", async () =
   const rows = [1n, 2n, 3n, 5n, 4n, 6n, 7n, 8n].map(
     (time): TestRow => [time, "12345", [["k", `${time}`]]],
   );
-  let compressed = 0;
+  let compressCalls = 0;
   const compress: Codecs["compress"] = (...args) => {
-    compressed++;
+    compressCalls++;
     return portableCodecs.compress(...args);
   };
   const codecs = { ...portableCodecs, compress };
@@ -154,7 +168,7 @@ test("close() rebuilds only the overlapping blocks of a large chunk", async () =
     stored,
     rows.toSorted(([a], [b]) => Number(a - b)),
   );
-  assert.equal(compressed, 4 + 2 + 1, "all blocks, two again, the symbols");
+  assert.equal(compressCalls, 4 + 2 + 1, "all blocks, two again, the symbols");
 });
 
 test("rows round-trip in any order, encoding and size", async () => {

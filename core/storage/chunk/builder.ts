@@ -42,7 +42,10 @@ const NO_SYMBOLS = new SymbolTable();
 
 export class ChunkBuilder {
   readonly #options: ChunkOptions;
-  /** Allocated only for a head block or metadata, which most small chunks never need. */
+  /**
+   * The chunk gets its own table only once it needs a `HeadBlock`. Most small chunks never do: they
+   * keep their few rows in the more compact `SmallHead`.
+   */
   #symbols = NO_SYMBOLS;
   #head: HeadBlock | SmallHead = SmallHead.EMPTY;
   #blocks = new CutBlocks();
@@ -163,13 +166,14 @@ export class ChunkBuilder {
   }
 
   /**
-   * Cuts a full head, between two timestamps if possible, so that duplicates land in the same head.
+   * Cuts the full head before a row is appended. If the row has the head's newest timestamp and the
+   * head may still grow, the cut is postponed, so that the head can detect duplicates.
    */
   #cutBefore(rows: Block, row: number): void {
     const { size, rows: count, maxTime } = this.#head;
-    const isSmall =
+    const canGrow =
       size < MAX_BLOCK_GROWTH_FACTOR * this.#options.blockSize && count < MAX_BLOCK_ROWS;
-    if (!isSmall || rows.times[row] !== maxTime) this.cut();
+    if (!canGrow || rows.times[row] !== maxTime) this.cut();
   }
 
   /**
@@ -238,9 +242,11 @@ export class ChunkBuilder {
   }
 
   /**
-   * Re-appends rows in time order, deduplicated, so that blocks do not overlap. A small chunk is
-   * rebuilt completely, so replicas that received its rows in different orders store the same
-   * object. Large chunks end at different rows anyway and keep their non-overlapping blocks.
+   * Re-appends rows in time order, without duplicates, so that blocks do not overlap.
+   *
+   * A small chunk is rebuilt completely, so that replicas store identical objects even if they
+   * received the rows in different orders. Large chunks differ between replicas anyway, so only
+   * their overlapping blocks are rebuilt.
    */
   async #rebuild(maybeYield?: MaybeYield): Promise<void> {
     const rebuilt = new ChunkBuilder(this.#options);

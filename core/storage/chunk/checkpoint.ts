@@ -55,6 +55,7 @@ export function readCheckpoint(
   return { blockFormat, symbols, blocks, headRows: decodeHead(head, symbols) };
 }
 
+/** Encodes the rows of the head block, uncompressed. `format` is the chunk's format version. */
 export function encodeHead(head: HeadBlock | SmallHead, format: WrittenFormat): Uint8Array {
   const out = new ByteWriter(head.size + 16 * head.rows + 16);
   out.u8(format >= 4 ? HEAD_WITH_METADATA : HEAD_UNORDERED);
@@ -71,15 +72,15 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
   const cursor = new ByteCursor(bytes);
   const format = cursor.u8();
   if (format === 0 || format > HEAD_WITH_METADATA) throw new Corrupt(`head format is ${format}`);
-  const rowsMax = cursor.uvarint();
+  const rowCount = cursor.uvarint();
   if (format <= HEAD_ORDERED_LAST) {
     cursor.uvarint(); // Skip the size and time bounds, which can be recomputed.
     cursor.varint64();
     cursor.varint64();
   }
   const tail = format === HEAD_WITH_METADATA ? "pairs" : "none";
-  const block = splitRows(bytes.subarray(cursor.at), { rowsMax, tail, symbols });
-  if (block.rows !== rowsMax) throw new Corrupt(`head has ${block.rows} rows, not ${rowsMax}`);
+  const block = splitRows(bytes.subarray(cursor.at), { rowsMax: rowCount, tail, symbols });
+  if (block.rows !== rowCount) throw new Corrupt(`head has ${block.rows} rows, not ${rowCount}`);
   return block;
 }
 

@@ -10,17 +10,20 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { ChunkBuilder } from "./builder.ts";
 
-/** gzip compresses asynchronously. */
+/**
+ * The portable gzip codec is asynchronous, which lets a test read a block before its compression
+ * ends.
+ */
 const BLOCK_FORMAT = { format: 4, encoding: ENCODINGS.gzip, codecs: portableCodecs } as const;
 
-function add(builder: ChunkBuilder, time: bigint, line: string, user: string): void {
+function appendRow(builder: ChunkBuilder, time: bigint, line: string, user: string): void {
   builder.append(blockOf([{ time, line, metadata: [["user", user]] }]), 0);
 }
 
 test("a block keeps its metadata when a flush puts the chunk in order", async () => {
   const builder = new ChunkBuilder({ ...BLOCK_FORMAT, blockSize: 1, targetSize: 0 });
-  add(builder, 2n, "first", "ann");
-  add(builder, 1n, "late", "bob");
+  appendRow(builder, 2n, "first", "ann");
+  appendRow(builder, 1n, "late", "bob");
   const [handle] = builder.handles();
   await builder.close();
   const { symbols, pairs } = (await handle!.read()).metadata!;
@@ -31,7 +34,7 @@ test("a buffer that a reader obtained before compression is not returned to the 
   const line = "x".repeat(100_000);
   for (const isCut of [false, true]) {
     const builder = new ChunkBuilder({ ...BLOCK_FORMAT, blockSize: 1 << 20, targetSize: 0 });
-    add(builder, 1n, line, "ann");
+    appendRow(builder, 1n, line, "ann");
     if (isCut) builder.cut();
     const { text, starts, ends } = await builder.handles()[0]!.read();
     await builder.close();

@@ -75,16 +75,17 @@ export class CutBlock {
   compress(): Promise<void> | undefined {
     const pending = this.#pending;
     if (pending === undefined || pending.inFlight !== undefined) return pending?.inFlight;
-    const done = (packed: Uint8Array) => {
-      // An uncompressed view would keep the head's whole buffer alive.
+    const storeCompressed = (packed: Uint8Array) => {
+      // With the encoding "none", the codec returns a view of its input. Copy it, or it would keep
+      // the head's whole buffer alive.
       this.#bytes = packed.buffer === this.#bytes.buffer ? packed.slice() : packed;
       this.#pending = undefined;
       pending.onCompressed(this.#bytes.length);
       pending.head?.release();
     };
     const packed = this.#blockFormat.codecs.compress(this.#blockFormat.encoding, this.#bytes);
-    if (!(packed instanceof Promise)) return void done(packed);
-    pending.inFlight = packed.then(done).finally(() => {
+    if (!(packed instanceof Promise)) return void storeCompressed(packed);
+    pending.inFlight = packed.then(storeCompressed).finally(() => {
       pending.inFlight = undefined;
     });
     // Settling or closing reports the failure; the payload is kept until then.
@@ -169,13 +170,14 @@ export class CutBlocks {
   }
 
   /**
-   * Whether the blocks are disjoint and in time order. A shared boundary timestamp could hide a
-   * duplicate, so it requires `mayTouch`.
+   * Whether the blocks are in time order and do not overlap. A block may start at the previous
+   * block's last timestamp only if `allowSharedBoundary` is set, because the two could then hold
+   * the same entry.
    */
-  areOrdered(mayTouch: boolean): boolean {
+  areOrdered(allowSharedBoundary: boolean): boolean {
     return this.list.every(({ minTime }, index) => {
       const before = this.list[index - 1];
-      return before === undefined || before.maxTime < minTime + (mayTouch ? 1n : 0n);
+      return before === undefined || before.maxTime < minTime + (allowSharedBoundary ? 1n : 0n);
     });
   }
 
@@ -225,7 +227,9 @@ export class CutBlocks {
   }
 
   /**
-   * Snapshots the blocks and symbol count, since more may arrive while the symbols are compressed.
+   * Returns a function that encodes the chunk, given its symbol table's bytes. The blocks and the
+   * symbol count are captured now, because more may be added while the symbols are being
+   * compressed.
    */
   #createEncoder(
     table: SymbolTable,

@@ -207,7 +207,10 @@ class MetadataCollector {
   }
 }
 
-/** Reads a symbol index, clamped so that an oversized one stays out of range. */
+/**
+ * Reads a symbol index. It is clamped to 32 bits so that an oversized one cannot wrap around to a
+ * valid index.
+ */
 function readIndex(cursor: ByteCursor): number {
   return Math.min(cursor.uvarint(), 0xffffffff);
 }
@@ -232,7 +235,10 @@ function isFastPathRow(first: number, second: number, third: number): boolean {
   );
 }
 
-/** The offset of the line in the row that starts at `at`. */
+/**
+ * Returns the offset of the line in the row that starts at `at`. The header takes 10 bytes;
+ * subtracting the mask (-1) adds one for a two-byte length.
+ */
 function lineStart(at: number, third: number): number {
   return at + 10 - twoByteLengthMask(third);
 }
@@ -242,7 +248,8 @@ function lineSize(third: number): number {
 }
 
 /**
- * All ones if the length has a second byte. A branch would mispredict on lines around 128 bytes.
+ * Returns -1 (all bits set) if the length has a second byte, and 0 if not. A mask is used because a
+ * branch would often be mispredicted when lines are around 128 bytes long.
  */
 function twoByteLengthMask(third: number): number {
   return (third << 16) >> 31;

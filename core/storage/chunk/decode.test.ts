@@ -1,4 +1,7 @@
-/** Tests corruption detection and bounds with every bit flip and truncation of small chunks. */
+/**
+ * Tests chunk decoding: extreme values round-trip, and damaged input, such as any bit flip or
+ * truncation, never yields wrong rows.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
@@ -16,7 +19,8 @@ import { splitRows } from "./decode-rows.ts";
 import { writeChunk } from "./encode.ts";
 import { decodeSymbols } from "./symbols.ts";
 
-const ROWS: TestRow[][] = [
+/** Two blocks of rows, each row being `[timestamp, line, metadata?]`. */
+const BLOCKS: TestRow[][] = [
   [
     [1n, "one", [["k", "v"]]],
     [2n, "two"],
@@ -27,10 +31,12 @@ const ROWS: TestRow[][] = [
 for (const format of [3, 4] as const) {
   for (const encoding of [ENCODINGS.none, ENCODINGS.snappy]) {
     const title = `format ${format}, encoding ${encoding}`;
-    const expected = ROWS.map((rows) => rows.map((row) => (format === 4 ? row : row.slice(0, 2))));
+    const expected = BLOCKS.map((rows) =>
+      rows.map((row) => (format === 4 ? row : row.slice(0, 2))),
+    );
 
     test(`a flipped bit gives Corrupt or the same rows, never other rows: ${title}`, async () => {
-      const chunk = await buildChunk(ROWS, { format, encoding });
+      const chunk = await buildChunk(BLOCKS, { format, encoding });
       assert.deepEqual(await readRows(chunk), expected);
       for (let bit = 0; bit < 8 * chunk.length; bit++) {
         const damaged = chunk.with(bit >> 3, chunk[bit >> 3]! ^ (1 << (bit & 7)));
@@ -40,7 +46,7 @@ for (const format of [3, 4] as const) {
     });
 
     test(`a chunk cut short is Corrupt at every length: ${title}`, async () => {
-      const chunk = await buildChunk(ROWS, { format, encoding });
+      const chunk = await buildChunk(BLOCKS, { format, encoding });
       for (let size = 0; size < chunk.length; size++) {
         await assert.rejects(readRows(chunk.subarray(0, size)), Corrupt, `${size} bytes`);
       }
@@ -57,24 +63,24 @@ test("a chunk of format 4 without blocks or symbols is Corrupt at every length",
 });
 
 test("a damaged block does not prevent reading the other blocks", async () => {
-  const chunk = await buildChunk(ROWS, { format: 4, encoding: ENCODINGS.none });
+  const chunk = await buildChunk(BLOCKS, { format: 4, encoding: ENCODINGS.none });
   const table = readTable(chunk);
   const [first, second] = table.blocks;
   chunk[first!.offset + 2]! ^= 1;
   const symbols = await readSymbols(chunk, table, portableCodecs);
   const read = (meta: typeof first) => readBlock(chunk, table, meta!, symbols, portableCodecs);
   assert.throws(() => read(first), Corrupt);
-  assert.deepEqual(blockToRows(await read(second)), ROWS[1]);
+  assert.deepEqual(blockToRows(await read(second)), BLOCKS[1]);
 });
 
 test("a block with a wrong offset is found at the end of the previous block", async () => {
-  const chunk = await buildChunk(ROWS, { format: 3, encoding: ENCODINGS.none });
+  const chunk = await buildChunk(BLOCKS, { format: 3, encoding: ENCODINGS.none });
   const table = readTable(chunk);
   for (const index of [0, 1]) {
     const meta = { ...table.blocks[index]!, offset: table.blocks[index]!.offset + 1 };
     const moved = { ...table, blocks: table.blocks.with(index, meta) };
     const block = await readBlock(chunk, moved, meta, [], portableCodecs);
-    assert.equal(block.rows, ROWS[index]!.length);
+    assert.equal(block.rows, BLOCKS[index]!.length);
   }
 });
 
@@ -167,11 +173,11 @@ test("decompression bombs in blocks and symbols are rejected regardless of the d
   bomb.set(identifier);
   for (let at = identifier.length; at < bomb.length; at += frame.length) bomb.set(frame, at);
   const meta = { rows: 1, minTime: 0n, maxTime: 0n, packed: bomb };
-  const none = { count: 0, packed: new Uint8Array(0) };
+  const noSymbols = { count: 0, packed: new Uint8Array(0) };
   const options = { format: 4, encoding: ENCODINGS.snappy } as const;
   for (const uncompressedSize of [0, 2 ** 40]) {
     const blocks = [{ ...meta, uncompressedSize }];
-    const chunk = writeChunk({ ...options, symbols: none, blocks });
+    const chunk = writeChunk({ ...options, symbols: noSymbols, blocks });
     await assert.rejects(readRows(chunk), /holds over (67108864|268435456) bytes/);
   }
   const chunk = writeChunk({ ...options, symbols: { count: 1, packed: bomb }, blocks: [] });
@@ -179,8 +185,8 @@ test("decompression bombs in blocks and symbols are rejected regardless of the d
 });
 
 test("readTable() rejects inconsistent tables", () => {
-  const check = (title: string, metas: (out: ByteWriter) => void, expected: RegExp) =>
-    assert.throws(() => readTable(rawChunk(metas)), expected, title);
+  const check = (title: string, writeBlockTable: (out: ByteWriter) => void, expected: RegExp) =>
+    assert.throws(() => readTable(rawChunk(writeBlockTable)), expected, title);
   check("too many blocks", (out) => out.uvarint(2 ** 40), /claims 1099511627776 blocks/);
   check("bytes left over", (out) => out.raw(Uint8Array.of(0, 0)), /1 bytes after the last of 0/);
   check("a meta cut short", (out) => out.raw(Uint8Array.of(1, 1, 1, 1, 1, 1)), /wanted/);
@@ -198,12 +204,12 @@ function buildChunk(
 }
 
 /** Builds a format 3 chunk with a valid checksum, whose block table is written by the callback. */
-function rawChunk(metas: (out: ByteWriter) => void): Uint8Array {
+function rawChunk(writeBlockTable: (out: ByteWriter) => void): Uint8Array {
   const out = new ByteWriter();
   out.u32(0x012ee56a);
   out.u8(3);
   out.u8(0);
-  metas(out);
+  writeBlockTable(out);
   out.u32(crc32c(out.view(6)));
   out.size64(6);
   return out.take();

@@ -96,7 +96,10 @@ export function readSymbols(
     : decodeSymbols(text, count);
 }
 
-/** Like `readSymbols`, but decodes each symbol on lookup. */
+/**
+ * Like `readSymbols`, but decodes each symbol only when it is looked up. Returns undefined for
+ * formats 1 to 3.
+ */
 export async function openSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
   if (table.symbols === undefined) return undefined;
   const { count, packed } = readCompressedSymbols(chunk, table.symbols);
@@ -157,8 +160,8 @@ export function decodeBlock(
   const tail = format >= 4 ? "sized-pairs" : "none";
   const split = (bytes: Uint8Array) => {
     const all = { text: bytes, rows: meta.rows };
-    const wanted = codecs.sift?.(all, tail) ?? all;
-    return splitRows(wanted.text, { rowsMax: wanted.rows, tail, symbols });
+    const filtered = codecs.sift?.(all, tail) ?? all;
+    return splitRows(filtered.text, { rowsMax: filtered.rows, tail, symbols });
   };
   return text instanceof Promise ? text.then(split) : split(text);
 }
@@ -185,15 +188,15 @@ export function blockBytes(chunk: Uint8Array, table: ChunkTable, meta: BlockMeta
 const ROW_OVERHEAD = 12;
 
 /**
- * The limit on a block's decoded size: its declared size plus the widest timestamps, lengths and
- * indexes.
+ * Returns the number of bytes to which a block may decompress. It is a generous bound that allows
+ * for the widest encoding of every timestamp, length and symbol index.
  */
 export function maxDecodedSize({
   rows,
   uncompressedSize,
 }: Pick<BlockMeta, "rows" | "uncompressedSize">): number {
-  const claimed = 25 * rows + 3 * uncompressedSize;
-  return Math.min(Math.max(claimed, MIN_BLOCK_BYTES_LIMIT), MAX_BLOCK_BYTES_LIMIT);
+  const worstCaseSize = 25 * rows + 3 * uncompressedSize;
+  return Math.min(Math.max(worstCaseSize, MIN_BLOCK_BYTES_LIMIT), MAX_BLOCK_BYTES_LIMIT);
 }
 
 function firstBlockOffset({ format, symbols }: ChunkTable): number {

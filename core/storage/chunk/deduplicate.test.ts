@@ -7,7 +7,10 @@ import { DuplicateDetector, NO_PAIRS, withoutDuplicates } from "./deduplicate.ts
 const ROWS = 200;
 const LINE_BYTES = 128;
 
-/** Lines of one timestamp that differ only at `offset`. The last repeats the first. */
+/**
+ * Builds a block of lines that share a timestamp and differ only in the byte at `offset`. The last
+ * line repeats the first. The test fails once the text has been read eight times over.
+ */
 function createSimilarLines(offset: number) {
   const bytes = new Uint8Array(ROWS * LINE_BYTES);
   for (let row = 0; row < ROWS - 1; row++) bytes[row * LINE_BYTES + offset] = row;

@@ -232,9 +232,9 @@ function isSubset(subset: Pairs, superset: Pairs): boolean {
   return true;
 }
 
-// Detects duplicate entries in a head block. In-order rows are searched by timestamp. Only rows
-// from the first late one on are hashed (or all, if many share a timestamp), so one late push does
-// not hash every head.
+// Detects duplicate entries in a head block. Rows that arrived in time order are searched by
+// timestamp. Once a row arrives out of order, it and all later rows go into a hash table. The
+// earlier rows are hashed too only if many of them share a timestamp.
 
 interface HeadRows {
   readonly columns: TimedLines;
@@ -242,9 +242,9 @@ interface HeadRows {
 }
 
 export class DuplicateDetector {
-  /** While undefined, all rows are in time order. */
+  /** The hash table. As long as it is undefined, all rows are in time order. */
   #index: RowIndex | undefined;
-  /** The length of the sorted prefix that is not in the index. */
+  /** The number of leading rows that are in time order and are not in `#index`. */
   #sortedPrefixLength = 0;
 
   /**

@@ -18,22 +18,22 @@ export interface ChunkContents {
   readonly format: WrittenFormat;
   readonly encoding: Encoding;
   /**
-   * The symbol table, which format 3 omits. Its bytes use the chunk's compression, or none in a
-   * checkpoint.
+   * The symbol table: the names and values of structured metadata. `packed` is compressed like the
+   * blocks, except in a checkpoint, where it is uncompressed. Format 3 does not store the table.
    */
   readonly symbols: { readonly count: number; readonly packed: Uint8Array };
   readonly blocks: readonly CompressedBlock[];
 }
 
 /** Bytes reserved for the header, the footer and the checksums of the symbol and block tables. */
-const FIXED_SIZE = 64;
+const CHUNK_OVERHEAD_BYTES = 64;
 /** Bytes reserved for each block's table entry and checksum. */
-const META_SIZE = 64;
+const BLOCK_OVERHEAD_BYTES = 64;
 
 /** Encodes a chunk: header, symbol table, blocks, block table and footer. */
 export function writeChunk({ format, encoding, symbols, blocks }: ChunkContents): Uint8Array {
-  const size = blocks.reduce((sum, { packed }) => sum + packed.length + META_SIZE, 0);
-  const out = new ByteWriter(FIXED_SIZE + symbols.packed.length + size);
+  const size = blocks.reduce((sum, { packed }) => sum + packed.length + BLOCK_OVERHEAD_BYTES, 0);
+  const out = new ByteWriter(CHUNK_OVERHEAD_BYTES + symbols.packed.length + size);
   out.u32(MAGIC);
   out.u8(format);
   out.u8(encoding);

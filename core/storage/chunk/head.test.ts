@@ -128,13 +128,13 @@ test("many lines with one timestamp are deduplicated correctly", () => {
   assert.deepEqual(blockToRows(head.block()), rows);
 });
 
-test("duplicates are detected among in-order and late rows", () => {
-  for (const ties of [1, 15, 16, 17, 40]) {
-    const at = (time: bigint) =>
-      Array.from({ length: ties }, (_, index): TestRow => [time, `line ${index}`]);
-    const early = [...at(2n), ...at(4n), ...at(6n)];
-    const late = [...at(3n), ...at(7n), [4n, "other"] as TestRow];
-    const rows = [...early, ...late, ...early, ...late];
+test("duplicates are detected among rows that arrive in and out of time order", () => {
+  for (const rowsPerTimestamp of [1, 15, 16, 17, 40]) {
+    const rowsAt = (time: bigint) =>
+      Array.from({ length: rowsPerTimestamp }, (_, index): TestRow => [time, `line ${index}`]);
+    const inOrder = [...rowsAt(2n), ...rowsAt(4n), ...rowsAt(6n)];
+    const outOfOrder = [...rowsAt(3n), ...rowsAt(7n), [4n, "other"] as TestRow];
+    const rows = [...inOrder, ...outOfOrder, ...inOrder, ...outOfOrder];
     assert.deepEqual(blockToRows(createHead(4, rows).head.block()), referenceRows(4, rows));
   }
 });

@@ -256,8 +256,8 @@ export class HeadBlock {
 }
 
 /**
- * Cached views of the last source block. Rows arrive in batches, and a view costs more than an
- * append.
+ * Typed views of the block from which the last row was appended. They are cached because rows
+ * arrive in batches, and creating a view takes longer than appending a row.
  */
 let cachedViews = {
   times: NO_TIMES,
@@ -353,7 +353,10 @@ class HeadText {
 // An open format 4 block keeps structured metadata twice: as a column for queries, and encoded
 // after each line.
 
-/** Created for the first row with metadata; every later row must be added. */
+/**
+ * The metadata column of a head. It is created for the first row that has metadata. From then on,
+ * `add` must be called for every row, even one without metadata.
+ */
 class HeadPairs {
   count = 0;
   readonly #symbols: SymbolTable;

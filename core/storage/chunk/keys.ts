@@ -28,7 +28,7 @@ export function chunkKey(
 
 /** Parses a chunk key of any schema. Returns undefined for other strings. */
 export function parseChunkKey(key: string): ChunkName | undefined {
-  const match = KEY.exec(key);
+  const match = CHUNK_KEY_PATTERN.exec(key);
   if (match === null) return undefined;
   const [, tenant, fingerprint, from, through, checksum] = match as unknown as string[];
   return {
@@ -40,11 +40,13 @@ export function parseChunkKey(key: string): ChunkName | undefined {
   };
 }
 
-const KEY = /^([^/]+)\/([0-9a-f]{1,16})[/:](-?[0-9a-f]{1,13}):(-?[0-9a-f]{1,13}):([0-9a-f]{1,8})$/;
+const CHUNK_KEY_PATTERN =
+  /^([^/]+)\/([0-9a-f]{1,16})[/:](-?[0-9a-f]{1,13}):(-?[0-9a-f]{1,13}):([0-9a-f]{1,8})$/;
 
 /**
- * Encodes a key as a relative path. Keys with a folder per stream keep the folders and
- * base64-encode the rest, since colons are unsafe in file names. Older keys are encoded whole.
+ * Encodes a key as a relative path, using base64 because colons are unsafe in file names. From
+ * schema v12 on, the `<tenant>/<fingerprint>/` folders stay readable and only the rest is encoded.
+ * Older keys are encoded whole.
  */
 export function filesystemKey(key: string): string {
   const split = key.split("/").length === 3 ? key.lastIndexOf("/") + 1 : 0;

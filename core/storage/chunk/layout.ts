@@ -2,7 +2,7 @@
 
 export const MAGIC = 0x012ee56a;
 
-/** The range of format versions that can be read. Only versions 3 and 4 are written. */
+/** The format versions that can be read, both inclusive. Only versions 3 and 4 are written. */
 export const OLDEST_FORMAT = 1;
 export const NEWEST_FORMAT = 4;
 export type WrittenFormat = 3 | 4;
@@ -33,8 +33,8 @@ export const BLOCKS_WITHOUT_TARGET = 10;
 export const PAIR_SIZE = 8;
 
 /**
- * A block is cut at this many rows regardless of size. Loki has no such limit, but a stream of
- * empty lines would otherwise never be cut. Non-empty lines do not reach it.
+ * A block is closed at this many rows, whatever its size. Empty lines add nothing to the size, so
+ * without this limit a block of them would grow forever. Loki has no such limit.
  */
 export const MAX_BLOCK_ROWS = 1 << 20;
 

@@ -12,7 +12,7 @@ const row = fc.tuple(
   fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 1 }),
 );
 
-test("mergeBlocks() is a stable sort without repeats", () => {
+test("mergeBlocks() sorts rows stably by time and drops duplicates", () => {
   fc.assert(
     fc.property(
       fc.array(fc.array(row, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
@@ -35,13 +35,17 @@ test("mergeBlocks() is a stable sort without repeats", () => {
 });
 
 test("mergeBlocks() deduplicates replicas and breaks timestamp ties by block order", () => {
-  const one: TestRow[] = [
+  const original: TestRow[] = [
     [1n, "a"],
     [2n, "b"],
     [2n, "c"],
   ];
-  const { block, duplicates } = mergeBlocks([rowsToBlock(one), rowsToBlock(one), rowsToBlock(one)]);
-  assert.deepEqual([blockToRows(block), duplicates, block.scattered], [one, 6, undefined]);
+  const { block, duplicates } = mergeBlocks([
+    rowsToBlock(original),
+    rowsToBlock(original),
+    rowsToBlock(original),
+  ]);
+  assert.deepEqual([blockToRows(block), duplicates, block.scattered], [original, 6, undefined]);
   const ties = mergeBlocks([
     rowsToBlock([[5n, "z"]]),
     rowsToBlock([[5n, "a"]]),
@@ -75,8 +79,11 @@ test("mergeBlocks() does not confuse symbol indexes of different tables", () => 
     [1n, "a", [["x", "y"]]],
     [2n, "plain"],
   ]);
-  const beyond = { ...left, metadata: { ...left.metadata!, pairs: Uint32Array.of(0, 9) } };
-  const { block, duplicates } = mergeBlocks([left, right, beyond]);
+  const withInvalidSymbol = {
+    ...left,
+    metadata: { ...left.metadata!, pairs: Uint32Array.of(0, 9) },
+  };
+  const { block, duplicates } = mergeBlocks([left, right, withInvalidSymbol]);
   assert.equal(duplicates, 0);
   assert.deepEqual(blockToRows(block), [
     [1n, "a", [["k", "v"]]],
@@ -114,12 +121,12 @@ function unique(rows: readonly TestRow[]): TestRow[] {
 
 test("mergeBlocks() ignores the order of metadata pairs but not their values", () => {
   const row = (...pairs: [string, string][]): TestRow => [1n, "started", pairs];
-  const one = row(["pid", "1"], ["host", "h"]);
+  const original = row(["pid", "1"], ["host", "h"]);
   const reordered = row(["host", "h"], ["pid", "1"]);
   const others = Array.from({ length: 40 }, (_, at) => row(["pid", `${at + 2}`], ["host", "h"]));
   const { block, duplicates } = mergeBlocks([
-    rowsToBlock([one, ...others]),
+    rowsToBlock([original, ...others]),
     rowsToBlock([...others.toReversed(), reordered]),
   ]);
-  assert.deepEqual([blockToRows(block), duplicates], [[one, ...others], 41]);
+  assert.deepEqual([blockToRows(block), duplicates], [[original, ...others], 41]);
 });

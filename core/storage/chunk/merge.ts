@@ -14,9 +14,11 @@ import { NO_ROW, withoutDuplicates } from "./deduplicate.ts";
 import { pickRows } from "./sort.ts";
 
 /**
- * Merges blocks in time order and counts the duplicates removed, which come from replicas and
- * repeated flushes. Ties keep block order, then row order; with `replicaIds` (one per block),
- * `orderByReplicas` decides. The result's text is the concatenation of all texts.
+ * Merges blocks in time order, and counts the duplicates removed. Duplicates come from replicas and
+ * repeated flushes.
+ *
+ * Rows with equal timestamps keep their input order. If `replicaIds` names each block's replica,
+ * `orderByReplicas` orders such rows instead.
  */
 export function mergeBlocks(
   blocks: readonly Block[],
@@ -26,11 +28,11 @@ export function mergeBlocks(
   const all = concatenate(blocks);
   const lanes = toLanes(all.times);
   const order = timeOrder(lanes, all.rows);
-  const found = withoutDuplicates(all, order);
-  if (found === undefined) {
+  const deduplicated = withoutDuplicates(all, order);
+  if (deduplicated === undefined) {
     return { block: order === undefined ? all : pickRows(all, order), duplicates: 0 };
   }
-  const { kept, duplicateOf } = found;
+  const { kept, duplicateOf } = deduplicated;
   if (replicaIds !== undefined) {
     const replicaByRow = new Uint32Array(all.rows);
     let row = 0;
@@ -45,7 +47,7 @@ export function mergeBlocks(
  * Groups consecutive blocks that overlap in time. Each group ends before all later blocks begin, so
  * it can be merged independently.
  */
-export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
+export function overlappingRuns<T extends TimeBounds>(blocks: readonly T[]): T[][] {
   const runs: { first: number; maxTime: bigint }[] = [];
   blocks.forEach(({ minTime, maxTime }, index) => {
     const run = { first: index, maxTime };
@@ -59,10 +61,13 @@ export function overlappingRuns<T extends Bounds>(blocks: readonly T[]): T[][] {
   return runs.map(({ first }, index) => blocks.slice(first, runs[index + 1]?.first));
 }
 
-type Bounds = { minTime: bigint; maxTime: bigint };
+type TimeBounds = { minTime: bigint; maxTime: bigint };
 
 /** The time bounds of the blocks and the head. At least one must exist. */
-export function computeTimeBounds(blocks: readonly Bounds[], head: Bounds | undefined): Bounds {
+export function computeTimeBounds(
+  blocks: readonly TimeBounds[],
+  head: TimeBounds | undefined,
+): TimeBounds {
   const first = head ?? blocks[0];
   assert(first !== undefined, "a chunk without rows has no bounds");
   let { minTime, maxTime } = first;
@@ -79,7 +84,7 @@ export function rowsWithin(
   from: bigint,
   through: bigint,
 ): { first: number; end: number } {
-  // Fast path: most blocks lie inside the time asked for.
+  // Fast path: most blocks lie entirely within the range.
   if (rows > 0 && times[0]! >= from && times[rows - 1]! < through) return { first: 0, end: rows };
   const lanes = toLanes(times);
   const first = firstRowAt(lanes, rows, from);
@@ -161,7 +166,7 @@ export interface ReplicaRows {
   readonly lanes: Uint32Array;
   /** Row numbers sorted by time, then replica. Undefined if the rows are already in that order. */
   readonly order: Uint32Array | undefined;
-  /** For each row, its first occurrence in that order, or NO_ROW if it is the first. */
+  /** For each row, the earlier row that it duplicates, or NO_ROW. */
   readonly duplicateOf: Int32Array;
   /** The replica ID of each row. */
   readonly replicaByRow: Uint32Array;

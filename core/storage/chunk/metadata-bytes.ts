@@ -7,9 +7,12 @@
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";
 
-/** The most recent symbol list. `sizes` holds each symbol's bytes + 1, or 0 if not yet measured. */
+/**
+ * The cache covers only the most recently used symbol list. `cachedSizes[i]` is the size of symbol
+ * i plus one, so that 0 can mean "not yet measured".
+ */
 let cachedSymbols: readonly string[] = [];
-let sizes = new Uint32Array(0);
+let cachedSizes = new Uint32Array(0);
 let cachedCount = 0;
 
 /** Bytes of the names and values of a row's metadata. */
@@ -28,8 +31,8 @@ function measureWithCache({ symbols, firsts, pairs }: MetadataColumn, row: numbe
   for (let at = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; at < end; at++) {
     const symbol = pairs[at]!;
     if (symbol >= cachedCount) continue;
-    if (sizes[symbol] === 0) sizes[symbol] = 1 + utf8Size(symbols[symbol]!);
-    bytes += sizes[symbol]! - 1;
+    if (cachedSizes[symbol] === 0) cachedSizes[symbol] = 1 + utf8Size(symbols[symbol]!);
+    bytes += cachedSizes[symbol]! - 1;
   }
   return bytes;
 }
@@ -37,6 +40,6 @@ function measureWithCache({ symbols, firsts, pairs }: MetadataColumn, row: numbe
 function resetCache(symbols: readonly string[]): void {
   cachedSymbols = symbols;
   cachedCount = symbols.length;
-  if (sizes.length < cachedCount) sizes = new Uint32Array(cachedCount);
-  else sizes.fill(0, 0, cachedCount);
+  if (cachedSizes.length < cachedCount) cachedSizes = new Uint32Array(cachedCount);
+  else cachedSizes.fill(0, 0, cachedCount);
 }

@@ -75,11 +75,11 @@ test("decodeObject() throws Corrupt on any truncation, and on any bit flip if gi
 });
 
 test("decodeObject() throws Corrupt on invalid metadata", () => {
-  const good = `{"fingerprint":1,"userID":"t","from":1,"through":2,"metric":{"a":"b"},"encoding":129}`;
-  assert.equal(decodeObject(buildObject(good)).tenant, "t");
+  const validJson = `{"fingerprint":1,"userID":"t","from":1,"through":2,"metric":{"a":"b"},"encoding":129}`;
+  assert.equal(decodeObject(buildObject(validJson)).tenant, "t");
   const check = (from: string, to: string) => {
-    assert.ok(good.includes(from));
-    assert.throws(() => decodeObject(buildObject(good.replace(from, to))), Corrupt, to);
+    assert.ok(validJson.includes(from));
+    assert.throws(() => decodeObject(buildObject(validJson.replace(from, to))), Corrupt, to);
   };
   check("129", "0");
   check('"t"', "7");
@@ -130,7 +130,9 @@ test("invalid chunk keys are rejected", () => {
 });
 
 /**
- * Wraps "chunk" in an object. `counted` is how many of its own bytes the length prefix includes.
+ * Builds an object with the metadata `json` and the text "chunk" as its chunk. `counted` is added
+ * to the metadata's length prefix: current writers count the prefix's own 4 bytes, and old writers
+ * count 0.
  */
 function buildObject(json: string, { counted = 4 } = {}): Uint8Array {
   const metadata = snappyFrame(utf8(json));

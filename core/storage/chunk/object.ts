@@ -83,8 +83,9 @@ export function chunkInObject(bytes: Uint8Array): Uint8Array {
 }
 
 /**
- * Locates the chunk from a prefix of its object. Returns undefined if the prefix is too short, and
- * throws Corrupt if no chunk starts there.
+ * Locates the chunk, given only the first bytes of its object. Like `splitObject`, it tries both
+ * meanings of the metadata length. Returns undefined if `head` is too short, and throws Corrupt if
+ * neither leads to a chunk.
  */
 export function locateChunk(head: Uint8Array): { offset: number; size: number } | undefined {
   const size = new ByteCursor(head).u32();
@@ -126,7 +127,7 @@ function formatMetadataJson({
   return `{"fingerprint":${fingerprint},"userID":${quoteChunkJson(tenant)},"from":${seconds(fromMs)},"through":${seconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK}}`;
 }
 
-/** Seconds with three decimals, or none when they are whole. */
+/** Formats milliseconds as seconds: 1500 becomes "1.500", and 2000 becomes "2". */
 function seconds(ms: number): string {
   const magnitude = Math.abs(ms);
   const fraction = magnitude % 1000;

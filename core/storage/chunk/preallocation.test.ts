@@ -18,7 +18,10 @@ function createBuilder(): ChunkBuilder {
   return new ChunkBuilder({ format: 4, encoding: ENCODINGS.none, codecs, ...sizes });
 }
 
-/** Appends rows and returns each distinct memory size observed. */
+/**
+ * Appends rows and returns the distinct values that `memoryBytes` took. A single value means that
+ * no buffer had to grow.
+ */
 function fill(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
   const rowAt = (at: number): TestRow => [BigInt(1000 + at), line, [["level", "info"]]];
   const rows = rowsToBlock(Array.from({ length: count }, (_, at) => rowAt(at)));

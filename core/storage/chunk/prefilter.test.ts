@@ -10,6 +10,10 @@ import { Random } from "../../sim/random.ts";
 import { type RowTail, splitRows } from "./decode-rows.ts";
 import { takeRows } from "./prefilter.ts";
 
+/**
+ * Encodes a random row: timestamp, line length, line, and metadata in the encoding that `tail`
+ * names.
+ */
 function randomRow(random: Random, tail: RowTail): Uint8Array {
   const row = new ByteWriter();
   const line = random.bytes(random.pick([0, 1, 127, 128, 300, 300, 17_000]));
@@ -31,7 +35,7 @@ function concat(rows: readonly Uint8Array[]): Uint8Array {
   return out.view();
 }
 
-test("skipping rows finds the same boundaries as decoding them, and refuses a truncated row", () => {
+test("takeRows() returns exactly the selected rows, and rejects a truncated row", () => {
   for (let seed = 0; seed < rounds(60); seed++) {
     const random = new Random(seed);
     const tail = random.pick(["none", "pairs", "sized-pairs"] as const);
@@ -46,7 +50,7 @@ test("skipping rows finds the same boundaries as decoding them, and refuses a tr
   }
 });
 
-test("a line length beyond 32 bits is refused instead of wrapping around", () => {
+test("takeRows() rejects a line length of 2^31 or more instead of overflowing", () => {
   for (const length of [2 ** 31, 2 ** 32, 2 ** 35 + 1]) {
     const row = new ByteWriter();
     row.u8(0);

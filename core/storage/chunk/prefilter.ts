@@ -82,7 +82,10 @@ function findRowEnd(text: Uint8Array, start: number, tail: RowTail): number {
   return skipVarints(text, pairCountOffset, 1 + 2 * readCount(text, pairCountOffset));
 }
 
-/** Returns the offset after `count` varints. A byte below 0x80 ends a varint. */
+/**
+ * Returns the offset after `count` varints, which lies past the end of `text` if they are
+ * truncated. A byte below 0x80 ends a varint, and only such a byte decrements `count`.
+ */
 function skipVarints(text: Uint8Array, start: number, count: number): number {
   let at = start;
   for (; count > 0 && at < text.length; at++) count += (text[at]! >> 7) - 1;

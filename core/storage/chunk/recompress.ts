@@ -1,6 +1,6 @@
 /**
- * Recompresses a chunk at a higher level, block by block, preserving rows, time bounds and block
- * order. The output is verified against the input.
+ * Recompresses a chunk with zstd at a high level, block by block. Rows, time bounds and block order
+ * are preserved, and the output is verified against the input.
  */
 import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { assert } from "../../model/errors.ts";
@@ -20,7 +20,10 @@ import { MAX_SYMBOL_BYTES } from "./layout.ts";
 
 const HIGH_COMPRESSION = { hard: true } as const;
 
-/** Returns undefined for read-only legacy formats. Throws Corrupt if any part is unreadable. */
+/**
+ * Returns the recompressed chunk, or undefined for formats 1 and 2, which cannot be written. Throws
+ * Corrupt if any part is unreadable.
+ */
 export async function recompressChunk(
   chunk: Uint8Array,
   codecs: Codecs,
@@ -28,10 +31,10 @@ export async function recompressChunk(
   const table = readTable(chunk);
   if (table.format < 3) return undefined;
   // The encoding byte has no checksum, so it is verified by decoding the rows.
-  const names = await readSymbols(chunk, table, codecs);
+  const decodedSymbols = await readSymbols(chunk, table, codecs);
   const blocks = await Promise.all(
     table.blocks.map(async (meta) => {
-      await readBlock(chunk, table, meta, names, codecs);
+      await readBlock(chunk, table, meta, decodedSymbols, codecs);
       return await recompressBlock(chunk, table, meta, codecs);
     }),
   );

@@ -38,7 +38,7 @@ const recorded = readJsonFixture<{
 
 for (const [bucket, name] of Object.entries(recorded.names)) {
   test(`the recorded object of ${bucket} decodes to the expected stream and re-encodes losslessly`, async () => {
-    const object = checkedObject(readFixture(`recorded/${bucket}`), name);
+    const object = decodeAndCheckKey(readFixture(`recorded/${bucket}`), name);
     assert.equal(object.tenant, "fake");
     assert.deepEqual(object.labels, createLabels(recorded.labels));
     assert.equal(object.fingerprint, fingerprint(object.labels));
@@ -60,7 +60,7 @@ test("the chunks of each recorded bucket contain exactly the lines that were pus
     assert.deepEqual([...tenants.keys()].sort(), isMultiTenant ? ["team-a", "team-b"] : ["fake"]);
     const withMetadata = bucket.startsWith("v13");
     const expected = (isMultiTenant ? multiTenantLines : singleTenantLines)
-      .map((entry, index) => entryText(entry, withMetadata ? index : undefined))
+      .map((entry, index) => formatEntry(entry, withMetadata ? index : undefined))
       .sort();
     for (const entries of tenants.values()) assert.deepEqual(entries.sort(), expected, bucket);
   }
@@ -73,19 +73,19 @@ async function readBucket(root: string): Promise<Map<string, string[]>> {
     const path = relative(root, join(item.parentPath, item.name)).split(sep).join("/");
     if (!item.isFile() || path.startsWith("index/")) continue;
     const bytes = new Uint8Array(readFileSync(join(root, path)));
-    const object = checkedObject(bytes, path);
+    const object = decodeAndCheckKey(bytes, path);
     const blocks = await readBlocks(object);
     await checkRewritten(object, blocks, bytes);
     const labels = printLabels(object.labels);
     const entries = tenants.get(object.tenant) ?? [];
     tenants.set(object.tenant, entries);
-    for (const row of blocks.flatMap(blockToRows)) entries.push(rowText(labels, row));
+    for (const row of blocks.flatMap(blockToRows)) entries.push(formatRow(labels, row));
   }
   return tenants;
 }
 
 /** Decodes an object and checks it against the name it had in its bucket. */
-function checkedObject(bytes: Uint8Array, path: string): DecodedObject {
+function decodeAndCheckKey(bytes: Uint8Array, path: string): DecodedObject {
   const key = parseChunkKey(path) === undefined ? fromFilesystemKey(path) : path;
   const name = parseChunkKey(key);
   assert.ok(name, path);
@@ -141,6 +141,10 @@ async function checkRewritten(
   }
 }
 
+/**
+ * Builds an expected row. The recorded metadata was derived from the line's position, `index`. Pass
+ * undefined for schemas before v13, which store no metadata.
+ */
 function createRow(time: string, line: string, index: number | undefined): TestRow {
   if (index === undefined) return [BigInt(time), line];
   const pairs = [
@@ -150,10 +154,10 @@ function createRow(time: string, line: string, index: number | undefined): TestR
   return [BigInt(time), line, pairs];
 }
 
-function entryText({ labels, ts, line }: CorpusEntry, index: number | undefined): string {
-  return rowText(printLabels(createLabels(labels)), createRow(ts, line, index));
+function formatEntry({ labels, ts, line }: CorpusEntry, index: number | undefined): string {
+  return formatRow(printLabels(createLabels(labels)), createRow(ts, line, index));
 }
 
-function rowText(labels: string, [time, line, pairs = []]: TestRow): string {
+function formatRow(labels: string, [time, line, pairs = []]: TestRow): string {
   return JSON.stringify([labels, String(time), line, pairs]);
 }

@@ -12,7 +12,7 @@ import { Random } from "../../sim/random.ts";
 import { getRowPairs, pairsToStrings } from "./deduplicate.ts";
 import { mergeReplicas, sliceRows } from "./replicas.ts";
 
-const whole = blockOf(
+const completeBlock = blockOf(
   Array.from({ length: 1000 }, (_, row) => {
     return {
       labels: [],
@@ -24,14 +24,14 @@ const whole = blockOf(
 );
 
 test("a replica that has all entries is returned without copying", () => {
-  const { block, duplicates } = mergeReplicas([sliceRows(whole, 10, 20), whole]);
-  assert.ok(block === whole && duplicates === 10);
+  const { block, duplicates } = mergeReplicas([sliceRows(completeBlock, 10, 20), completeBlock]);
+  assert.ok(block === completeBlock && duplicates === 10);
 });
 
 test("merging slices retains only the text and symbols of their rows", () => {
   const { block } = mergeReplicas([
-    sliceRows(whole, 10, 20),
-    sliceRows({ ...whole, scattered: true }, 15, 25),
+    sliceRows(completeBlock, 10, 20),
+    sliceRows({ ...completeBlock, scattered: true }, 15, 25),
   ]);
   assert.deepEqual(
     [block.rows, pairsToStrings(getRowPairs(block.metadata, 14))],
@@ -40,7 +40,10 @@ test("merging slices retains only the text and symbols of their rows", () => {
   assert.ok(block.text.length < 200 && block.metadata!.symbols.length < 50);
 });
 
-/** Each letter is a line; a space advances the timestamp. */
+/**
+ * Builds a block with one line per letter. A space advances the timestamp: "ab c" has the lines a
+ * and b at time 0, and c at time 1.
+ */
 function blockFromLetters(text: string): Block {
   return blockOf(
     text

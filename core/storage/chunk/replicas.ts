@@ -67,7 +67,9 @@ function compact(block: Block): Block {
   return copyRows(block);
 }
 
-/** Whether `whole` has exactly the entries of `part` in that time range, in the same order. */
+/**
+ * Whether, within the time range of `part`, both blocks have the same entries in the same order.
+ */
 function isSliceOf(part: Block, whole: Block): boolean {
   const { first, end } = rowsWithin(whole, part.times[0]!, part.times[part.rows - 1]! + 1n);
   if (end - first !== part.rows) return false;

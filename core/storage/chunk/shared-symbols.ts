@@ -30,14 +30,20 @@ export function shareSymbols(symbols: readonly string[]): SharedSymbols {
   return snapshot;
 }
 
-/** Decodes a snapshot once for all blocks of a task. */
+/**
+ * Decodes a snapshot. The result is cached, because the blocks of one worker task share the
+ * snapshot.
+ */
 export function decodeSharedSymbols(shared: SharedSymbols): readonly string[] {
   const symbols = decodedCache.get(shared) ?? decodeSymbols(shared.bytes, shared.count);
   decodedCache.set(shared, symbols);
   return symbols;
 }
 
-/** Returns the content with its symbol list replaced. */
+/**
+ * Returns a block's content with its symbol list replaced. The content is either compressed bytes
+ * (`packed`) or decoded rows.
+ */
 export function withSymbols(
   content: InMemoryBlock["content"],
   symbols: readonly string[],

@@ -64,14 +64,15 @@ export class SmallHead {
   }
 
   /**
-   * Compacts a head, or returns it unchanged if it exceeds the limits with `expected` more rows.
+   * Converts a HeadBlock to a SmallHead. Returns it unchanged if it is too large, or will have too
+   * many rows once the caller has appended `upcomingRows` more.
    */
   static fromHead(
     head: HeadBlock,
     headFormat: HeadFormat,
-    expected: number,
+    upcomingRows: number,
   ): SmallHead | HeadBlock {
-    if (head.rows + expected > MAX_ROWS || head.size > MAX_SIZE) return head;
+    if (head.rows + upcomingRows > MAX_ROWS || head.size > MAX_SIZE) return head;
     return new SmallHead(head, head.payload().slice(), headFormat);
   }
 

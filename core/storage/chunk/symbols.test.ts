@@ -9,26 +9,30 @@ import { metadataBytes } from "./metadata-bytes.ts";
 import { decodeSymbols } from "./symbols.ts";
 
 test("batch decoding of symbols matches decoding each one, for any bytes", () => {
-  const pieces = [
+  const fragments = [
     ...["a", "trace", "é", "😀", "\ufeff"].map(utf8),
     Uint8Array.of(0xc3),
     Uint8Array.of(0xa9),
   ];
   for (let seed = 1; seed <= 100; seed++) {
     const random = new Random(seed);
-    const kinds = random.int(1, pieces.length + 1);
-    const piece = () => [...pieces[random.int(0, 40) === 0 ? random.int(0, kinds) : 0]!];
-    const all = Array.from({ length: random.int(1, 200) }, () =>
-      Uint8Array.from(Array.from({ length: random.int(0, seed % 2 ? 20 : 200) }, piece).flat()),
+    const fragmentCount = random.int(1, fragments.length + 1);
+    const randomFragment = () => [
+      ...fragments[random.int(0, 40) === 0 ? random.int(0, fragmentCount) : 0]!,
+    ];
+    const encodedSymbols = Array.from({ length: random.int(1, 200) }, () =>
+      Uint8Array.from(
+        Array.from({ length: random.int(0, seed % 2 ? 20 : 200) }, randomFragment).flat(),
+      ),
     );
     const out = new ByteWriter();
-    for (const bytes of all) {
+    for (const bytes of encodedSymbols) {
       out.uvarint(bytes.length);
       out.raw(bytes);
     }
-    const expected = all.map((bytes) => fromUtf8(bytes));
-    assert.deepEqual(decodeSymbols(out.view(), all.length), expected, `seed ${seed}`);
-    assert.throws(() => decodeSymbols(out.view(), all.length + 1), Corrupt);
+    const expected = encodedSymbols.map((bytes) => fromUtf8(bytes));
+    assert.deepEqual(decodeSymbols(out.view(), encodedSymbols.length), expected, `seed ${seed}`);
+    assert.throws(() => decodeSymbols(out.view(), encodedSymbols.length + 1), Corrupt);
   }
 });
 

@@ -40,8 +40,9 @@ export function symbolLookup(bytes: Uint8Array, count: number): (index: number) 
 const BATCH_BYTES = 2048;
 
 /**
- * Decodes in batches: a chunk with trace IDs has 100,000 symbols, and a decoder call costs ten
- * times a string slice.
+ * Decodes about `BATCH_BYTES` as one string, and appends its slices to `symbols`. Calling the UTF-8
+ * decoder costs ten times as much as slicing a string, and a chunk with trace IDs can have 100,000
+ * symbols.
  */
 function readBatch(cursor: ByteCursor, count: number, symbols: string[]): void {
   const { bytes, at: start } = cursor;

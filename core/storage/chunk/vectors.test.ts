@@ -1,4 +1,8 @@
-/** Decodes the vectors in fixtures/chunk, and re-encodes those with deterministic bytes. */
+/**
+ * Tests the chunk format against byte sequences from Loki ("vectors") in fixtures/chunk. Where the
+ * encoding is deterministic, our writer must produce the same bytes. `encoding: 0` means no
+ * compression.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -148,9 +152,12 @@ test("toCheckpoint() matches Loki's bytes, and fromCheckpoint() restores them", 
   assert.deepEqual((await readRows(await restored.close())).flat(), ROWS);
   assert.equal(readTable(await restored.close()).encoding, ENCODINGS.gzip);
 
-  const plain = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0 });
-  appendAll(plain, ROWS);
-  assert.equal(toHex(plain.toCheckpoint().head), vectors.byVersion["unordered head, format 4"]);
+  const format3Builder = new ChunkBuilder({ ...OPTIONS, format: 3, encoding: 0 });
+  appendAll(format3Builder, ROWS);
+  assert.equal(
+    toHex(format3Builder.toCheckpoint().head),
+    vectors.byVersion["unordered head, format 4"],
+  );
 });
 
 test("a legacy ordered head is restored in the chunk's format", async () => {
@@ -199,14 +206,14 @@ test("empty lines and timestamps before 1970 are preserved where Loki drops them
   ]);
   assert.deepEqual((await readRows(await endsWithEmptyLine.close())).flat().at(-1), [3n, ""]);
 
-  const empty = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: 0 });
-  appendAll(empty, [
+  const withRowsLokiKept = new ChunkBuilder({ ...OPTIONS, format: 4, encoding: 0 });
+  appendAll(withRowsLokiKept, [
     [20n, "b"],
     [10n, "a"],
     [10n, ""],
   ]);
   assert.equal(
-    toHex(await empty.close()),
+    toHex(await withRowsLokiKept.close()),
     vectors.outOfOrder,
     "the rows that Loki kept encode identically",
   );

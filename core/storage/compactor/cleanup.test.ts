@@ -14,12 +14,12 @@ import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 
-function store(env: CompactorTestEnv, tenant: string): Promise<void> {
+function storeOneLine(env: CompactorTestEnv, tenant: string): Promise<void> {
   return env.store([{ tenant, labels: { app: "x" }, lines: [{ timeMs: DAY_0, line: "line" }] }]);
 }
 
 /** Runs a pass with a retention of `days`. The tenant `oneDayFor` has an override of one day. */
-function runRetention(
+function runPassWithRetention(
   env: CompactorTestEnv,
   days: number,
   { confirmed = false, oneDayFor = "nobody" } = {},
@@ -36,12 +36,12 @@ function runRetention(
   );
 }
 
-for (const record of ["this release", "this release, in an empty bucket", "an earlier release"]) {
-  test(`shortened retention needs confirmation for a new tenant (policy saved by ${record})`, async () => {
+for (const savedBy of ["this release", "this release, in an empty bucket", "an earlier release"]) {
+  test(`shortened retention needs confirmation for a new tenant (policy saved by ${savedBy})`, async () => {
     const env = new CompactorTestEnv({ nowMs: NOW });
-    if (!record.includes("empty")) await store(env, "old");
-    await runRetention(env, 31);
-    if (record.includes("earlier")) {
+    if (!savedBy.includes("empty")) await storeOneLine(env, "old");
+    await runPassWithRetention(env, 31);
+    if (savedBy.includes("earlier")) {
       await env.objects.put(
         RETENTION_POLICY_KEY,
         encodeVersionedJson({
@@ -50,30 +50,30 @@ for (const record of ["this release", "this release, in an empty bucket", "an ea
         }),
       );
     }
-    await store(env, "new");
+    await storeOneLine(env, "new");
     const before = await env.lines();
-    assert.notDeepEqual((await runRetention(env, 1)).retention?.unconfirmedReductions, []);
+    assert.notDeepEqual((await runPassWithRetention(env, 1)).retention?.unconfirmedReductions, []);
     assert.deepEqual(await env.lines(), before);
-    await runRetention(env, 1, { confirmed: true });
+    await runPassWithRetention(env, 1, { confirmed: true });
     assert.deepEqual(await env.lines(), []);
   });
 }
 
 test("an override that was there before a tenant's first line needs no confirmation", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
-  await runRetention(env, 31);
-  await runRetention(env, 31, { oneDayFor: "new" });
-  await store(env, "new");
+  await runPassWithRetention(env, 31);
+  await runPassWithRetention(env, 31, { oneDayFor: "new" });
+  await storeOneLine(env, "new");
   assert.deepEqual(
-    (await runRetention(env, 31, { oneDayFor: "new" })).retention?.unconfirmedReductions,
+    (await runPassWithRetention(env, 31, { oneDayFor: "new" })).retention?.unconfirmedReductions,
     [],
   );
   assert.deepEqual(await env.lines(), []);
 });
 
-test("a pass deletes the skip file of a chunk that another compactor removed", async () => {
+test("a pass deletes a legacy skip file whose chunk was removed by another compactor", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
-  await store(env, "t");
+  await storeOneLine(env, "t");
   const key = `lokits/skip/t/1/${DAY_0.toString(16)}:${DAY_0.toString(16)}:1`;
   await env.objects.put(key, Uint8Array.of(1));
   await runPass(env.options({ enabled: false }, { dryRun: true }));

@@ -30,7 +30,10 @@ export interface ColdJobOptions extends IndexDeps {
   readonly dryRun?: boolean;
   /** A monotonic-clock deadline after which no further index is started. */
   readonly untilMs?: number;
-  /** Tenants that must wait for a later pass, because a delete run tracks their chunks by name. */
+  /**
+   * Whether the tenant must wait for a later pass, because an unfinished delete run tracks its
+   * chunks by name.
+   */
   readonly isBusy?: (tenant: Tenant) => boolean;
 }
 

@@ -112,11 +112,11 @@ test("without multi-tenant files, compactTable() only rewrites tenants that have
 });
 
 test("a new file never takes the name of an old one", async () => {
-  // Provoke a name collision. An extra chunk in the first series fits into that series' padding, so
-  // the new file has the same offsets, time bounds and creation second, from which its name is
-  // derived.
+  // Provoke a name collision. A file's name depends on its section offsets, time bounds and
+  // creation second. An extra chunk fits into the padding of the first series, so it changes none
+  // of them.
   const sets = ["x", "y"].map((app) => ({ app, b: "1", c: "1", d: "1", e: "1" }));
-  const [low] = sets.toSorted((a, b) =>
+  const [firstSeries] = sets.toSorted((a, b) =>
     fingerprint(createLabels(a)) < fingerprint(createLabels(b)) ? -1 : 1,
   );
   const both = sets.map((labels) => entry(labels, 1));
@@ -127,7 +127,7 @@ test("a new file never takes the name of an old one", async () => {
   const [old] = store.objects.keys();
   store.objects.set(
     `index/${TABLE}/t/2-a.tsdb.gz`,
-    singleTenantFile([entry(low!, 1)], { checksum: 77 }),
+    singleTenantFile([entry(firstSeries!, 1)], { checksum: 77 }),
   );
   const before = readIndexContents(store);
   await compactAll(createOptions(store));

@@ -183,8 +183,6 @@ export function sumReports(a: CompactReport, b: CompactReport): CompactReport {
   };
 }
 
-// The steps of one table's compaction. `compactTable` runs them in a crash-safe order.
-
 interface TableOptions extends IndexDeps {
   readonly schema: Schema;
   /** Reads and merges, but leaves the store as it is. */
@@ -215,6 +213,9 @@ const CONCURRENT_DOWNLOADS = 4;
 
 const MAX_LOGGED_TENANTS = 5;
 
+/**
+ * Implements the steps of one table's compaction. `compactTable` runs them in a crash-safe order.
+ */
 class TableMerger {
   readonly #table: Table;
   readonly #options: TableOptions;
@@ -323,11 +324,15 @@ class TableMerger {
  * Whether a tenant's existing file already equals the merge result. The file is a subset of the
  * result, so equal counts mean equal contents.
  */
-function isAlreadyMerged(file: AddedFile | undefined, all: WrittenIndex, version: 2 | 3): boolean {
-  return file?.version === version && file.series === all.series && file.chunks === all.chunks;
+function isAlreadyMerged(
+  file: AddedFile | undefined,
+  merged: WrittenIndex,
+  version: 2 | 3,
+): boolean {
+  return (
+    file?.version === version && file.series === merged.series && file.chunks === merged.chunks
+  );
 }
-
-// Plans the compaction of a table into one file per tenant.
 
 /** A tenant whose own files are merged with its series from the multi-tenant files. */
 export interface TenantJob {

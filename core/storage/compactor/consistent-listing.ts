@@ -123,10 +123,12 @@ export class ConsistentListingStore implements ObjectStore {
   }
 }
 
+/** Whether the compactor discovers this kind of object by listing. */
 function isTracked(key: string): boolean {
   return key.startsWith(MARKS_PREFIX) || key.startsWith(DELETE_PROGRESS_PREFIX) || isIndexKey(key);
 }
 
+/** Returns every enclosing folder: `a/b/c` gives `a/` and `a/b/`. */
 function parentFolders(key: string): string[] {
   return Array.from(key.matchAll(/\//g), ({ index }) => key.slice(0, index + 1));
 }

@@ -33,7 +33,10 @@ const oneLineChunk = (day: number, text: string) => ({
   lines: [{ timeMs: DAY_0 + day * DAY_MS + HOUR_MS, line: text }],
 });
 
-/** Applies 30 days of retention, then configures 10 days. */
+/**
+ * Applies 30 days of retention, then configures 10 days. Such a reduction needs the operator's
+ * confirmation.
+ */
 async function setUpReducedRetention(): Promise<CompactorTestEnv> {
   const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
   await env.store([oneLineChunk(20, "old"), oneLineChunk(39, "secret"), oneLineChunk(40, "new")]);

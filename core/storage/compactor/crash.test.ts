@@ -1,7 +1,7 @@
 /**
  * Crashes the compactor at each store call during compaction, retention and deletes. No retained
- * line may be lost, no index may reference a missing chunk, no chunk may leak, and the next run
- * must produce the same receipts as an uninterrupted one.
+ * line may be lost, no index may reference a missing chunk, and no chunk may leak. Each delete
+ * request's receipt (its counts of removed lines and chunks) must be the same as without a crash.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -116,26 +116,26 @@ export class DeleteRun {
     const pending = received.filter((request) => !rewritten.has(requestKey(request)));
     const savedBatch = await readBatch(deps);
     const unfinished = pending.filter((request) => savedBatch?.requests.has(requestKey(request)));
-    const remaining = await withoutCancelled(sortRequests(unfinished), deps);
-    if (remaining.length > 0 && !savedBatch?.isDone) return new DeleteRun(deps, remaining);
-    if (remaining.length === 0 && savedBatch !== undefined && !dryRun) await clearProgress(store);
+    const carriedOver = await withoutCancelled(sortRequests(unfinished), deps);
+    if (carriedOver.length > 0 && !savedBatch?.isDone) return new DeleteRun(deps, carriedOver);
+    if (carriedOver.length === 0 && savedBatch !== undefined && !dryRun) await clearProgress(store);
 
     const { cancelPeriodMs, batchSize } = settings;
-    const readyMs = deps.clock.nowMs() - cancelPeriodMs - GRACE_MS;
+    const maxCreatedMs = deps.clock.nowMs() - cancelPeriodMs - GRACE_MS;
     const allowsDeletion = (tenant: Tenant) =>
       deps.limits.of(tenant).deletionMode === "filter-and-delete";
     const eligible = pending.filter((request) => {
       return (
-        request.createdMs <= readyMs &&
+        request.createdMs <= maxCreatedMs &&
         allowsDeletion(request.tenant) &&
-        !remaining.includes(request)
+        !carriedOver.includes(request)
       );
     });
     // Blocked requests do not count towards the batch size, or one corrupt chunk could starve all
     // others.
     const next = sortRequests(eligible).slice(0, batchSize);
-    const stored = next.length > 0 && deps.barrier ? await deps.barrier(next, deps.signal) : next;
-    const due = sortRequests([...remaining, ...(await withoutCancelled(stored, deps))]);
+    const flushed = next.length > 0 && deps.barrier ? await deps.barrier(next, deps.signal) : next;
+    const due = sortRequests([...carriedOver, ...(await withoutCancelled(flushed, deps))]);
     if (due.length === 0) return undefined;
     if (!dryRun)
       await store.put(DELETE_BATCH_KEY, encodeVersionedJson({ requests: due.map(requestKey) }));
@@ -313,10 +313,7 @@ interface ChunkOutcome {
 
 export interface Batch {
   readonly requests: ReadonlySet<string>;
-  /**
-   * Whether every table was visited, so that the remaining requests are blocked by an unreadable
-   * chunk.
-   */
+  /** Whether the run visited every table. If so, `requests` holds only the blocked requests. */
   readonly isDone: boolean;
 }
 

@@ -74,6 +74,10 @@ export interface ExpireResult {
 const MAX_PENDING_BYTES = 16 << 20;
 const CONCURRENT_UPLOADS = 8;
 
+/**
+ * Removes expired and deleted data from the tenant's index, and replaces its files if anything
+ * changed.
+ */
 export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<ExpireResult> {
   const run = new TenantIndexRewriter(job, deps);
   for (const series of job.reader.wholeSeries()) {
@@ -125,7 +129,7 @@ class TenantIndexRewriter {
     const kept: ChunkRef[] = [];
     const matched: ChunkRef[] = [];
     for (const ref of chunks) {
-      if (ref.throughMs < cutoffMs) this.#drop(labels, fingerprint, ref);
+      if (ref.throughMs < cutoffMs) this.#unindexAndCount(labels, fingerprint, ref);
       else if (isTableExpired && ref.throughMs > table.throughMs) this.#unindex(fingerprint, ref);
       else if (this.#matchesDelete(labels, ref)) matched.push(ref);
       else kept.push(ref);
@@ -198,7 +202,7 @@ class TenantIndexRewriter {
       ref.entries === 0 ? undefined : streamDeletes.findCoveringRequest(from, through);
     if (request !== undefined) {
       deletes!.record(name, "removed", new Map([[request, ref.entries]]));
-      this.#drop(labels, fingerprint, ref);
+      this.#unindexAndCount(labels, fingerprint, ref);
       return undefined;
     }
     const location = { tenant, fingerprint, ref };
@@ -222,11 +226,11 @@ class TenantIndexRewriter {
     const lines = [...rewritten.counts.values()].reduce((sum, count) => sum + count, 0);
     if (rewritten.kind === "gone") {
       deletes!.record(name, "removed", rewritten.counts);
-      this.#drop(labels, fingerprint, ref);
+      this.#unindexAndCount(labels, fingerprint, ref);
       return undefined;
     }
     deletes!.record(name, "rewritten", rewritten.counts);
-    this.#drop(labels, fingerprint, ref, lines);
+    this.#unindexAndCount(labels, fingerprint, ref, lines);
     const newRef = rewritten.ref;
     // The remaining lines may all fall in an adjacent table, which also references the old chunk.
     if (newRef.throughMs < table.fromMs || newRef.fromMs > table.throughMs) return undefined;
@@ -254,7 +258,7 @@ class TenantIndexRewriter {
     }
   }
 
-  #drop(labels: Labels, fingerprint: bigint, ref: ChunkRef, lines?: number): void {
+  #unindexAndCount(labels: Labels, fingerprint: bigint, ref: ChunkRef, lines?: number): void {
     const { tenant, table } = this.#job;
     this.#unindex(fingerprint, ref);
     this.#deps.removals.add({ tenant, labels, fingerprint, table }, ref, lines);

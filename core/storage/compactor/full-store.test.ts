@@ -1,6 +1,6 @@
 /**
- * Tests that on a full store, the compactor frees space for a pass by deleting chunks that are
- * already marked for deletion.
+ * Tests that on a full store, the compactor frees space to write its lease. It deletes old lease
+ * objects ("terms"), and marked chunks that are "due" because their deletion delay has passed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -26,7 +26,7 @@ export async function acquireLeaseOnFullStore(
   deps: LeaseDeps,
   sweepOptions: SweepOptions,
 ): Promise<{ readonly lease: Lease | LeaseHolder; readonly deleted: number }> {
-  // Skip the marks of a compactor whose lease has only just expired.
+  // Leave recent marks alone: they may come from a compactor whose lease has only just expired.
   const delayMs = Math.max(sweepOptions.delayMs, 2 * TERM_MS);
   let deletions: AsyncGenerator<() => Promise<void>> | undefined;
   for (let deleted = 0; ; deleted++) {

@@ -1,4 +1,4 @@
-/** Downloads, compresses, uploads and deletes the index files of a table. */
+/** Lists, downloads, compresses, uploads and deletes the index files of a table. */
 
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -114,6 +114,7 @@ export async function readTenantIndex(
 
 /** A compressed index file and the values that make up its name. */
 export interface CompressedIndex {
+  /** The compressed bytes to upload. */
   readonly stored: Uint8Array;
   readonly bounds: {
     readonly fromMs: number;
@@ -220,12 +221,12 @@ function createUnusedKey(
   return indexKey(prefix, table.name, file, tenant);
 }
 
-// Lists the index files of a table. Multi-tenant files are directly in its folder, and each
-// subfolder belongs to one tenant.
-
 const CONCURRENT_LISTINGS = 8;
 
-/** Lists a table's index files. Unrecognized objects and folders are skipped with a warning. */
+/**
+ * Lists a table's index files. Multi-tenant files are directly in its folder, and each subfolder
+ * belongs to one tenant. Unrecognized objects and folders are skipped with a warning.
+ */
 export async function listTable(
   store: ObjectStore,
   prefix: string,

@@ -27,7 +27,7 @@ export const MERGED_PREFIX = `${STATE_PREFIX}joined/`;
 /** When a large store was last scanned for orphaned chunks. */
 export const ORPHAN_SCANS_PREFIX = `${STATE_PREFIX}orphan-scans/`;
 
-const STAMP = /^(\d{13})-[0-9a-f]{16}$/;
+const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */
 export function createTimestampedKey(folder: string, nowMs: number, random: Random): string {
@@ -37,6 +37,6 @@ export function createTimestampedKey(folder: string, nowMs: number, random: Rand
 
 /** Returns undefined if the key is not a timestamped key in `folder`. */
 export function parseKeyTimestamp(folder: string, key: string): number | undefined {
-  const match = key.startsWith(folder) ? STAMP.exec(key.slice(folder.length)) : null;
+  const match = key.startsWith(folder) ? TIMESTAMPED_NAME.exec(key.slice(folder.length)) : null;
   return match === null ? undefined : Number(match[1]);
 }

@@ -55,7 +55,7 @@ async function setUp() {
       chunkMerge: { afterMs: 1, blockSize: 1000, targetSize: 1 << 20 },
     },
   );
-  /** Runs under the lease while time passes. */
+  /** Runs `work` under the compactor's lease, and advances the clock until it finishes. */
   const runUnderLease = async (work: (options: PassOptions) => Promise<unknown> = runPass) => {
     let isDone = false;
     const result = withLease(
@@ -123,7 +123,7 @@ test("a merged chunk survives when a new index file is listed once and then omit
   assert.equal((await env.lines()).length, 4);
 });
 
-test("a request is not processed while its marks are missing from listings", async () => {
+test("a delete request stays pending while listings omit its deletion marks", async () => {
   const { env, run: runUnderLease, lag: delayListings, request: requestDelete } = await setUp();
   await requestDelete();
   await env.clock.advance(2 * DAY_MS);
@@ -142,7 +142,7 @@ test("a cancelled request deletes nothing when the cancellation is not listed", 
   assert.equal((await env.lines()).length, 3);
 });
 
-test("the lease has exactly one holder when its terms are not listed", async () => {
+test("the lease has exactly one holder when listings omit the lease objects", async () => {
   const { env, objects, lag: delayListings } = await setUp();
   delayListings("");
   const take = (holder: string) => Lease.take({ store: objects, clock: env.clock, holder });

@@ -15,7 +15,7 @@ import { Lease, TERM_MS } from "./lease.ts";
 import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
-async function take(deps: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
+async function tryAcquire(deps: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
   const lease = await Lease.take({ ...deps, holder });
   return lease instanceof Lease ? lease : undefined;
 }
@@ -35,18 +35,18 @@ test("one of two contenders acquires the lease, and it is available again after 
   assert.equal(other.holder, lease === a ? "a" : "b");
   lease.check();
   await lease.release();
-  const next = await take(deps, "c");
+  const next = await tryAcquire(deps, "c");
   next!.check();
   await next!.release();
 });
 
 test("the holder keeps renewing the lease and deletes old terms", async () => {
   const deps = setUp();
-  const lease = (await take(deps, "a"))!;
+  const lease = (await tryAcquire(deps, "a"))!;
   for (let minute = 0; minute < 30; minute++) {
     await deps.clock.advance(60_000);
     lease.check();
-    assert.equal(await take(deps, "b"), undefined);
+    assert.equal(await tryAcquire(deps, "b"), undefined);
   }
   let terms = 0;
   for await (const _ of deps.store.list(LEASE_PREFIX)) terms++;
@@ -57,15 +57,15 @@ test("the holder keeps renewing the lease and deletes old terms", async () => {
 test("an expired lease is taken over, and the old holder's writes are rejected", async () => {
   const { store, clock } = setUp();
   // A separate, frozen clock simulates a paused process.
-  const stopped = new SimClock(clock.now());
-  const old = (await take({ store, clock: stopped }, "old"))!;
+  const frozenClock = new SimClock(clock.now());
+  const old = (await tryAcquire({ store, clock: frozenClock }, "old"))!;
   const guarded = old.guard(store);
   await clock.advance(TERM_MS - 1000);
-  assert.equal(await take({ store, clock }, "new"), undefined);
+  assert.equal(await tryAcquire({ store, clock }, "new"), undefined);
   await clock.advance(7000);
-  const lease = (await take({ store, clock }, "new"))!;
+  const lease = (await tryAcquire({ store, clock }, "new"))!;
   // The process resumes and tries to renew, but the next term is taken.
-  await stopped.advance(16_000);
+  await frozenClock.advance(16_000);
   await settle();
   await assert.rejects(guarded.put("a", new Uint8Array()), {
     name: "Unavailable",
@@ -80,7 +80,7 @@ test("an expired lease is taken over, and the old holder's writes are rejected",
 
 test("a holder that does not reach the store stops before its term ends", async () => {
   const { store, clock } = setUp();
-  const lease = (await take({ store, clock }, "a"))!;
+  const lease = (await tryAcquire({ store, clock }, "a"))!;
   store.faults.add({ op: "*", path: `${LEASE_PREFIX}*` });
   await clock.advance(TERM_MS - 1);
   lease.check();
@@ -158,16 +158,16 @@ test("an unreadable term counts as held until a timeout, then is taken over with
   }
 });
 
-test("leave() ends the caller's reservation and does not affect another holder", async () => {
+test("leave() frees a released lease that is reserved for the caller, and does not affect another holder", async () => {
   const deps = { ...setUp(), reservationMs: HOUR_MS };
   const lease = await Lease.take({ ...deps, holder: "a" });
   assert.ok(lease instanceof Lease);
   await lease.release();
-  assert.equal(await take(deps, "b"), undefined);
+  assert.equal(await tryAcquire(deps, "b"), undefined);
   await Lease.leave({ ...deps, holder: "b" });
-  assert.equal(await take(deps, "b"), undefined);
+  assert.equal(await tryAcquire(deps, "b"), undefined);
   await Lease.leave({ ...deps, holder: "a" });
-  const next = (await take(deps, "b"))!;
+  const next = (await tryAcquire(deps, "b"))!;
   await Lease.leave({ ...deps, holder: "a" });
   next.check();
   await next.release();

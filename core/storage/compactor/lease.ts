@@ -58,7 +58,7 @@ export class Lease {
 
   /** Acquires the lease or returns its holder. The lease renews itself until released. */
   static async take(deps: LeaseDeps): Promise<Lease | LeaseHolder> {
-    const highest = (await findTerms(deps.store)).at(-1) ?? 0;
+    const highest = (await listAndProbeTerms(deps.store)).at(-1) ?? 0;
     const last = await readCurrentTerm(deps, highest);
     const nowMs = deps.clock.nowMs();
     if (last !== undefined && last.endMs > 0 && nowMs < last.endMs + MAX_CLOCK_SKEW_MS) return last;
@@ -81,7 +81,7 @@ export class Lease {
    * after releasing the lease.
    */
   static async leave(deps: LeaseDeps): Promise<void> {
-    const highest = (await findTerms(deps.store)).at(-1) ?? 0;
+    const highest = (await listAndProbeTerms(deps.store)).at(-1) ?? 0;
     const last = await readTerm(deps.store, highest).catch(() => undefined);
     if (last?.holder !== deps.holder || last.endMs !== 0) return;
     await createTerm(deps, highest + 1, { atMs: 0, endMs: 0 });
@@ -223,7 +223,7 @@ async function createTerm(
     const existing = await readTerm(store, number).catch(() => undefined);
     if (existing?.holder !== holder || existing.endMs !== endMs) return false;
   }
-  return (await findTerms(store)).at(-1) === number;
+  return (await listAndProbeTerms(store)).at(-1) === number;
 }
 
 /**
@@ -247,15 +247,15 @@ async function createTermFreeingSpace(
  * Returns all term numbers. A stale listing may omit the newest, so the keys after the last listed
  * one are probed too.
  */
-async function findTerms(store: ObjectStore): Promise<number[]> {
+async function listAndProbeTerms(store: ObjectStore): Promise<number[]> {
   const terms = await listTerms(store);
   for (let next = (terms.at(-1) ?? 0) + 1; await store.get(termKey(next)); next++) terms.push(next);
   return terms;
 }
 
 /**
- * Returns the listed term numbers. The last one must never be deleted, because `findTerms` probes
- * from there.
+ * Returns the listed term numbers. The last one must never be deleted, because probing for newer
+ * terms starts there.
  */
 async function listTerms(store: ObjectStore): Promise<number[]> {
   const terms: number[] = [];

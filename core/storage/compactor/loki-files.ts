@@ -43,6 +43,7 @@ export async function decodeLokiMarkers(file: Uint8Array): Promise<ChunkName[]> 
   });
 }
 
+/** Returns the keys and values of a BoltDB bucket, which is a named table within the file. */
 async function readBucketEntries(
   file: Uint8Array,
   bucketName: string,

@@ -1,6 +1,6 @@
 /**
  * Tests that merging a stream's small chunks preserves query results, also across crashes, deletes
- * and corruption.
+ * and corruption. The `joined` field of a pass report holds the merge's counts.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -99,7 +99,7 @@ class TenantChunkMerger {
   #duplicates = 0;
   #pending: StoredChunk[] = [];
   #pendingBytes = 0;
-  #loggedMs: number;
+  #lastLogMs: number;
 
   constructor(table: Table, tenant: Tenant, options: ChunkMergeOptions) {
     this.#table = table;
@@ -107,7 +107,7 @@ class TenantChunkMerger {
     this.#options = options;
     this.#marker = new Marker({ ...options, store: options.objects });
     this.#pacer = new Pacer(options.clock, options.signal, "background");
-    this.#loggedMs = options.clock.ticksMs();
+    this.#lastLogMs = options.clock.ticksMs();
   }
 
   /** Returns the key of the tenant's index file after the merge. */
@@ -220,8 +220,8 @@ class TenantChunkMerger {
   #logProgress(): void {
     const { clock, logger, onChunksMerged } = this.#options;
     onChunksMerged?.(this.#table.name, this.#originals.length);
-    if (clock.ticksMs() - this.#loggedMs < PROGRESS_MS) return;
-    this.#loggedMs = clock.ticksMs();
+    if (clock.ticksMs() - this.#lastLogMs < PROGRESS_MS) return;
+    this.#lastLogMs = clock.ticksMs();
     logger.log("info", "joining small chunks", {
       "table-name": this.#table.name,
       user: this.#tenant,
@@ -251,15 +251,18 @@ function decodedBytes({ kb, entries }: ChunkRef): number {
  */
 export function planChunkMerges(
   refs: readonly ChunkRef[],
-  day: Pick<ChunkRef, "fromMs" | "throughMs">,
+  table: Pick<ChunkRef, "fromMs" | "throughMs">,
   smallBytes: number,
 ): ChunkRef[][] {
   // Skip chunks that another table also references, and chunks of unknown size (from a BoltDB
   // index).
   const sorted = refs
-    .filter((ref) => ref.fromMs >= day.fromMs && ref.throughMs <= day.throughMs && ref.entries > 0)
+    .filter(
+      (ref) => ref.fromMs >= table.fromMs && ref.throughMs <= table.throughMs && ref.entries > 0,
+    )
     .sort((a, b) => a.fromMs - b.fromMs);
   const groups: ChunkRef[][] = [];
+  /** The size of the open group. Infinity makes the next chunk start a new group. */
   let groupBytes = Infinity;
   let endMs = -Infinity;
   for (const [index, ref] of sorted.entries()) {
@@ -285,6 +288,7 @@ export function planChunkMerges(
 
 interface DecodedChunk {
   readonly object: ChunkObject;
+  /** The chunk's table of blocks, which is unrelated to index tables. */
   readonly table: ChunkTable;
   readonly blocks: readonly Block[];
 }

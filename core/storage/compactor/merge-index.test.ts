@@ -76,16 +76,17 @@ test("merging files one by one gives the same bytes as writing all series at onc
       FILES,
       fc.constantFrom<2 | 3>(2, 3),
       fc.constantFrom<2 | 3>(2, 3),
-      async (files, from, to) => {
-        const expected = buildIndex(to, files);
-        const fromSingleTenant = await mergeFiles(to, (merge) => {
-          for (const file of files) merge.addSingleTenant(buildIndex(from, [file]), "t" as Tenant);
+      async (files, inputVersion, outputVersion) => {
+        const expected = buildIndex(outputVersion, files);
+        const fromSingleTenant = await mergeFiles(outputVersion, (merge) => {
+          for (const file of files)
+            merge.addSingleTenant(buildIndex(inputVersion, [file]), "t" as Tenant);
         });
         assert.deepEqual(fromSingleTenant, expected);
-        const fromMultiTenant = await mergeFiles(to, (merge) => {
+        const fromMultiTenant = await mergeFiles(outputVersion, (merge) => {
           for (const file of files) {
-            merge.addMultiTenant(buildIndex(from, [file], "t"));
-            merge.addMultiTenant(buildIndex(from, [file], "u"));
+            merge.addMultiTenant(buildIndex(inputVersion, [file], "t"));
+            merge.addMultiTenant(buildIndex(inputVersion, [file], "u"));
           }
         });
         assert.deepEqual(fromMultiTenant, expected);

@@ -22,6 +22,7 @@ export interface AddedFile {
   readonly chunks: number;
 }
 
+/** Accumulates the series of the added files in memory, grouped by tenant. */
 export class IndexMerge {
   readonly #tenants = new Map<Tenant, MergedTenant>();
   readonly #symbols = new SymbolInterner();

@@ -18,7 +18,10 @@ const NOW = DAY_0 + DAY_MS + HOUR_MS;
  */
 function setUp() {
   const env = new CompactorTestEnv({ nowMs: NOW });
-  /** Stores a chunk that crosses midnight, and returns the index upload that was held back. */
+  /**
+   * Stores an unindexed chunk with lines around midnight. Returns a function that uploads its index
+   * file.
+   */
   const storeOrphan = async (...texts: string[]) => {
     const bucket = env.bucket("killed");
     const upload = bucket.uploadIndex.bind(bucket);
@@ -134,7 +137,7 @@ for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delet
   });
 }
 
-test("without retention, days whose tables were removed from outside are not restored", async () => {
+test("with retention off, orphan recovery does not restore tables that were deleted externally", async () => {
   const { env, orphan: storeOrphan, passAfter } = setUp();
   await storeOrphan("old");
   const lines = [{ timeMs: NOW + DAY_MS, line: "new" }];

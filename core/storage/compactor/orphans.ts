@@ -46,7 +46,10 @@ export interface OrphanOptions extends SweepOptions {
   readonly random: Random;
   readonly retention: RetentionSettings;
   readonly deletes?: { readonly requests: DeleteRequests };
-  /** The requests whose lines were removed from the index, by lokits or Loki. By default those of `deletes`. */
+  /**
+   * Returns the delete requests that lokits or Loki has already applied. By default they are read
+   * from `deletes`.
+   */
   readonly appliedDeletes?: () => Promise<readonly DeleteRequest[]>;
 }
 
@@ -93,7 +96,7 @@ export async function recoverForDeletes(
   deletes: DeleteRun,
   options: OrphanOptions,
 ): Promise<number> {
-  // On a filesystem the keys of older schemas are encoded whole, tenant included.
+  // Older schemas have no tenant folders on a filesystem, so the whole store must be listed.
   const isByTenant = options.schema.every(({ schema }) => hasFolders(schema));
   const prefixes = isByTenant ? Array.from(deletes.tenants, (tenant) => `${tenant}/`) : [""];
   return await new OrphanScan(options, deletes).run(
@@ -103,9 +106,9 @@ export async function recoverForDeletes(
 }
 
 /**
- * Lists the store's chunks and indexes the orphans among them, without the lines that applied
- * delete requests match. Given a delete run, it handles only the orphans with lines that the run
- * matches.
+ * Lists the store's chunks and indexes the orphans among them. Lines that match an already applied
+ * delete request are removed first. Given a delete run, the scan handles only orphans with lines
+ * that the run would delete.
  */
 class OrphanScan {
   readonly #options: OrphanOptions;

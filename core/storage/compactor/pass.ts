@@ -117,6 +117,7 @@ export interface PassRetention extends RetentionReport {
   readonly finished: readonly FinishedRequest[];
 }
 
+/** Runs every step once. A dry run skips orphan recovery, the sweep and the skip file cleanup. */
 export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const maintenance = new SegmentMaintenance();
   const options = { ...passOptions, onMerged: maintenance.onMerged };
@@ -198,7 +199,9 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   const removalStats = { removals: new RemovalStats(), unconfirmed: new RemovalStats() };
   const scanFailures: { table: string; error: unknown }[] = [];
   if (deletes !== undefined && !options.dryRun) {
-    const { errors } = await scanStores(options, (store) => recoverForDeletes(deletes, store));
+    const { errors } = await scanStoresForOrphans(options, (store) =>
+      recoverForDeletes(deletes, store),
+    );
     for (const error of errors) scanFailures.push({ table: "orphaned chunks", error });
   }
   const reports: RetentionReport[] = [];
@@ -215,7 +218,8 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
   const sum = reports.reduce(sumRetentions);
   // A damaged table fails the scan too, and is reported once.
   const failures = sum.failures.length > 0 ? [...sum.failures] : scanFailures;
-  // Segments hold words and values of lines, so a request is not processed before they are rewritten.
+  // Index segments contain words from the deleted lines, so they must be purged before a request
+  // can finish.
   if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
     failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
   }
@@ -235,10 +239,10 @@ export async function runRetention(options: PassOptions): Promise<PassRetention 
 
 /** Returns how many orphaned chunks were recovered. A failure is logged and does not end the pass. */
 export async function runOrphanScan(options: PassOptions): Promise<number> {
-  return (await scanStores(options, recoverOrphans)).count;
+  return (await scanStoresForOrphans(options, recoverOrphans)).count;
 }
 
-async function scanStores(
+async function scanStoresForOrphans(
   options: PassOptions,
   scan: (store: OrphanOptions) => Promise<number>,
 ): Promise<{ count: number; errors: unknown[] }> {
@@ -349,6 +353,7 @@ async function completeDeletes(
   }
 }
 
+/** Deletes the skip files (a retired per-chunk search index) of chunks that no longer exist. */
 export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
   const { locations, logger } = options;
   for (const indexLocation of new Map(

@@ -1,4 +1,7 @@
-/** Tests when a delete request stays pending, and that it does not block other requests. */
+/**
+ * Tests when a delete request stays pending (status "received"), and that it does not block other
+ * requests. A request's receipt counts the lines and chunks that it removed.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
@@ -15,14 +18,14 @@ async function setUp() {
   const env = new CompactorTestEnv({ nowMs: NOW });
   const lines = (fromMs: number) =>
     ["secret a", "plain b", "secret c"].map((line, index) => ({ timeMs: fromMs + index, line }));
-  const whole = lines(DAY_0 + HOUR_MS);
-  const crossing = lines(DAY_0 + DAY_MS - 1);
+  const withinDay = lines(DAY_0 + HOUR_MS);
+  const acrossMidnight = lines(DAY_0 + DAY_MS - 1);
   await env.store([
-    { tenant: "t", labels: { app: "x" }, lines: whole },
-    { tenant: "t", labels: { app: "y" }, lines: crossing },
+    { tenant: "t", labels: { app: "x" }, lines: withinDay },
+    { tenant: "t", labels: { app: "y" }, lines: acrossMidnight },
   ]);
   const indexed = await env.indexedChunks();
-  const { key } = indexed.find(({ name }) => name.fromMs === crossing[0]!.timeMs)!;
+  const { key } = indexed.find(({ name }) => name.fromMs === acrossMidnight[0]!.timeMs)!;
   await requestDelete(env, "00000001", '{app=~"x|y"} |= "secret"');
   await env.clock.advance(25 * HOUR_MS);
   return { env, key, object: (await env.objects.get(key))! };
@@ -94,8 +97,8 @@ test("a request stays received until the replaced chunks have left the store", a
     { enabled: false },
     { sweepSettings: { delayMs: 2 * HOUR_MS, workers: 1 } },
   );
-  for (const runs of [1, 0]) {
-    assert.equal((await runPass(options)).retention!.finished.length, runs);
+  for (const expectedFinished of [1, 0]) {
+    assert.equal((await runPass(options)).retention!.finished.length, expectedFinished);
     assert.deepEqual(await statuses(env), { "00000001": "received" });
     assert.ok(await env.objects.get(key), "a reader with the old index still finds it");
     await env.clock.advance(HOUR_MS);

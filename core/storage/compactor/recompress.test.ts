@@ -1,6 +1,6 @@
 /**
  * Tests that recompressing old chunks saves space and preserves their lines, also across crashes
- * and corruption.
+ * and corruption. In a report, `chunks` counts the chunks examined and `packed` those replaced.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -93,13 +93,13 @@ class RecompressRun {
         refs.push(await this.#recompress(table, { tenant, labels, fingerprint, ref }));
       writer.add(labels, fingerprint, refs);
     };
-    const bounds = {
+    const concurrencyLimits = {
       width: CONCURRENT_SERIES,
       bytesMax: Number.POSITIVE_INFINITY,
       sizeOf: () => 0,
       signal,
     };
-    await forEachConcurrent(reader.wholeSeries(), visit, bounds);
+    await forEachConcurrent(reader.wholeSeries(), visit, concurrencyLimits);
     signal?.throwIfAborted();
     await this.#flush();
     if (this.report.packed === before) return file;
@@ -120,14 +120,14 @@ class RecompressRun {
     if (dryRun) return ref;
     try {
       const object = await chunks.get(chunk, signal);
-      const smaller = object && (await recompressChunk(object.chunk, recompression.codecs));
-      if (smaller === undefined || smaller.length > MAX_SIZE_RATIO * object!.chunk.length)
+      const recompressed = object && (await recompressChunk(object.chunk, recompression.codecs));
+      if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object!.chunk.length)
         return ref;
-      const bytes = encodeObject({ ...object!, chunk: smaller });
+      const bytes = encodeObject({ ...object!, chunk: recompressed });
       const newRef = { ...ref, checksum: crc32c(bytes) };
       this.report.packed++;
       this.report.bytesBefore += object!.chunk.length;
-      this.report.bytesAfter += smaller.length;
+      this.report.bytesAfter += recompressed.length;
       this.#replaced.push(chunk);
       this.#pending.push({ ...chunk, ref: newRef, object: bytes });
       this.#pendingBytes += bytes.length;

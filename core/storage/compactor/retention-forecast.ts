@@ -37,8 +37,8 @@ export interface Preview {
 
 const MAX_PREVIEW_STREAMS = 20;
 /**
- * A listing is cached for this multiple of its duration, so repeated requests cannot overload the
- * store.
+ * Measured usage is cached for this multiple of the time that listing took, so repeated requests
+ * cannot overload the store. For example, a 2-second listing is reused for 200 seconds.
  */
 const LISTING_TTL_FACTOR = 100;
 const MAX_LISTING_TTL_MS = 900_000;

@@ -63,6 +63,7 @@ export interface RetentionPlanDeps {
 export interface ConfiguredRetention {
   readonly enabled: boolean;
   readonly sizeBytes: number;
+  /** Whether the operator has accepted a policy that retains less than the previous one. */
   readonly confirmed: boolean;
 }
 
@@ -207,12 +208,12 @@ function isSamePolicy(a: AppliedPolicy, b: AppliedPolicy): boolean {
 function describeReductions(
   previous: AppliedPolicy,
   current: AppliedPolicy,
-  stored: ReadonlySet<Tenant>,
+  tenantsWithData: ReadonlySet<Tenant>,
 ): string[] {
   const reductions: string[] = [];
   for (const [tenant, rules] of current.tenants) {
     const before =
-      previous.tenants.get(tenant) ?? (stored.has(tenant) ? previous.defaults : undefined);
+      previous.tenants.get(tenant) ?? (tenantsWithData.has(tenant) ? previous.defaults : undefined);
     if (before === undefined || !reducesRetention(before, rules)) continue;
     reductions.push(`tenant ${tenant}: ${formatRules(before)} becomes ${formatRules(rules)}`);
   }

@@ -41,7 +41,7 @@ for (const seed of [20261123, 7]) {
 async function checkSeed(seed: number): Promise<void> {
   const random = new Random(seed);
   const env = new CompactorTestEnv({ nowMs: NOW - 25 * HOUR_MS });
-  const all = await fill(env, random);
+  const all = await storeRandomLines(env, random);
   const rules = new Map(TENANTS.map((tenant) => [tenant, randomRules(random)]));
   for (const [tenant, { periodMs, streams }] of rules) {
     env.limit(tenant, { retentionPeriodMs: periodMs, retentionStream: streams });
@@ -82,7 +82,7 @@ async function checkSeed(seed: number): Promise<void> {
   assert.equal((await env.chunkKeys()).length, (await env.indexedChunks()).length);
 }
 
-async function fill(testEnv: CompactorTestEnv, random: Random): Promise<TestLine[]> {
+async function storeRandomLines(testEnv: CompactorTestEnv, random: Random): Promise<TestLine[]> {
   const all: TestLine[] = [];
   let batch: Parameters<CompactorTestEnv["store"]>[0][number][] = [];
   while (all.length < LINES) {
@@ -125,6 +125,10 @@ function randomRules(random: Random): { periodMs: number; streams: RetentionRule
   return { periodMs: random.pick(periods), streams };
 }
 
+/**
+ * The model of retention: the matching rule with the highest priority wins, and ties go to the
+ * shortest period. A period of 0 never expires.
+ */
 function isExpired(line: TestLine, rules: ReturnType<typeof randomRules>): boolean {
   const matching = rules.streams.filter(({ selector }) =>
     selector.every((matcher) => matchesLabel(matcher, line)),

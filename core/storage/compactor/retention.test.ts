@@ -1,4 +1,7 @@
-/** Tests retention and deletes on a whole bucket. */
+/**
+ * Tests retention and deletes on a whole bucket. Both only drop chunks from the index and mark
+ * them; the sweep deletes the marked chunks later.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
@@ -109,7 +112,7 @@ test("a chunk that crosses midnight stays in the later table until its last line
 });
 
 test("a chunk whose oldest table is already deleted is counted once when it expires", async () => {
-  for (const shorter of [false, true]) {
+  for (const shortensRetention of [false, true]) {
     const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", {
       retentionPeriodMs: 9.5 * DAY_MS,
     });
@@ -126,7 +129,7 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     const trimmed = await applyRetention(env.options());
     assert.deepEqual(trimmed.removals.total, { chunks: 0, lines: 0, bytes: 0 });
     assert.deepEqual((await env.objects.folders("index/")).folders.length, 3);
-    if (shorter) {
+    if (shortensRetention) {
       env.limit("t", { retentionPeriodMs: DAY_MS });
       const unconfirmed = await applyRetention(env.options());
       assert.deepEqual(unconfirmed.unconfirmed.total, { chunks: 2, lines: 14, bytes: 2048 });
@@ -220,7 +223,8 @@ test("the oldest days are removed until the bucket fits retention_size", async (
   const before = await sizes();
   const sizeBytes = Math.floor(before * 0.6);
   await applyRetention(env.options({ enabled: false, sizeBytes }));
-  // Marked chunks do not count again while they wait.
+  // Chunks marked for deletion no longer count towards the size, so a second run does not remove
+  // too much.
   await applyRetention(env.options({ enabled: false, sizeBytes }));
   await sweepAll(env);
   const after = await sizes();

@@ -82,7 +82,7 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
 
 class RetentionRun {
   readonly #options: RetentionOptions;
-  readonly oldest = new OldestRetained();
+  readonly oldest = new OldestTimestampTracker();
   readonly #failures: { table: string; error: unknown }[] = [];
   readonly #actions = { none: 0, modified: 0, deleted: 0 };
 
@@ -183,13 +183,14 @@ interface ListedTable {
   readonly tenants: readonly Tenant[];
 }
 
+/** The cutoffs to enforce, and those that would apply once the policy is confirmed. */
 interface TenantCutoffs {
   readonly cutoffs: (tenant: Tenant) => Cutoffs;
   readonly unconfirmed: (tenant: Tenant) => Cutoffs | undefined;
 }
 
 interface VisitRecorder {
-  readonly oldest: OldestRetained;
+  readonly oldest: OldestTimestampTracker;
   recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
 }
 
@@ -312,7 +313,7 @@ function boundsFromFileNames(
 // Tracks each tenant's oldest retained timestamp. Compacted files have it in their names. Other
 // files must be read, which is done only for a tenant's oldest table.
 
-class OldestRetained {
+class OldestTimestampTracker {
   readonly #oldestMs = new Map<Tenant, number>();
   readonly #unread = new Map<Table, { readonly files: TableFiles; readonly tenants: Tenant[] }>();
 
@@ -331,11 +332,11 @@ class OldestRetained {
   async resolve(deps: IndexDeps): Promise<ReadonlyMap<Tenant, number>> {
     const unread = [...this.#unread].sort(([a], [b]) => a.fromMs - b.fromMs);
     for (const [table, { files, tenants }] of unread) {
-      const wanted = tenants.filter(
+      const possiblyOlderTenants = tenants.filter(
         (tenant) => table.fromMs < (this.#oldestMs.get(tenant) ?? Infinity),
       );
       try {
-        await this.#read(files, wanted, deps);
+        await this.#read(files, possiblyOlderTenants, deps);
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
         // Retention did not need this file, so the table does not count as failed.

@@ -43,9 +43,12 @@ export async function rewriteChunk(
   const object = await deps.chunks.get(location, deps.signal);
   if (object === undefined) return { kind: "absent" };
   const table = readTable(object.chunk);
-  // Fast path: block time ranges are more precise than the range in the index.
-  const isTouched = table.blocks.some(({ minTime, maxTime }) => deletes.touches(minTime, maxTime));
-  if (!isTouched) return { kind: "same" };
+  // Fast path: skip decoding if no request overlaps a block. Block time ranges are more precise
+  // than the range in the index.
+  const overlapsRequest = table.blocks.some(({ minTime, maxTime }) =>
+    deletes.touches(minTime, maxTime),
+  );
+  if (!overlapsRequest) return { kind: "same" };
 
   const symbols = await readSymbols(object.chunk, table, codecs);
   const counts: DeleteCounts = new Map();
@@ -58,6 +61,7 @@ export async function rewriteChunk(
   if (counts.size === 0) return { kind: "same" };
   if (blocks.length === 0) return { kind: "gone", counts };
 
+  /** Size limits are off so that the new chunk keeps the original block boundaries. */
   const builder = new ChunkBuilder({
     format: table.format >= 4 ? 4 : 3,
     encoding: table.encoding,

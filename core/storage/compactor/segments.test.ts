@@ -1,8 +1,11 @@
 /**
- * Tests the lifecycle of index segments, the search indexes over the contents of chunks: writing,
- * lookup and maintenance by the compactor. A chunk is "covered" if a segment indexes it. Every test
- * chunk has four lines, so `rows()` returning `[4, 0]` means that only the first of two chunks is
- * covered.
+ * Tests the writing, lookup and maintenance of index segments, the search indexes over the contents
+ * of chunks. A chunk is "covered" if a segment indexes it, and "catch-up" builds segments for
+ * uncovered chunks. In a report, `missing` counts the uncovered chunks found, and `made` counts
+ * those that are now covered.
+ *
+ * Every test chunk has four lines, so `rows()` returning `[4, 0]` means that only the first of two
+ * chunks is covered.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

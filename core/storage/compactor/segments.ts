@@ -51,8 +51,9 @@ export interface MaintenanceOptions {
 
 export interface MaintenancePolicy extends ReconcilePolicy {
   /**
-   * How many of the newest days with data are indexed, in addition to days that have segments or
-   * were just compacted. Indexing all of a large old bucket is left to the operator.
+   * Segments are built for this many of the newest days with data. An older day is processed only
+   * if it already has segments or was just compacted. Indexing all of a large old bucket is left to
+   * the operator.
    */
   readonly catchUpDays: number;
   readonly tenants?: ReadonlySet<string>;
@@ -92,6 +93,7 @@ interface SettledDay {
 
 const CONCURRENT_REQUESTS = 8;
 
+/** Runs segment maintenance, and remembers between runs which days need no more work. */
 export class SegmentMaintenance {
   readonly #mergedTables = new Set<string>();
   /** Keyed by location number and day. */

@@ -26,9 +26,12 @@ import {
 import { SegmentMaintenance } from "./segments.ts";
 import { isSweepDue } from "./sweep.ts";
 
-/** How often to check for due marks. */
+/** How often to check for chunks whose deletion delay has passed. */
 const SWEEP_INTERVAL_MS = 60_000;
-/** Finding orphaned skip files reads the whole index, so it runs once per this many passes. */
+/**
+ * Leftover skip files (a retired per-chunk search index) are removed once per this many passes,
+ * because finding them reads the whole index.
+ */
 const CLEANUP_PASSES = 36;
 /**
  * The delay before the first search for chunks without a segment, and the number of recent days
@@ -241,7 +244,10 @@ export async function withLease(
   }
 }
 
-/** Gives up this holder's reservation in every store. The leases must already be released. */
+/**
+ * A released lease stays reserved for its last holder for a while. This gives up that reservation
+ * in every store. The leases must already be released.
+ */
 export async function leaveLeases(
   options: Pick<PassOptions, "locations" | "clock" | "logger"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {

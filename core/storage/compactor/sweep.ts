@@ -1,8 +1,11 @@
 /**
- * The sweep deletes chunks that were marked for deletion (see marks.ts) longer ago than the
- * configured delay, unless the index still references them. The index must be checked because the
- * compactor may have crashed after writing a mark, a chunk that crosses midnight is in two tables,
- * and new chunks are marked before upload.
+ * The sweep deletes the chunks listed in mark files (see marks.ts). A mark file is "due" once it is
+ * older than the configured delay.
+ *
+ * A marked chunk is kept if an index still references it. That happens in three cases:
+ * - The compactor crashed after writing the mark.
+ * - The chunk crosses midnight, and only one of its two tables dropped it.
+ * - The chunk was written by the compactor, which marks new chunks before uploading them.
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -53,7 +56,7 @@ const REQUIRED_LISTINGS = 2;
 
 export async function sweep(options: SweepOptions): Promise<SweepReport> {
   const { objects, meter } = options;
-  const listed = await listDue(options);
+  const listed = await listMarkKeys(options);
   let left = listed.notDue.length;
   const report = { markFiles: 0, chunksDeleted: 0, chunksNamed: 0 };
   for await (const { keys, deletable, indexed, damaged } of readDueBatches(listed, options)) {
@@ -70,7 +73,7 @@ export async function sweep(options: SweepOptions): Promise<SweepReport> {
 
 /** The chunks that a sweep would delete. */
 export async function* dueChunks(options: SweepOptions): AsyncGenerator<ChunkName> {
-  for await (const { deletable } of readDueBatches(await listDue(options), options))
+  for await (const { deletable } of readDueBatches(await listMarkKeys(options), options))
     yield* deletable;
 }
 
@@ -80,7 +83,7 @@ interface MarkKeys {
   readonly notDue: readonly string[];
 }
 
-async function listDue({ objects, clock, delayMs }: SweepOptions): Promise<MarkKeys> {
+async function listMarkKeys({ objects, clock, delayMs }: SweepOptions): Promise<MarkKeys> {
   const dueMs = clock.nowMs() - delayMs;
   const due: string[] = [];
   const notDue: string[] = [];

@@ -35,6 +35,10 @@ async function putMultiTenantFile(
   await store.put(key, await portableCodecs.compress(ENCODINGS.gzip, writer.finish()));
 }
 
+/**
+ * Compacts the store. `files` maps each tenant folder to the `app` and tenant label values in its
+ * index file; "" stands for the multi-tenant file.
+ */
 async function compact(store: MemoryObjectStore) {
   const logs: string[] = [];
   const logger: Logger = {

@@ -30,8 +30,8 @@ export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): P
 }
 
 /**
- * Verifies the tables that are not in the schema. An inferred schema omits a table whose files are
- * all corrupt, so it would be mistaken for another installation's.
+ * Verifies the tables that are not in the schema. They may still be ours: a schema inferred from
+ * the bucket omits a table whose files are all corrupt.
  */
 export async function verifyUnknownTables(
   schemaTables: ReadonlySet<string>,

@@ -15,7 +15,7 @@ import { ActiveDeletes } from "./active-deletes.ts";
 
 const [TENANT, DISABLED_TENANT] = ["a", "off"] as [Tenant, Tenant];
 
-function request(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): DeleteRequest {
+function createRequest(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): DeleteRequest {
   return {
     tenant,
     id: "1",
@@ -29,6 +29,11 @@ function request(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): Delete
   };
 }
 
+/**
+ * Creates the cache over a fake store, which a test controls through `state`: `list` holds the
+ * stored requests, `unread` the corrupt ones, `reads` counts the loads, and `fails` makes them
+ * fail.
+ */
 function setUp() {
   const clock = new SimClock();
   const state = {
@@ -57,7 +62,7 @@ function setUp() {
 
 test("of() is undefined for tenants without requests, and for those that may not delete", async () => {
   const { state, active } = setUp();
-  state.list = [request(TENANT), request(DISABLED_TENANT)];
+  state.list = [createRequest(TENANT), createRequest(DISABLED_TENANT)];
   assert.ok((await active.of(TENANT)) !== undefined);
   assert.equal(await active.of("other" as Tenant), undefined);
   assert.equal(await active.of(DISABLED_TENANT), undefined);
@@ -66,29 +71,29 @@ test("of() is undefined for tenants without requests, and for those that may not
 
 test("problemsOf() reports only the tenant's corrupt and unparsable requests", async () => {
   const { state, active } = setUp();
-  state.list = [{ ...request(TENANT), query: '{app="a"} | later_stage' }];
+  state.list = [{ ...createRequest(TENANT), query: '{app="a"} | later_stage' }];
   state.unread = [TENANT, DISABLED_TENANT].map((tenant) => ({
     tenant,
     id: "x",
     why: `${tenant} is damaged`,
   }));
-  const [damaged, unknown, ...otherProblems] = await active.problemsOf(TENANT);
+  const [damaged, unparsable, ...otherProblems] = await active.problemsOf(TENANT);
   assert.equal(damaged, `${TENANT} is damaged`);
-  assert.match(unknown!, /^delete request .*parse error/);
+  assert.match(unparsable!, /^delete request .*parse error/);
   assert.deepEqual([otherProblems, await active.problemsOf("other" as Tenant)], [[], []]);
   assert.deepEqual(await active.problemsOf(DISABLED_TENANT), []);
 });
 
 test("the list is reloaded periodically, and unchanged requests are not recompiled", async () => {
   const { state, clock, active } = setUp();
-  state.list = [request(TENANT)];
+  state.list = [createRequest(TENANT)];
   const filter = await active.of(TENANT);
   await clock.advance(9_000);
   assert.equal(await active.of(TENANT), filter);
   assert.equal(state.reads, 1);
   await clock.advance(2_000);
   // The reload runs in the background, so this query may still use the previous list.
-  state.list = [request(TENANT), request(TENANT, { id: "2" })];
+  state.list = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
   await active.of(TENANT);
   await settle();
   assert.equal(state.reads, 2);
@@ -107,14 +112,14 @@ test("the list is reloaded periodically, and unchanged requests are not recompil
 test("changed(): the next query waits for a list that was read after the change", async () => {
   const { state, active } = setUp();
   assert.equal(await active.of(TENANT), undefined);
-  const early = active.of(TENANT);
-  state.list = [request(TENANT)];
+  const queryBeforeChanges = active.of(TENANT);
+  state.list = [createRequest(TENANT)];
   active.changed();
-  const late = active.of(TENANT);
-  state.list = [request(TENANT), request(TENANT, { id: "2" })];
+  const queryBetweenChanges = active.of(TENANT);
+  state.list = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
   active.changed();
-  await early;
-  await late;
+  await queryBeforeChanges;
+  await queryBetweenChanges;
   assert.equal((await active.listOf(TENANT)).length, 2);
   state.list = [];
   active.changed();
@@ -130,7 +135,7 @@ test("a processed request keeps filtering for an hour, for readers with a stale 
     chunksRemoved: 1,
     chunksRewritten: 0,
   };
-  state.list = [request(TENANT, { status: "processed", receipt })];
+  state.list = [createRequest(TENANT, { status: "processed", receipt })];
   assert.equal((await active.listOf(TENANT)).length, 1);
   assert.deepEqual(active.pending(), []);
   await clock.advance(3_600_000);
@@ -139,7 +144,7 @@ test("a processed request keeps filtering for an hour, for readers with a stale 
 
 test("pending() returns the cached list and reloads it in the background", async () => {
   const { state, clock, active } = setUp();
-  state.list = [request(TENANT)];
+  state.list = [createRequest(TENANT)];
   assert.deepEqual(active.pending(), []);
   await settle();
   assert.equal(active.pending().length, 1);
@@ -160,7 +165,7 @@ test("queries fail if the list was never loaded, and fall back to a stale one ot
   state.fails = true;
   await assert.rejects(active.of(TENANT), { name: "Unavailable" });
   state.fails = false;
-  state.list = [request(TENANT)];
+  state.list = [createRequest(TENANT)];
   assert.ok((await active.of(TENANT)) !== undefined);
   state.fails = true;
   for (const ms of [11_000, 600_000]) {
@@ -173,7 +178,7 @@ test("queries fail if the list was never loaded, and fall back to a stale one ot
 test("after a local change, queries fail rather than use a list without the new request", async () => {
   const { state, active } = setUp();
   assert.equal(await active.of(TENANT), undefined);
-  state.list = [request(TENANT)];
+  state.list = [createRequest(TENANT)];
   active.changed();
   state.fails = true;
   await assert.rejects(active.of(TENANT), { name: "Unavailable" });

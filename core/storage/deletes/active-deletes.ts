@@ -17,6 +17,7 @@ import { DeleteFilter } from "./filter.ts";
 import type { DeleteFilters } from "./filtered-source.ts";
 
 export interface ActiveDeletesDeps {
+  /** The store of requests. `unread` lists those that could not be decoded. */
   readonly requests: Pick<DeleteRequests, "list" | "unread">;
   readonly limits: LimitsProvider;
   readonly clock: Clock;
@@ -28,9 +29,9 @@ export interface ActiveDeletesDeps {
 }
 
 /** A list older than this is reloaded in the background. */
-const FRESH_MS = 10_000;
+const BACKGROUND_RELOAD_AGE_MS = 10_000;
 /** A list older than this is reloaded before the query proceeds. */
-const STALE_MS = 60_000;
+const BLOCKING_RELOAD_AGE_MS = 60_000;
 /** How long a processed request keeps filtering, because readers may have a stale index. */
 const LINGER_MS = 3_600_000;
 
@@ -122,17 +123,19 @@ export class ActiveDeletes implements DeleteFilters {
 
   async #reloadIfStale(): Promise<void> {
     const loadedAt = this.#loadedAt;
-    const age = loadedAt === undefined ? STALE_MS : this.#deps.clock.ticksMs() - loadedAt;
-    if (age < FRESH_MS) return;
-    if (age < STALE_MS) {
+    const age =
+      loadedAt === undefined ? BLOCKING_RELOAD_AGE_MS : this.#deps.clock.ticksMs() - loadedAt;
+    if (age < BACKGROUND_RELOAD_AGE_MS) return;
+    if (age < BLOCKING_RELOAD_AGE_MS) {
       this.#load().catch((error) => this.#logLoadFailure(error));
       return;
     }
     try {
       await this.#load();
     } catch (error) {
-      // A stale list misses only the newest requests, but having no list would expose all deleted
-      // lines. After a local change the cached list is known to be wrong, so it counts as none.
+      // Prefer a stale list to failing the query: it lacks only the newest requests. Fail if no
+      // list was ever loaded, or if a local change has made it wrong, since the query would then
+      // return deleted lines.
       if (loadedAt === undefined) throw error;
       this.#logLoadFailure(error);
     }

@@ -30,8 +30,11 @@ function createStore(
   return new BucketDeleteRequests({ objects, clock: new SimClock(), logger });
 }
 
-function createRequest(id: string, parts = 2): DeleteRequest[] {
-  return Array.from({ length: parts }, (_, part) => ({
+/**
+ * Returns one delete request as its parts: consecutive time slices that are processed separately.
+ */
+function createRequest(id: string, partCount = 2): DeleteRequest[] {
+  return Array.from({ length: partCount }, (_, part) => ({
     tenant: TENANT,
     id,
     part,
@@ -55,8 +58,8 @@ test("two stores on one bucket see each other's changes, and only one concurrent
   await one.add(createRequest("a"));
   assert.deepEqual(await two.list(), createRequest("a"));
   await two.process(TENANT, "a", 0, RECEIPT);
-  const won = await Promise.all([one.cancel(TENANT, "a"), two.cancel(TENANT, "a")]);
-  assert.deepEqual(won.filter(Boolean), [true]);
+  const cancelResults = await Promise.all([one.cancel(TENANT, "a"), two.cancel(TENANT, "a")]);
+  assert.deepEqual(cancelResults.filter(Boolean), [true]);
   for (const store of [one, two]) {
     assert.deepEqual(
       (await store.list()).map(({ part, status }) => [part, status]),
@@ -67,7 +70,7 @@ test("two stores on one bucket see each other's changes, and only one concurrent
   assert.equal(await one.generation(TENANT), await two.generation(TENANT));
 });
 
-test("a change is atomic whether a failed put stored its object or not", async () => {
+test("a change is atomic, whether its put fails before or after storing the object", async () => {
   const changes: readonly ((store: DeleteRequests) => Promise<unknown>)[] = [
     (store) => store.add(createRequest("b")),
     (store) => store.process(TENANT, "a", 1, RECEIPT),
@@ -122,8 +125,8 @@ test("a corrupt object is logged once and affects only its own request", async (
     "lokits/deletes/t/a/request.json",
     "lokits/deletes/t/b/done-1.json",
   ]);
-  const unread = reopened.unread().map(({ id, why }) => [id, why.slice(0, 31)]);
-  assert.deepEqual(unread, [["a", "lokits/deletes/t/a/request.json"]]);
+  const unreadable = reopened.unread().map(({ id, why }) => [id, why.slice(0, 31)]);
+  assert.deepEqual(unreadable, [["a", "lokits/deletes/t/a/request.json"]]);
   // Cancelling an unreadable request clears the problem.
   await objects.put("lokits/deletes/t/a/cancelled.json", utf8('{"at":"1"}'));
   await reopened.list();

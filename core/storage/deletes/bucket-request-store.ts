@@ -54,6 +54,10 @@ export interface RequestState {
   readonly changedAt: bigint;
 }
 
+/**
+ * The decoded objects of one request. `rewritten` and `done` map part numbers to receipts; an
+ * unreadable receipt is undefined.
+ */
 interface RequestObjects {
   readonly tenant: Tenant;
   readonly id: string;
@@ -64,7 +68,10 @@ interface RequestObjects {
   readonly done: Map<number, StoredReceipt | undefined>;
 }
 
-/** A new process must read every request object before it can serve a query. */
+/**
+ * Reads run concurrently because a new process must load every request object before it can serve a
+ * query.
+ */
 const CONCURRENT_READS = 16;
 
 export class BucketDeleteRequests implements DeleteRequests {
@@ -234,8 +241,8 @@ export class BucketDeleteRequests implements DeleteRequests {
   }
 
   /**
-   * Returns the current time, but later than every previous change, since writers' clocks may
-   * differ.
+   * Returns the timestamp for a new change. It is normally the current time. If another writer's
+   * clock ran ahead, it is 1 ns after the tenant's last change.
    */
   async #nextTimestamp(tenant: Tenant): Promise<bigint> {
     const latest = await this.#changedAt(tenant);

@@ -17,7 +17,7 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 export class CompiledQuery {
   /** True if the query has no pipeline, so the selector alone decides. */
   readonly matchesAllLines: boolean;
-  readonly #readsTextOnly: boolean;
+  readonly #hasOnlyLineFilters: boolean;
   readonly #matchers: readonly CompiledMatcher[];
   readonly #runner: StageRunner | undefined;
 
@@ -27,20 +27,21 @@ export class CompiledQuery {
     const { stages: lineStages, tail } = splitTail(stages);
     if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} looks at more than one line`);
     this.#matchers = matchers.map(compileMatcher);
-    this.#readsTextOnly = lineStages.every(({ kind }) => kind === "line-filter");
+    this.#hasOnlyLineFilters = lineStages.every(({ kind }) => kind === "line-filter");
     this.matchesAllLines = lineStages.length === 0;
     this.#runner = this.matchesAllLines
       ? undefined
       : new StageRunner(new NameTable(), lineStages, logHints(lineStages), { search });
   }
 
+  /** Whether the query's stream selector matches the labels. */
   selects(labels: Labels): boolean {
     return matchesAll(this.#matchers, labels);
   }
 
   /** Returns the row matcher for a stream, or undefined if every row matches. */
   forStream(labels: Labels): RowMatcher | undefined {
-    return this.#runner && new RowMatcher(this.#runner, labels, this.#readsTextOnly);
+    return this.#runner && new RowMatcher(this.#runner, labels, this.#hasOnlyLineFilters);
   }
 }
 
@@ -48,17 +49,17 @@ export class CompiledQuery {
 export class RowMatcher {
   readonly #runner: StageRunner;
   readonly #streamLabels: BaseLabels;
-  readonly #readsTextOnly: boolean;
+  readonly #hasOnlyLineFilters: boolean;
 
-  constructor(runner: StageRunner, labels: Labels, readsTextOnly: boolean) {
-    this.#readsTextOnly = readsTextOnly;
+  constructor(runner: StageRunner, labels: Labels, hasOnlyLineFilters: boolean) {
+    this.#hasOnlyLineFilters = hasOnlyLineFilters;
     this.#runner = runner;
     this.#streamLabels = new BaseLabels(labels, runner.names);
   }
 
   /** Returns false only if no row with this line can match, regardless of its metadata. */
   mayMatch(text: Uint8Array): boolean {
-    if (!this.#readsTextOnly) return true;
+    if (!this.#hasOnlyLineFilters) return true;
     const block = {
       rows: 1,
       times: new BigInt64Array(1),

@@ -8,10 +8,15 @@ import type { DeleteRequest } from "../../model/delete-request.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { type DeleteCounts, DeleteFilter } from "./filter.ts";
 
-const APP = streamOf({ app: "shop", env: "prod" }).labels;
-const MS = 1_000_000n;
+const SHOP_LABELS = streamOf({ app: "shop", env: "prod" }).labels;
+const NS_PER_MS = 1_000_000n;
 
-function request(query: string, startMs: number, endMs: number, id = "00000001"): DeleteRequest {
+function createRequest(
+  query: string,
+  startMs: number,
+  endMs: number,
+  id = "00000001",
+): DeleteRequest {
   return {
     tenant: "fake" as Tenant,
     id,
@@ -26,8 +31,8 @@ function request(query: string, startMs: number, endMs: number, id = "00000001")
 
 /** Returns the lines that survive the requests. Their timestamps are 1000 ms, 1001 ms and so on. */
 function applyRequests(lines: readonly string[], ...requests: DeleteRequest[]): string {
-  const entries = lines.map((line, index) => ({ time: BigInt(1000 + index) * MS, line }));
-  const deletes = new DeleteFilter(requests).of(APP, 0n, 10_000n * MS);
+  const entries = lines.map((line, index) => ({ time: BigInt(1000 + index) * NS_PER_MS, line }));
+  const deletes = new DeleteFilter(requests).of(SHOP_LABELS, 0n, 10_000n * NS_PER_MS);
   const block = blockOf(entries);
   return decodeLines(deletes?.apply(block) ?? block).join(" ");
 }
@@ -42,7 +47,7 @@ function decodeLines({ rows, text, starts, ends }: Block): string[] {
 test("apply() removes matching lines within the request's inclusive time range", () => {
   const lines = ["a=1", "b=2", "a=3", "b=4", "a=5"];
   const check = (query: string, startMs: number, endMs: number, want: string) =>
-    assert.equal(applyRequests(lines, request(query, startMs, endMs)), want, query);
+    assert.equal(applyRequests(lines, createRequest(query, startMs, endMs)), want, query);
   check('{app="shop"}', 0, 9999, "");
   check('{app="shop"}', 1001, 1003, "a=1 a=5");
   check('{app="shop"}', 1004, 1004, "a=1 b=2 a=3 b=4");
@@ -60,18 +65,22 @@ test("apply() covers the whole last millisecond and nothing before the first", (
     time,
     line: String(time),
   }));
-  const deletes = new DeleteFilter([request('{app="shop"}', 1000, 1000)]).of(APP, 0n, 2n ** 62n)!;
+  const deletes = new DeleteFilter([createRequest('{app="shop"}', 1000, 1000)]).of(
+    SHOP_LABELS,
+    0n,
+    2n ** 62n,
+  )!;
   assert.deepEqual(decodeLines(deletes.apply(blockOf(entries))), ["999999999", "1001000000"]);
 });
 
 test("apply() filters by structured metadata and preserves it on the remaining rows", () => {
   const entries = ["x", "y", "z"].map((id, index) => ({
-    time: BigInt(1000 + index) * MS,
+    time: BigInt(1000 + index) * NS_PER_MS,
     line: id,
     metadata: [["id", id]] as const,
   }));
-  const deletes = new DeleteFilter([request('{app="shop"} | id="y"', 0, 9999)]);
-  const remaining = deletes.of(APP, 0n, 2n ** 62n)!.apply(blockOf(entries));
+  const deletes = new DeleteFilter([createRequest('{app="shop"} | id="y"', 0, 9999)]);
+  const remaining = deletes.of(SHOP_LABELS, 0n, 2n ** 62n)!.apply(blockOf(entries));
   assert.deepEqual(decodeLines(remaining), ["x", "z"]);
   const { symbols, firsts, pairs } = remaining.metadata!;
   assert.deepEqual(
@@ -81,12 +90,12 @@ test("apply() filters by structured metadata and preserves it on the remaining r
 });
 
 test("apply() returns an unmatched block as is, and counts a line for the first request only", () => {
-  const block = blockOf(["a", "b", "ab"].map((line) => ({ time: 1000n * MS, line })));
-  const first = request('{app="shop"} |= "a"', 0, 9999, "00000001");
-  const second = request('{app="shop"} |= "b"', 0, 9999, "00000002");
-  const third = request('{app="shop"} |= "c"', 0, 9999, "00000003");
+  const block = blockOf(["a", "b", "ab"].map((line) => ({ time: 1000n * NS_PER_MS, line })));
+  const first = createRequest('{app="shop"} |= "a"', 0, 9999, "00000001");
+  const second = createRequest('{app="shop"} |= "b"', 0, 9999, "00000002");
+  const third = createRequest('{app="shop"} |= "c"', 0, 9999, "00000003");
   const counts: DeleteCounts = new Map();
-  const deletes = new DeleteFilter([first, second, third]).of(APP, 0n, 2n ** 62n)!;
+  const deletes = new DeleteFilter([first, second, third]).of(SHOP_LABELS, 0n, 2n ** 62n)!;
   assert.equal(deletes.apply(block, counts).rows, 0);
   assert.deepEqual(
     [...counts],
@@ -95,38 +104,40 @@ test("apply() returns an unmatched block as is, and counts a line for the first 
       [second, 1],
     ],
   );
-  const none = new DeleteFilter([third]).of(APP, 0n, 2n ** 62n)!;
+  const none = new DeleteFilter([third]).of(SHOP_LABELS, 0n, 2n ** 62n)!;
   assert.equal(none.apply(block), block);
 });
 
 test("of() returns the requests that select the stream and overlap the time range", () => {
   const filter = new DeleteFilter([
-    request('{app="shop"}', 1000, 2000, "00000001"),
-    request('{app="shop"} |= "x"', 3000, 4000, "00000002"),
-    request('{app="other"}', 0, 9999, "00000003"),
+    createRequest('{app="shop"}', 1000, 2000, "00000001"),
+    createRequest('{app="shop"} |= "x"', 3000, 4000, "00000002"),
+    createRequest('{app="other"}', 0, 9999, "00000003"),
   ]);
   const check = (from: bigint, through: bigint) =>
-    filter.of(APP, from * MS, through * MS)?.requests.map(({ id }) => Number(id));
+    filter
+      .of(SHOP_LABELS, from * NS_PER_MS, through * NS_PER_MS)
+      ?.requests.map(({ id }) => Number(id));
   assert.deepEqual(check(0n, 999n), undefined);
   assert.deepEqual(check(0n, 1000n), [1]);
   assert.deepEqual(check(2000n, 3000n), [1, 2]);
   assert.deepEqual(check(4001n, 9000n), undefined);
-  const deletes = filter.of(APP, 0n, 9999n * MS)!;
-  assert.equal(deletes.findCoveringRequest(1000n * MS, 2000n * MS)?.id, "00000001");
-  assert.equal(deletes.findCoveringRequest(1000n * MS, 2001n * MS), undefined);
-  assert.equal(deletes.findCoveringRequest(999n * MS, 1500n * MS), undefined);
+  const deletes = filter.of(SHOP_LABELS, 0n, 9999n * NS_PER_MS)!;
+  assert.equal(deletes.findCoveringRequest(1000n * NS_PER_MS, 2000n * NS_PER_MS)?.id, "00000001");
+  assert.equal(deletes.findCoveringRequest(1000n * NS_PER_MS, 2001n * NS_PER_MS), undefined);
+  assert.equal(deletes.findCoveringRequest(999n * NS_PER_MS, 1500n * NS_PER_MS), undefined);
   // A request with a line filter never deletes a range without reading it.
-  assert.equal(deletes.findCoveringRequest(3000n * MS, 3500n * MS), undefined);
-  assert.equal(deletes.touches(3000n * MS, 3500n * MS), true);
-  assert.equal(deletes.touches(2001n * MS, 2999n * MS), false);
+  assert.equal(deletes.findCoveringRequest(3000n * NS_PER_MS, 3500n * NS_PER_MS), undefined);
+  assert.equal(deletes.touches(3000n * NS_PER_MS, 3500n * NS_PER_MS), true);
+  assert.equal(deletes.touches(2001n * NS_PER_MS, 2999n * NS_PER_MS), false);
 });
 
 test("an invalid request deletes nothing and is reported", () => {
   const filter = new DeleteFilter([
-    request('{app="shop"} | distinct a', 0, 9999),
-    request("{", 0, 9999),
+    createRequest('{app="shop"} | distinct a', 0, 9999),
+    createRequest("{", 0, 9999),
   ]);
-  assert.equal(filter.of(APP, 0n, 9999n * MS), undefined);
+  assert.equal(filter.of(SHOP_LABELS, 0n, 9999n * NS_PER_MS), undefined);
   assert.equal(filter.problems.length, 2);
   assert.match(
     filter.problems[0]!,
@@ -148,12 +159,13 @@ test("apply() agrees with a reference model on random requests and lines", () =>
       fc.array(lineArbitrary, { maxLength: 40 }),
       fc.array(rule, { maxLength: 5 }),
       (lines, rules) => {
-        // Half milliseconds exercise timestamps between the bounds.
+        // Timestamps are multiples of half a millisecond, so that some fall inside a request's last
+        // millisecond.
         const entries: TestEntry[] = lines
-          .map(({ time, line }) => ({ time: (BigInt(time) * MS) / 2n, line }))
+          .map(({ time, line }) => ({ time: (BigInt(time) * NS_PER_MS) / 2n, line }))
           .sort((a, b) => Number(a.time - b.time));
         const requests = rules.map(({ needle, app, start, length }, index) =>
-          request(
+          createRequest(
             `{app="${app}"}${needle === undefined ? "" : ` |= "${needle}"`}`,
             ...([start, start + length] as const),
             String(index),
@@ -173,7 +185,7 @@ test("apply() agrees with a reference model on random requests and lines", () =>
         const counts: DeleteCounts = new Map();
         const block = blockOf(entries);
         const remaining =
-          new DeleteFilter(requests).of(APP, 0n, 2n ** 62n)?.apply(block, counts) ?? block;
+          new DeleteFilter(requests).of(SHOP_LABELS, 0n, 2n ** 62n)?.apply(block, counts) ?? block;
         assert.deepEqual(
           decodeLines(remaining),
           entries.filter((_, at) => first[at] === -1).map(({ line }) => line),

@@ -69,8 +69,8 @@ export class DeleteFilter {
   }
 
   /**
-   * Returns the requests that select the stream in the inclusive range, or undefined if there are
-   * none.
+   * Returns the requests that select the stream and overlap `[from, through]`, in Unix nanoseconds.
+   * Returns undefined if there are none.
    */
   of(labels: Labels, from: bigint, through: bigint): StreamDeletes | undefined {
     const found: StreamRequest[] = [];

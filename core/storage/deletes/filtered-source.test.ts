@@ -28,7 +28,7 @@ import { FilteredSource } from "./filtered-source.ts";
 
 const EPOCH_MS = 1_700_002_800_000;
 const LIMITS = { of: () => ({ ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 }) };
-const NEVER = new AbortController().signal;
+const NEVER_ABORTED = new AbortController().signal;
 
 interface Line {
   readonly stream: string;
@@ -36,6 +36,10 @@ interface Line {
   readonly line: string;
 }
 
+/**
+ * A simplified delete request. `needle` is the value of `word` in the lines to delete. An undefined
+ * `stream` or `needle` matches everything. Times are inclusive offsets from `EPOCH_MS`.
+ */
 interface Rule {
   readonly stream: string | undefined;
   readonly needle: string | undefined;
@@ -130,7 +134,7 @@ async function push(ingester: Ingester, all: readonly Line[]): Promise<void> {
   }
 }
 
-const EVERYTHING = {
+const FULL_RANGE_QUERY = {
   kind: "range",
   start: BigInt(EPOCH_MS) * 1_000_000n,
   end: BigInt(EPOCH_MS + 101) * 1_000_000n,
@@ -145,35 +149,35 @@ async function runQueries(querier: Querier): Promise<string[]> {
   const texts: string[] = [];
   for (const query of ['{app="x"}', '{app="x"} |= "green"']) {
     for (const direction of ["forward", "backward"] as const) {
-      const request = { ...EVERYTHING, query, direction };
-      texts.push(print((await querier.prepare(tenants, request).run(NEVER)).result));
+      const request = { ...FULL_RANGE_QUERY, query, direction };
+      texts.push(serialize((await querier.prepare(tenants, request).run(NEVER_ABORTED)).result));
       const around = { ...request, limit: 7, around: { before: 1, after: 2 } };
-      for await (const batch of querier.lines(tenants, around, NEVER).batches) {
-        texts.push(print(batch.map(({ time, line }) => [time, line])));
+      for await (const batch of querier.lines(tenants, around, NEVER_ABORTED).batches) {
+        texts.push(serialize(batch.map(({ time, line }) => [time, line])));
       }
     }
   }
   const metric = 'sum by (stream) (count_over_time({app="x"}[20ms]))';
-  const request = { ...EVERYTHING, query: metric, direction: "forward" } as const;
-  texts.push(print((await querier.prepare(tenants, request).run(NEVER)).result));
-  const { start: time } = EVERYTHING;
+  const request = { ...FULL_RANGE_QUERY, query: metric, direction: "forward" } as const;
+  texts.push(serialize((await querier.prepare(tenants, request).run(NEVER_ABORTED)).result));
+  const { start: time } = FULL_RANGE_QUERY;
   const matchers = [{ name: "app", op: "=", value: "x" }] as const;
   const context = { matchers, time: time + 50_000_000n, before: 5, after: 5 };
-  const near = querier.context(tenants, context, NEVER);
-  texts.push(await near.then(({ result }) => print(result), String));
+  const contextQuery = querier.context(tenants, context, NEVER_ABORTED);
+  texts.push(await contextQuery.then(({ result }) => serialize(result), String));
   return texts;
 }
 
-function print(value: unknown): string {
+function serialize(value: unknown): string {
   return JSON.stringify(value, (_, item) => (typeof item === "bigint" ? `${item}` : item));
 }
 
 test("every kind of query behaves as if the deleted lines had never been pushed", () =>
   fc.assert(
     fc.asyncProperty(lines, rules, async (all, deleteRules) => {
-      const left = all.filter((line) => !deleteRules.some((rule) => matches(rule, line)));
+      const survivors = all.filter((line) => !deleteRules.some((rule) => matches(rule, line)));
       const got = await createQuerier(all, deleteRules);
-      const want = await createQuerier(left, []);
+      const want = await createQuerier(survivors, []);
       assert.deepEqual(await runQueries(got), await runQueries(want));
     }),
     { seed: 5, numRuns: 30 },

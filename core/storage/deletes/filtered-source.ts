@@ -88,8 +88,9 @@ export class StreamView {
   readonly #last: bigint;
 
   /**
-   * `requests` are attached to span data that is decoded and filtered elsewhere. The list has all
-   * of the tenant's requests, so that streams can share it.
+   * `deletes` filters the blocks that are read here. A span's raw `data` is decoded elsewhere, so
+   * `requests` is attached to it for that reader to apply. It lists all of the tenant's requests,
+   * which lets streams share one list. `through` is exclusive.
    */
   constructor(
     deletes: StreamDeletes,
@@ -104,9 +105,9 @@ export class StreamView {
 
   /** Returns the span without its deleted lines, or undefined if all of it is deleted. */
   filterSpan(span: Span): Span | undefined {
-    const effect = this.#deletedPortion(span);
-    if (effect === "all") return undefined;
-    if (effect === "none") return span;
+    const portion = this.#deletedPortion(span);
+    if (portion === "all") return undefined;
+    if (portion === "none") return span;
     const open = async (selection?: RowSelection) =>
       (await span.open(selection)).flatMap((handle) => this.#filterBlock(handle) ?? []);
     // Filtering needs the lines, so an ingester must not aggregate this span remotely.
@@ -120,9 +121,9 @@ export class StreamView {
   }
 
   #filterBlock(handle: BlockHandle): BlockHandle | undefined {
-    const effect = this.#deletedPortion(handle);
-    if (effect === "all") return undefined;
-    if (effect === "none") return handle;
+    const portion = this.#deletedPortion(handle);
+    if (portion === "all") return undefined;
+    if (portion === "none") return handle;
     const { minTime, maxTime, rows, bytes } = handle;
     const read = () => {
       const block = handle.read();

@@ -22,6 +22,7 @@ const RECEIPT: DeleteReceipt = {
   chunksRewritten: 1,
 };
 
+/** Returns one delete request as two parts (time slices), so `list()` shows its ID twice. */
 function createRequest(id: string): DeleteRequest[] {
   return [0, 1].map((part) => ({
     tenant: TENANT,
@@ -94,13 +95,13 @@ test("during a bucket outage reads succeed, but writes and the first sync fail",
 });
 
 test("a change is atomic across a restart when its bucket or disk write fails", async () => {
-  for (const where of ["bucket", "disk"]) {
+  for (const failingStore of ["bucket", "disk"]) {
     const objects = new MemoryObjectStore();
     const disk = new MemoryObjectStore();
     const { mirrored } = createNode(objects, disk);
     await mirrored.add(createRequest("1"));
     await mirrored.add(createRequest("2"));
-    (where === "bucket" ? objects : disk).faults.add({ op: "put" });
+    (failingStore === "bucket" ? objects : disk).faults.add({ op: "put" });
     const changes = [
       mirrored.add(createRequest("3")),
       mirrored.process(TENANT, "1", 0, RECEIPT),
@@ -112,13 +113,16 @@ test("a change is atomic across a restart when its bucket or disk write fails", 
       ),
     );
     const acknowledged = await Promise.all(changes);
-    assert.deepEqual(acknowledged, where === "bucket" ? [false, false, false] : [true, true, true]);
+    assert.deepEqual(
+      acknowledged,
+      failingStore === "bucket" ? [false, false, false] : [true, true, true],
+    );
     for (const store of [objects, disk]) store.faults.clear();
-    const want = where === "bucket" ? "1 1 2 2" : "1 1 3 3";
+    const want = failingStore === "bucket" ? "1 1 2 2" : "1 1 3 3";
     for (const node of [createNode(objects, disk), createNode(objects)]) {
       const list = await node.mirrored.list();
       assert.equal(list.map(({ id }) => id).join(" "), want);
-      assert.equal(list[0]!.status, where === "bucket" ? "received" : "processed");
+      assert.equal(list[0]!.status, failingStore === "bucket" ? "received" : "processed");
     }
   }
 });

@@ -115,7 +115,10 @@ export class MirroredDeleteRequests implements DeleteRequests {
     });
   }
 
-  /** Serializes operations, so that no change falls between the two reads of a sync. */
+  /**
+   * Runs operations one at a time. A sync reads the local copy and then the bucket, and no write of
+   * this node may come in between.
+   */
   async #serialize<T>(work: () => Promise<T>): Promise<T> {
     const result = this.#queue.then(work);
     this.#queue = result.catch(() => undefined);
@@ -193,6 +196,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 }
 
+/** A placeholder for the first element of an empty list of parts. */
 const NO_REQUEST: { readonly tenant?: Tenant; readonly id: string } = { id: "" };
 
 /** The counts used for a processed part whose receipt is corrupt. */

@@ -1,9 +1,10 @@
 /**
- * The keys and encoding of delete requests in a bucket. Objects are immutable, so concurrent
+ * The keys and encoding of delete requests in a bucket. A request is split by time into parts, and
+ * each part gets a receipt that counts what it removed. Objects are immutable, so concurrent
  * writers and crashes leave no partial state. Under `<prefix><tenant>/<id>/`:
  *
  * - `request.json`: the query and the time range of each part.
- * - `rewritten-<part>.json`: a part's receipt while its replaced chunks await the sweep.
+ * - `rewritten-<part>.json`: the receipt of a part whose old chunks still await deletion.
  * - `done-<part>.json`: the receipt of a processed part.
  * - `cancelled.json`: cancels all unprocessed parts.
  *
@@ -39,15 +40,15 @@ export function formatRequestKey({ tenant, id, name }: RequestKey): string {
 
 /** Returns undefined if the key is not that of a request object. */
 export function parseRequestKey(key: string): RequestKey | undefined {
-  const parts = key.slice(DELETES_PREFIX.length).split("/");
-  const file = /^(request|cancelled|(rewritten|done)-(\d{1,9}))\.json$/.exec(parts[2] ?? "");
-  if (parts.length !== 3 || file === null) return undefined;
+  const pathSegments = key.slice(DELETES_PREFIX.length).split("/");
+  const file = /^(request|cancelled|(rewritten|done)-(\d{1,9}))\.json$/.exec(pathSegments[2] ?? "");
+  if (pathSegments.length !== 3 || file === null) return undefined;
   const name: ObjectName =
     file[2] === undefined
       ? { kind: file[1] as "request" | "cancelled" }
       : { kind: file[2] as "rewritten" | "done", part: Number(file[3]) };
-  const tenant = storedTenant(parts[0]!);
-  return tenant && { tenant, id: parts[1]!, name };
+  const tenant = storedTenant(pathSegments[0]!);
+  return tenant && { tenant, id: pathSegments[1]!, name };
 }
 
 export interface StoredRequest {

@@ -7,7 +7,7 @@ import { type DeleteParams, newRequest, requestId } from "./request.ts";
 const NOW_SECONDS = 1_700_000_000;
 const DAY_MS = 86_400_000;
 
-function create(params: Partial<DeleteParams>, intervalMaxMs = 0) {
+function createRequest(params: Partial<DeleteParams>, intervalMaxMs = 0) {
   const all = { query: '{app="x"}', start: "1699990000", end: "", maxInterval: "", ...params };
   const now = BigInt(NOW_SECONDS) * 1_000_000_000n + 815_000_001n;
   return newRequest(all, { tenant: "fake" as Tenant, now, intervalMaxMs });
@@ -15,7 +15,7 @@ function create(params: Partial<DeleteParams>, intervalMaxMs = 0) {
 
 test("newRequest() accepts ten-digit seconds and RFC 3339, and the end defaults to now", () => {
   const check = (params: Partial<DeleteParams>, startMs: number, endMs: number) => {
-    const [part, ...others] = create(params);
+    const [part, ...others] = createRequest(params);
     assert.deepEqual([part?.startMs, part?.endMs, others], [startMs, endMs, []]);
   };
   check({}, 1_699_990_000_000, 1_700_000_000_815);
@@ -29,7 +29,7 @@ test("newRequest() accepts ten-digit seconds and RFC 3339, and the end defaults 
 });
 
 test("newRequest() records the query and the creation time", () => {
-  const [part] = create({ query: '{app="x"} |= "secret"' });
+  const [part] = createRequest({ query: '{app="x"} |= "secret"' });
   assert.equal(part?.query, '{app="x"} |= "secret"');
   assert.equal(part?.createdMs, 1_700_000_000_815);
   assert.equal(part?.status, "received");
@@ -39,7 +39,7 @@ test("newRequest() records the query and the creation time", () => {
 
 test("newRequest() rejects invalid parameters with Loki's messages", () => {
   const check = (params: Partial<DeleteParams>, message: string, intervalMaxMs = 0) =>
-    assert.throws(() => create(params, intervalMaxMs), {
+    assert.throws(() => createRequest(params, intervalMaxMs), {
       name: "BadRequest",
       status: 400,
       message,
@@ -57,8 +57,8 @@ test("newRequest() rejects invalid parameters with Loki's messages", () => {
   check({ end: "later" }, "invalid end time: require unix seconds or RFC3339 format");
   check({ end: "1700000001" }, "deletes in the future are not allowed");
   check({ end: "1699980000" }, "start time can't be greater than end time");
-  const units = "invalid max_interval: valid time units are 's', 'm', 'h'";
-  for (const bad of ["1d", "x", "500ms", "0s", "-1h"]) check({ maxInterval: bad }, units);
+  const unitsMessage = "invalid max_interval: valid time units are 's', 'm', 'h'";
+  for (const bad of ["1d", "x", "500ms", "0s", "-1h"]) check({ maxInterval: bad }, unitsMessage);
   check({ maxInterval: "2h" }, "max_interval can't be greater than 1h0m0s", 3_600_000);
   check(
     { maxInterval: "3h", end: "1700000000" },
@@ -74,9 +74,9 @@ test("newRequest() rejects invalid parameters with Loki's messages", () => {
   );
 });
 
-test("newRequest() splits by max_interval, else by the setting, without a gap or an overlap", () => {
+test("newRequest() splits a request into adjacent parts of max_interval, which defaults to the configured maximum", () => {
   const check = (params: Partial<DeleteParams>, intervalMaxMs: number, count: number) => {
-    const parts = create(params, intervalMaxMs);
+    const parts = createRequest(params, intervalMaxMs);
     assert.equal(parts.length, count);
     assert.equal(new Set(parts.map(({ id }) => id)).size, 1);
     assert.deepEqual(

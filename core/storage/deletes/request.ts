@@ -29,7 +29,9 @@ export interface NewRequestContext {
   readonly intervalMaxMs: number;
 }
 
-/** The limit per request, because each part adds work to every query and compactor run. */
+/**
+ * The maximum number of parts per request. Each part adds work to every query and compactor run.
+ */
 const MAX_PARTS = 1000;
 
 const SECOND_MS = 1000;
@@ -92,7 +94,8 @@ function parseTime(text: string, which: "start" | "end"): number {
 
 /** Returns the length of a part in milliseconds, or 0 for no splitting. */
 function resolveInterval(text: string, spanMs: number, maxMs: number): number {
-  // The default interval must not cause a rejection, so it grows to stay within the limit on parts.
+  // Without `max_interval`, use the configured interval. If that would make more than MAX_PARTS
+  // parts, lengthen them instead of rejecting the request.
   if (text === "") return maxMs === 0 ? 0 : Math.max(maxMs, Math.ceil((spanMs + 1) / MAX_PARTS));
   const ns = tryParseDuration(text);
   if (ns === undefined || ns < msToNs(SECOND_MS)) {

@@ -7,7 +7,10 @@ import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labe
 import type { Labels } from "../../model/labels.ts";
 import type { Limits, RetentionRule } from "../../model/limits.ts";
 
-/** A tenant's retention limits. The applied policy is also stored in this form. */
+/**
+ * A tenant's retention settings: the default period, and rules that override it for matching
+ * streams.
+ */
 export interface RetentionRules {
   readonly periodMs: number;
   readonly streams: readonly RetentionRule[];
@@ -15,7 +18,9 @@ export interface RetentionRules {
 
 /** A chunk expires when its end time is before its stream's cutoff. */
 export interface Cutoffs {
-  /** Unix milliseconds; -Infinity for a stream that is kept for ever. */
+  /**
+   * Returns the stream's cutoff in Unix milliseconds, or -Infinity if the stream is kept forever.
+   */
   of(labels: Labels): number;
   /** The latest cutoff of any stream. Newer data need not be examined. */
   readonly latestMs: number;
@@ -31,7 +36,7 @@ export function computeCutoffs(rules: RetentionRules, nowMs: number): Cutoffs {
   const cutoff = (periodMs: number) => (periodMs > 0 ? nowMs - periodMs : -Infinity);
   const compiled = rules.streams
     .toSorted((a, b) => b.priority - a.priority || a.periodMs - b.periodMs)
-    .map(({ selector, periodMs }): Rule => {
+    .map(({ selector, periodMs }): CompiledRule => {
       return { matchers: selector.map(compileMatcher), cutoffMs: cutoff(periodMs) };
     });
   const defaultCutoffMs = cutoff(rules.periodMs);
@@ -45,7 +50,7 @@ export function computeCutoffs(rules: RetentionRules, nowMs: number): Cutoffs {
   };
 }
 
-interface Rule {
+interface CompiledRule {
   readonly matchers: readonly CompiledMatcher[];
   readonly cutoffMs: number;
 }
@@ -68,19 +73,19 @@ export function withMinimumCutoff(cutoffs: Cutoffs, minCutoffMs: number): Cutoff
 }
 
 /**
- * Whether the new rules may expire lines that the old ones retain. The check is conservative: it
- * does not analyse overlapping selectors. The compactor counts the affected lines.
+ * Whether the `current` rules may expire lines that the `old` rules retain. It can return true
+ * needlessly, because it does not analyse how selectors overlap.
  */
 export function reducesRetention(old: RetentionRules, current: RetentionRules): boolean {
   const effectivePeriod = (periodMs: number) => (periodMs > 0 ? periodMs : Infinity);
-  const longest = [old.periodMs, ...old.streams.map(({ periodMs }) => periodMs)]
+  const longestOldMs = [old.periodMs, ...old.streams.map(({ periodMs }) => periodMs)]
     .map(effectivePeriod)
     .reduce((a, b) => Math.max(a, b));
-  const shortest = [current.periodMs, ...current.streams.map(({ periodMs }) => periodMs)]
+  const shortestNewMs = [current.periodMs, ...current.streams.map(({ periodMs }) => periodMs)]
     .map(effectivePeriod)
     .reduce((a, b) => Math.min(a, b));
   // Fast path: even the shortest new period is at least as long as the longest old one.
-  if (shortest >= longest) return false;
+  if (shortestNewMs >= longestOldMs) return false;
   if (effectivePeriod(current.periodMs) < effectivePeriod(old.periodMs)) return true;
   const oldRules = new Map(old.streams.map((rule) => [ruleKey(rule), rule]));
   const removed = new Set(oldRules.keys());
@@ -90,12 +95,12 @@ export function reducesRetention(old: RetentionRules, current: RetentionRules): 
     // A new rule may capture streams that had the longest period.
     if (
       effectivePeriod(rule.periodMs) <
-      (before === undefined ? longest : effectivePeriod(before.periodMs))
+      (before === undefined ? longestOldMs : effectivePeriod(before.periodMs))
     )
       return true;
   }
   // The streams of a removed rule may fall to the shortest period.
-  return [...removed].some((text) => effectivePeriod(oldRules.get(text)!.periodMs) > shortest);
+  return [...removed].some((text) => effectivePeriod(oldRules.get(text)!.periodMs) > shortestNewMs);
 }
 
 function ruleKey({ selector, priority }: RetentionRule): string {

@@ -38,6 +38,9 @@ export interface AzureSettings extends RemoteSettings {
   readonly chunkDelimiter: string;
 }
 
+/**
+ * How requests are authenticated. `authority` is the URL of the login service that issues tokens.
+ */
 export type AzureIdentity =
   | { readonly kind: "key"; readonly key: string }
   /** A shared access signature, as a query string without the leading "?". */
@@ -122,9 +125,9 @@ function parseEndpointSuffix(connection: ReadonlyMap<string, string>): string | 
 function selectIdentity(
   options: AzureOptions,
   connection: ReadonlyMap<string, string>,
-  directory: string,
+  authorityUrl: string,
 ): AzureIdentity {
-  const authority = directory.replace(/\/$/, "");
+  const authority = authorityUrl.replace(/\/$/, "");
   const key = options.account_key || connection.get("AccountKey");
   const sas = connection.get("SharedAccessSignature");
   if (key) return { kind: "key", key };

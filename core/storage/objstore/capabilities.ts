@@ -10,8 +10,8 @@ import type { Logger } from "../../ports/logger.ts";
 import { RemoteFailure } from "./failure.ts";
 
 /**
- * Codes of a 400 response that may mean an unsupported header. HTTP400 stands for one without a
- * body.
+ * Error codes of a 400 response that may mean an unsupported header. "HTTP400" is our code for a
+ * response without a body.
  */
 const UNSUPPORTED_CODES = new Set([
   "BadRequest",

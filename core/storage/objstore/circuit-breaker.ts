@@ -11,9 +11,12 @@ import { setDeadline } from "./stall-timeout.ts";
 
 /** The breaker opens after this long without a response. S3 normally responds within 100 ms. */
 const OPEN_AFTER_MS = 5000;
-/** The breaker opens sooner after this many consecutive failures over at least FAILING_MS. */
+/**
+ * The breaker opens sooner after this many consecutive failures, if they span at least the time
+ * below.
+ */
 const MAX_FAILURES = 5;
-const FAILING_MS = 1000;
+const MIN_FAILURE_SPAN_MS = 1000;
 const PROBE_EVERY_MS = 1000;
 /** How long a call waits while the breaker is open. */
 const PROBE_WAIT_MS = 500;
@@ -49,7 +52,7 @@ export class CircuitBreaker {
     const nowMs = this.#clock.ticksMs();
     if (this.#failures++ === 0) this.#firstFailureMs = nowMs;
     const isSustained =
-      this.#failures >= MAX_FAILURES && nowMs - this.#firstFailureMs >= FAILING_MS;
+      this.#failures >= MAX_FAILURES && nowMs - this.#firstFailureMs >= MIN_FAILURE_SPAN_MS;
     if (this.#openError !== undefined || isSustained) throw this.#open(reason);
   }
 

@@ -4,7 +4,7 @@
  */
 
 export interface StoreDriver {
-  /** The maximum number of parts per object; defaults to S3's. */
+  /** The maximum number of parts per multipart upload; 10,000 by default, as on S3. */
   readonly partsMax?: number;
   /** The whole body is read before this resolves. */
   get(location: ObjectLocation, options: DriverReadOptions, attempt: Attempt): Promise<ReadObject>;
@@ -80,7 +80,7 @@ export interface DriverPutOptions extends DriverWriteOptions {
 export interface DriverWriteOptions {
   /** Fail with status 412 if the object exists. */
   readonly ifAbsent: boolean;
-  /** Kept as the object's metadata, all lower case. */
+  /** User metadata to store with the object. The keys are lower case. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
@@ -122,6 +122,9 @@ export interface ListPage {
   readonly prefixes: readonly string[];
   /** More pages follow, even if there is no token. */
   readonly truncated?: boolean;
-  /** Undefined on the last page. */
+  /**
+   * The continuation token for the next page. It is absent on the last page, and with ListObjects
+   * v1.
+   */
   readonly token?: string;
 }

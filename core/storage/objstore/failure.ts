@@ -16,6 +16,7 @@ export const ABSENT = "NoSuchKey";
 /** The code for a request that was not sent because no credentials were available. */
 export const NO_CREDENTIALS = "NoCredentials";
 
+/** One failed request to an object store, in a form common to all providers. */
 export class RemoteFailure extends Error {
   override readonly name = "RemoteFailure";
   /** The service's error code, such as `SlowDown`, or the system's, such as `ECONNRESET`. */
@@ -112,6 +113,7 @@ export function isPastEnd(error: unknown): boolean {
   return error instanceof RemoteFailure && error.status === 416;
 }
 
+/** Whether the service rejected the request's temporary credentials as expired. */
 export function hasExpiredKeys({ code }: RemoteFailure): boolean {
   return ["ExpiredToken", "ExpiredTokenException", "TokenRefreshRequired"].includes(code);
 }

@@ -13,21 +13,21 @@ import { CRC_METADATA_KEY, crcBase64, createPayload, IntegrityChecker } from "./
 const BYTES = new Random(1).bytes(100);
 const ETAG = toHex(md5(BYTES));
 
-function response(rest: Partial<ReadObject> = {}): ReadObject {
-  return { bytes: BYTES.slice(), size: 100, opaqueEtag: false, metadata: {}, ...rest };
+function response(overrides: Partial<ReadObject> = {}): ReadObject {
+  return { bytes: BYTES.slice(), size: 100, opaqueEtag: false, metadata: {}, ...overrides };
 }
 
-const fails = (code: string) => (error: unknown) =>
+const hasCode = (code: string) => (error: unknown) =>
   error instanceof RemoteFailure && error.code === code;
 
 /** Asserts that every single-bit flip is detected in a response with these headers. */
-function assertFlipsFound(integrity: IntegrityChecker, rest: Partial<ReadObject>): void {
+function assertFlipsFound(integrity: IntegrityChecker, overrides: Partial<ReadObject>): void {
   for (let bit = 0; bit < 8 * BYTES.length; bit++) {
     const bytes = BYTES.slice();
     bytes[bit >> 3]! ^= 1 << (bit & 7);
     assert.throws(
-      () => integrity.verifyRead(response({ bytes, ...rest })),
-      fails(CHECKSUM_MISMATCH),
+      () => integrity.verifyRead(response({ bytes, ...overrides })),
+      hasCode(CHECKSUM_MISMATCH),
       `bit ${bit}`,
     );
   }
@@ -47,22 +47,22 @@ test("verifyRead() detects bit flips by the ETag, once ETags are known to be MD5
   assert.deepEqual(integrity.verifyRead(response({ etag: other })), BYTES);
   assert.deepEqual(integrity.verifyRead(response({ etag: ETAG })), BYTES);
   assertFlipsFound(integrity, { etag: ETAG });
-  assert.throws(() => integrity.verifyRead(response({ etag: other })), fails(CHECKSUM_MISMATCH));
+  assert.throws(() => integrity.verifyRead(response({ etag: other })), hasCode(CHECKSUM_MISMATCH));
   assert.deepEqual(integrity.verifyRead(response({ etag: other, opaqueEtag: true })), BYTES);
   assert.deepEqual(integrity.verifyRead(response({ etag: `${other}-2` })), BYTES);
 });
 
 test("verifyRead() detects a truncated body", () => {
   const short = response({ bytes: BYTES.subarray(0, 99) });
-  assert.throws(() => new IntegrityChecker().verifyRead(short), fails("IncompleteBody"));
+  assert.throws(() => new IntegrityChecker().verifyRead(short), hasCode("IncompleteBody"));
 });
 
 test("verifyRead() accepts only the requested range or the whole object", () => {
   const integrity = new IntegrityChecker();
   const wanted = { offset: 90, size: 20 };
   const bytes = BYTES.subarray(90);
-  const part = (range: string, rest = {}) =>
-    integrity.verifyRead(response({ bytes, size: 10, range, ...rest }), wanted);
+  const part = (range: string, overrides = {}) =>
+    integrity.verifyRead(response({ bytes, size: 10, range, ...overrides }), wanted);
   assert.deepEqual(part("bytes 90-99/100"), bytes);
   assert.deepEqual(integrity.verifyRead(response(), wanted), bytes);
   for (const range of [
@@ -72,7 +72,7 @@ test("verifyRead() accepts only the requested range or the whole object", () => 
     "bytes 90-99/*",
     "x",
   ]) {
-    assert.throws(() => part(range), fails("IncompleteBody"), range);
+    assert.throws(() => part(range), hasCode("IncompleteBody"), range);
   }
 });
 
@@ -82,7 +82,7 @@ test("verifyWrite() checks the MD5 if ETags are MD5s", () => {
   const other = { etag: "0".repeat(32), opaqueEtag: false };
   integrity.verifyWrite(part, other);
   integrity.verifyWrite(part, { etag: ETAG, opaqueEtag: false });
-  assert.throws(() => integrity.verifyWrite(part, other), fails(CHECKSUM_MISMATCH));
+  assert.throws(() => integrity.verifyWrite(part, other), hasCode(CHECKSUM_MISMATCH));
   integrity.verifyWrite(part, { ...other, opaqueEtag: true });
   integrity.verifyWrite(part, { opaqueEtag: false });
 });
@@ -93,16 +93,16 @@ test("verifyWrite() checks the CRC regardless of the ETag", () => {
   const written = { etag: "0".repeat(32), opaqueEtag: true };
   integrity.verifyWrite(part, { ...written, crc32c: part.crc32c });
   const wrong = { ...written, crc32c: crcBase64(BYTES.subarray(1)) };
-  assert.throws(() => integrity.verifyWrite(part, wrong), fails(CHECKSUM_MISMATCH));
+  assert.throws(() => integrity.verifyWrite(part, wrong), hasCode(CHECKSUM_MISMATCH));
 });
 
 test("ETags are ignored after two mismatches on the same bytes, until one matches again", () => {
   const integrity = new IntegrityChecker();
   const wrong = response({ etag: "0".repeat(32) });
   integrity.verifyRead(response({ etag: ETAG }));
-  assert.throws(() => integrity.verifyRead(wrong), fails(CHECKSUM_MISMATCH));
+  assert.throws(() => integrity.verifyRead(wrong), hasCode(CHECKSUM_MISMATCH));
   assert.deepEqual(integrity.verifyRead(wrong), BYTES);
   assert.deepEqual(integrity.verifyRead(wrong), BYTES);
   integrity.verifyRead(response({ etag: ETAG }));
-  assert.throws(() => integrity.verifyRead(wrong), fails(CHECKSUM_MISMATCH));
+  assert.throws(() => integrity.verifyRead(wrong), hasCode(CHECKSUM_MISMATCH));
 });

@@ -34,10 +34,10 @@ export interface RequestedRange {
 const MAX_MISMATCHES = 100;
 
 /**
- * Verifies one service's responses. The ETag is usually the object's MD5, but that is not
- * guaranteed, and never true with a customer key or a multipart upload. ETags are trusted after the
- * first match. A mismatch causes a retry; if the same bytes mismatch again, the ETags are not MD5s,
- * since corruption does not repeat exactly.
+ * Verifies one service's responses. An ETag is usually the object's MD5, but not always, so ETags
+ * are trusted only after one has matched. From then on a mismatch causes a retry. Corruption does
+ * not repeat exactly, so a second mismatch on the same bytes means that the ETags are not MD5s
+ * after all.
  */
 export class IntegrityChecker {
   #etagsAreMd5 = false;

@@ -13,7 +13,7 @@ const MIN_RATE = 50;
 /** Each second without SlowDown adds 5 %, and at least two requests per second. */
 const INCREASE_FACTOR = 0.05;
 const MIN_INCREASE = 2;
-/** The limit is lifted at this multiple of the rate of the last cut. */
+/** The limit is lifted once the rate has grown to this multiple of `cutRate`. */
 const UNLIMITED_FACTOR = 4;
 /** Beyond this many prefixes, the least recently used one is evicted. */
 const MAX_PREFIXES = 1000;
@@ -21,7 +21,7 @@ const MAX_PREFIXES = 1000;
 interface PrefixState {
   /** Requests per second; infinite if unlimited. */
   rate: number;
-  /** The rate at the last cut. */
+  /** The rate just after the last cut. */
   cutRate: number;
   lastCutMs: number;
   lastIncreaseMs: number;

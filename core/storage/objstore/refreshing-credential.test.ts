@@ -47,7 +47,7 @@ test("the cached credential is used until expiry while refreshes fail", async ()
   await assert.rejects(credential.get(), /down/);
 });
 
-test("a renewal that hangs delays one caller by a second, and is given up", async () => {
+test("a hanging renewal delays one caller by a second, and is eventually abandoned for a new one", async () => {
   const { clock, service, credential } = setup();
   await credential.get();
   service.fault = () => new Promise(() => {});

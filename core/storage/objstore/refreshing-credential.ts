@@ -6,6 +6,7 @@
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 
+/** A newly issued credential, which is valid for `lifeMs`. */
 export interface Issued<T> {
   readonly value: T;
   readonly lifeMs: number;
@@ -29,7 +30,7 @@ export class RefreshingCredential<T> {
   readonly #issue: () => Promise<Issued<T>>;
   #cached: { readonly value: T; readonly endMs: number; renewMs: number } | undefined;
   #renewal: Promise<T> | undefined;
-  #renewalMs = 0;
+  #renewalStartMs = 0;
 
   constructor(clock: Clock, issue: () => Promise<Issued<T>>) {
     this.#clock = clock;
@@ -57,8 +58,9 @@ export class RefreshingCredential<T> {
 
   #renew(): Promise<T> {
     const nowMs = this.#clock.nowMs();
-    if (this.#renewal !== undefined && nowMs - this.#renewalMs < ABANDON_MS) return this.#renewal;
-    this.#renewalMs = nowMs;
+    if (this.#renewal !== undefined && nowMs - this.#renewalStartMs < ABANDON_MS)
+      return this.#renewal;
+    this.#renewalStartMs = nowMs;
     this.#renewal = this.#fetch().finally(() => {
       this.#renewal = undefined;
     });

@@ -29,7 +29,10 @@ import { IntegrityChecker } from "./integrity.ts";
 import { type Retrier, toStoreError } from "./retry.ts";
 import { Writer } from "./writer.ts";
 
-/** How many times to read an object that is referenced but not found. */
+/**
+ * How many times to try reading a missing object when the caller says that it must exist (the
+ * `named` option).
+ */
 const MAX_NOT_FOUND_TRIES = 4;
 
 export interface RemoteStoreOptions {

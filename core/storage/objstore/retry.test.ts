@@ -20,6 +20,10 @@ const POLICY = {
   timeouts: { stallTimeoutMs: 10_000, totalMs: 60_000 },
 };
 
+/**
+ * Creates a Retrier on a simulated clock. `seen` collects `[time in ms, HTTP status]` for every
+ * attempt.
+ */
 function setup(policy: Partial<typeof POLICY> = {}) {
   const clock = new SimClock();
   const seen: [number, number][] = [];

@@ -32,7 +32,10 @@ export interface RetryPolicy {
 /** A request fails after being throttled this many times. */
 const MAX_THROTTLED_TRIES = 40;
 
-/** The slowest tolerated upload rate, which extends the stall timeout by the body size. */
+/**
+ * The slowest tolerated upload rate. The stall timeout is extended by the time that sending the
+ * body takes at this rate.
+ */
 const UPLOAD_BYTES_PER_MS = 256;
 
 export type Operation = "get" | "put" | "delete" | "list";

@@ -235,8 +235,8 @@ function withScheme(endpoint: string, insecure: boolean): string {
 }
 
 /**
- * Virtual-hosted style does not work with an IP address, a single-label host, or a dotted bucket
- * name over TLS.
+ * Whether the bucket must go in the URL's path. It cannot be prepended to an IP address or a
+ * dotless host such as `minio`, and a bucket name with dots would not match the TLS certificate.
  */
 function needsPathStyle(
   endpoint: string | undefined,

@@ -34,7 +34,7 @@ const URL_PATTERN = /^([a-z][a-z0-9+.-]*):\/\/(?:(.*)@)?([^@/?#]*)(?:\/([^?#]*))
  * secret.
  */
 export function readS3Url(text: string, defaultRegion?: string): S3Url {
-  const [, scheme = "", user, host = "", path = ""] = text.match(URL_PATTERN) ?? [];
+  const [, scheme = "", userInfo, host = "", path = ""] = text.match(URL_PATTERN) ?? [];
   const lowerScheme = scheme.toLowerCase();
   if (lowerScheme !== "s3" && lowerScheme !== "http" && lowerScheme !== "https") {
     throw new BadRequest(
@@ -47,13 +47,14 @@ export function readS3Url(text: string, defaultRegion?: string): S3Url {
     endpoint: isEndpoint ? `${protocol}://${host}` : undefined,
     region: isEndpoint ? (defaultRegion ?? DUMMY_REGION) : host || undefined,
     bucket: decodeComponent(path.replace(/^\/+|\/+$/g, "")),
-    keys: user === undefined ? undefined : parseKeys(user),
+    keys: userInfo === undefined ? undefined : parseKeys(userInfo),
   };
 }
 
-function parseKeys(user: string): StaticKeys | undefined {
-  const colon = user.indexOf(":");
-  const [id, secret] = colon < 0 ? [user, ""] : [user.slice(0, colon), user.slice(colon + 1)];
+function parseKeys(userInfo: string): StaticKeys | undefined {
+  const colon = userInfo.indexOf(":");
+  const [id, secret] =
+    colon < 0 ? [userInfo, ""] : [userInfo.slice(0, colon), userInfo.slice(colon + 1)];
   if (id === "" && secret === "") return undefined;
   if (id === "" || secret === "") {
     throw new BadRequest("must supply both an Access Key ID and Secret Access Key or neither");

@@ -12,6 +12,7 @@ export interface RequestTimeouts {
 
 export interface RequestControl {
   readonly signal: AbortSignal;
+  /** Call this as bytes arrive, to reset the stall timeout. */
   readonly progress: () => void;
 }
 
@@ -67,7 +68,7 @@ export interface Deadline {
   expire(): void;
 }
 
-/** Returns the function that cancels the deadline. */
+/** Calls `deadline.expire` when the deadline passes. Returns a function that cancels it. */
 export function setDeadline(clock: Clock, deadline: Deadline): () => void {
   const timer = new AbortController();
   void wait(clock, deadline, timer.signal);

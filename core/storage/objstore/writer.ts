@@ -35,6 +35,7 @@ export interface WriterDeps {
 interface Write {
   readonly location: ObjectLocation;
   readonly bytes: Uint8Array;
+  /** A random ID, stored as metadata, by which a writer recognizes its own object. */
   readonly id: string;
   readonly signal: AbortSignal | undefined;
   /**
@@ -144,16 +145,16 @@ export class Writer {
     const { location, bytes, id, signal, ifAbsent } = write;
     const { driver, retrier, clock, integrity } = this.#deps;
     const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
-    let firstMs: number | undefined;
+    let firstCheckMs: number | undefined;
     const checkAbsent = async (attempt: Attempt) => {
       if (ifAbsent !== "asked") return;
       const nowMs = clock.ticksMs();
-      firstMs ??= nowMs;
+      firstCheckMs ??= nowMs;
       onChecked(nowMs);
       if (!(await this.#existsNow(location, attempt))) return;
       // If the object is ours, any earlier attempt may have written it, so use the first check's
       // time.
-      onChecked(firstMs);
+      onChecked(firstCheckMs);
       throw new RemoteFailure("PreconditionFailed", 412);
     };
     if (bytes.length > PART_SIZE) {

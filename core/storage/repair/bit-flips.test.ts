@@ -1,10 +1,10 @@
 /**
- * Flips a random bit in each object, LOKITS_FLIPS times. The corruption must be detected, produce
- * no wrong line, and leave other objects' lines readable.
+ * Flips a random bit in each object; LOKITS_FLIPS sets the number of rounds. Queries must return no
+ * wrong line, and other objects must stay readable.
  *
- * Queries may miss harmless flips, but verify detects every flip in a chunk through the checksum in
- * its key. In a compressed index file, no checksum covers the gzip header or the padding bits, so
- * an undetected flip must leave the decompressed bytes unchanged.
+ * `verifyBucket` must detect every flip in a chunk, because the key holds a checksum of the whole
+ * object. In a compressed index file, no checksum covers the gzip header or padding. There a flip
+ * may go undetected, provided that the decompressed bytes are unchanged.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

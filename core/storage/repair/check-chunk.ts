@@ -10,7 +10,10 @@ import type { NamedChunk } from "./chunk-name.ts";
 import type { Finding, FindingKind } from "./finding.ts";
 import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
-/** Fingerprints up to this value are assigned to resolve hash collisions. */
+/**
+ * Fingerprints up to this value are assigned to resolve hash collisions, so they need not equal the
+ * hash of the labels.
+ */
 const MAX_REMAPPED_FINGERPRINT = 1n << 20n;
 const UINT32_SIZE = 4;
 
@@ -91,18 +94,18 @@ async function readBlocks(
 
 /** Describes how a chunk's content differs from its key, if it does. */
 function findKeyMismatch(chunk: OpenChunk, name: NamedChunk["name"]): string | undefined {
-  const { tenant, fingerprint: stream, fromMs, throughMs, labels } = chunk;
+  const { tenant, fingerprint: storedFingerprint, fromMs, throughMs, labels } = chunk;
   if (
     tenant !== name.tenant ||
-    stream !== name.fingerprint ||
+    storedFingerprint !== name.fingerprint ||
     fromMs !== name.fromMs ||
     throughMs !== name.throughMs
   ) {
-    return `object belongs to tenant ${tenant}, stream ${stream.toString(16)}, ${fromMs} to ${throughMs}`;
+    return `object belongs to tenant ${tenant}, stream ${storedFingerprint.toString(16)}, ${fromMs} to ${throughMs}`;
   }
   const computed = fingerprint(labels);
-  if (stream !== computed && stream > MAX_REMAPPED_FINGERPRINT) {
-    return `labels hash to stream ${computed.toString(16)}, not of ${stream.toString(16)}`;
+  if (storedFingerprint !== computed && storedFingerprint > MAX_REMAPPED_FINGERPRINT) {
+    return `labels hash to stream ${computed.toString(16)}, not of ${storedFingerprint.toString(16)}`;
   }
   return undefined;
 }

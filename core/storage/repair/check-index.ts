@@ -11,8 +11,8 @@ import type { Finding, FindingKind } from "./finding.ts";
 import { type IndexObject, readTenantSeries, type TenantSeries } from "./index-walk.ts";
 
 /**
- * The known gzip headers (flags, time, level, OS). Loki and lokits write the first, whose time is
- * Go's zero time truncated to 32 bits. The others come from Go without a time and from zlib.
+ * The known gzip headers, in hex. Loki and lokits write the first. The second is Go's header
+ * without a timestamp, and the third is zlib's.
  */
 const GZIP_HEADERS = ["1f8b080000096e8800ff", "1f8b08000000000000ff", "1f8b0800000000000003"];
 
@@ -52,7 +52,10 @@ export async function checkIndex(
   return findings;
 }
 
-/** Returns the number of chunks outside the table's time range. */
+/**
+ * Passes every series to `onSeries`, and returns the number of chunks outside the table's time
+ * range.
+ */
 function readSeries(
   reader: IndexReader,
   indexFile: IndexObject,

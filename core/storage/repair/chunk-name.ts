@@ -41,7 +41,10 @@ export function readChunkName(object: string): NamedChunk | undefined {
   }
 }
 
-/** The naming schemes: with or without a folder per stream, and plain or filesystem-encoded. */
+/**
+ * The naming schemes. Schemas from v12 have a folder per stream, and earlier ones do not. `encoded`
+ * means the base64 form used on a filesystem.
+ */
 const NAMINGS = [
   { schema: "v12", encoded: false },
   { schema: "v12", encoded: true },

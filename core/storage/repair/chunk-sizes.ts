@@ -101,6 +101,15 @@ async function parseChunkRef(
   const table = readTable(chunk);
   const symbols = await readSymbols(chunk, table, codecs);
   const symbolBytes = symbols.reduce((sum, symbol) => sum + utf8Size(symbol), 0);
-  const found = { tenant, fingerprint, ...ref, labels: [], chunk, table, symbols, symbolBytes };
-  return await computeChunkRef(found, codecs);
+  const openedChunk = {
+    tenant,
+    fingerprint,
+    ...ref,
+    labels: [],
+    chunk,
+    table,
+    symbols,
+    symbolBytes,
+  };
+  return await computeChunkRef(openedChunk, codecs);
 }

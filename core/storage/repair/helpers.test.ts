@@ -16,7 +16,8 @@ test("RefTable finds exactly the added chunks after growing", () => {
   const table = new RefTable();
   const id = (index: number): ChunkId => ({
     tenant: `t${index % 3}`,
-    // Most references differ in one part only.
+    // The moduli are distinct primes, so the IDs share field values but do not repeat within this
+    // test.
     fingerprint: BigInt(index % 7) << 40n,
     fromMs: WRITTEN_MS + (index % 11),
     throughMs: WRITTEN_MS + 100 + (index % 13),

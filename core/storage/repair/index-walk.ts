@@ -27,7 +27,7 @@ export interface IndexObject {
   readonly table: string;
   /** The table's first day, in days since 1970. */
   readonly day: number;
-  /** The length of the table. */
+  /** The number of days that the table covers. */
   readonly days: 1 | 7;
   /** Undefined for a file of all tenants. */
   readonly tenant: string | undefined;

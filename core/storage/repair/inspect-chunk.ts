@@ -32,6 +32,10 @@ export interface ChunkReport {
   readonly throughMs?: number;
   readonly format?: number;
   readonly encoding?: EncodingName;
+  /**
+   * The strings of the structured metadata: `bytes` is their total length, and `size` is the stored
+   * size of their section.
+   */
   readonly symbols?: { readonly count: number; readonly bytes: number; readonly size: number };
   readonly blocks: readonly BlockReport[];
   readonly problems: readonly string[];

@@ -8,6 +8,7 @@ import { TENANT_LABEL } from "../tsdb/table.ts";
 
 export interface IndexReport {
   readonly key: string;
+  /** The stored size of the index file, in bytes. */
   readonly size: number;
   /** The optional fields are absent if the file cannot be opened. */
   readonly uncompressedSize?: number;
@@ -23,6 +24,7 @@ export interface IndexReport {
   readonly labels?: readonly { readonly name: string; readonly values: number }[];
   readonly chunks?: number;
   readonly entries?: number;
+  /** The total uncompressed size of the referenced chunks. */
   readonly bytes?: number;
   readonly problems: readonly string[];
 }

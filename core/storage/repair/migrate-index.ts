@@ -57,6 +57,7 @@ export interface MigratedTable {
 }
 
 export interface MigratedIndex {
+  /** False if the migration was interrupted. */
   readonly complete: boolean;
   readonly tables: number;
   readonly chunks: number;
@@ -167,7 +168,10 @@ interface Target {
   readonly series: readonly TenantSeries[];
 }
 
-/** Plans one file per tenant and day, so a weekly table becomes seven. */
+/**
+ * Plans one file per tenant and day, so a weekly table becomes up to seven daily ones. The number
+ * in a table's name is `day / days`.
+ */
 function planTargets({ table, day, days }: IndexObject, series: readonly TenantSeries[]): Target[] {
   const prefix = table.slice(0, -String(day / days).length);
   const tenants = groupBy(series, ({ tenant }) => tenant);

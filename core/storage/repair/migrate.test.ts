@@ -1,5 +1,7 @@
 /**
  * Tests copying a bucket to another one while changing the encoding, schema, tenants or time range.
+ * In a report, `linesNamed` counts the lines that the new index references, and `isWhole` means
+ * that it references every line written.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -81,7 +81,7 @@ export interface MigrateState {
 
 export interface MigrateReport extends MigrateCounts {
   readonly complete: boolean;
-  /** Whether every readable line is in the target, except duplicates within a chunk. */
+  /** Whether the run finished and the new index references every line written. */
   readonly isWhole: boolean;
 }
 
@@ -142,7 +142,7 @@ class Migration {
     const seen = new RefTable();
     const tenants = new Map<string, SourceChunk[]>();
     const fromMs = nsToMs(this.#options.from);
-    const toMs = nsToMs(this.#options.to - 1n);
+    const throughMs = nsToMs(this.#options.to - 1n);
     for (const indexFile of indexFiles) {
       this.#options.signal?.throwIfAborted();
       try {
@@ -151,7 +151,7 @@ class Migration {
         for (const { tenant, labels, fingerprint, chunks } of readTenantSeries(reader, indexFile)) {
           if (this.#options.tenants !== undefined && !this.#options.tenants.has(tenant)) continue;
           for (const ref of chunks) {
-            if (ref.throughMs < fromMs || ref.fromMs > toMs) continue;
+            if (ref.throughMs < fromMs || ref.fromMs > throughMs) continue;
             if (primaryTables.findStartDay(ref) !== indexFile.day) continue;
             const before = seen.count;
             if (seen.add({ tenant, fingerprint, ...ref }, ref) < before) continue;

@@ -22,7 +22,9 @@ import { roundToKb } from "../store/index/estimate-volume.ts";
 export interface OpenChunk extends ChunkObject {
   /** CRC-32C of the whole object. */
   readonly checksum: number;
+  /** The chunk's format, encoding and list of blocks. */
   readonly table: ChunkTable;
+  /** The names and values of the chunk's structured metadata. */
   readonly symbols: readonly string[];
   /** UTF-8 bytes of the symbols. */
   readonly symbolBytes: number;

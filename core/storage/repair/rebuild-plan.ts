@@ -118,12 +118,12 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const tables = new TableNames(options, indexFiles);
   const chunks = new ChunkList();
   const jobs = new Map<string, RebuildJob & { rows: number[] }>();
-  const marked = new RefTable();
+  const markedForDeletion = new RefTable();
   const damaged: string[] = [];
-  for await (const id of options.marked ?? []) marked.add(id, { kb: 0, entries: 0 });
+  for await (const id of options.marked ?? []) markedForDeletion.add(id, { kb: 0, entries: 0 });
   const indexedChunks = new RefTable();
   // Damaged files that are about to be replaced are not reported.
-  const indexed = options.replace
+  const indexedTenantTables = options.replace
     ? await scanExistingIndex(
         indexFiles,
         { ...options, onFinding: () => {} },
@@ -134,7 +134,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
     const { name, key } = chunk;
     const { tenant, fromMs, throughMs } = name;
     if (options.tenants !== undefined && !options.tenants.includes(tenant)) continue;
-    if (options.withoutMarked && marked.find(name) !== undefined) continue;
+    if (options.withoutMarked && markedForDeletion.find(name) !== undefined) continue;
     if (throughMs < fromMs || throughMs - fromMs > MAX_CHUNK_SPAN_DAYS * DAY_MS) {
       await options.onFinding({
         kind: "damaged",
@@ -155,10 +155,10 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   }
   const isLost = (row: number) => {
     const id = chunks.idAt(row);
-    return indexedChunks.find(id) === undefined && marked.find(id) === undefined;
+    return indexedChunks.find(id) === undefined && markedForDeletion.find(id) === undefined;
   };
   const needed = [...jobs].flatMap(([name, job]) => {
-    if (options.replace || !indexed.has(name)) return [job];
+    if (options.replace || !indexedTenantTables.has(name)) return [job];
     const rows = options.keepsIndexed ? [] : job.rows.filter(isLost);
     return rows.length === 0 ? [] : [{ ...job, rows }];
   });
@@ -216,14 +216,14 @@ async function scanExistingIndex(
   options: PlanOptions,
   { indexedChunks, damaged }: { indexedChunks: RefTable; damaged: string[] },
 ): Promise<ReadonlySet<string>> {
-  const indexed = new Set<string>();
+  const indexedTenantTables = new Set<string>();
   for (const indexFile of indexFiles) {
     options.signal?.throwIfAborted();
     try {
       const reader = await readIndex(indexFile, options);
       if (reader === undefined) continue;
       for (const series of readTenantSeries(reader, indexFile)) {
-        indexed.add(`${indexFile.table}/${series.tenant}`);
+        indexedTenantTables.add(`${indexFile.table}/${series.tenant}`);
         for (const ref of series.chunks) indexedChunks.add({ ...series, ...ref }, ref);
       }
     } catch (error) {
@@ -232,12 +232,12 @@ async function scanExistingIndex(
       await options.onFinding({ kind: "damaged", key: indexFile.key, what: error.message });
     }
   }
-  return indexed;
+  return indexedTenantTables;
 }
 
 interface TableNaming {
   readonly prefix: string;
-  /** The length of a table. */
+  /** The number of days that a table covers. */
   readonly days: number;
 }
 

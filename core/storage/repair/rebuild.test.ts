@@ -1,4 +1,8 @@
-/** Compares rebuilt indexes with recorded buckets and with the original query results. */
+/**
+ * Compares rebuilt indexes with recorded buckets and with the original query results. "Marked"
+ * chunks are those that the compactor is about to delete. In a report, `kept` counts the indexes
+ * that needed no rebuild, and `leftOut` counts the chunks too corrupt to index.
+ */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";

@@ -41,6 +41,7 @@ export interface RebuildOptions extends EntriesOptions {
   readonly onJob?: (job: RebuiltJob) => Promise<void> | void;
 }
 
+/** The result of one job, which rebuilds one tenant's index in one table. */
 export interface RebuiltJob {
   readonly table: string;
   readonly tenant: string;
@@ -231,7 +232,7 @@ interface IndexEntry {
   readonly labels: Labels;
   readonly fingerprint: bigint;
   readonly ref: ChunkRef;
-  /** Format of the chunk. */
+  /** The chunk's format version. Format 4 added structured metadata. */
   readonly format: number;
 }
 

@@ -101,7 +101,7 @@ async function readBlocksInRange(
   return { kept, damage };
 }
 
-/** The rows of [from, to), as views. */
+/** Returns the rows from `from` (inclusive) to `to` (exclusive), without copying them. */
 function sliceByTime(block: Block, from: bigint, to: bigint): Block {
   const { times, starts, ends, metadata } = block;
   const first = lowerBound(times, from);

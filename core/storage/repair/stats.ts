@@ -69,7 +69,9 @@ export interface BucketStats {
   readonly tenants: readonly TenantStats[];
   /** Oldest first. */
   readonly tables: readonly TableStats[];
-  /** The index segments of all tenants. */
+  /**
+   * The search index files of all tenants: index segments and the "skip files" of earlier releases.
+   */
   readonly skipFiles: SegmentUsage;
   /** Index files that could not be read, and why. */
   readonly problems: readonly { readonly key: string; readonly problem: string }[];
@@ -180,8 +182,8 @@ class StatsWalk {
       for (const [name, value] of labels) getValueCounter(tenantSum, name).add(value);
       for (const ref of chunks) {
         if (this.#primaryTables.findStartDay(ref) !== indexFile.day) continue;
-        const before = countedChunks.count;
-        if (countedChunks.add({ tenant, fingerprint, ...ref }, ref) < before) continue;
+        const countBefore = countedChunks.count;
+        if (countedChunks.add({ tenant, fingerprint, ...ref }, ref) < countBefore) continue;
         addChunk(sum, ref);
         addChunk(tenantSum, ref);
         tenantSum.fromMs = Math.min(tenantSum.fromMs, ref.fromMs);

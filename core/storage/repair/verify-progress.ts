@@ -12,7 +12,10 @@ import type { Finding } from "./finding.ts";
 /** The checkpoint interval, which bounds the work repeated after a crash. */
 const CHECKPOINT_INTERVAL_MS = 1000;
 
-/** A checkpoint. A resumed run lists everything again but skips reading objects up to `after`. */
+/**
+ * A checkpoint. A resumed run lists everything again, but reads only the objects whose names sort
+ * after `after`.
+ */
 export interface VerifyState {
   readonly seed: number;
   readonly after: string;
@@ -59,7 +62,10 @@ export class VerifyProgress {
   readonly #pending = new Map<string, ObjectReadResult>();
   #after: string;
   #savedMs: number;
-  /** The total and completed uncompressed KiB, used to estimate progress. */
+  /**
+   * Uncompressed KiB, used to estimate progress: `all` is the total, and `recordResult` is the
+   * amount read so far.
+   */
   readonly #kb: { readonly all: number; recordResult: number };
 
   /** `kb` is the total size according to the index. */

@@ -1,6 +1,7 @@
 /**
  * Tests that bucket verification reports missing, corrupt, orphaned and foreign objects, and can
- * sample and resume.
+ * sample and resume. In a report, `sound` means that verification passed, `named` counts the
+ * indexed chunks, and `young` counts the unindexed chunks still within the grace period.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -28,7 +28,8 @@ import {
 
 const CONCURRENT_READS = 8;
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
-const ORPHANED = "no index file names it, so no query finds its lines; compact rebuild indexes it";
+const ORPHANED_MESSAGE =
+  "no index file names it, so no query finds its lines; compact rebuild indexes it";
 
 export interface VerifyOptions extends IndexFolder, ProgressOptions {
   /** The age at which an unindexed chunk counts as an orphan. */
@@ -51,6 +52,9 @@ export interface VerifyReport extends ObjectCounts {
   readonly young: number;
   /** The number of unindexed chunks that are marked for deletion. */
   readonly marked: number;
+  /**
+   * The check of the search index files: index segments and the "skip files" of earlier releases.
+   */
   readonly skipFiles: SegmentCheckResult;
   readonly findings: Readonly<Record<Finding["kind"], number>>;
   /** Whether verification passed, meaning that no finding counts as a failure. */
@@ -172,7 +176,7 @@ class Verification {
       else this.#recentUnindexed++;
       return;
     }
-    await this.#report({ kind: "orphaned", key, what: ORPHANED });
+    await this.#report({ kind: "orphaned", key, what: ORPHANED_MESSAGE });
   }
 
   async #reportBeforeSchema(): Promise<void> {
@@ -180,7 +184,7 @@ class Verification {
     const indexed = await refreshIndexedChunks(this.#options, this.#indexed);
     for (const { key, name } of this.#beforeSchema) {
       if (indexed.find(name) === undefined)
-        await this.#report({ kind: "orphaned", key, what: ORPHANED });
+        await this.#report({ kind: "orphaned", key, what: ORPHANED_MESSAGE });
     }
   }
 
@@ -264,8 +268,8 @@ const MAX_LISTINGS = 4;
 
 interface IndexedChunks {
   /**
-   * The indexed chunks. Verification flags a row with `mark` once the bucket's listing has shown
-   * that chunk.
+   * The indexed chunks. `mark` flags a row once the bucket's listing has shown that chunk; this is
+   * unrelated to deletion marks.
    */
   readonly refs: RefTable;
   readonly files: readonly IndexObject[];

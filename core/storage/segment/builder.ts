@@ -46,7 +46,10 @@ export interface BuiltSegment {
   readonly bytes: Uint8Array;
   readonly footerSize: number;
   readonly rows: number;
-  /** Positions of the inputs whose blocks cannot be decoded. The segment does not list them. */
+  /**
+   * The chunks that could not be decoded, numbered from 0 in the order of the `add` calls. The
+   * segment does not list them.
+   */
   readonly damaged: number[];
 }
 
@@ -147,7 +150,10 @@ export class SegmentBuilder {
   }
 }
 
-/** Undefined for a chunk that cannot be indexed. Throws Corrupt. */
+/**
+ * Decodes all blocks of a chunk. Returns undefined if the chunk is valid but cannot be indexed; the
+ * segment then lists it without a `location`. Throws Corrupt if it is damaged.
+ */
 async function decodeChunk(chunk: Uint8Array, codecs: Codecs): Promise<DecodedChunk | undefined> {
   const table = readTable(chunk);
   const symbols = await readSymbols(chunk, table, codecs);

@@ -18,7 +18,8 @@ export const CONNECTOR = 16;
 export const HEX_NEIGHBOR = 32;
 export const EQUALS = 64;
 /**
- * A backslash, or the first UTF-8 byte of U+212A or U+017F, which case-fold to ASCII "k" and "s".
+ * A backslash, or the first UTF-8 byte of the Kelvin sign (U+212A) or the long s (U+017F). Those
+ * two characters match ASCII "k" and "s" in a case-insensitive search.
  */
 export const SPECIAL = 128;
 /**

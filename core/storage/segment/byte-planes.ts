@@ -8,6 +8,10 @@ import type { Codes } from "../../ports/chunk-index.ts";
 
 export const PLANES = 4;
 
+/**
+ * Splits the values into four planes, lowest byte first. The lowest plane is kept even if all
+ * values are 0, because its length gives their count.
+ */
 export function splitPlanes(values: Int32Array): Uint8Array[] {
   const used = usedBits(values) | 1;
   return [0, 8, 16, 24].map((shift) =>
@@ -57,6 +61,7 @@ export function sumPlanes(
 
 type Planes = [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
 
+/** Returns the four planes that start at `parts[first]`, with omitted ones filled with zeros. */
 function fullPlanes(parts: readonly Uint8Array[], first: number, count: number): Planes {
   let zeros: Uint8Array | undefined;
   const plane = (index: number) => {

@@ -7,8 +7,9 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 export type SegmentChunkRef = Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">;
 
 /**
- * Where a chunk's rows are in the segment: its row group, its row range in that group, and its
- * block range.
+ * Where a chunk's log lines ("rows") are in the segment. `group` is its row group: a batch of
+ * consecutive chunks. `firstRow` counts from the start of that group, while `firstBlock` counts
+ * from the start of the segment. The times are inclusive, in Unix nanoseconds.
  */
 export interface ChunkLocation {
   readonly group: number;

@@ -5,19 +5,22 @@
 import type { Labels } from "../../model/labels.ts";
 
 /**
- * Orders chunks so that similar streams are adjacent: by label values, the label with the fewest
- * distinct values first, then by time. A typical selector then touches few row groups.
+ * Orders chunks so that similar streams are adjacent, and a typical selector touches few row
+ * groups. Labels with fewer distinct values are compared first: for example `env`, then `app`, then
+ * `pod`. Chunks of one stream are ordered by time.
  */
 export function clusterChunks<
   T extends { readonly labels: Labels; readonly ref: { readonly fromMs: number } },
 >(chunks: readonly T[]): T[] {
-  const values = new Map<string, Set<string>>();
+  const valuesByName = new Map<string, Set<string>>();
   for (const { labels } of chunks) {
     for (const [name, value] of labels)
-      values.set(name, (values.get(name) ?? new Set()).add(value));
+      valuesByName.set(name, (valuesByName.get(name) ?? new Set()).add(value));
   }
   const sortKey = (labels: Labels) =>
-    [...labels].sort(([a], [b]) => values.get(a)!.size - values.get(b)!.size).join("\0");
+    [...labels]
+      .sort(([a], [b]) => valuesByName.get(a)!.size - valuesByName.get(b)!.size)
+      .join("\0");
   return chunks
     .map((chunk) => ({ chunk, key: sortKey(chunk.labels) }))
     .sort((a, b) => {

@@ -17,8 +17,9 @@ import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
 
 /**
- * The forms of a raw value, which determine how it is unescaped. Each distinct value is unescaped
- * only once.
+ * The forms of a raw value. VERBATIM bytes are stored as they are. UNESCAPED text has no escape
+ * sequences, but may need its invalid UTF-8 cleaned up. The other two forms contain escape
+ * sequences, which are decoded once per distinct value.
  */
 export const VERBATIM = 0;
 export const UNESCAPED = 1;
@@ -37,16 +38,18 @@ const MAX_AVERAGE_VALUE_BYTES = 12;
  * A chunk's values are also kept, regardless of size, if they occur at least this often on average.
  */
 const MIN_REPEATS = 4;
-/** The values of all other chunks are kept only if they total at most this many bytes. */
+/**
+ * Chunks that meet neither condition keep their values only if those total at most this many bytes.
+ */
 const ALLOWANCE_BYTES = 8192;
 /** The longest suffix, such as "ms", with which a value still counts as a number. */
 const MAX_UNIT_BYTES = 4;
 
 /**
- * A heuristic avoids interning unique IDs and timestamps that would be dropped anyway. A score
- * rises by one for each new, expensive value with the same length as the previous one, and
- * otherwise falls by REPEAT_PENALTY. At UNIQUE_SCORE, only one in SAMPLE_INTERVAL values of that
- * length is interned.
+ * Unique IDs and timestamps would be dropped in the end, so a heuristic avoids interning them. It
+ * looks for a run of long, new values of equal length. Each such value adds 1 to a score, and any
+ * other long value subtracts REPEAT_PENALTY. Once the score reaches UNIQUE_SCORE, only one in
+ * SAMPLE_INTERVAL values of that length is interned.
  */
 const UNIQUE_SCORE = 1024;
 const REPEAT_PENALTY = 32;
@@ -133,8 +136,9 @@ export class ColumnBuilder {
     repeated.sort((a, b) => counts[b]! - counts[a]!);
     const singles = findSingleUseIds(ids, counts);
     const hasMarker = singles.length > 0 && FIRST_VALUE + repeated.length + singles.length > 256;
-    // The NEXT_VALUE marker occupies a dictionary slot. Fill it with a copy of a real value, so
-    // that readers never see an invented one.
+    // If the codes do not fit in one byte, all values that occur once share the marker code
+    // NEXT_VALUE. The marker occupies a dictionary slot, which is filled with a copy of a real
+    // value so that readers never see an invented one.
     const order = (hasMarker ? [singles[0]!] : []).concat(repeated, singles);
     const firstSingle = hasMarker ? FIRST_VALUE + 1 + repeated.length : 0;
     const codeById = new Int32Array(counts.length);

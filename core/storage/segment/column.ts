@@ -26,17 +26,26 @@ export interface ColumnData {
   readonly rows: Int32Array;
   readonly codes: Int32Array;
   /**
-   * The first code of the values that occur only once, or 0 if they get no special treatment. Such
-   * values are in row order in the dictionary, so their rows can all store the marker NEXT_VALUE,
-   * which compresses well.
+   * Values that occur only once come last in the dictionary, in row order, starting at this code.
+   * Their rows all store the marker NEXT_VALUE, which compresses well. For example, if this is 300,
+   * the rows with the marker decode to 300, 301, 302 and so on.
+   *
+   * It is 0 if the column does not use the marker.
    */
   readonly firstSingle: number;
   readonly text: Uint8Array;
-  /** Differences between consecutive `Column.offsets`, starting from zero. */
+  /**
+   * The value with code c takes `sizes[c + 1]` bytes of `text`, so the running sums of this array
+   * are `Column.offsets`.
+   */
   readonly sizes: Int32Array;
 }
 
-/** The stored code that means "the next single-occurrence value in the dictionary". */
+/**
+ * The marker described at `ColumnData.firstSingle`. It can equal FIRST_VALUE because a column that
+ * uses the marker puts a placeholder in that dictionary slot. In other columns the code is an
+ * ordinary value.
+ */
 export const NEXT_VALUE = FIRST_VALUE;
 
 /**
@@ -44,6 +53,7 @@ export const NEXT_VALUE = FIRST_VALUE;
  * range has values.
  */
 const SPARSE_SHARE = 1 / 8;
+/** `fillShortGaps` fills the gap between two rows that are at most this far apart. */
 const SHORT_GAP = 16;
 
 /** The positions of the parts of an encoded column. Part 0 is the header. */

@@ -17,6 +17,7 @@ import { blockTimestamps } from "./timestamps.ts";
  * The target number of rows per cell. If replicas differ in a cell, all of its lines must be read.
  */
 const TARGET_ROWS_PER_CELL = 64;
+/** A cell is 2^shift ms wide. A larger shift than this indicates corruption. */
 const MAX_CELL_SHIFT = 40;
 
 /**
@@ -116,8 +117,8 @@ class PairHashes {
   readonly #buffer = new TextBuffer();
   #symbols: readonly string[] | undefined;
   /**
-   * Caches pair hashes, with three slots per value symbol: the last name symbol plus one, and the
-   * two halves of the hash.
+   * Caches the hash of the last pair in which each value occurred. Value symbol v has three slots
+   * from `3 * v`: the name's symbol plus one (0 if empty), and the two halves of the hash.
    */
   #cache = new Int32Array(0);
 

@@ -90,16 +90,16 @@ test("ambiguous, malformed and oversized lines get no shape", async () => {
     times(1100, (key) => `k${key}=1`).join(" "),
   ];
   const { group } = await indexChunks([toEntries([...json, ...logfmt])]);
-  const shaped = async (parser: "jsonShapes" | "logfmtShapes") => {
+  const hasShapeByRow = async (parser: "jsonShapes" | "logfmtShapes") => {
     const { codes, shapes } = await group[parser](access);
     return Array.from(codes, (code) => shapes[code] !== undefined);
   };
   assert.deepEqual(
-    await shaped("jsonShapes"),
+    await hasShapeByRow("jsonShapes"),
     times(group.rows, (row) => row >= json.length),
   );
   assert.deepEqual(
-    await shaped("logfmtShapes"),
+    await hasShapeByRow("logfmtShapes"),
     times(group.rows, (row) => row < json.length),
   );
 });
@@ -119,7 +119,7 @@ test("a JSON shape records how the line starts and lists its members in order", 
   );
 });
 
-test("unique IDs are dropped per chunk and long values per row, while unique numbers are kept", async () => {
+test("columns drop a chunk's unique IDs and any overlong value, but keep unique numbers", async () => {
   const random = new Random(1);
   const chunks = [
     times(700, () => `id=${randomUuid(random)} took=${random.fraction()}ms`),

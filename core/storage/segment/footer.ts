@@ -41,7 +41,10 @@ export interface GroupEntry<S = number> {
   readonly metadata: readonly MetadataEntry<S>[];
   /** Whether `metadata` lists every name that occurs in the group. */
   readonly hasAllMetadata: boolean;
-  /** Set if some metadata names are not listed, and all of those are stored in normalized form. */
+  /**
+   * Set if `metadata` omits some names, and each omitted name is spelled as queries spell it:
+   * `http_method`, not `http.method`.
+   */
   readonly hasNormalizedOverflow?: true;
   readonly terms: S;
   readonly postings: readonly S[];
@@ -54,12 +57,17 @@ export interface GroupEntry<S = number> {
 export interface MetadataEntry<S = number> {
   readonly name: string;
   readonly column: S;
-  /** Whether some values are in the column, and whether some are in the id index instead. */
+  /** Whether any of this name's values are stored in its column. */
   readonly hasValues: boolean;
+  /** Whether any values were left out of the column. Those are hashed into the ID index instead. */
   readonly hasKeys: boolean;
 }
 
 export interface Footer<S = number> {
+  /**
+   * The part that is stored as JSON. `ids` locates the ID index, which maps hashes of identifiers
+   * such as UUIDs to blocks.
+   */
   readonly directory: {
     readonly groups: readonly GroupEntry<S>[];
     readonly ids: {

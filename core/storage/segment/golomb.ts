@@ -1,7 +1,7 @@
 /**
  * Exponential-Golomb coding of integers below 2^30, most significant bit first. With order k, a
- * value is written as the binary number `value + 2^k`, preceded by one zero for each of its bits
- * beyond k + 1.
+ * value is written as the binary number `value + 2^k`. If that takes n bits, n - k - 1 zeros
+ * precede it. For example, with order 1, 0 is `10`, 1 is `11` and 2 is `0100`.
  */
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";

@@ -27,7 +27,10 @@ import { MAX_SPAN_MS } from "./timestamps.ts";
 const TARGET_ROWS = 1 << 16;
 /** Bounds the builder's memory when lines or metadata are large. */
 const TARGET_BYTES = 32 << 20;
-/** All field columns together may take this share of the line bytes. The largest are dropped first. */
+/**
+ * The size budget for all field columns together is this fraction of the line bytes, plus
+ * FIELD_ALLOWANCE_BYTES. To meet it, the largest columns are dropped first.
+ */
 const MAX_FIELD_BYTES_RATIO = 1 / 8;
 const FIELD_ALLOWANCE_BYTES = 64 << 10;
 
@@ -41,6 +44,7 @@ export interface DecodedChunk {
   readonly bytes: number;
 }
 
+/** Collects decoded chunks. Call `add` while `hasRoomFor` allows, then `finish`. */
 export class GroupBuilder {
   readonly #idIndex: IdIndexBuilder;
   readonly #pause: Pause;

@@ -153,6 +153,10 @@ export class GroupReader implements RowGroup {
     return { possible: intersect(blocks, possible), certain: "none" };
   }
 
+  /**
+   * Returns a superset of the rows that have this pair. A value is either in its name's column
+   * (`hasValues`) or hashed into the ID index (`hasKeys`), so both are searched.
+   */
   async searchMetadata(name: string, value: string, access: IndexAccess): Promise<RowSet> {
     if (this.#mayHaveUnlistedSpelling(name)) return "all";
     const entries = this.#metadata.get(name) ?? [];
@@ -181,6 +185,7 @@ export class GroupReader implements RowGroup {
     });
   }
 
+  /** A null section gives a column in which every row's value is unknown. */
   #readColumn(section: number | null, access: IndexAccess): Promise<Column> {
     const { rows } = this;
     if (section === null) {

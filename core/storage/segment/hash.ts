@@ -4,6 +4,7 @@
  */
 import { TextBuffer } from "./text-buffer.ts";
 
+/** Returns the hash updated with one 32-bit word. */
 export function mix(hash: number, word: number): number {
   const product = Math.imul(hash ^ word, 0x9e3779b1);
   return product ^ (product >>> 15);
@@ -29,7 +30,10 @@ export function hashString(text: string, buffer = new TextBuffer()): number {
   return hashBytes(buffer.view, 0, size);
 }
 
-/** Hashes 4 to 8 bytes, ignoring bit 5 of each and thereby ASCII case. */
+/**
+ * Hashes a short substring ("gram") of 4 to 8 bytes. Setting bit 0x20 of each byte makes the hash
+ * ignore ASCII case.
+ */
 export function hashGram(text: DataView, start: number, size: number): number {
   const first = text.getInt32(start, true) | 0x20202020;
   const last = text.getInt32(start + size - 4, true) | 0x20202020;

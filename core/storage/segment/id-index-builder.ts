@@ -26,8 +26,8 @@ const MAX_ENTRY_VALUE = 2 ** 29;
 /** The number of keys that a block may have on top of its size-based budget. */
 const KEY_ALLOWANCE = 8;
 /**
- * How far, as a fraction of the budget, a block's key count may run ahead of its progress through
- * the rows.
+ * The fraction of its key budget that a block may use ahead of time. For example, after 30% of its
+ * rows it may have used 50% of the budget.
  */
 const BUDGET_SLACK = 0.2;
 const RECENT_CACHE_BITS = 13;
@@ -49,7 +49,8 @@ export class IdIndexBuilder {
   add(key: number, block: number): void {
     const slot = 2 * (key >>> (32 - RECENT_CACHE_BITS));
     if (this.#recentKeys[slot] === key) {
-      // The entry may have been rolled back since.
+      // Verify the cached position, because `addBlock` discards the keys of a block that is over
+      // budget.
       const at = this.#recentKeys[slot + 1]!;
       if (at < this.entries && this.#keys.values[at] === key && this.#blocks.values[at] === block)
         return;

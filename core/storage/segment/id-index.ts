@@ -61,8 +61,11 @@ export class IdIndex {
   }
 
   /**
-   * Returns the rows of every block that has all the keys of at least one alternative. Blocks that
-   * are not indexed for the scheme `flag` are always included.
+   * Returns the rows of the blocks that may match. `alternatives` holds lists of keys, and a block
+   * matches if it has every key of any one list.
+   *
+   * Blocks that were not indexed under the scheme `flag` are always included. Metadata pairs are
+   * indexed in every block, so they pass a flag of 0.
    */
   async #search(
     group: GroupEntry,

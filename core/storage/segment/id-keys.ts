@@ -10,8 +10,10 @@ import type { IntList } from "./int-list.ts";
 /**
  * A rule for recognizing and sampling identifiers. A token is a maximal run of bytes in the
  * `alphabet` class that contains a digit. A substring of `gram` bytes is hashed every `stride`
- * bytes, starting at offset `stride - 1`, so any `gram + stride - 1` consecutive bytes of a token
- * contain a key.
+ * bytes, starting at offset `stride - 1`.
+ *
+ * For example, gram 8 and stride 5 hash bytes 4-11, 9-16 and so on. Any 12 consecutive bytes of the
+ * token then contain one of these substrings.
  */
 export interface Scheme {
   /**

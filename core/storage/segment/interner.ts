@@ -18,10 +18,11 @@ export class Interner {
   bytes = new Uint8Array(64);
   view = toDataView(this.bytes);
   offsets = new Int32Array(9);
-  /** `hashBytes` of each string, plus its tag. */
+  /** The hash of each string. Its two lowest bits hold the tag that was passed to `intern`. */
   hashes = new Int32Array(8);
   /** An open-addressing table. A slot holds an ID plus one, or 0 if it is empty. */
   #slots = new Int32Array(16);
+  /** A hash's top bits select its slot, so this is 32 - log2(slot count). */
   #shift = 28;
 
   /**

@@ -4,10 +4,10 @@
  * described exactly gets no shape, and queries parse it themselves.
  */
 import {
-  blockEnd,
   CLOSE_OBJECT,
   COLON,
   COMMA,
+  findContainerEnd,
   JSON_DETAILS,
   NO_END,
   OPEN_ARRAY,
@@ -122,6 +122,10 @@ export class JsonShapes {
     return VALID;
   }
 
+  /**
+   * Scans one `"key": value` member. A key is not `wanted` if its path cannot be indexed.
+   * `stringEnd` returns the offset of the closing quote, or `~offset` if the string has escapes.
+   */
   #scanMember(keys: KeyTable, text: Uint8Array, quoteOffset: number, end: number): number {
     if (text[quoteOffset] !== QUOTE) return OBJECT_ERROR;
     let key = keys.predict(text, quoteOffset + 1, end, QUOTE);
@@ -156,11 +160,11 @@ export class JsonShapes {
       );
     }
     if (first === OPEN_ARRAY) {
-      this.#valueEnd = blockEnd(text, start, end);
+      this.#valueEnd = findContainerEnd(text, start, end);
       return this.#valueEnd < 0 ? ARRAY_ERROR : this.#addField(path, ARRAY, 0, 0, 0);
     }
     if (first === OPEN_OBJECT) {
-      const valueEnd = blockEnd(text, start, end);
+      const valueEnd = findContainerEnd(text, start, end);
       if (valueEnd < 0) return OBJECT_ERROR;
       if (this.#addField(path, OBJECT, 0, 0, 0) !== VALID) return NO_SHAPE;
       path.members ??= this.#createKeyTable(path.keys);
@@ -205,7 +209,8 @@ export class JsonShapes {
     const name = JSON.stringify(keys);
     const existing = this.#pathIds.get(name);
     if (existing !== undefined) return existing;
-    // The size limit also keeps the depth below the one at which the stage stops entering objects.
+    // Limiting a path's length also limits its depth, so no path reaches the nesting limit of the
+    // `json` stage.
     if (this.#paths.length === MAX_KEYS || name.length > MAX_KEY_BYTES) return -1;
     this.#pathIds.set(name, this.#paths.length);
     return (

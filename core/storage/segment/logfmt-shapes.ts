@@ -5,7 +5,7 @@
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { type Key, KeyTable, newKeyBudget } from "../../logql/stages/key-cache.ts";
-import { logfmtKey } from "../../logql/stages/logfmt.ts";
+import { decodeLogfmtKey } from "../../logql/stages/logfmt.ts";
 import { LogfmtScanner } from "../../logql/stages/logfmt-scan.ts";
 import type { LogfmtShape } from "../../ports/chunk-index.ts";
 import { isAscii, LOGFMT_ESCAPES, UNESCAPED } from "./column-builder.ts";
@@ -39,6 +39,10 @@ export class LogfmtShapes {
    * string.
    */
   readonly #fieldsByHash = new Map<number, number>();
+  /**
+   * The name hashes of the current line's words that have no `=`. If one repeats a key of the line,
+   * as in `a=1 a`, the line gets no shape.
+   */
   readonly #bareWordHashes = new IntList();
 
   constructor(columns: FieldColumns) {
@@ -99,13 +103,13 @@ export class LogfmtShapes {
       this.#bareWordHashes.push(hashName(text, start, end));
       return true;
     }
-    const { name, isInvalid } = logfmtKey(text.subarray(start, end));
+    const { name, isInvalid } = decodeLogfmtKey(text.subarray(start, end));
     this.#bareWordHashes.push(hashName(utf8(name), 0, name.length));
     return !isInvalid;
   }
 
   #newKey(bytes: Uint8Array): Key {
-    const { name, isInvalid } = logfmtKey(bytes);
+    const { name, isInvalid } = decodeLogfmtKey(bytes);
     const id =
       isInvalid || name === "" || name.length > MAX_KEY_BYTES ? -1 : this.#internField(name);
     return { bytes, id, wanted: id >= 0, isInvalid, inner: undefined };
@@ -121,7 +125,7 @@ export class LogfmtShapes {
   }
 }
 
-/** A hash of the sanitized name of an ASCII key. */
+/** Hashes an ASCII key as the label name that it becomes: `a.b` as `a_b`, and `1a` as `_1a`. */
 function hashName(text: Uint8Array, start: number, end: number): number {
   let hash = text[start]! >= 0x30 && text[start]! <= 0x39 ? mix(0, UNDERSCORE) : 0;
   for (let at = start; at < end; at++) hash = mix(hash, SANITIZED[text[at]!]!);

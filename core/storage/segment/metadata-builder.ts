@@ -35,8 +35,8 @@ export class MetadataBuilder {
   /** Caches the column and hash of each name, indexed by symbol. */
   #symbolNames: (NameEntry | undefined)[] = [];
   /**
-   * Caches interned values, with two slots per value symbol: the last name symbol plus one, and the
-   * value's ID in that name's column.
+   * Caches the last pair in which each value occurred. Value symbol v has two slots from `2 * v`:
+   * the name's symbol plus one (0 if empty), and the value's ID in that name's column.
    */
   #symbolValues = new Int32Array(0);
 
@@ -96,7 +96,10 @@ export class MetadataBuilder {
     }
   }
 
-  /** Whether the row has the name already. If so, its earlier value moves to the id index. */
+  /**
+   * Returns whether the row already has a value for this name. A column cannot hold two values for
+   * a row, so the earlier one then moves to the ID index.
+   */
   #evictIfRepeated({ rows, ids, values }: ColumnBuilder, nameHash: number, row: number): boolean {
     const last = rows.length - 1;
     if (last < 0 || rows.values[last] !== row) return false;

@@ -59,7 +59,9 @@ export class PostingsEncoder {
   }
 
   /**
-   * Computes the gaps and runs of a list into the scratch arrays, and returns the number of runs.
+   * Fills the scratch arrays and returns the number of runs. Each number is stored minus its
+   * smallest possible value. For example, rows 3, 4, 5, 9 give the gaps 0, 0, 3, the run lengths 2,
+   * 0 and the run gap 2.
    */
   #computeGapsAndRuns(rows: Int32Array, from: number, end: number): number {
     let run = 0;

@@ -12,9 +12,16 @@ import { IdIndex } from "./id-index.ts";
 import type { SegmentSource } from "./section-reader.ts";
 import { createDamageError, readExactly, SectionReader } from "./section-reader.ts";
 
+/**
+ * How much of the file's end is read if the footer's size is unknown. A larger footer needs a
+ * second read.
+ */
 const GUESSED_FOOTER_BYTES = 64 << 10;
 
-/** Rejects with Corrupt if the footer is damaged or of an unknown version. */
+/**
+ * Opens a segment by reading its footer. `access` carries the query's abort signal and statistics.
+ * Rejects with Corrupt if the footer is damaged or of an unknown version.
+ */
 export async function openSegment(source: SegmentSource, access: IndexAccess): Promise<Segment> {
   const readTail = (length: number) => readExactly(source, source.size - length, length, access);
   const tail = await readTail(Math.min(source.size, source.footerSize ?? GUESSED_FOOTER_BYTES));

@@ -48,7 +48,7 @@ export function hasRow(set: RowSet, row: number): boolean {
   return typeof set === "string" ? set === "all" : (set[row >> 5]! & (1 << (row & 31))) !== 0;
 }
 
-/** The bits of a word that lie in [first, end). */
+/** Returns word `index` of the bitmap, with the bits of rows outside [first, end) cleared. */
 function maskedWord(bitmap: Int32Array, index: number, first: number, end: number): number {
   let word = bitmap[index]!;
   if (index === first >> 5) word &= -1 << (first & 31);
@@ -56,6 +56,7 @@ function maskedWord(bitmap: Int32Array, index: number, first: number, end: numbe
   return word;
 }
 
+/** Counts the set's rows in [first, end). */
 export function countRows(set: RowSet, first: number, end: number): number {
   if (typeof set === "string") return set === "all" ? end - first : 0;
   let count = 0;

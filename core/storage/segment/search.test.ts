@@ -32,7 +32,7 @@ const PIECES = [
   "_",
 ];
 
-const CORPORA: Record<string, (random: Random, row: number) => string> = {
+const LINE_GENERATORS: Record<string, (random: Random, row: number) => string> = {
   "few words": (random) => randomText(random, PIECES, random.int(0, 12)),
   punctuation: (random) => randomText(random, 'ax  ==1"-', random.int(0, 14)),
   "runs of rows": (random, row) =>
@@ -53,13 +53,17 @@ const CORPORA: Record<string, (random: Random, row: number) => string> = {
   blobs: (random) => randomText(random, BASE62, 90) + randomText(random, PIECES, 4),
 };
 
+/**
+ * Indexes the lines. The returned `search(literal, ignoreCase)` asserts that the result agrees with
+ * a naive search, and returns the row counts.
+ */
 async function indexLines(lines: readonly string[]) {
   const entries = toEntries(lines);
   const indexed = await indexChunks([entries]);
   return { ...indexed, search: searchChecker(indexed.group, entries) };
 }
 
-for (const [name, makeLine] of Object.entries(CORPORA)) {
+for (const [name, makeLine] of Object.entries(LINE_GENERATORS)) {
   test(`searchLines agrees with a naive search: ${name}`, async () => {
     for (let seed = 0; seed < rounds(1); seed++) {
       const random = new Random(seed);
@@ -108,7 +112,7 @@ test("searches for words, parts of words and phrases are exact", async () => {
   }
 });
 
-test("searching for an ID selects one block, or none if it is absent", async () => {
+test("searching for an ID selects one block of 50 rows, or none if the ID is absent", async () => {
   const random = new Random(2);
   const ids = times(1500, (row) =>
     row % 2 === 0 ? randomUuid(random) : randomText(random, HEX, 32),
@@ -127,7 +131,9 @@ test("searching for an ID selects one block, or none if it is absent", async () 
 
 test("IP addresses are indexed in blocks that have few distinct ones", async () => {
   const random = new Random(3);
-  const { search } = await indexLines(times(1000, (row) => CORPORA["addresses"]!(random, row)));
+  const { search } = await indexLines(
+    times(1000, (row) => LINE_GENERATORS["addresses"]!(random, row)),
+  );
   assert.ok((await search("10.3.17.100")).possible <= 150);
   assert.equal((await search("192.168.0.1")).possible, 0);
 });

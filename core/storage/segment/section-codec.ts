@@ -9,6 +9,7 @@ import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
 
 const MAX_SECTION_BYTES = 128 << 20;
 const MAX_PARTS = 32;
+/** Parts shorter than this are neither packed nor compressed. */
 const MIN_COMPRESSED_BYTES = 96;
 const MAX_ALPHABET = 16;
 const NO_ALPHABET = new Uint8Array(0);
@@ -48,16 +49,16 @@ export async function decodeParts(section: Uint8Array, codecs: Codecs): Promise<
       continue;
     }
     const alphabet = cursor.take(cursor.u8());
-    const sizeMax = Math.ceil((size * symbolBits(alphabet)) / 8);
+    const packedSize = Math.ceil((size * symbolBits(alphabet)) / 8);
     const encoding = cursor.u8() as Encoding;
     const stored = cursor.take(cursor.uvarint());
     const result =
       encoding === ENCODINGS.none
         ? new Uint8Array(stored)
-        : codecs.decompress(encoding, stored, { sizeMax, sizeHint: sizeMax });
+        : codecs.decompress(encoding, stored, { sizeMax: packedSize, sizeHint: packedSize });
     const packed = result instanceof Promise ? await result : result;
-    if (packed.length !== sizeMax)
-      throw new Corrupt(`part has ${packed.length} of ${sizeMax} bytes`);
+    if (packed.length !== packedSize)
+      throw new Corrupt(`part has ${packed.length} of ${packedSize} bytes`);
     parts.push(alphabet.length === 0 ? packed : unpack(packed, alphabet, size));
   }
   return parts;
@@ -101,6 +102,10 @@ function findAlphabet(part: Uint8Array): Uint8Array {
   return Uint8Array.from(alphabet);
 }
 
+/**
+ * Returns the bits per packed byte for an alphabet. An empty alphabet means no packing, and a part
+ * with only one distinct value needs no bits at all.
+ */
 function symbolBits({ length }: Uint8Array): number {
   if (length === 0) return 8;
   if (length === 1) return 0;

@@ -17,7 +17,7 @@ const MAX_READ_BYTES = 8 << 20;
  * different numbers of awaits.
  */
 const BATCH_MICROTASKS = 8;
-const CACHE_ENTRY_BYTES = 256;
+const CACHE_ENTRY_OVERHEAD_BYTES = 256;
 
 export interface SegmentSource {
   /** Prefix of the segment's cache keys. */
@@ -25,7 +25,10 @@ export interface SegmentSource {
   readonly size: number;
   /** The size of the footer, if known. It lets the segment be opened with exactly one read. */
   readonly footerSize?: number | undefined;
-  /** Several queries may wait for one read, so it must not stop on `access.signal`. */
+  /**
+   * Reads a byte range of the file. Several queries may share one read, so it must continue even if
+   * `access.signal` is aborted.
+   */
   read(offset: number, length: number, access: IndexAccess): Promise<Uint8Array>;
   readonly codecs: Codecs;
   /** The cache for decoded sections. */
@@ -36,7 +39,7 @@ export interface SegmentSource {
   onDamage?(error: Corrupt): void;
 }
 
-interface Request {
+interface PendingRead {
   readonly start: number;
   readonly end: number;
   readonly access: IndexAccess;
@@ -47,7 +50,7 @@ interface Request {
 export class SectionReader {
   readonly #source: SegmentSource;
   readonly #offsets: Uint32Array;
-  #batch: Request[] = [];
+  #batch: PendingRead[] = [];
 
   constructor(source: SegmentSource, offsets: Uint32Array) {
     this.#source = source;
@@ -72,7 +75,7 @@ export class SectionReader {
       return Promise.resolve(hit);
     }
     const entry = () =>
-      load().then(({ value, bytes }) => ({ value, bytes: bytes + CACHE_ENTRY_BYTES }));
+      load().then(({ value, bytes }) => ({ value, bytes: bytes + CACHE_ENTRY_OVERHEAD_BYTES }));
     return cache ? (cache.load(key, entry) as Promise<T>) : load().then(({ value }) => value);
   }
 
@@ -141,7 +144,7 @@ export class SectionReader {
     }
   }
 
-  async #fetch(requests: readonly Request[]): Promise<void> {
+  async #fetch(requests: readonly PendingRead[]): Promise<void> {
     const { start, access } = requests[0]!;
     let bytes: Uint8Array;
     try {

@@ -8,7 +8,7 @@ import { compareText } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { CHECKSUM_BYTES } from "./footer.ts";
 
-/** In file order. Kinds that one query tends to need together are neighbors. */
+/** The kinds of section, in file order. Kinds that a query tends to read together are adjacent. */
 const KINDS = [
   "digests",
   "lengths",
@@ -59,7 +59,10 @@ export class SectionWriter {
     return section;
   }
 
-  /** Numbers the sections and returns their offsets. */
+  /**
+   * Sorts and numbers the sections. Returns the start offset of each, followed by the end of the
+   * last.
+   */
   layOut(): Uint32Array {
     this.#sections.sort((a, b) => a.rank - b.rank || compareText(a.name, b.name));
     const offsets = new Uint32Array(this.#sections.length + 1);

@@ -26,8 +26,12 @@ import { hasRow } from "./testing/compare.ts";
 import { times } from "./testing/random-text.ts";
 import { access, indexChunks, makeChunk, memorySource, toEntries } from "./testing/segments.ts";
 
-const DAY = 86_400_000_000_000n;
+const DAY_NS = 86_400_000_000_000n;
 
+/**
+ * Returns a mix of JSON and logfmt entries with metadata. `day` shifts their timestamps and changes
+ * their IDs. A row group spans at most 49 days, so samples further apart fall into separate groups.
+ */
 function sample(rows: number, day = 0): TestEntry[] {
   const lines = times(rows, (row) =>
     row % 3 === 0
@@ -36,7 +40,7 @@ function sample(rows: number, day = 0): TestEntry[] {
   );
   return toEntries(lines).map(({ line, time }, row) => ({
     line,
-    time: time + BigInt(day) * DAY,
+    time: time + BigInt(day) * DAY_NS,
     metadata: [["level", `é${row % 3}`]],
   }));
 }
@@ -60,7 +64,7 @@ function readAll(chunk: IndexedChunk): Promise<unknown>[] {
 test("chunks keep their rows, times, lengths and digests across groups", async () => {
   const random = new Random(1);
   const chunks = times(30, (chunk) => {
-    let time = BigInt(chunk - 5) * 8n * DAY;
+    let time = BigInt(chunk - 5) * 8n * DAY_NS;
     return times(random.int(1, 130), (row) => {
       time += BigInt(random.pick([0, 1, 999_999, 1e6, random.int(0, 1e13)]));
       return {
@@ -96,7 +100,7 @@ test("the digest encoding, which other processes rely on, does not change", () =
   );
 });
 
-test("chunks that cannot be indexed are listed, damaged ones are not", async () => {
+test("a segment lists the chunks that it cannot index, but omits damaged chunks", async () => {
   const damaged = makeChunk(sample(9));
   damaged.chunk[60]! ^= 1;
   const overlapping = makeChunk([...sample(50), ...sample(5)]);

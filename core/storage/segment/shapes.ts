@@ -61,7 +61,10 @@ export class ShapesBuilder<
   readonly #interner = new Interner();
   readonly #codes = new IntList();
   #totalFields = 0;
-  /** The current line: its variant and fields, and the start, end and form of each value. */
+  /**
+   * The current line. `#currentShape` holds its variant in slot 0, followed by its field numbers.
+   * For the field in slot i, `#values` holds the value's start, end and escape form from `3 * i`.
+   */
   readonly #currentShape = new Uint16Array(1 + MAX_LINE_FIELDS);
   readonly #currentShapeView = new DataView(this.#currentShape.buffer);
   readonly #values = new Int32Array(3 * (1 + MAX_LINE_FIELDS));

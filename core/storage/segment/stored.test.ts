@@ -32,7 +32,7 @@ test("a stored segment of version 1 gives correct results", async () => {
 });
 
 for (const storedName of ["http_method", "http.method"]) {
-  test(`the footer records whether ${storedName}, which has no column, is normalized`, async () => {
+  test(`the footer records whether ${storedName}, a name beyond the limit of 512 columns, is normalized`, async () => {
     const names = [...Array.from({ length: 512 }, (_, at) => `name${at}`), storedName];
     const { built, source, group } = await indexChunks([
       names.map((name, row) => ({ time: BigInt(row), line: "x", metadata: [[name, "GET"]] })),
@@ -43,7 +43,8 @@ for (const storedName of ["http_method", "http.method"]) {
     assert.equal(footer.directory.groups[0]!.hasNormalizedOverflow, isNormalized || undefined);
     const rows = await group.searchMetadata("http_method", "GET", access);
     assert.ok(hasRow(rows, 512));
-    // Without `hasNormalizedOverflow`, as in segments of earlier releases, no row can be ruled out.
+    // The flag says that all names without a column are spelled as queries spell them. Without it,
+    // as in segments of earlier releases, a search cannot rule out any row.
     assert.equal(hasRow(rows, 0), !isNormalized);
   });
 }

@@ -103,6 +103,10 @@ export class TermIndexBuilder implements TermSink {
     this.#addOccurrence(this.#terms.intern(this.#view, from, to, 0));
   }
 
+  /**
+   * Adds the `folding` marker if the line has U+017F or U+212A, which match "s" and "k" when case
+   * is ignored. Adds the `escaped` marker if it has a `\u00XX` escape of a field name character.
+   */
   #markFoldingAndEscapes(text: Uint8Array, start: number, end: number): void {
     for (let at = start; at + 1 < end; at++) {
       const byte = text[at]!;
@@ -152,8 +156,9 @@ export class TermIndexBuilder implements TermSink {
   }
 
   /**
-   * Returns the smallest threshold in 0, 1, 3, 7, … such that the index fits the budgets without
-   * the terms that occur in at most that many rows.
+   * Returns a threshold for rare terms: removing the terms that occur in at most this many rows
+   * makes the index fit both budgets. It tries 0, 1, 3, 7 and so on, so 0 means that everything
+   * fits.
    */
   #findRareThreshold(dictionaryBudget: number, postingsBudget: number): number {
     for (let rareThreshold = 0; ; rareThreshold = 2 * rareThreshold + 1) {
@@ -249,8 +254,9 @@ export class TermIndexBuilder implements TermSink {
 }
 
 /**
- * Returns the position after skipping the word at a term's edge, if that word looks like part of a
- * hex ID. The term must contain a NON_HEX letter, which stops the scan.
+ * Skips the word at one edge of a term if it looks like part of a hex ID, such as "ab" in "12ab
+ * failed", and returns the new edge. `step` is 1 at the term's start and -1 at its end. The term
+ * must contain a NON_HEX letter, which stops the scan.
  */
 function skipHexWord(text: Uint8Array, edge: number, step: number): number {
   if ((CLASSES[text[edge - step]!]! & HEX_NEIGHBOR) === 0) return edge;
@@ -259,7 +265,10 @@ function skipHexWord(text: Uint8Array, edge: number, step: number): number {
   return (CLASSES[text[at]!]! & LETTER) === 0 ? at : edge;
 }
 
-/** Writes each byte as the code point of that number, so that a reader can search one native string. */
+/**
+ * Converts bytes from Latin-1 to UTF-8. Decoding the result gives a string with one character per
+ * original byte, which the reader can search with `indexOf`.
+ */
 function writeCodePoints(out: ByteWriter, bytes: Uint8Array, start: number, end: number): void {
   for (let at = start; at < end; at++) {
     const byte = bytes[at]!;

@@ -20,7 +20,10 @@ import { intersect, newBitmap, union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 import { FILTER_GRAM, findTerms, findWords, MARKERS, mayHaveGrams, PAGE_BYTES } from "./terms.ts";
 
-/** Only the longest phrases of a literal, and the longest words of a phrase, are looked up. */
+/**
+ * The maximum number of phrases looked up per search string, and of words per phrase. The longest
+ * are chosen.
+ */
 const MAX_LOOKUPS = 6;
 
 interface Dictionary {
@@ -116,6 +119,10 @@ export class TermIndex {
     return { certain: sets[0]!, possible: sets.reduce(union) };
   }
 
+  /**
+   * Returns the rows in which `word` may be part of a rare word that the dictionary omits. A Bloom
+   * filter of the omitted words may rule them all out.
+   */
   async #searchDropped(word: Uint8Array, access: IndexAccess): Promise<RowSet> {
     const { gramFilter } = this.#group;
     if (gramFilter !== null && word.length >= FILTER_GRAM) {

@@ -60,13 +60,19 @@ export function findWords(
   }
 }
 
-/** The first term numbers are markers: their postings list rows that the other terms do not fully describe. */
+/**
+ * Reserved term numbers. Each marker lists the rows with one property that could hide a match from
+ * a dictionary lookup.
+ */
 export const MARKERS = {
   /** Hex letters that look like part of an id were left out. */
   hex: 0,
   /** A rare term was split into its words. */
   split: 1,
-  /** A rare word is only in the gram filter. */
+  /**
+   * A rare word was left out of the dictionary. It is in the Bloom filter, if the row group has
+   * one.
+   */
   dropped: 2,
   /** The line has U+212A or U+017F, which fold to ASCII letters. */
   folding: 3,

@@ -12,7 +12,10 @@ import type { Timestamps } from "../../ports/chunk-index.ts";
  */
 export const MAX_SPAN_MS = 0xffffffff;
 
-/** Undefined if the blocks have no rows, overlap, or span more than `MAX_SPAN_MS`. */
+/**
+ * Converts the timestamps of consecutive blocks. Returns undefined if the blocks have no rows,
+ * overlap in time, or span more than `MAX_SPAN_MS`.
+ */
 export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
   const blocks = all.filter(({ rows }) => rows > 0);
   if (blocks.length === 0) return undefined;

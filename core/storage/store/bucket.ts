@@ -49,7 +49,7 @@ import { StoreSource } from "./store-source.ts";
 export interface SegmentSettings extends CatalogSettings {
   /** Starts building an index segment. If omitted, segments are read but never written. */
   readonly startBuild?: StartBuild;
-  /** Puts and index uploads do not wait for segments. */
+  /** Builds segments in the background, so that chunk and index uploads do not wait for them. */
   readonly inBackground?: boolean;
 }
 
@@ -65,6 +65,7 @@ export interface BucketOptions {
   readonly schema?: Schema;
   /** The schema periods stored in this bucket; all by default. */
   readonly periods?: ReadonlySet<SchemaPeriod>;
+  /** How chunk keys map to object names. */
   readonly form: KeyForm;
   /** The key prefix of the index tables, such as `index/`. */
   readonly indexPrefix: string;

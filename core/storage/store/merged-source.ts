@@ -44,6 +44,10 @@ function add(a: StreamVolume, b: StreamVolume): StreamVolume {
 
 /** Sums volumes by stream. Each input list must contain a stream at most once. */
 export function sumVolumes(results: readonly (readonly StreamVolume[])[]): StreamVolume[] {
+  /**
+   * Numbers the distinct streams in order of first appearance, which is also their position in
+   * `sums`.
+   */
   const streamNumbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
   const sums: StreamVolume[] = [];
   results.forEach((found, list) => {

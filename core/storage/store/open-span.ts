@@ -61,13 +61,13 @@ function createChunkHandles(
   if (table.symbols !== undefined && table.blocks.length > 0)
     readCompressedSymbols(chunk, table.symbols);
   let symbols: ReturnType<typeof readSymbols> | undefined;
-  let lookup: ReturnType<typeof openSymbols> | undefined;
+  let symbolLookup: ReturnType<typeof openSymbols> | undefined;
   const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
     if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
-      lookup ??= openSymbols(chunk, table, codecs);
-      const symbol = await lookup;
-      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), symbol);
+      symbolLookup ??= openSymbols(chunk, table, codecs);
+      const getSymbol = await symbolLookup;
+      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
     }
     symbols ??= readSymbols(chunk, table, codecs);
     return await readBlock(chunk, table, meta, await symbols, rowCodecs);

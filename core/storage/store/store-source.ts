@@ -42,7 +42,7 @@ const TYPICAL_KB = 1024;
  */
 const MAX_CHUNKS_FOR_EXACT_SIZES = 64;
 
-interface StoreOptions {
+interface StoreSourceOptions {
   readonly chunks: ChunkStore;
   readonly indexes: Indexes;
   readonly segments: ChunkIndex;
@@ -53,10 +53,10 @@ interface StoreOptions {
 }
 
 export class StoreSource implements LogSource {
-  readonly #options: StoreOptions;
+  readonly #options: StoreSourceOptions;
   readonly #averageSize = { kb: TYPICAL_KB };
 
-  constructor(options: StoreOptions) {
+  constructor(options: StoreSourceOptions) {
     this.#options = options;
   }
 
@@ -137,7 +137,7 @@ function countChunks(found: readonly IndexedSeries[]): number {
   return found.reduce((sum, { chunks }) => sum + chunks.length, 0);
 }
 
-interface ChunkReadContext extends StoreOptions {
+interface ChunkReadContext extends StoreSourceOptions {
   readonly select: Select;
   /** A moving average of chunk size, used for chunks whose index records no size. */
   readonly averageSize: { kb: number };
@@ -212,10 +212,10 @@ class ChunkSpan implements StoredSpan, ChunkLocation {
   async data(selection?: RowSelection): Promise<SpanData | undefined> {
     const { chunks, clock, averageSize, select } = this.reader;
     const { stats, signal } = select;
-    const started = clock.ticksMs();
+    const startMs = clock.ticksMs();
     try {
       const object = await chunks.get(this, signal, stats);
-      if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - started;
+      if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - startMs;
       if (object === undefined) throw new Corrupt("no such object");
       this.fetchedBytes = object.chunk.length;
       averageSize.kb +=

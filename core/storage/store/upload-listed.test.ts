@@ -29,13 +29,13 @@ async function pendingUpload() {
   return { objects, isDoneAfter };
 }
 
-test("an index upload ends when the store lists the file", async () => {
+test("an index upload stops waiting when the store lists the file", async () => {
   const { objects, isDoneAfter } = await pendingUpload();
   objects.lags = false;
   assert.equal(await isDoneAfter(2000), true);
 });
 
-test("an index upload ends when the compactor has already replaced the file", async () => {
+test("an index upload stops waiting when the compactor has already replaced the file", async () => {
   const { objects, isDoneAfter } = await pendingUpload();
   for (const { key } of (await objects.folders("index/index_19658/")).objects)
     await objects.delete(key);

@@ -70,8 +70,8 @@ export class ChunkColumns {
   }
 
   /**
-   * Sorts short lists in place. Most have two chunks, for which copying each column would cost
-   * more.
+   * Sorts and deduplicates a short list in place. Most such lists have two chunks, and swapping
+   * them is cheaper than copying every column.
    */
   #insertionSort(): void {
     let count = 0;
@@ -79,7 +79,8 @@ export class ChunkColumns {
       let position = count;
       while (position > 0 && this.#compare(position - 1, index) > 0) position--;
       if (position > 0 && this.#compare(position - 1, index) === 0) continue;
-      // Skipped duplicates stay after the sorted prefix.
+      // Move the chunk into place. This pushes skipped duplicates beyond `count`, where they are
+      // cut off.
       for (let from = index; from > position; from--) this.#swap(from - 1, from);
       count++;
     }

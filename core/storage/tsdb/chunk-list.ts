@@ -17,7 +17,10 @@ import {
   MIN_CHUNKS_FOR_MARKERS,
 } from "./layout.ts";
 
-/** A half-open time range in Unix milliseconds: `fromMs` is included and `throughMs` is not. */
+/**
+ * A query's time range in Unix milliseconds: `fromMs` is inclusive and `throughMs` is exclusive.
+ * Chunks and page markers use the same field names, but their `throughMs` is inclusive.
+ */
 export interface Window {
   readonly fromMs: number;
   readonly throughMs: number;
@@ -26,15 +29,21 @@ export interface Window {
 export const UNBOUNDED_WINDOW: Window = { fromMs: -Infinity, throughMs: Infinity };
 
 interface PageMarker {
+  /** The number of chunks in the page. */
   readonly chunks: number;
   /** Bytes from the first chunk of the series to the first of the page. */
   readonly offset: number;
+  /** The earliest start and the latest end of the page's chunks, both inclusive. */
   readonly fromMs: number;
   readonly throughMs: number;
 }
 
 /** Decodes the chunks of a series that overlap the window, in order of start time. */
-export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Window): ChunkRef[] {
+export function readChunksInWindow(
+  cursor: ByteCursor,
+  version: IndexVersion,
+  window: Window,
+): ChunkRef[] {
   const list: ChunkRef[] = [];
   let remaining = readCount(cursor);
   let page: PageMarker | undefined;
@@ -55,7 +64,8 @@ export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Wi
   let lastMs = 0;
   for (; remaining > 0; remaining--) {
     const delta = readVarint(cursor);
-    // The delta base of a page's first chunk was skipped, so the marker supplies its start.
+    // A start is stored relative to the previous chunk's end. After a jump to a page that end is
+    // unknown, so take the start from the page's marker.
     const fromMs = page === undefined ? lastMs + delta : page.fromMs;
     page = undefined;
     const throughMs = fromMs + cursor.uvarint();
@@ -70,7 +80,10 @@ export function readChunks(cursor: ByteCursor, version: IndexVersion, window: Wi
   return list;
 }
 
-/** Writes chunk lists through reusable scratch buffers, since sizes precede the data. */
+/**
+ * Writes the chunk lists of series. In version 3 the markers come first but hold offsets into the
+ * list, so both are built in scratch buffers.
+ */
 export class ChunkListWriter {
   readonly #version: 2 | 3;
   readonly #list = new ByteWriter();
@@ -85,7 +98,7 @@ export class ChunkListWriter {
     const { count } = chunks;
     out.uvarint(count);
     if (this.#version === 2) {
-      writeList(out, chunks);
+      writeChunkColumns(out, chunks);
       return;
     }
     this.#list.reset();
@@ -95,10 +108,10 @@ export class ChunkListWriter {
     for (let first = 0; first < count; first += CHUNKS_PER_PAGE) {
       const end = Math.min(first + CHUNKS_PER_PAGE, count);
       writeMarker(this.#markers, chunks, { first, end, offset: this.#list.size });
-      writeList(this.#list, chunks, first, end);
+      writeChunkColumns(this.#list, chunks, first, end);
     }
-    // A quirk of the format: with no chunks, the markers' length is 0 although their one-byte count
-    // follows.
+    // A quirk of the format: for a series without chunks, the markers' size is written as 0, yet
+    // one byte (the page count) follows.
     out.u32(pages === 0 ? 0 : this.#markers.size);
     out.raw(this.#markers.view());
     out.raw(this.#list.view());
@@ -106,7 +119,7 @@ export class ChunkListWriter {
 }
 
 /** Decodes `count` chunks in the version 2 encoding and appends them to `chunks`. */
-export function readList(cursor: ByteCursor, count: number, chunks: ChunkColumns): void {
+export function readChunkColumns(cursor: ByteCursor, count: number, chunks: ChunkColumns): void {
   let lastMs = 0;
   for (let remaining = checkedCount(cursor, count); remaining > 0; remaining--) {
     const fromMs = lastMs + readVarint(cursor);
@@ -122,7 +135,7 @@ export function readList(cursor: ByteCursor, count: number, chunks: ChunkColumns
  * Encodes the chunks [first, end) in the version 2 encoding, without a count. Deltas continue from
  * the chunk before `first`.
  */
-export function writeList(
+export function writeChunkColumns(
   out: ByteWriter,
   chunks: ChunkColumns,
   first = 0,

@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { ChunkColumns } from "./chunk-columns.ts";
-import { writeList } from "./chunk-list.ts";
+import { writeChunkColumns } from "./chunk-list.ts";
 import { ChunkLog, NO_RECORD } from "./chunk-log.ts";
 import type { RawSeries } from "./series-walk.ts";
 
@@ -19,7 +19,7 @@ function encodeSeries(chunks: readonly ChunkRef[]): RawSeries {
   const out = new ByteWriter();
   out.text("what is before it in the file");
   const chunksAt = out.size;
-  writeList(out, columns);
+  writeChunkColumns(out, columns);
   const end = out.size;
   out.text("and after");
   return {
@@ -70,23 +70,25 @@ const stepsArbitrary = fc.array(
 
 test("take() returns a series' chunks sorted and deduplicated, regardless of when the log was compacted", () => {
   fc.assert(
-    fc.property(stepsArbitrary, fc.integer({ min: 1, max: 400 }), (steps, openBytes) => {
-      const log = new ChunkLog(openBytes);
-      const records = new Float64Array(SERIES_COUNT).fill(NO_RECORD);
+    fc.property(stepsArbitrary, fc.integer({ min: 1, max: 400 }), (steps, maxOpenBytes) => {
+      const log = new ChunkLog(maxOpenBytes);
+      const newestRecords = new Float64Array(SERIES_COUNT).fill(NO_RECORD);
       const expected = Array.from({ length: SERIES_COUNT }, () => new Map<string, ChunkRef>());
       const compact = () => {
-        const open = [...records.keys()].filter((series) => log.isOpen(records[series]!));
-        log.compact(Uint32Array.from(open), records);
+        const open = [...newestRecords.keys()].filter((series) =>
+          log.isOpen(newestRecords[series]!),
+        );
+        log.compact(Uint32Array.from(open), newestRecords);
       };
       for (const [series, chunks, shouldCompact] of steps) {
-        records[series] = log.append(records[series]!, encodeSeries(chunks));
+        newestRecords[series] = log.append(newestRecords[series]!, encodeSeries(chunks));
         for (const chunk of chunks) expected[series]!.set(JSON.stringify(chunk), chunk);
         if (shouldCompact || log.isFull) compact();
       }
       if (!log.isCompacted) compact();
       const columns = new ChunkColumns();
       for (const [series, chunks] of expected.entries()) {
-        log.take(records[series]!, columns);
+        log.take(newestRecords[series]!, columns);
         const inOrder = [...chunks.values()].toSorted(
           (a, b) => a.fromMs - b.fromMs || a.throughMs - b.throughMs || a.checksum - b.checksum,
         );
@@ -100,30 +102,33 @@ test("take() returns a series' chunks sorted and deduplicated, regardless of whe
 test("releasing consumed pages leaves other pages intact", () => {
   const log = new ChunkLog();
   const count = 20_000;
-  const createChunk = (series: number, part: number): ChunkRef => ({
-    fromMs: 1_698_000_000_000 + part,
+  const createChunk = (series: number, round: number): ChunkRef => ({
+    fromMs: 1_698_000_000_000 + round,
     throughMs: 1_698_000_050_000 + series,
     checksum: series * 3,
     kb: 700,
-    entries: part,
+    entries: round,
   });
-  const records = new Float64Array(count);
-  const all = Uint32Array.from(records.keys());
-  for (const part of [0, 1, 2]) {
+  const newestRecords = new Float64Array(count);
+  const all = Uint32Array.from(newestRecords.keys());
+  for (const round of [0, 1, 2]) {
     for (const series of all) {
-      records[series] = log.append(records[series]!, encodeSeries([createChunk(series, part)]));
+      newestRecords[series] = log.append(
+        newestRecords[series]!,
+        encodeSeries([createChunk(series, round)]),
+      );
     }
-    log.compact(all, records);
+    log.compact(all, newestRecords);
   }
   const columns = new ChunkColumns();
   // Take series alternately from both ends, so that the middle pages are released last.
   for (let taken = 0; taken < count; taken++) {
     const series = taken % 2 === 0 ? taken / 2 : count - (taken + 1) / 2;
-    log.take(records[series]!, columns);
+    log.take(newestRecords[series]!, columns);
     if (taken % 97 > 0) continue;
     assert.deepEqual(
       toChunkRefs(columns),
-      [0, 1, 2].map((part) => createChunk(series, part)),
+      [0, 1, 2].map((round) => createChunk(series, round)),
     );
   }
 });

@@ -1,8 +1,10 @@
 /**
- * Holds the chunks of many series during an index merge. Each series is a chain of records, newest
- * first. New records go to an open buffer. When it fills, it is compacted to one record per series,
- * in consumption order, so that pages can be released progressively. Ten million chunks take about
- * 140 MB, against 1 GB as objects.
+ * Holds the chunk references of many series during an index merge. Ten million take about 140 MB
+ * here, against 1 GB as objects.
+ *
+ * Each series is a linked list of records, newest first. New records go to the "open buffer". When
+ * that is full, it is compacted into immutable pages, with one record per series. The series are
+ * laid out in the order in which they will be read, so pages can be freed one after another.
  *
  * A record is: uvarint distance to the previous record (0 for none), uvarint count, and the chunks
  * in the encoding of index version 2.
@@ -11,7 +13,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { ChunkColumns } from "./chunk-columns.ts";
-import { readList, writeList } from "./chunk-list.ts";
+import { readChunkColumns, writeChunkColumns } from "./chunk-list.ts";
 import type { RawSeries } from "./series-walk.ts";
 
 const PAGE_BYTES = 256 * 1024;
@@ -94,7 +96,7 @@ export class ChunkLog {
       const previousRecord = this.#readOpen(records[seriesNumber]!, cursor);
       page.uvarint(previousRecord === NO_RECORD ? 0 : at - previousRecord);
       page.uvarint(this.#columns.count);
-      writeList(page, this.#columns);
+      writeChunkColumns(page, this.#columns);
       records[seriesNumber] = at;
       count++;
       if (page.size >= PAGE_BYTES) flushPage();
@@ -105,8 +107,8 @@ export class ChunkLog {
   }
 
   /**
-   * Removes a series' chunks, given its last compacted record, and writes them sorted and
-   * deduplicated to `chunks`.
+   * Moves a series' chunks from the log into `chunks`, sorted and deduplicated. `record` is the
+   * offset of its newest record, which must have been compacted.
    */
   take(record: number, chunks: ChunkColumns): void {
     const cursors: ByteCursor[] = [];
@@ -121,7 +123,7 @@ export class ChunkLog {
     chunks.clear();
     while (cursors.length > 0) {
       const cursor = cursors.pop()!;
-      readList(cursor, cursor.uvarint(), chunks);
+      readChunkColumns(cursor, cursor.uvarint(), chunks);
     }
     chunks.sortUnique();
     for (const page of emptied) {
@@ -144,7 +146,7 @@ export class ChunkLog {
     // sorted.
     while (offsets.length > 0) {
       cursor.at = offsets.pop()!;
-      readList(cursor, cursor.uvarint(), this.#columns);
+      readChunkColumns(cursor, cursor.uvarint(), this.#columns);
     }
     this.#columns.sortUnique();
     return at;

@@ -22,7 +22,7 @@ const VECTORS: Record<string, string> = JSON.parse(
 );
 const FILES: Record<string, Uint8Array> = {
   ...Object.fromEntries(Object.entries(VECTORS).map(([name, hex]) => [name, fromHex(hex)])),
-  "many chunks": manyChunks(),
+  "many chunks": buildFileWithManyChunks(),
 };
 
 test("a file cut short is Corrupt at every length", () => {
@@ -72,19 +72,22 @@ function queryFile(bytes: Uint8Array) {
 /** Returns the results of every kind of lookup. */
 function queryReader(reader: IndexReader) {
   const names = reader.labelNames();
-  const any = [compileMatcher({ name: names[0]!, op: "=~", value: ".+" })];
+  const anyValueMatchers = [compileMatcher({ name: names[0]!, op: "=~", value: ".+" })];
   return {
     bounds: [reader.fromMs, reader.throughMs, reader.checksum],
     names,
-    values: names.map((name) => [reader.labelValues(name), reader.labelValues(name, any)]),
+    values: names.map((name) => [
+      reader.labelValues(name),
+      reader.labelValues(name, anyValueMatchers),
+    ]),
     whole: [...reader.wholeSeries()],
-    part: [...reader.series(any, 1100, 1150)],
+    part: [...reader.series(anyValueMatchers, 1100, 1150)],
     shard: [...reader.series([], 0, 2e12, { shard: { index: 0, of: 2 } })],
   };
 }
 
 /** Builds a file with enough chunks that the reader uses page markers. */
-function manyChunks(): Uint8Array {
+function buildFileWithManyChunks(): Uint8Array {
   const writer = new IndexWriter({ version: 3 });
   const chunks = Array.from({ length: 70 }, (_, index) => ({
     fromMs: 1000 + 10 * index,
@@ -97,6 +100,7 @@ function manyChunks(): Uint8Array {
   return writer.finish();
 }
 
+/** Writes a version 1 file by hand. It has one series, `{a="b"}`, with one chunk. */
 function buildVersion1File(): Uint8Array {
   const out = new ByteWriter();
   out.u32(MAGIC);
@@ -120,7 +124,7 @@ function buildVersion1File(): Uint8Array {
   out.raw(body.view());
   out.u32(crc32c(body.view()));
   const labelIndices = out.size;
-  const list = () => {
+  const writePostingsList = () => {
     pad(out, 4);
     const at = out.size;
     writeSection(out, () => {
@@ -130,7 +134,7 @@ function buildVersion1File(): Uint8Array {
     return at;
   };
   const postings = out.size;
-  const lists = [list(), list()];
+  const lists = [writePostingsList(), writePostingsList()];
   const labelIndicesTable = out.size;
   writeSection(out, () => out.u32(0));
   const postingsTable = out.size;

@@ -3,6 +3,7 @@
 export const MAGIC = 0xbaaad700;
 /** Magic and version. The version byte is the only one that no checksum covers. */
 export const HEADER_BYTES = 5;
+/** The size of the table of contents at the end of the file. */
 export const TOC_BYTES = 76;
 export const CHECKSUM_BYTES = 4;
 
@@ -27,10 +28,13 @@ export const MIN_CHUNKS_FOR_MARKERS = 64;
 /** A chunk takes at least four varints and a checksum. */
 export const MIN_CHUNK_REF_BYTES = 8;
 
-/** The sampling interval of the fingerprint table, in series. */
+/** The fingerprint table has one entry for every this many series. */
 export const FINGERPRINT_STEP = 1024;
 
-/** The number of key strings per entry in each of the two offset tables. */
+/**
+ * The number of strings that identify an entry in each offset table: a name in the label index
+ * table, and a name and a value in the postings table.
+ */
 export const LABEL_INDEX_KEYS = 1;
 export const POSTINGS_KEYS = 2;
 

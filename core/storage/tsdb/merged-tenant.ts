@@ -16,8 +16,11 @@ export class MergedTenant {
   #count = 0;
   #fingerprintHigh = new Uint32Array(256);
   #fingerprintLow = new Uint32Array(256);
-  /** Series s has the labels `#pairs[2 * #firsts[s]]` up to `#pairs[2 * #firsts[s + 1]]`. */
-  #firsts = new Uint32Array(257);
+  /**
+   * `#pairs` holds all labels as alternating name and value IDs. Series s owns the labels from
+   * number `#firstLabels[s]` up to, but excluding, `#firstLabels[s + 1]`.
+   */
+  #firstLabels = new Uint32Array(257);
   #pairs = new Uint32Array(2048);
   #newestRecords = new Float64Array(256);
   /** Open addressing by fingerprint: the number of a series plus one, 0 for a free slot. */
@@ -47,7 +50,7 @@ export class MergedTenant {
 
   /** Returns a series' labels as alternating name and value IDs. */
   getPairs(series: number): Uint32Array {
-    return this.#pairs.subarray(2 * this.#firsts[series]!, 2 * this.#firsts[series + 1]!);
+    return this.#pairs.subarray(2 * this.#firstLabels[series]!, 2 * this.#firstLabels[series + 1]!);
   }
 
   /**
@@ -94,8 +97,8 @@ export class MergedTenant {
   }
 
   #hasLabels(series: number, pairs: Uint32Array, count: number): boolean {
-    const first = 2 * this.#firsts[series]!;
-    if (2 * this.#firsts[series + 1]! - first !== 2 * count) return false;
+    const first = 2 * this.#firstLabels[series]!;
+    if (2 * this.#firstLabels[series + 1]! - first !== 2 * count) return false;
     for (let index = 0; index < 2 * count; index++) {
       if (this.#pairs[first + index] !== pairs[index]) return false;
     }
@@ -105,11 +108,11 @@ export class MergedTenant {
   #append(high: number, low: number, pairs: Uint32Array, count: number): number {
     const series = this.#count++;
     this.#reserve(count);
-    const first = this.#firsts[series]!;
+    const first = this.#firstLabels[series]!;
     this.#fingerprintHigh[series] = high;
     this.#fingerprintLow[series] = low;
     this.#pairs.set(pairs.subarray(0, 2 * count), 2 * first);
-    this.#firsts[series + 1] = first + count;
+    this.#firstLabels[series + 1] = first + count;
     this.#newestRecords[series] = NO_RECORD;
     return series;
   }
@@ -119,9 +122,9 @@ export class MergedTenant {
       this.#fingerprintHigh = growArray(this.#fingerprintHigh);
       this.#fingerprintLow = growArray(this.#fingerprintLow);
       this.#newestRecords = growArray(this.#newestRecords);
-      this.#firsts = growArray(this.#firsts);
+      this.#firstLabels = growArray(this.#firstLabels);
     }
-    const end = 2 * (this.#firsts[this.#count - 1]! + count);
+    const end = 2 * (this.#firstLabels[this.#count - 1]! + count);
     while (end > this.#pairs.length) this.#pairs = growArray(this.#pairs);
   }
 
@@ -138,7 +141,10 @@ export class MergedTenant {
   }
 }
 
-/** Rehashes a fingerprint, because a file may contain fingerprints whose low bits collide. */
+/**
+ * Mixes both halves of a fingerprint into a hash. The low half alone may be the same for many
+ * series.
+ */
 function mixFingerprint(high: number, low: number): number {
   return Math.imul(high ^ Math.imul(low, 0x9e3779b1), 0x85ebca6b) >>> 0;
 }

@@ -23,7 +23,7 @@ interface NameEntries {
   readonly name: string;
   readonly first: number;
   end: number;
-  /** Decoded when first wanted. */
+  /** The label's values, decoded on first use. */
   values?: readonly string[];
 }
 
@@ -40,7 +40,9 @@ export class Postings {
   readonly #valueEnds: Uint32Array;
   readonly #listOffsets: Float64Array;
 
-  /** Takes the payload of the postings offset table. */
+  /**
+   * `bytes` is the whole index file, and `table` covers the payload of its postings offset table.
+   */
   constructor(bytes: Uint8Array, table: ByteCursor) {
     this.#bytes = bytes;
     this.#base = table.at;

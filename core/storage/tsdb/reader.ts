@@ -28,7 +28,7 @@ export interface SeriesRefs {
 }
 
 export interface SeriesOptions {
-  /** Only series of this shard, by index and count or by bounds of fingerprints. */
+  /** Restricts the result to one shard, given as "i of n" or as a range of fingerprints. */
   readonly shard?: Shard | FingerprintRange;
 }
 
@@ -73,7 +73,10 @@ export class IndexReader {
     return this.bytes.length + this.#symbols.heldBytes + this.#postings.heldBytes;
   }
 
-  /** Series that match and have chunks with `fromMs <= chunk.throughMs && throughMs > chunk.fromMs`. */
+  /**
+   * Yields the matching series with their chunks that overlap `[fromMs, throughMs)`. Series without
+   * such chunks are skipped.
+   */
   *series(
     matchers: readonly CompiledMatcher[],
     fromMs: number,
@@ -114,8 +117,8 @@ export class IndexReader {
     const refs = this.select(matchers);
     // Fast path: every series matches, as in a single-tenant file.
     if (refs.length === this.#postings.all().length) return [...values];
-    const wanted = new RefSet(refs);
-    return values.filter((_, index) => wanted.intersects(this.#postings.listAt(name, index)));
+    const matchingRefs = new RefSet(refs);
+    return values.filter((_, index) => matchingRefs.intersects(this.#postings.listAt(name, index)));
   }
 
   /** Counts the matching series, regardless of time. */
@@ -136,10 +139,10 @@ export class IndexReader {
 
   /**
    * Creates a cache of decoded series, optionally omitting one label. The cache stops growing when
-   * it and this reader together use `bytesMax`.
+   * it and this reader together use `maxBytes`.
    */
-  seriesCache(bytesMax: number, omittedLabel?: string): SeriesCache {
-    const isFull = (bytes: number) => this.heldBytes + bytes >= bytesMax;
+  seriesCache(maxBytes: number, omittedLabel?: string): SeriesCache {
+    const isFull = (bytes: number) => this.heldBytes + bytes >= maxBytes;
     return new SeriesCache(this.#createCursor(), this.#symbols, { isFull, omittedLabel });
   }
 
@@ -214,7 +217,10 @@ function readHeader(bytes: Uint8Array): IndexVersion {
 
 /** The references of every 1024th series and their fingerprints, ascending. */
 interface FingerprintTable {
-  /** References outside [from, end) have no fingerprint in the range. */
+  /**
+   * Returns a range of series references, [from, end), that includes every series in the
+   * fingerprint range.
+   */
   bounds(range: FingerprintRange): { from: number; end: number };
 }
 

@@ -66,7 +66,7 @@ test("IndexWriter reproduces the test vectors recorded from Loki", () => {
   check("v3-pages", (writer) =>
     writer.add(createLabels({ a: "b" }), 0x608891b6a4fd3588n, MULTI_PAGE_CHUNKS),
   );
-  // Order and repetition of what is added make no difference.
+  // The output is the same if series and chunks are added out of order or more than once.
   check("v2", (writer) => {
     writer.add(SERIES_B.labels, SERIES_B.fingerprint, B_CHUNKS);
     for (const chunk of A_CHUNKS.toReversed())

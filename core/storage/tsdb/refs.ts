@@ -78,7 +78,10 @@ function forEachMembership(
   }
 }
 
-/** A bitset of references, probed for every series of every value of a label. */
+/**
+ * A bitset of references, for testing many lists against the same set in constant time per
+ * reference.
+ */
 export class RefSet {
   readonly #bits: Uint8Array;
   readonly #size: number;

@@ -13,7 +13,10 @@ import { pad, writeSection } from "./section.ts";
 import type { PendingSeries, RankedPair } from "./series-writer.ts";
 import { writeToc } from "./toc.ts";
 
-/** Symbols as they are written, with their lengths: symbol s is `bytes[starts[s], starts[s + 1])`. */
+/**
+ * Symbols in their file encoding. Symbol s, including its length prefix, is `bytes[starts[s],
+ * starts[s + 1])`.
+ */
 interface EncodedSymbols {
   readonly count: number;
   readonly bytes: Uint8Array;
@@ -192,7 +195,10 @@ export interface TrailerContent {
   readonly throughMs: number;
 }
 
-/** `base` is the file offset of `out`'s first byte, a multiple of 16. */
+/**
+ * Writes everything that follows the series. If the start of the file has already been flushed,
+ * `base` is the file offset of `out`'s first byte. It must be a multiple of 16.
+ */
 export function writeTrailer(out: ByteWriter, content: TrailerContent, base = 0): void {
   const { encoded, pairs, series, refs, symbolsAt, seriesAt, fromMs, throughMs } = content;
   const fileOffset = () => base + out.size;

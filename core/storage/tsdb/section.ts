@@ -38,11 +38,11 @@ export function verifyChecksum(
   }
 }
 
-/** Writes a section whose payload `body` writes. */
-export function writeSection(out: ByteWriter, body: () => void): void {
+/** Writes a section. The callback must append the payload to `out`. */
+export function writeSection(out: ByteWriter, writePayload: () => void): void {
   const start = out.size;
   out.u32(0);
-  body();
+  writePayload();
   out.patch32(start, out.size - start - LENGTH_BYTES);
   out.u32(crc32c(out.view(start + LENGTH_BYTES)));
 }

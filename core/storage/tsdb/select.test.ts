@@ -16,7 +16,7 @@ import { IndexReader } from "./reader.ts";
 import { getShardRange, MAX_FINGERPRINT, type Shard } from "./shard.ts";
 import { IndexWriter } from "./writer.ts";
 
-const RUNS = { seed: 20231028, numRuns: 300 };
+const PROPERTY_OPTIONS = { seed: 20231028, numRuns: 300 };
 
 interface Series {
   readonly labels: Labels;
@@ -94,28 +94,30 @@ test("series() agrees with filtering every series", () => {
       fc.integer({ min: 0, max: 100 }),
       shard,
       fc.constantFrom(2 as const, 3 as const),
-      (all, matchers, fromMs, spanMs, part, version) => {
+      (all, matchers, fromMs, spanMs, selectedShard, version) => {
         const window = { fromMs, throughMs: fromMs + spanMs };
         const compiled = matchers.map(compileMatcher);
         const reader = IndexReader.open(buildIndex(all, version));
         const expected = all
-          .filter((item) => matchesAll(compiled, item.labels) && inShard(item.labels, part))
+          .filter(
+            (item) => matchesAll(compiled, item.labels) && inShard(item.labels, selectedShard),
+          )
           .map(({ labels, chunks }) => ({
             text: printLabels(labels),
             chunks: chunks.filter((item) => overlaps(item, window)).map((item) => item.checksum),
           }))
           .filter((item) => item.chunks.length > 0);
-        const options = { shard: part };
+        const options = { shard: selectedShard };
         const actual = [...reader.series(compiled, window.fromMs, window.throughMs, options)].map(
           ({ labels, chunks }) => ({
             text: printLabels(labels),
             chunks: chunks.map((item) => item.checksum),
           }),
         );
-        assert.deepEqual(sorted(actual), sorted(expected));
+        assert.deepEqual(normalize(actual), normalize(expected));
       },
     ),
-    RUNS,
+    PROPERTY_OPTIONS,
   );
 });
 
@@ -135,11 +137,11 @@ test("labelNames() and labelValues() return the labels of the matching series", 
         new Set(values.filter((item) => item !== "")),
       );
     }),
-    RUNS,
+    PROPERTY_OPTIONS,
   );
 });
 
-test("a matcher deferred to the candidates selects the same series as a scan", () => {
+test("matchers on a label with many values select correctly among a few candidate series", () => {
   // Each app has only five of the 500 pods, so the pod matcher is tested on those series directly.
   const all = Array.from({ length: 500 }, (_, index) => ({
     labels: createLabels({ app: `app-${index % 100}`, pod: `pod-${index}` }),
@@ -207,7 +209,7 @@ function inShard(labels: Labels, shard: Shard): boolean {
 }
 
 /** Normalizes results for comparison: sorts series and chunks, and removes duplicate chunks. */
-function sorted(list: { text: string; chunks: number[] }[]) {
+function normalize(list: { text: string; chunks: number[] }[]) {
   return list
     .map(({ text, chunks }) => ({ text, chunks: [...new Set(chunks)].sort((a, b) => a - b) }))
     .sort((a, b) => (a.text < b.text ? -1 : 1));

@@ -8,8 +8,8 @@ import type { Postings } from "./postings.ts";
 import { intersect, type Refs, subtract, union } from "./refs.ts";
 
 /**
- * The cost of testing a candidate series, relative to testing a value. A matcher is deferred to the
- * candidates when that is cheaper than scanning its values.
+ * Testing a matcher on one candidate series costs about as much as testing this many label values.
+ * If testing the candidates is cheaper than scanning the values, the matcher is left to the caller.
  */
 const CANDIDATE_COST = 4;
 
@@ -20,10 +20,12 @@ export interface SelectedRefs {
 }
 
 /**
- * Returns the candidate series, and the matchers that the caller must still test on them. A matcher
- * that accepts a missing label is applied by subtracting the series that it rejects; any other is
- * applied by intersection. Direct intersections run first, since they are cheap and narrow the
- * candidates.
+ * Returns the candidate series, and the matchers that the caller must still test on them.
+ *
+ * A matcher that requires its label, such as `app="x"`, is applied by intersection. One that
+ * accepts a missing label (`matchesEmpty`), such as `app!="x"`, is applied by subtracting the
+ * series that it rejects. Intersections with literal values run first, since they narrow the
+ * candidates cheaply.
  */
 export function select(postings: Postings, matchers: readonly CompiledMatcher[]): SelectedRefs {
   const direct = matchers.filter((matcher) => getLookupValues(matcher) !== undefined);

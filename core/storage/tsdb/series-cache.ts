@@ -23,8 +23,9 @@ export interface IndexedSeries {
 }
 
 /**
- * A decoded series. `fromMs` is the latest start and `throughMs` the earliest end of its chunks, so
- * one `overlaps` call shows whether a window overlaps all of them.
+ * A decoded series. Its bounds are deliberately reversed: `fromMs` is the latest start of its
+ * chunks, and `throughMs` the earliest end. One `overlaps` call then shows whether a window
+ * overlaps every chunk.
  */
 interface CachedSeries extends IndexedSeries, Window {}
 
@@ -54,34 +55,34 @@ export class SeriesCache {
 
   /** Appends the series that have chunks in the window, with those chunks. Throws Corrupt. */
   read(refs: Refs, window: Window, found: IndexedSeries[]): void {
-    const isInside = (ref: ChunkRef) => overlaps(ref, window);
+    const overlapsWindow = (ref: ChunkRef) => overlaps(ref, window);
     for (let at = 0; at < refs.length; at++) {
       const whole = this.#series.get(refs[at]!) ?? this.#decode(refs[at]!, window);
       const series = overlaps(whole, window)
         ? whole
-        : { stream: whole.stream, chunks: whole.chunks.filter(isInside) };
+        : { stream: whole.stream, chunks: whole.chunks.filter(overlapsWindow) };
       if (series.chunks.length > 0) found.push(series);
     }
   }
 
   #decode(reference: number, window: Window): CachedSeries {
     const { isFull, omittedLabel } = this.#options;
-    const isCached = !isFull(this.bytes);
+    const shouldCache = !isFull(this.bytes);
     const cursor = this.#cursor;
     cursor.seek(reference);
-    const all = isCached ? this.#labels.labels(cursor.pairs) : cursor.labels();
+    const all = shouldCache ? this.#labels.labels(cursor.pairs) : cursor.labels();
     const labels =
       omittedLabel === undefined ? all : all.filter((label) => label[0] !== omittedLabel);
-    const chunks = orderChunks(cursor.chunks(isCached ? UNBOUNDED_WINDOW : window));
+    const chunks = orderChunks(cursor.chunks(shouldCache ? UNBOUNDED_WINDOW : window));
     const series = {
-      // The cached stream number starts at 0, because adding a property to so many objects later is
-      // slow.
+      // `cachedNumber` is assigned later. It is initialized here because adding a property to so
+      // many existing objects is slow.
       stream: { labels, fingerprint: cursor.fingerprint, cachedNumber: 0 },
       chunks,
       fromMs: chunks.at(-1)?.fromMs ?? 0,
       throughMs: chunks.reduce((end, ref) => Math.min(end, ref.throughMs), Infinity),
     };
-    if (isCached) {
+    if (shouldCache) {
       this.#series.set(reference, series);
       this.#bytes += SERIES_BYTES + PAIR_BYTES * labels.length + CHUNK_BYTES * chunks.length;
     }

@@ -8,7 +8,7 @@ import { type CompiledMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Label, Labels } from "../../model/labels.ts";
-import { readChunks, type Window } from "./chunk-list.ts";
+import { readChunksInWindow, type Window } from "./chunk-list.ts";
 import { CHECKSUM_BYTES, type IndexVersion, SERIES_ALIGN } from "./layout.ts";
 import { verifyChecksum } from "./section.ts";
 import type { SymbolTable } from "./symbols.ts";
@@ -79,7 +79,7 @@ export class SeriesCursor {
   /** The chunks that overlap the window, in the order of their start. */
   chunks(window: Window): ChunkRef[] {
     this.#body.at = this.#chunksOffset;
-    return readChunks(this.#body, this.#version, window);
+    return readChunksInWindow(this.#body, this.#version, window);
   }
 
   /** Whether the labels pass all matchers. */

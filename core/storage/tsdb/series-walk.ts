@@ -20,9 +20,11 @@ export interface RawSeries {
   fingerprintHigh: number;
   fingerprintLow: number;
   /**
-   * The labels as alternating name and value symbol references. `pairs` is the number of labels.
+   * The labels as references into the file's string table ("symbols"), alternating name and value.
+   * Only the first `2 * pairs` elements are valid.
    */
   refs: Uint32Array;
+  /** The number of labels. */
   pairs: number;
   /** The number of chunks. They are encoded, as in index version 2, in `bytes[chunksAt, end)`. */
   count: number;
@@ -115,8 +117,8 @@ function readHead(cursor: ByteCursor, raw: RawSeries): void {
 }
 
 /**
- * Skips the page markers of version 3. With no chunks, their length is 0 although their one-byte
- * count follows.
+ * Skips the markers with which version 3 indexes a chunk list. For a series without chunks their
+ * size is stored as 0, yet one byte (their count) follows.
  */
 function skipMarkers(cursor: ByteCursor, chunks: number): void {
   cursor.skip(cursor.u32());

@@ -12,17 +12,20 @@ import { SERIES_ALIGN } from "./layout.ts";
 import { pad } from "./section.ts";
 
 /**
- * A series to be written. `pairs` holds label pair IDs, which are replaced by the pairs' sorted
- * positions (ranks) before writing.
+ * A series to be written. `pairs` has one number per label. By the time of writing, each must be an
+ * index into the sorted list of `RankedPair`s.
  */
 export interface PendingSeries {
   readonly pairs: Uint32Array;
   readonly fingerprint: bigint;
-  /** A fast sort key, unrelated to the ranks of pairs: the upper 53 bits of the fingerprint. */
+  /** The upper 53 bits of the fingerprint, which sort faster than a bigint. */
   readonly rank: number;
 }
 
-/** A label pair by its symbols. Its rank is its place among all pairs, ordered by name and value. */
+/**
+ * A label, as the symbol numbers of its name and value. A file's distinct labels are listed in
+ * order of name and value.
+ */
 export interface RankedPair {
   readonly nameSymbol: number;
   readonly valueSymbol: number;

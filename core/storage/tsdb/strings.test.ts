@@ -9,13 +9,13 @@ import fc from "fast-check";
 import { mergeSortedStrings } from "./strings.ts";
 
 const text = fc.constantFrom("", "a", "b", "aa", "ab", "\uff5e", "\u{1f600}", "\u{1f600}a", "é");
-const byBytes = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
+const compareUtf8 = (a: string, b: string) => Buffer.compare(Buffer.from(a), Buffer.from(b));
 
 test("mergeSortedStrings() returns the distinct strings in byte order", () => {
-  const sorted = fc.uniqueArray(text).map((texts) => texts.sort(byBytes));
+  const sorted = fc.uniqueArray(text).map((texts) => texts.sort(compareUtf8));
   const property = fc.property(fc.array(sorted, { maxLength: 5 }), (lists) => {
-    const wanted = [...new Set(lists.flat())].sort(byBytes);
-    assert.deepEqual(mergeSortedStrings(lists), wanted);
+    const expected = [...new Set(lists.flat())].sort(compareUtf8);
+    assert.deepEqual(mergeSortedStrings(lists), expected);
   });
   fc.assert(property, { seed: 20231205, numRuns: 1000 });
 });

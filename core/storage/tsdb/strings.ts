@@ -13,6 +13,7 @@ const DECODER = new TextDecoder("utf-8", { ignoreBOM: true });
 /** The heap size of a string slice, which shares its parent's characters. */
 export const SLICE_BYTES = 32;
 
+/** A byte range of an index file from which many strings are read. */
 export class TextRegion {
   readonly #bytes: Uint8Array;
   readonly #start: number;
@@ -20,7 +21,7 @@ export class TextRegion {
   /**
    * The decoded region if it has one character per byte, "" if not, and undefined before first use.
    */
-  #whole: string | undefined;
+  #decoded: string | undefined;
 
   constructor(bytes: Uint8Array, start: number, end: number) {
     this.#bytes = bytes;
@@ -30,21 +31,21 @@ export class TextRegion {
 
   /** The memory used by the decoded text. */
   get heldBytes(): number {
-    return this.#whole?.length ?? 0;
+    return this.#decoded?.length ?? 0;
   }
 
   /** The text of bytes[from, to), which lie inside the region. */
   text(from: number, to: number): string {
-    this.#whole ??= this.#decode();
-    if (this.#whole === "") return DECODER.decode(this.#bytes.subarray(from, to));
+    this.#decoded ??= this.#decode();
+    if (this.#decoded === "") return DECODER.decode(this.#bytes.subarray(from, to));
     // `| 0` keeps the offsets integers. The JIT does not optimize the call once it has seen
     // doubles.
-    return this.#whole.slice((from - this.#start) | 0, (to - this.#start) | 0);
+    return this.#decoded.slice((from - this.#start) | 0, (to - this.#start) | 0);
   }
 
   /**
-   * UTF-8 never has fewer bytes than UTF-16 units, so equal lengths mean one unit per byte. That
-   * includes invalid bytes, each of which is then one U+FFFD.
+   * Decodes the region, or returns "" if byte offsets would not be valid string offsets. Every
+   * multi-byte character makes the string shorter than the region, so comparing lengths is enough.
    */
   #decode(): string {
     const text = DECODER.decode(this.#bytes.subarray(this.#start, this.#end));

@@ -12,9 +12,9 @@ const SYMBOL_BYTES = 3 * Uint32Array.BYTES_PER_ELEMENT + 8;
 
 export class SymbolTable {
   readonly count: number;
-  readonly #byOffset: boolean;
+  readonly #refsAreOffsets: boolean;
   /** The offset of each symbol's length prefix, relative to `#base`. */
-  readonly #lengthsAt: Uint32Array;
+  readonly #lengthOffsets: Uint32Array;
   readonly #starts: Uint32Array;
   readonly #ends: Uint32Array;
   readonly #base: number;
@@ -22,21 +22,21 @@ export class SymbolTable {
   readonly #cache: (string | undefined)[];
   #cachedCount = 0;
 
-  /** Takes the payload of the section. */
+  /** `cursor` must cover the payload of the symbol table section. */
   constructor(cursor: ByteCursor, version: IndexVersion) {
-    this.#byOffset = version === 1;
+    this.#refsAreOffsets = version === 1;
     this.#base = cursor.at;
     this.#texts = new TextRegion(cursor.bytes, cursor.at, cursor.end);
     this.count = cursor.u32();
     if (this.count > cursor.left) {
       throw new Corrupt(`${this.count} symbols claimed in ${cursor.left} bytes`);
     }
-    this.#lengthsAt = new Uint32Array(this.count);
+    this.#lengthOffsets = new Uint32Array(this.count);
     this.#starts = new Uint32Array(this.count);
     this.#ends = new Uint32Array(this.count);
     this.#cache = new Array<string | undefined>(this.count);
     for (let index = 0; index < this.count; index++) {
-      this.#lengthsAt[index] = cursor.at - this.#base;
+      this.#lengthOffsets[index] = cursor.at - this.#base;
       const size = cursor.uvarint();
       this.#starts[index] = cursor.at - this.#base;
       cursor.skip(size);
@@ -55,7 +55,7 @@ export class SymbolTable {
    * length prefix.
    */
   text(reference: number): string {
-    const index = this.#byOffset ? this.#indexAt(reference) : reference;
+    const index = this.#refsAreOffsets ? this.#indexAt(reference) : reference;
     const cached = this.#cache[index];
     if (cached !== undefined) return cached;
     if (!(index < this.count)) {
@@ -70,15 +70,16 @@ export class SymbolTable {
     return text;
   }
 
+  /** Returns the number of the symbol at a file offset, or `count` if no symbol starts there. */
   #indexAt(offset: number): number {
     const target = offset - this.#base;
     let low = 0;
     let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#lengthsAt[middle]! < target) low = middle + 1;
+      if (this.#lengthOffsets[middle]! < target) low = middle + 1;
       else high = middle;
     }
-    return this.#lengthsAt[low] === target ? low : this.count;
+    return this.#lengthOffsets[low] === target ? low : this.count;
   }
 }

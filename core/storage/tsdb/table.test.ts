@@ -1,4 +1,9 @@
-/** Tests how times map to index tables, and the naming of tables, index files and object keys. */
+/**
+ * Tests how times map to index tables, and the naming of tables, index files and object keys.
+ *
+ * Earlier releases could not write BoltDB. They indexed lines dated in a BoltDB period in separate
+ * "late_" tables of a TSDB period, which the schema calls their `home`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -62,11 +67,11 @@ test("tableNamed() accepts only tables that belong to a schema period", () => {
 test("tableNamed() recognizes weekly tables and the late_ tables of earlier releases", () => {
   const home = SCHEMA[2]!;
   const late = { indexPrefix: "new_late_", home };
-  const week = { ...SCHEMA[0]!, tableMs: 7 * DAY_MS, late };
-  const table = tableNamed([week, home], "old_2808");
+  const weeklyPeriod = { ...SCHEMA[0]!, tableMs: 7 * DAY_MS, late };
+  const table = tableNamed([weeklyPeriod, home], "old_2808");
   assert.deepEqual([table?.fromMs, table?.throughMs], [19656 * DAY_MS, 19663 * DAY_MS - 1]);
-  assert.equal(tableNamed([week, home], "new_late_19100")?.period, home);
-  assert.equal(tableNamed([week, home], "new_late_19660"), undefined);
+  assert.equal(tableNamed([weeklyPeriod, home], "new_late_19100")?.period, home);
+  assert.equal(tableNamed([weeklyPeriod, home], "new_late_19660"), undefined);
 });
 
 test("ingesterFileName() sanitizes the node name", () => {

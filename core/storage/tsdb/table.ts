@@ -1,7 +1,9 @@
 /**
- * Names and keys of index tables and files. A table covers a day. Ingesters upload multi-tenant
- * files and the compactor writes per-tenant files; a file's folder, not its name, determines which
- * it is.
+ * Names and keys of index tables and files. A table is a folder of index files that covers one day
+ * or, in some BoltDB schemas, one week.
+ *
+ * Ingesters upload multi-tenant files into the table's folder, and the compactor writes per-tenant
+ * files into subfolders. A file's location, not its name, determines which kind it is.
  */
 import { compareText } from "../../lib/bytes/text.ts";
 import { type CompiledMatcher, compileMatcher } from "../../lib/labels/matcher.ts";
@@ -40,7 +42,13 @@ export function tablesFor(schema: Schema, fromMs: number, throughMs: number): Ta
   });
 }
 
-/** Looks up a table by name. Returns undefined if it belongs to no period of the schema. */
+/**
+ * Looks up a table by name. Returns undefined if it belongs to no period of the schema.
+ *
+ * A BoltDB period may have a second set of tables, such as `index_late_19100`. Earlier releases
+ * could not write BoltDB, and indexed lines that arrived late for that period there. These tables
+ * use the format and store of a TSDB period, `late.home`.
+ */
 export function tableNamed(schema: Schema, name: string): Table | undefined {
   const number = tableNumber(name);
   if (number === undefined) return undefined;
@@ -93,7 +101,8 @@ export type IndexFileName =
     };
 
 /**
- * A file name keeps this many trailing characters of the node name, which ends with its start time.
+ * A longer node name is cut to this many characters. Its end is kept, because that holds the node's
+ * start time.
  */
 const MAX_NODE_NAME_LENGTH = 128;
 
@@ -133,12 +142,15 @@ export function boltCompactedName(unixSeconds: number): string {
   return `compactor-${unixSeconds}`;
 }
 
-/** Table numbers from this value are days; as weeks they would be in the next century. */
+/**
+ * Separates weekly from daily table numbers. Day 7305 is 1990-01-01, so real daily tables have
+ * higher numbers. Week 7305 is in 2110, so weekly tables have lower ones.
+ */
 const MIN_DAILY_TABLE_NUMBER = 7305;
 
 /**
- * Infers a table's length without a schema. BoltDB indexes had weekly tables, whose numbers would
- * be days before 1990.
+ * Infers how many days a table covers from its number and the key of one of its files. Only BoltDB
+ * tables can be weekly.
  */
 export function tableDays(key: string, number: number): 1 | 7 {
   return number < MIN_DAILY_TABLE_NUMBER && isBoltKey(key) ? 7 : 1;
@@ -177,8 +189,8 @@ export function parseFileName(name: string): IndexFileName | undefined {
 function parseBoltName(name: string): IndexFileName | undefined {
   const found = BOLT_NAME_PATTERN.exec(name);
   if (found === null) return undefined;
-  const [, compactor, compacted, node = compactor!, begun = compacted!] = found;
-  return { kind: "bolt", timeMs: parseTimestampMs(begun), node };
+  const [, compactor, compacted, node = compactor!, timestamp = compacted!] = found;
+  return { kind: "bolt", timeMs: parseTimestampMs(timestamp), node };
 }
 
 /** Up to ten digits are seconds (Loki 2.9.1), more are nanoseconds (3.x). */
@@ -197,7 +209,9 @@ export function indexKey(prefix: string, table: string, file: string, tenant?: s
   return `${tablePrefix(prefix, table)}${folder}${file}${GZIP_SUFFIX}`;
 }
 
-/** The parts of a key below `prefix`, undefined when it has too few or too many. */
+/**
+ * Splits a key of the form `<prefix><table>/[<tenant>/]<file>`. Returns undefined for other keys.
+ */
 export function parseIndexKey(
   prefix: string,
   key: string,

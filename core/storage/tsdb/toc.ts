@@ -9,6 +9,7 @@ import { Corrupt } from "../../model/errors.ts";
 import { CHECKSUM_BYTES, HEADER_BYTES, TOC_BYTES } from "./layout.ts";
 import { verifyChecksum } from "./section.ts";
 
+/** The file offset at which each section starts, and the file's time range. */
 export interface Toc {
   readonly symbols: number;
   readonly series: number;

@@ -13,12 +13,13 @@ export function verifyLayout(bytes: Uint8Array): void {
   // The obsolete version 1 has different layout rules, so it is not checked.
   if (bytes[HEADER_BYTES - 1] === 1) return;
   const { toc } = readToc(bytes);
-  const section = (at: number, name: string) => readSection(bytes, at, name).end + CHECKSUM_BYTES;
+  const verifySection = (at: number, name: string) =>
+    readSection(bytes, at, name).end + CHECKSUM_BYTES;
   const checkAdjacent = (end: number, next: number, name: string) => {
     if (end !== next) throw new Corrupt(`${name} ends at ${end}, what follows begins at ${next}`);
   };
   checkAdjacent(HEADER_BYTES, toc.symbols, "header");
-  checkAdjacent(section(toc.symbols, "symbol table"), toc.series, "symbol table");
+  checkAdjacent(verifySection(toc.symbols, "symbol table"), toc.series, "symbol table");
   verifyList(bytes, { from: toc.series, end: toc.labelIndices, align: SERIES_ALIGN }, (at) => {
     const head = new ByteCursor(bytes, at);
     const size = head.uvarint();
@@ -29,26 +30,29 @@ export function verifyLayout(bytes: Uint8Array): void {
     return head.at + size + CHECKSUM_BYTES;
   });
   verifyList(bytes, { from: toc.labelIndices, end: toc.postings, align: LIST_ALIGN }, (at) =>
-    section(at, "label index"),
+    verifySection(at, "label index"),
   );
   verifyList(bytes, { from: toc.postings, end: toc.labelIndicesTable, align: LIST_ALIGN }, (at) =>
-    section(at, "postings list"),
+    verifySection(at, "postings list"),
   );
   checkAdjacent(
-    section(toc.labelIndicesTable, "label index table"),
+    verifySection(toc.labelIndicesTable, "label index table"),
     toc.postingsTable,
     "label index table",
   );
   checkAdjacent(
-    section(toc.postingsTable, "postings table"),
+    verifySection(toc.postingsTable, "postings table"),
     toc.fingerprintOffsets,
     "postings table",
   );
-  const end = section(toc.fingerprintOffsets, "fingerprint table");
+  const end = verifySection(toc.fingerprintOffsets, "fingerprint table");
   checkAdjacent(end, bytes.length - TOC_BYTES, "fingerprint table");
 }
 
-/** Verifies items aligned to `align`. `verifyItem` returns an item's end offset. */
+/**
+ * Verifies the items in [from, end) and the zero padding that aligns each to a multiple of `align`.
+ * `verifyItem` returns the offset after the item.
+ */
 function verifyList(
   bytes: Uint8Array,
   { from, end, align }: { from: number; end: number; align: number },

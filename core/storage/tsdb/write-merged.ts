@@ -1,6 +1,6 @@
 /**
- * Streams the index file of a merged tenant, so that a file of hundreds of megabytes is never fully
- * in memory. The output is identical to that of IndexWriter for the same content.
+ * Writes one tenant's merged series as a TSDB index file. The output is streamed, since it can
+ * reach hundreds of megabytes. It is identical to that of IndexWriter for the same content.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { ChunkColumns } from "./chunk-columns.ts";
@@ -38,7 +38,10 @@ export async function writeIndex(
   const { symbols, pairs, series } = sortContents(merged);
   const encoded = encodeSymbols(symbols);
   const out = new ByteWriter(64 * 1024);
-  /** The file offset of `out`, always a multiple of 16 so that padding is unaffected. */
+  /**
+   * The number of bytes already passed to `sink`. It is a multiple of 16, so a position aligned in
+   * `out` is also aligned in the file.
+   */
   let base = 0;
   out.u32(MAGIC);
   out.u8(version);

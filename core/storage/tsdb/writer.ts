@@ -17,11 +17,11 @@ interface Pair {
   readonly value: string;
 }
 
-type FullSeries = PendingSeries & { readonly chunks: ChunkRef[] };
+type SeriesWithChunks = PendingSeries & { readonly chunks: ChunkRef[] };
 
 export class IndexWriter {
   readonly #version: 2 | 3;
-  readonly #series = new Map<string, FullSeries>();
+  readonly #series = new Map<string, SeriesWithChunks>();
   readonly #pairIdsByLabel = new Map<string, Map<string, number>>();
   readonly #pairs: Pair[] = [];
   #finished = false;
@@ -131,7 +131,10 @@ function encodeSeriesKey(numbers: Uint32Array): string {
   return key;
 }
 
-/** Orders series by fingerprint, then lexicographically by labels. */
+/**
+ * Orders series by fingerprint, then by labels. `rank` holds the fingerprint's upper 53 bits, which
+ * usually saves comparing bigints.
+ */
 export function compareSeries(a: PendingSeries, b: PendingSeries): number {
   if (a.rank !== b.rank) return a.rank - b.rank;
   if (a.fingerprint !== b.fingerprint) return a.fingerprint < b.fingerprint ? -1 : 1;

@@ -20,7 +20,10 @@ export interface CheckpointSeries {
   readonly fingerprint: bigint;
   readonly labels: Labels;
   readonly chunks: readonly CheckpointChunk[];
-  /** Time of the line pushed last, Unix nanoseconds. */
+  /**
+   * The timestamp of the most recently pushed line, in Unix nanoseconds. It is below `highestTs` if
+   * that line arrived out of order.
+   */
   readonly to: bigint;
   readonly lastLine: Uint8Array;
   /**
@@ -40,10 +43,11 @@ export interface CheckpointChunk {
   readonly flushedAt?: bigint | undefined;
   readonly lastUpdated: bigint;
   readonly closed: boolean;
+  /** Loki sets this on a chunk that it cut at a synchronization point. lokits writes false. */
   readonly synced: boolean;
   /** The encoded chunk, without its head block and with an uncompressed symbol table. */
   readonly data: Uint8Array;
-  /** The head block. */
+  /** The encoded head block: the chunk's open block, which is not yet compressed. */
   readonly head: Uint8Array;
 }
 
@@ -52,7 +56,7 @@ const GO_ZERO_TIME = -62_135_596_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 
 /** Field numbers of the message of a stream. */
-const SERIES = {
+const SERIES_FIELD = {
   tenant: 1,
   fingerprint: 2,
   labels: 3,
@@ -64,7 +68,7 @@ const SERIES = {
 } as const;
 
 /** Field numbers of the message of a chunk. */
-const CHUNK = {
+const CHUNK_FIELD = {
   from: 1,
   to: 2,
   flushedAt: 3,
@@ -81,35 +85,35 @@ export function encodeCheckpointSeries(
 ): void {
   out.u8(RECORD.checkpoint);
   const leadingFields = new ProtoWriter();
-  if (series.tenant !== "") leadingFields.string(SERIES.tenant, series.tenant);
-  if (series.fingerprint !== 0n) leadingFields.int64(SERIES.fingerprint, series.fingerprint);
+  if (series.tenant !== "") leadingFields.string(SERIES_FIELD.tenant, series.tenant);
+  if (series.fingerprint !== 0n) leadingFields.int64(SERIES_FIELD.fingerprint, series.fingerprint);
   for (const [name, value] of series.labels) {
-    leadingFields.message(SERIES.labels, new ProtoWriter().string(1, name).string(2, value));
+    leadingFields.message(SERIES_FIELD.labels, new ProtoWriter().string(1, name).string(2, value));
   }
   out.raw(leadingFields.take());
   for (const chunk of series.chunks) writeChunk(out, chunk);
 
-  const trailingFields = new ProtoWriter().message(SERIES.to, encodeTimestamp(series.to));
-  if (series.lastLine.length > 0) trailingFields.bytes(SERIES.lastLine, series.lastLine);
-  if (series.entryCt !== 0n) trailingFields.int64(SERIES.entryCt, series.entryCt);
-  trailingFields.message(SERIES.highestTs, encodeTimestamp(series.highestTs));
+  const trailingFields = new ProtoWriter().message(SERIES_FIELD.to, encodeTimestamp(series.to));
+  if (series.lastLine.length > 0) trailingFields.bytes(SERIES_FIELD.lastLine, series.lastLine);
+  if (series.entryCt !== 0n) trailingFields.int64(SERIES_FIELD.entryCt, series.entryCt);
+  trailingFields.message(SERIES_FIELD.highestTs, encodeTimestamp(series.highestTs));
   out.raw(trailingFields.take());
 }
 
 function writeChunk(out: ByteWriter, chunk: CheckpointChunk): void {
   const fields = new ProtoWriter()
-    .message(CHUNK.from, encodeTimestamp(chunk.from))
-    .message(CHUNK.to, encodeTimestamp(chunk.to))
-    .message(CHUNK.flushedAt, encodeTimestamp(chunk.flushedAt ?? GO_ZERO_TIME))
-    .message(CHUNK.lastUpdated, encodeTimestamp(chunk.lastUpdated));
-  if (chunk.closed) fields.bool(CHUNK.closed, true);
-  if (chunk.synced) fields.bool(CHUNK.synced, true);
+    .message(CHUNK_FIELD.from, encodeTimestamp(chunk.from))
+    .message(CHUNK_FIELD.to, encodeTimestamp(chunk.to))
+    .message(CHUNK_FIELD.flushedAt, encodeTimestamp(chunk.flushedAt ?? GO_ZERO_TIME))
+    .message(CHUNK_FIELD.lastUpdated, encodeTimestamp(chunk.lastUpdated));
+  if (chunk.closed) fields.bool(CHUNK_FIELD.closed, true);
+  if (chunk.synced) fields.bool(CHUNK_FIELD.synced, true);
   const scalarFields = fields.take();
-  out.uvarint(SERIES.chunks * 8 + WIRE.bytes);
+  out.uvarint(SERIES_FIELD.chunks * 8 + WIRE.bytes);
   out.uvarint(scalarFields.length + sizeOfBytes(chunk.data) + sizeOfBytes(chunk.head));
   out.raw(scalarFields);
-  writeBytes(out, CHUNK.data, chunk.data);
-  writeBytes(out, CHUNK.head, chunk.head);
+  writeBytes(out, CHUNK_FIELD.data, chunk.data);
+  writeBytes(out, CHUNK_FIELD.head, chunk.head);
 }
 
 /** Returns the encoded size of a bytes field with a one-byte tag. Proto3 omits an empty field. */
@@ -127,7 +131,9 @@ function writeBytes(out: ByteWriter, field: number, value: Uint8Array): void {
   out.raw(value);
 }
 
-/** Reads a whole checkpoint record. Line, data and head are views of it. Throws Corrupt. */
+/**
+ * Decodes a checkpoint record. The byte arrays in the result are views of `record`. Throws Corrupt.
+ */
 export function decodeCheckpointSeries(record: Uint8Array): CheckpointSeries {
   if (record[0] !== RECORD.checkpoint) throw new Corrupt(`record type is ${record[0]}`);
   let tenant = "";
@@ -140,14 +146,14 @@ export function decodeCheckpointSeries(record: Uint8Array): CheckpointSeries {
   let highestTs = 0n;
   const field = new ProtoReader(record, 1);
   while (field.next()) {
-    if (field.number === SERIES.tenant) tenant = field.string();
-    else if (field.number === SERIES.fingerprint) fingerprint = field.uint64();
-    else if (field.number === SERIES.labels) labels.push(readLabel(field.message()));
-    else if (field.number === SERIES.chunks) chunks.push(readChunk(field.message()));
-    else if (field.number === SERIES.to) to = readTimestamp(field.message());
-    else if (field.number === SERIES.lastLine) lastLine = field.bytes();
-    else if (field.number === SERIES.entryCt) entryCt = field.int64();
-    else if (field.number === SERIES.highestTs) highestTs = readTimestamp(field.message());
+    if (field.number === SERIES_FIELD.tenant) tenant = field.string();
+    else if (field.number === SERIES_FIELD.fingerprint) fingerprint = field.uint64();
+    else if (field.number === SERIES_FIELD.labels) labels.push(readLabel(field.message()));
+    else if (field.number === SERIES_FIELD.chunks) chunks.push(readChunk(field.message()));
+    else if (field.number === SERIES_FIELD.to) to = readTimestamp(field.message());
+    else if (field.number === SERIES_FIELD.lastLine) lastLine = field.bytes();
+    else if (field.number === SERIES_FIELD.entryCt) entryCt = field.int64();
+    else if (field.number === SERIES_FIELD.highestTs) highestTs = readTimestamp(field.message());
     else field.skip();
   }
   return {
@@ -175,14 +181,14 @@ function readChunk(field: ProtoReader): CheckpointChunk {
   let data = EMPTY;
   let head = EMPTY;
   while (field.next()) {
-    if (field.number === CHUNK.from) from = readTimestamp(field.message());
-    else if (field.number === CHUNK.to) to = readTimestamp(field.message());
-    else if (field.number === CHUNK.flushedAt) flushedAt = readTimestamp(field.message());
-    else if (field.number === CHUNK.lastUpdated) lastUpdated = readTimestamp(field.message());
-    else if (field.number === CHUNK.closed) closed = field.bool();
-    else if (field.number === CHUNK.synced) synced = field.bool();
-    else if (field.number === CHUNK.data) data = field.bytes();
-    else if (field.number === CHUNK.head) head = field.bytes();
+    if (field.number === CHUNK_FIELD.from) from = readTimestamp(field.message());
+    else if (field.number === CHUNK_FIELD.to) to = readTimestamp(field.message());
+    else if (field.number === CHUNK_FIELD.flushedAt) flushedAt = readTimestamp(field.message());
+    else if (field.number === CHUNK_FIELD.lastUpdated) lastUpdated = readTimestamp(field.message());
+    else if (field.number === CHUNK_FIELD.closed) closed = field.bool();
+    else if (field.number === CHUNK_FIELD.synced) synced = field.bool();
+    else if (field.number === CHUNK_FIELD.data) data = field.bytes();
+    else if (field.number === CHUNK_FIELD.head) head = field.bytes();
     else field.skip();
   }
   const flushed = flushedAt === GO_ZERO_TIME ? undefined : flushedAt;

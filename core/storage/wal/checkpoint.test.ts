@@ -28,7 +28,7 @@ function createSeries(index: number, size = 100): CheckpointSeries {
   };
 }
 
-async function read(disk: SimDisk) {
+async function replayAll(disk: SimDisk) {
   const records: unknown[] = [];
   const report = await replay(disk, (record) => void records.push(record));
   return { records, report };
@@ -36,37 +36,37 @@ async function read(disk: SimDisk) {
 
 test("a checkpoint round-trips across several segments", async () => {
   const disk = new SimDisk();
-  const all = Array.from({ length: 20 }, (_, index) => createSeries(index, 10_000));
+  const allSeries = Array.from({ length: 20 }, (_, index) => createSeries(index, 10_000));
   assert.equal(
-    await writeCheckpoint(disk, 3, all, { segmentSize: 2 * PAGE_SIZE }),
+    await writeCheckpoint(disk, 3, allSeries, { segmentSize: 2 * PAGE_SIZE }),
     "checkpoint.000003",
   );
   assert.deepEqual(await disk.list(""), ["checkpoint.000003"]);
   assert.ok((await disk.list("checkpoint.000003")).length >= 4);
   disk.crash("power");
-  const { records, report } = await read(disk);
-  assert.deepEqual(records, all);
+  const { records, report } = await replayAll(disk);
+  assert.deepEqual(records, allSeries);
   assert.deepEqual(report.damage, []);
 });
 
 test("a checkpoint larger than the buffer is written in pieces", async () => {
   const disk = new SimDisk();
-  const all = Array.from({ length: 8 }, (_, index) => createSeries(index, 400_000));
+  const allSeries = Array.from({ length: 8 }, (_, index) => createSeries(index, 400_000));
   await writeCheckpoint(
     disk,
     0,
     (async function* () {
-      yield* all;
+      yield* allSeries;
     })(),
   );
-  assert.deepEqual((await read(disk)).records, all);
+  assert.deepEqual((await replayAll(disk)).records, allSeries);
 });
 
 test("a checkpoint without streams is valid and replays nothing", async () => {
   const disk = new SimDisk();
   await writeCheckpoint(disk, 7, []);
   assert.deepEqual(await latestCheckpoint(disk), { name: "checkpoint.000007", index: 7 });
-  assert.deepEqual((await read(disk)).records, []);
+  assert.deepEqual((await replayAll(disk)).records, []);
 });
 
 test("latestCheckpoint() returns the complete checkpoint with the highest index", async () => {
@@ -102,5 +102,5 @@ test("an existing checkpoint is never overwritten", async () => {
   const disk = new SimDisk();
   await writeCheckpoint(disk, 1, [createSeries(1)]);
   await assert.rejects(writeCheckpoint(disk, 1, [createSeries(2)]), Bug);
-  assert.equal((await read(disk)).records.length, 1);
+  assert.equal((await replayAll(disk)).records.length, 1);
 });

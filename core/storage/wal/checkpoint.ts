@@ -1,7 +1,10 @@
 /**
- * A checkpoint is a snapshot of all streams, in a folder of segments, that replaces the WAL
- * segments up to its index. It is written under a temporary name, synced and renamed, so a crash
- * leaves it complete or absent.
+ * Writes and finds checkpoints. A checkpoint is a snapshot of all streams that replaces the start
+ * of the WAL: `checkpoint.000003` replaces the files ("segments") up to and including number 3. It
+ * is a folder of files in the WAL's own format.
+ *
+ * The folder is written under a temporary name, synced and renamed, so a crash leaves it complete
+ * or absent.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { assert } from "../../model/errors.ts";
@@ -48,7 +51,7 @@ export async function writeCheckpoint(
   return name;
 }
 
-/** The checkpoint that a replay starts with: the finished one of the highest index. */
+/** Returns the complete checkpoint with the highest index, which is where a replay starts. */
 export async function latestCheckpoint(
   disk: WalDisk,
 ): Promise<{ name: string; index: number } | undefined> {

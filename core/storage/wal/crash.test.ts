@@ -22,7 +22,9 @@ import { encodeSeries } from "./record.ts";
 import { replay } from "./replay.ts";
 import { WalWriter } from "./writer.ts";
 
-/** A record with a number and padding. */
+/**
+ * Builds a series record that carries `number` as its tenant, padded with a label of `size` bytes.
+ */
 function createRecord(number: number, size: number): Uint8Array {
   const out = new ByteWriter();
   const labels = [["pad", "x".repeat(size)]] as const;
@@ -30,7 +32,8 @@ function createRecord(number: number, size: number): Uint8Array {
   return out.take();
 }
 
-async function checkpoint(disk: SimDisk, index: number, numbers: readonly number[]) {
+/** Writes a checkpoint that carries the numbers as JSON in its `lastLine` field. */
+async function checkpointNumbers(disk: SimDisk, index: number, numbers: readonly number[]) {
   const zeros = { fingerprint: 0n, to: 0n, entryCt: 0n, highestTs: 0n };
   const lastLine = utf8(JSON.stringify(numbers));
   const record = {
@@ -46,13 +49,13 @@ async function checkpoint(disk: SimDisk, index: number, numbers: readonly number
 
 /** Replays the numbers and checks that they ascend, as they were logged. */
 async function replayNumbers(disk: SimDisk): Promise<number[]> {
-  const state: number[] = [];
+  const numbers: number[] = [];
   const seen = new Set<number>();
   let last = -1;
   await replay(disk, (record) => {
     if (record.kind === "checkpoint") {
       for (const number of JSON.parse(fromUtf8(record.lastLine)) as number[]) {
-        state.push(number);
+        numbers.push(number);
         seen.add(number);
       }
       return;
@@ -60,10 +63,10 @@ async function replayNumbers(disk: SimDisk): Promise<number[]> {
     const number = Number(record.tenant);
     assert.ok(number > last, `${number} after ${last}`);
     last = number;
-    if (!seen.has(number)) state.push(number);
+    if (!seen.has(number)) numbers.push(number);
     seen.add(number);
   });
-  return state;
+  return numbers;
 }
 
 function randomFault(random: Random, stop: boolean): Fault {
@@ -77,24 +80,24 @@ async function run(seed: number, kind: "process" | "power"): Promise<void> {
   const random = new Random(seed);
   const disk = new SimDisk({ seed, faults: new Faults() });
   const acknowledged = new Set<number>();
-  let next = 0;
+  let nextNumber = 0;
   for (let restart = 0; restart < 4; restart++) {
-    const state = await replayNumbers(disk);
-    const recovered = new Set(state);
+    const numbers = await replayNumbers(disk);
+    const recovered = new Set(numbers);
     for (const number of acknowledged) assert.ok(recovered.has(number), `${number} is lost`);
-    for (const number of state) assert.ok(number < next, `${number} is invented`);
+    for (const number of numbers) assert.ok(number < nextNumber, `${number} is invented`);
 
     disk.faults.add(randomFault(random, true));
     for (let count = random.int(0, 3); count > 0; count--)
       disk.faults.add(randomFault(random, false));
-    await runServer(disk, random, state).catch((error: unknown) => {
+    await runServer(disk, random, numbers).catch((error: unknown) => {
       if (!(error instanceof Unavailable)) throw error;
     });
     disk.faults.clear();
     disk.crash(kind);
   }
 
-  async function runServer(serverDisk: SimDisk, rng: Random, state: number[]): Promise<void> {
+  async function runServer(serverDisk: SimDisk, rng: Random, numbers: number[]): Promise<void> {
     const segmentSize = rng.pick([PAGE_SIZE, 3 * PAGE_SIZE]);
     const wal = await WalWriter.open(serverDisk, {
       sync: "commit",
@@ -103,8 +106,8 @@ async function run(seed: number, kind: "process" | "power"): Promise<void> {
     });
     for (let round = 0; round < 8; round++) {
       const calls = Array.from({ length: rng.int(1, 6) }, async () => {
-        const number = next++;
-        state.push(number);
+        const number = nextNumber++;
+        numbers.push(number);
         const size = rng.chance(0.1) ? rng.int(0, 50_000) : rng.int(0, 400);
         await wal.log(createRecord(number, size));
         acknowledged.add(number);
@@ -114,7 +117,7 @@ async function run(seed: number, kind: "process" | "power"): Promise<void> {
       try {
         if (rng.chance(0.3)) {
           const through = await wal.roll();
-          await checkpoint(serverDisk, through, state);
+          await checkpointNumbers(serverDisk, through, numbers);
           await wal.truncate(through);
         }
       } finally {
@@ -151,9 +154,9 @@ test("a disk that is full at any one write loses nothing that was acknowledged",
         if (number === 6) wal = await open();
       }
       assert.ok(acknowledged.length >= 11, `${op} ${nth}`);
-      const state = await replayNumbers(disk);
+      const numbers = await replayNumbers(disk);
       assert.deepEqual(
-        acknowledged.filter((number) => !state.includes(number)),
+        acknowledged.filter((number) => !numbers.includes(number)),
         [],
         `${op} ${nth}`,
       );

@@ -94,7 +94,10 @@ class MetadataWriter {
   }
 }
 
-/** Reads the count and the rows of one stream. Lines stay where they are in the cursor's bytes. */
+/**
+ * Reads one stream's row count and rows. The block's lines point into the cursor's bytes and are
+ * not copied.
+ */
 export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: boolean }): Block {
   const count = cursor.uvarint();
   // A row takes at least two bytes. Checking first keeps a corrupt count from allocating memory.

@@ -4,8 +4,8 @@ import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { FRAGMENT, FRAGMENT_HEADER_SIZE, MAX_FRAGMENT_DATA, PAGE_SIZE } from "./layout.ts";
 
 /**
- * Appends a record's fragments to `out`, laid out for segment offset `offset`, and returns the next
- * offset. The record is copied once.
+ * Appends a record's fragments to `out`. `offset` is the position in the segment file at which they
+ * will be written, and determines the page boundaries. Returns the position for the next record.
  */
 export function frameRecord(out: ByteWriter, offset: number, record: Uint8Array): number {
   const size = record.length;

@@ -59,12 +59,18 @@ function segmentIndex(name: string): number | undefined {
   return /^\d{1,15}$/.test(name) ? Number(name) : undefined;
 }
 
-/** The folder of the checkpoint that covers the segments up to `index`: `checkpoint.000003`. */
+/**
+ * Formats the folder name of the checkpoint that covers the segments up to and including `index`,
+ * such as `checkpoint.000003`.
+ */
 export function checkpointName(index: number): string {
   return `checkpoint.${String(index).padStart(6, "0")}`;
 }
 
-/** The index in a checkpoint's name and whether it was never finished; undefined for other names. */
+/**
+ * Parses a checkpoint's folder name, or returns undefined for other names. A `.tmp` suffix makes it
+ * `partial`: it was not written to the end.
+ */
 export function parseCheckpoint(name: string): { index: number; partial: boolean } | undefined {
   const match = /^checkpoint\.(\d{1,15})(\.tmp)?$/.exec(name);
   if (match === null) return undefined;

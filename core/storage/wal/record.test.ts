@@ -65,12 +65,16 @@ function entriesBytes(tenant: string, groups: readonly EntriesToLog[]): Uint8Arr
   return out.take();
 }
 
-const REF = 0x090eb45def17f924n;
+const FINGERPRINT = 0x090eb45def17f924n;
 const LABELS: Labels = [["foo", "bar"]];
 const ROWS: Row[] = [
   [1700000000000000001n, "hello"],
   [1700000000000000000n, "w", ["k", "v"]],
 ];
+/**
+ * The bytes that Loki writes for each record type, in hex. `entries2` adds the stream's entry
+ * counter to `entries1`, and `entries3` adds structured metadata.
+ */
 const VECTORS = {
   series: "010466616b6501090eb45def17f9240103666f6f03626172",
   entries1: "020466616b6517979cfe362a0001090eb45def17f92402000568656c6c6f010177",
@@ -83,17 +87,17 @@ const VECTORS = {
 
 test("encodeSeries() matches the recorded bytes and round-trips", () => {
   const out = new ByteWriter();
-  encodeSeries(out, { tenant: "fake", series: [{ ref: REF, labels: LABELS }] });
+  encodeSeries(out, { tenant: "fake", series: [{ ref: FINGERPRINT, labels: LABELS }] });
   assert.equal(toHex(out.view()), VECTORS.series);
   assert.deepEqual(decodeRecord(out.view()), {
     kind: "series",
     tenant: "fake",
-    series: [{ ref: REF, labels: LABELS }],
+    series: [{ ref: FINGERPRINT, labels: LABELS }],
   });
 });
 
 test("encodeEntries() gives the recorded bytes", () => {
-  const bytes = entriesBytes("fake", [{ ref: REF, counter: 3, rows: buildBlock(ROWS) }]);
+  const bytes = entriesBytes("fake", [{ ref: FINGERPRINT, counter: 3, rows: buildBlock(ROWS) }]);
   assert.equal(toHex(bytes), VECTORS.entries3);
 });
 
@@ -105,22 +109,22 @@ test("decodeRecord() reads entries of all three types", () => {
     assert.deepEqual(others, []);
     return { tenant: record.tenant, ...group!, rows: toRows(group!.rows) };
   };
-  const bare = ROWS.map(([time, line]) => [time, line] as Row);
+  const rowsWithoutMetadata = ROWS.map(([time, line]) => [time, line] as Row);
   assert.deepEqual(decodeGroup(VECTORS.entries1), {
     tenant: "fake",
-    ref: REF,
+    ref: FINGERPRINT,
     counter: 0,
-    rows: bare,
+    rows: rowsWithoutMetadata,
   });
   assert.deepEqual(decodeGroup(VECTORS.entries2), {
     tenant: "fake",
-    ref: REF,
+    ref: FINGERPRINT,
     counter: 3,
-    rows: bare,
+    rows: rowsWithoutMetadata,
   });
   assert.deepEqual(decodeGroup(VECTORS.entries3), {
     tenant: "fake",
-    ref: REF,
+    ref: FINGERPRINT,
     counter: 3,
     rows: ROWS,
   });
@@ -131,7 +135,7 @@ const BASE = 1_700_000_000n * SECOND;
 const CHECKPOINT: CheckpointSeries = {
   kind: "checkpoint",
   tenant: "fake",
-  fingerprint: REF,
+  fingerprint: FINGERPRINT,
   labels: LABELS,
   chunks: [
     {
@@ -257,8 +261,8 @@ test("truncated or damaged records either decode or throw Corrupt", () => {
 });
 
 test("an impossible count throws Corrupt before allocating", () => {
-  const claim = `050466616b6517979cfe362a0001090eb45def17f9240000000000000003ffffffff7f`;
-  assert.throws(() => decodeRecord(fromHex(claim)), /34359738367 entries in 0 bytes/);
+  const hugeCountRecord = `050466616b6517979cfe362a0001090eb45def17f9240000000000000003ffffffff7f`;
+  assert.throws(() => decodeRecord(fromHex(hugeCountRecord)), /34359738367 entries in 0 bytes/);
   assert.throws(() => decodeRecord(fromHex("06")), /unknown record type: 6/);
   assert.throws(() => decodeRecord(new Uint8Array()), Corrupt);
 });

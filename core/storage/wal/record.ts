@@ -19,7 +19,7 @@ export interface SeriesRecord {
   readonly series: readonly { readonly ref: bigint; readonly labels: Labels }[];
 }
 
-/** The entries that a push brought, by stream. */
+/** The log entries of one push, with one group per stream. */
 export interface EntriesRecord {
   readonly kind: "entries";
   readonly tenant: string;
@@ -31,7 +31,10 @@ export interface EntriesGroup {
   readonly ref: bigint;
   /** The stream's total entry count after these were appended; 0 in records of type 2. */
   readonly counter: number;
-  /** In arrival order, which need not be time order. `text` is the record itself. */
+  /**
+   * The entries in arrival order, which need not be time order. Their lines point into the record's
+   * bytes.
+   */
   readonly rows: Block;
 }
 

@@ -31,7 +31,10 @@ function encode(record: WalRecord): Uint8Array {
   return out.take();
 }
 
-/** Number and SHA-256 of the lines of all entries records, in the form of digests.json. */
+/**
+ * Returns the count and SHA-256 hash of the lines in all entries records, for comparison with
+ * digests.json.
+ */
 async function computeDigest(records: readonly WalRecord[]) {
   const labels = new Map<bigint, Labels>();
   const lines: string[] = [];
@@ -64,24 +67,24 @@ test("replay() reads the four logs without damage", async () => {
     const { checkpoint, segments, damage } = report;
     return { checkpoint, segments, damage, kinds };
   };
-  const sixCheckpoints = Array(6).fill("checkpoint").join(" ");
+  const sixCheckpointRecords = Array(6).fill("checkpoint").join(" ");
   assert.deepEqual(await summarize("291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
-    kinds: sixCheckpoints,
+    kinds: sixCheckpointRecords,
   });
   assert.deepEqual(await summarize("37"), {
     checkpoint: "checkpoint.000004",
     segments: 2,
     damage: [],
-    kinds: sixCheckpoints,
+    kinds: sixCheckpointRecords,
   });
   assert.deepEqual(await summarize("mixed-291"), {
     checkpoint: "checkpoint.000002",
     segments: 3,
     damage: [],
-    kinds: `${sixCheckpoints} series entries`,
+    kinds: `${sixCheckpointRecords} series entries`,
   });
   assert.deepEqual(await summarize("nocheckpoint-291"), {
     checkpoint: undefined,

@@ -1,6 +1,9 @@
 /**
  * Tests that WAL replay returns every intact record in order and reports each damaged location.
  * Unlike in Loki, the records after the damage must survive.
+ *
+ * Damage is "torn" if the end of a segment file cuts off a record, a "hole" if whole segments are
+ * missing, and "corrupt" otherwise. Its `what` field is the message.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,7 +23,7 @@ import { encodeSeries } from "./record.ts";
 import { replay } from "./replay.ts";
 
 /** A series record identified by its tenant. */
-function record(tenant: string): Uint8Array {
+function encodeRecord(tenant: string): Uint8Array {
   const out = new ByteWriter();
   encodeSeries(out, { tenant, series: [{ ref: 1n, labels: [["a", "b"]] }] });
   return out.take();
@@ -45,17 +48,18 @@ async function createSegments(...indexes: number[]): Promise<SimDisk> {
   for (const index of indexes) {
     const out = new ByteWriter();
     let offset = 0;
-    for (let at = 0; at < 4; at++) offset = frameRecord(out, offset, record(`s${index}r${at}`));
+    for (let at = 0; at < 4; at++)
+      offset = frameRecord(out, offset, encodeRecord(`s${index}r${at}`));
     padPage(out, offset);
     await put(disk, `0000000${index}`, out.view());
   }
   return disk;
 }
 
-/** Bytes that a framed record of these tests takes. */
-const FRAMED_RECORD_BYTES = 7 + record("s0r0").length;
+/** The size of one test record on disk, including its 7-byte fragment header. */
+const FRAMED_RECORD_BYTES = 7 + encodeRecord("s0r0").length;
 
-async function read(disk: SimDisk) {
+async function replayAll(disk: SimDisk) {
   const tenants: string[] = [];
   const report = await replay(disk, ({ tenant }) => void tenants.push(tenant));
   const damage = report.damage.map(({ kind, segment, offset }) => `${kind} ${segment} ${offset}`);
@@ -67,7 +71,7 @@ const SEGMENT_1_RECORDS = "s1r0 s1r1 s1r2 s1r3";
 const SEGMENT_2_RECORDS = "s2r0 s2r1 s2r2 s2r3";
 
 test("replay() reads segments in order and reports totals", async () => {
-  const { tenants, report } = await read(await createSegments(2, 0, 1));
+  const { tenants, report } = await replayAll(await createSegments(2, 0, 1));
   assert.equal(tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(report, {
     checkpoint: undefined,
@@ -82,7 +86,7 @@ test("replay() reads segments in order and reports totals", async () => {
 });
 
 test("an empty WAL replays without error", async () => {
-  const { tenants, report } = await read(new SimDisk());
+  const { tenants, report } = await replayAll(new SimDisk());
   assert.equal(tenants, "");
   assert.equal(report.segments, 0);
 });
@@ -93,7 +97,7 @@ test("a flipped byte loses only its record", async () => {
     bytes[2 * FRAMED_RECORD_BYTES + 12]! ^= 1;
     return bytes;
   });
-  const { tenants, damage } = await read(disk);
+  const { tenants, damage } = await replayAll(disk);
   assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r3 ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, [`corrupt 00000001 ${2 * FRAMED_RECORD_BYTES}`]);
 });
@@ -103,7 +107,7 @@ test("truncation inside a record loses only that record, in any segment", async 
   for (const name of ["00000001", "00000002"]) {
     disk.damage(name, (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES + 12));
   }
-  const { tenants, damage } = await read(disk);
+  const { tenants, damage } = await replayAll(disk);
   assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r2 s2r0 s2r1 s2r2`);
   assert.deepEqual(damage, [
     `torn 00000001 ${3 * FRAMED_RECORD_BYTES}`,
@@ -114,7 +118,7 @@ test("truncation inside a record loses only that record, in any segment", async 
 test("a segment cut between records is not damaged", async () => {
   const disk = await createSegments(0, 1, 2);
   disk.damage("00000001", (bytes) => bytes.slice(0, 3 * FRAMED_RECORD_BYTES));
-  const { tenants, damage } = await read(disk);
+  const { tenants, damage } = await replayAll(disk);
   assert.equal(tenants, `${SEGMENT_0_RECORDS} s1r0 s1r1 s1r2 ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, []);
 });
@@ -125,7 +129,7 @@ test("a non-zero padding byte loses no records", async () => {
     bytes[20_000] = 1;
     return bytes;
   });
-  const { tenants, damage } = await read(disk);
+  const { tenants, damage } = await replayAll(disk);
   assert.equal(tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, [`corrupt 00000001 ${4 * FRAMED_RECORD_BYTES}`]);
 });
@@ -134,10 +138,10 @@ test("a well-framed but undecodable record is reported and skipped", async () =>
   const disk = await createSegments(0);
   const out = new ByteWriter();
   let offset = 0;
-  const undecodable = [utf8("\x09?"), new Uint8Array(), utf8("\x01\x7f"), record("after")];
+  const undecodable = [utf8("\x09?"), new Uint8Array(), utf8("\x01\x7f"), encodeRecord("after")];
   for (const bytes of undecodable) offset = frameRecord(out, offset, bytes);
   await put(disk, "00000001", out.view());
-  const { tenants, report } = await read(disk);
+  const { tenants, report } = await replayAll(disk);
   assert.equal(tenants, `${SEGMENT_0_RECORDS} after`);
   assert.deepEqual(
     report.damage.map(({ kind, offset: at, what }) => [kind, at, what]),
@@ -150,18 +154,18 @@ test("a well-framed but undecodable record is reported and skipped", async () =>
 });
 
 test("missing segments are holes, unless a checkpoint covers them", async () => {
-  const middle = await read(await createSegments(0, 2));
+  const middle = await replayAll(await createSegments(0, 2));
   assert.equal(middle.tenants, `${SEGMENT_0_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(middle.damage, ["hole 00000002 0"]);
   assert.equal(middle.report.damage[0]!.what, "00000001 missing before it");
 
-  const first = await read(await createSegments(2));
+  const first = await replayAll(await createSegments(2));
   assert.equal(first.tenants, SEGMENT_2_RECORDS);
   assert.equal(first.report.damage[0]!.what, "00000000 to 00000001 missing before it");
 
   const disk = await createSegments(3, 5);
   await writeCheckpoint(disk, 2, [createCheckpointSeries("cp")]);
-  const covered = await read(disk);
+  const covered = await replayAll(disk);
   assert.equal(covered.report.holes, 1);
   assert.equal(covered.report.damage[0]!.what, "00000004 missing before it");
 });
@@ -171,7 +175,7 @@ test("a checkpoint replaces the segments up to its index", async () => {
   await writeCheckpoint(disk, 0, [createCheckpointSeries("old")]);
   await writeCheckpoint(disk, 1, [createCheckpointSeries("new"), createCheckpointSeries("er")]);
   await put(disk, "checkpoint.000002.tmp/00000000", utf8("never finished"));
-  const { tenants, damage, report } = await read(disk);
+  const { tenants, damage, report } = await replayAll(disk);
   assert.equal(tenants, `new er ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, []);
   assert.equal(report.checkpoint, "checkpoint.000001");
@@ -184,14 +188,14 @@ test("a damaged checkpoint makes replay read the segments that it covers", async
     bytes[10]! ^= 1;
     return bytes;
   });
-  const { tenants, damage, report } = await read(disk);
+  const { tenants, damage, report } = await replayAll(disk);
   assert.equal(tenants, `two ${SEGMENT_0_RECORDS} ${SEGMENT_1_RECORDS} ${SEGMENT_2_RECORDS}`);
   assert.deepEqual(damage, ["corrupt checkpoint.000001/00000000 0"]);
   assert.equal(report.bytes, 4 * PAGE_SIZE);
 });
 
 /** Frames one record as a single fragment with a compression flag. */
-function compressed(flag: number, bytes: Uint8Array): Uint8Array {
+function frameWithFlag(flag: number, bytes: Uint8Array): Uint8Array {
   const out = new ByteWriter();
   out.u8(1 | flag);
   out.u16(bytes.length);
@@ -202,9 +206,13 @@ function compressed(flag: number, bytes: Uint8Array): Uint8Array {
 
 test("Snappy records are read, and Zstandard records are reported as unsupported", async () => {
   const disk = new SimDisk();
-  await put(disk, "00000000", compressed(SNAPPY_FLAG, snappyEncodeBlock(record("snappy"))));
-  await put(disk, "00000001", compressed(ZSTD_FLAG, record("zstd")));
-  const { tenants, report } = await read(disk);
+  await put(
+    disk,
+    "00000000",
+    frameWithFlag(SNAPPY_FLAG, snappyEncodeBlock(encodeRecord("snappy"))),
+  );
+  await put(disk, "00000001", frameWithFlag(ZSTD_FLAG, encodeRecord("zstd")));
+  const { tenants, report } = await replayAll(disk);
   assert.equal(tenants, "snappy");
   assert.match(report.damage[0]!.what, /^zstd record of \d+ bytes is not supported$/);
 });
@@ -258,7 +266,7 @@ test("the report counts all damage and lists the first 100 cases", async () => {
   let offset = 0;
   for (let index = 0; index < 150; index++) offset = frameRecord(out, offset, utf8("\x09"));
   await put(disk, "00000000", out.view());
-  const { report } = await read(disk);
+  const { report } = await replayAll(disk);
   assert.equal(report.corrupt, 150);
   assert.equal(report.damage.length, 100);
 });
@@ -280,10 +288,10 @@ test("a bit flip in a recorded WAL is reported and loses no other record", async
     });
     const found: number[] = [];
     const report = await replay(disk, (_, { offset }) => void found.push(offset));
-    const hit = offsets.findLast((offset) => offset <= bit >> 3);
+    const damagedOffset = offsets.findLast((offset) => offset <= bit >> 3);
     assert.deepEqual(
-      found.filter((offset) => offset !== hit),
-      offsets.filter((offset) => offset !== hit),
+      found.filter((offset) => offset !== damagedOffset),
+      offsets.filter((offset) => offset !== damagedOffset),
       `bit ${bit}`,
     );
     assert.ok(report.damage.length > 0, `bit ${bit} is told`);
@@ -293,9 +301,9 @@ test("a bit flip in a recorded WAL is reported and loses no other record", async
 test("a truncated recorded WAL replays all records before the cut", async () => {
   const intact = await recordedWal("mixed-291");
   const original = await intact.read("00000003", 0, 1_000_000);
-  const ends: number[] = [];
+  const recordOffsets: number[] = [];
   await replay(intact, (_, { segment, offset }) => {
-    if (segment === "00000003") ends.push(offset);
+    if (segment === "00000003") recordOffsets.push(offset);
   });
   const disk = await recordedWal("mixed-291");
   for (let size = original.length; size >= 0; size -= 251) {
@@ -304,8 +312,11 @@ test("a truncated recorded WAL replays all records before the cut", async () => 
     const report = await replay(disk, (_, { segment, offset }) => {
       if (segment === "00000003") found.push(offset);
     });
-    assert.deepEqual(found, ends.slice(0, found.length), `${size} bytes`);
-    assert.ok(found.length >= ends.filter((offset) => offset < size).length - 1, `${size} bytes`);
+    assert.deepEqual(found, recordOffsets.slice(0, found.length), `${size} bytes`);
+    assert.ok(
+      found.length >= recordOffsets.filter((offset) => offset < size).length - 1,
+      `${size} bytes`,
+    );
     assert.equal(report.corrupt, 0, `${size} bytes`);
   }
 });

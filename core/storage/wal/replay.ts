@@ -60,6 +60,10 @@ export interface ReplayReport {
 
 const MAX_REPORTED_DAMAGE = 100;
 
+/**
+ * Passes every readable record of the WAL on `disk` to `visit`, and returns the totals and the
+ * damage found.
+ */
 export async function replay(
   disk: WalDisk,
   visit: RecordVisitor,
@@ -67,23 +71,23 @@ export async function replay(
 ): Promise<ReplayReport> {
   const run = new Replay(disk, visit, options);
   const checkpoint = await latestCheckpoint(disk);
-  const covered = checkpoint?.index ?? -1;
+  const lastCoveredIndex = checkpoint?.index ?? -1;
   const inCheckpoint = checkpoint === undefined ? [] : await listSegments(disk, checkpoint.name, 0);
   const segments = await listSegments(disk, "", 0);
-  const after = segments.filter(({ index }) => index > covered);
-  await run.addToTotal([...inCheckpoint, ...after]);
+  const laterSegments = segments.filter(({ index }) => index > lastCoveredIndex);
+  await run.addToTotal([...inCheckpoint, ...laterSegments]);
 
   run.reportHoles(inCheckpoint, 0, checkpoint === undefined ? "" : `${checkpoint.name}/`);
   for (const segment of inCheckpoint) await run.replaySegment(segment);
   // Data lost from a damaged checkpoint may still be in the segments that it covers, so replay
   // those too. The visitor uses the entry counters to skip what the checkpoint already restored.
   if (run.damaged) {
-    const before = segments.filter(({ index }) => index <= covered);
-    await run.addToTotal(before);
-    for (const segment of before) await run.replaySegment(segment);
+    const coveredSegments = segments.filter(({ index }) => index <= lastCoveredIndex);
+    await run.addToTotal(coveredSegments);
+    for (const segment of coveredSegments) await run.replaySegment(segment);
   }
-  run.reportHoles(after, covered + 1, "");
-  for (const segment of after) await run.replaySegment(segment);
+  run.reportHoles(laterSegments, lastCoveredIndex + 1, "");
+  for (const segment of laterSegments) await run.replaySegment(segment);
   return run.report(checkpoint?.name);
 }
 

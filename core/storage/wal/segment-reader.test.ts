@@ -88,7 +88,7 @@ test("a framed record never exceeds its computed size bound", () => {
   }
 });
 
-test("a segment is read in windows, however large it is", async () => {
+test("a large segment is read at most 1 MiB at a time", async () => {
   const records = Array.from({ length: 60 }, (_, index) =>
     new Uint8Array(50_000 + index).fill(index),
   );
@@ -156,7 +156,7 @@ test("a non-zero padding byte is reported, and the next page is read", async () 
   ]);
 });
 
-test("a damaged length is recovered by checksum and loses only its record", async () => {
+test("after a damaged length, the checksum locates the next record, so only one record is lost", async () => {
   const segment = buildSegment(FOUR_RECORDS, { closed: true });
   for (const length of [0, 5, 16, 18, 41, 65, 30_000, 65_535]) {
     const damaged = segment.slice();
@@ -208,13 +208,13 @@ test("any flipped bit is reported and loses no other record", async () => {
       const damaged = segment.slice();
       damaged[at]! ^= 1 << bit;
       const { records: read, damage } = await readAll(damaged);
-      const hit = offsets.findLastIndex((offset) => offset <= at);
+      const damagedIndex = offsets.findLastIndex((offset) => offset <= at);
       const where = `byte ${at} bit ${bit}`;
-      const others = keys.filter((_, index) => index !== hit);
+      const others = keys.filter((_, index) => index !== damagedIndex);
       const recovered = read.filter(({ bytes, flags }) => bytes.length > 0 && flags === 0);
       const recoveredKeys = recovered.map(({ bytes }) => toHex(bytes.subarray(0, 8)));
       assert.deepEqual(
-        recoveredKeys.filter((key) => key !== keys[hit]),
+        recoveredKeys.filter((key) => key !== keys[damagedIndex]),
         others,
         where,
       );

@@ -20,7 +20,10 @@ import {
 /** The bytes held in memory at a time, besides the record being assembled. */
 const WINDOW_SIZE = 32 * PAGE_SIZE;
 
-/** Limits the slow checksum searches per page. */
+/**
+ * Recovering a damaged fragment's size from its checksum is slow, so it is tried at most this often
+ * per page.
+ */
 const MAX_SEARCHES_PER_PAGE = 32;
 
 /** The reader takes ownership of the bytes that `read` returns. */
@@ -161,8 +164,9 @@ class PageReader {
           this.#recordOffset,
           `record continues with fragment type ${type}`,
         );
-        // Either this fragment's type is damaged or the previous record lost its end. Only a
-        // fragment in the middle of a page is certainly not a continuation.
+        // A record began while another was unfinished. At the start of a page, this fragment may
+        // really be the continuation, with a damaged type byte, so drop it. Elsewhere it must be a
+        // new record, because a continuation always starts its page.
         if (offset % PAGE_SIZE === 0) return undefined;
       }
       this.#skipping = false;
@@ -298,7 +302,8 @@ function resync(
   const claimed = claimedChecksum(bytes, at);
   // Only the type byte is damaged.
   if (next > data && next <= end && crc32c(bytes, data, next) === claimed) return next;
-  // The size may be damaged: even if it leads to a valid fragment, it may skip others.
+  // The size field may be damaged, so try the checksum first. A wrong size could point to a valid
+  // fragment and still skip others.
   if (search) {
     const found = findByChecksum(bytes, data, end, claimed);
     if (found !== undefined) return found;
@@ -345,13 +350,14 @@ function reachesValidFragment(bytes: Uint8Array, at: number, end: number): boole
 
 export interface Damage {
   /**
-   * `torn`: a record cut off by the end of its segment, as a crash leaves an unacknowledged write.
-   * `hole`: missing segments. `corrupt`: anything else.
+   * `torn`: the segment ends in the middle of a record, typically after a crash during a write.
+   * `hole`: whole segments are missing.
+   * `corrupt`: any other damage.
    */
   readonly kind: "corrupt" | "torn" | "hole";
   /** Path of the segment: "00000003", "checkpoint.000002/00000000". */
   readonly segment: string;
-  /** Where in the segment the damaged record or fragment starts, bytes. */
+  /** The byte offset in the segment at which the damaged record or fragment starts. */
   readonly offset: number;
   /** A description of the damage. */
   readonly what: string;

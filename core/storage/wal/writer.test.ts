@@ -50,6 +50,11 @@ class SlowDisk implements WalDisk {
   remove = (path: string) => this.#disk.remove(path);
 }
 
+/**
+ * Opens a WAL on a simulated disk. A fault fails the `nth` call of `op`, or every call without
+ * `nth`; `part` is the fraction of a failed write that reaches the disk. The returned `logger` is
+ * the list of logged messages.
+ */
 async function openWal(options: Partial<WalOptions> = {}, ...faults: Fault[]) {
   const clock = new SimClock();
   const disk = new SimDisk({ faults: new Faults(faults) });
@@ -122,14 +127,14 @@ test("records logged during a commit share the next one", async () => {
   assert.deepEqual(await readContents(disk), { "00000000": ["a", "b", "c", "d", "e"] });
 });
 
-test("in commit mode, a resolved log() survives power loss", async () => {
+test("with sync set to commit, a record survives power loss once log() resolves", async () => {
   const { wal, disk } = await openWal();
   await wal.log(utf8("one"));
   disk.crash("power");
   assert.deepEqual(await readContents(disk), { "00000000": ["one"] });
 });
 
-test("in interval mode, records are synced together periodically", async () => {
+test("with sync set to interval, records are synced together periodically", async () => {
   const { disk, clock } = await openWal();
   const slow = new SlowDisk(disk, clock);
   const wal = await WalWriter.open(slow, { sync: "interval", syncIntervalMs: 100, clock });
@@ -147,7 +152,7 @@ test("in interval mode, records are synced together periodically", async () => {
   assert.equal(clock.sleepers, 0);
 });
 
-test("in never mode, only finished segments are synced", async () => {
+test("with sync set to never, only finished segments are synced", async () => {
   const { disk, clock } = await openWal();
   const slow = new SlowDisk(disk, clock);
   const wal = await WalWriter.open(slow, { sync: "never", clock });

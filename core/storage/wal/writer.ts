@@ -23,8 +23,10 @@ import {
 
 export interface WalOptions extends SegmentOptions {
   /**
-   * When log() resolves: "commit" after the sync that covers the record, the others after its write.
-   * "interval" syncs every `syncIntervalMs`, "never" only when a segment is finished.
+   * When records are synced to disk:
+   * - "commit": before log() resolves.
+   * - "interval": every `syncIntervalMs`. log() resolves after the write.
+   * - "never": only when a segment is finished. log() resolves after the write.
    */
   readonly sync: "commit" | "interval" | "never";
   readonly syncIntervalMs?: number;
@@ -120,15 +122,19 @@ export class WalWriter {
     if (this.failing) await this.#segments.writeProbe();
   }
 
-  /** Finishes the segment, begins a new one, and gives the index of the finished one, which is synced. */
+  /**
+   * Syncs and closes the current segment and starts a new one. Returns the index of the closed
+   * segment.
+   */
   roll(): Promise<number> {
     if (this.#closed) return Promise.reject(new Unavailable("wal is stopped"));
     return this.#enqueue(() => this.#segments.roll());
   }
 
   /**
-   * Removes the segments up to `through` and the checkpoints before it. `checkpoint.<through>` must
-   * be complete. Files that cannot be removed are logged and left for the next call.
+   * Removes the segments up to and including `through`, and the checkpoints with a lower index.
+   * `checkpoint.<through>` must be complete. Files that cannot be removed are logged and left for
+   * the next call.
    */
   async truncate(through: number): Promise<void> {
     assert(
@@ -184,7 +190,8 @@ export class WalWriter {
   async #writeBatch(): Promise<void> {
     const batch = this.#takeBatch();
     if (batch.length === 0) return;
-    // Records that did not fit are queued behind any waiting roll.
+    // Records that did not fit get a new job at the end of the queue, so they cannot starve a
+    // waiting roll().
     this.#scheduleBatch();
     const { sync } = this.#options;
     try {
@@ -302,7 +309,10 @@ export class SegmentWriter {
     return this.#segment?.index ?? this.#nextIndex;
   }
 
-  /** The batch may be acknowledged when this resolves. Rejects with Unavailable. */
+  /**
+   * Writes a batch, and syncs it if `isSynced` is set. The caller may acknowledge the batch once
+   * this resolves. Rejects with Unavailable.
+   */
   async write(batch: readonly RecordGroup[], { isSynced }: { isSynced: boolean }): Promise<void> {
     try {
       const segment = await this.#append(batch);
@@ -342,7 +352,8 @@ export class SegmentWriter {
 
   /** Finishes the segment, begins a new one, and gives the index of the finished one. */
   async roll(): Promise<number> {
-    // A checkpoint is named after this index, so it must be one that no checkpoint has yet.
+    // If no segment is open, create one just to finish it. The next checkpoint is named after the
+    // returned index, so every roll must return a new one.
     const { index } = this.#segment ?? (await this.#openSegment());
     await this.finish();
     await this.#openSegment();
@@ -460,7 +471,7 @@ function isDiskFull(cause: unknown): boolean {
 
 // Removes WAL files. A failure is logged, and the file is left for the next attempt.
 
-/** Removes the segments up to `through` and the checkpoints before it. */
+/** Removes the segments up to and including `through`, and the checkpoints with a lower index. */
 async function removeThrough(disk: WalDisk, through: number, logger: Logger): Promise<void> {
   const names = await disk.list("");
   // In order, so that a crash midway leaves segments without a gap.

@@ -39,26 +39,26 @@ query once. Exits with 1 if a query fails or answers of lokits differ.
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
 
-const text = { type: "string" } as const;
-const toggle = { type: "boolean", default: false } as const;
+const stringOption = { type: "string" } as const;
+const booleanOption = { type: "boolean", default: false } as const;
 const options = {
-  seed: text,
-  days: text,
-  lines: text,
-  draws: text,
-  only: text,
-  baseline: text,
-  peer: text,
-  out: text,
-  s3: toggle,
-  compact: toggle,
-  join: toggle,
-  pack: toggle,
-  cluster: toggle,
-  ready: toggle,
-  "no-peer": toggle,
-  keep: toggle,
-  help: toggle,
+  seed: stringOption,
+  days: stringOption,
+  lines: stringOption,
+  draws: stringOption,
+  only: stringOption,
+  baseline: stringOption,
+  peer: stringOption,
+  out: stringOption,
+  s3: booleanOption,
+  compact: booleanOption,
+  join: booleanOption,
+  pack: booleanOption,
+  cluster: booleanOption,
+  ready: booleanOption,
+  "no-peer": booleanOption,
+  keep: booleanOption,
+  help: booleanOption,
 };
 const flags = parseFlags();
 if (flags.help) {
@@ -77,7 +77,7 @@ const lokits = await Lokits.open();
 const baseline = flags.baseline && (await Lokits.open(resolve(flags.baseline)));
 const plan = makePlan();
 const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
-const stolen = createStealMeter();
+const readStealTime = createStealMeter();
 const columns: Column[] = [];
 
 await measure("lokits", lokits, plan);
@@ -85,7 +85,7 @@ if (baseline)
   await measure("baseline", baseline, { ...plan, compaction: undefined, cluster: false });
 if (peer) await measure("VictoriaLogs", peer, plan);
 
-console.log(`Seed ${seed}, ${lines} lines, ${days} d; ${formatStealTime(stolen())}.`);
+console.log(`Seed ${seed}, ${lines} lines, ${days} d; ${formatStealTime(readStealTime())}.`);
 console.log(`In parentheses: the first column divided by this one.\n\n${formatTable(columns)}`);
 for (const problem of findProblems(columns)) {
   console.log(problem);
@@ -121,6 +121,7 @@ function makePlan(): Plan {
   };
 }
 
+/** Returns the VictoriaLogs to compare with, or undefined if it is disabled or not installed. */
 function findPeer(): VictoriaLogs | undefined {
   if (flags["no-peer"]) return undefined;
   const program = Bun.which(flags.peer ?? "victoria-logs");

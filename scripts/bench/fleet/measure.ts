@@ -32,6 +32,7 @@ const START_UP_MS = 1500;
 const FLUSHES_PER_DAY = 12;
 const READY_INTERVAL_MS = 10;
 
+/** The workload and the optional measurements that the command line selected. */
 export interface Plan {
   readonly pushes: readonly Uint8Array<ArrayBuffer>[];
   readonly days: number;
@@ -113,8 +114,8 @@ export class Measurement {
   async #ingest({ pushUrl, flushUrl }: Server): Promise<void> {
     const { pushes, days } = this.#plan;
     const flushes = days * FLUSHES_PER_DAY;
-    // Concurrent senders can reorder pushes, which the server tolerates only if each push covers
-    // much less than an hour.
+    // Two senders can reorder pushes, and the server rejects lines that are an hour behind. Use two
+    // only if each push covers at most 15 minutes.
     const senders = pushes.length >= 8 * flushes ? 2 : 1;
     for (let flush = 0; flush < flushes; flush++) {
       const queue = pushes.slice(
@@ -156,7 +157,7 @@ export class Measurement {
   async #measureQueries(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
     const { queries } = this.#plan;
     const bucket = this.#bucket;
-    const answers: QueryMeasurement[] = [];
+    const queryMeasurements: QueryMeasurement[] = [];
     let server = await start();
     const pids = [...server.processes.values()].map(({ pid }) => pid);
     await Promise.all(pids.map(waitUntilIdle));
@@ -169,7 +170,7 @@ export class Measurement {
         server = await start();
         await Bun.sleep(START_UP_MS);
       }
-      answers.push(await this.#query(server, query));
+      queryMeasurements.push(await this.#query(server, query));
       for (const [role, { pid }] of server.processes) {
         const row = `peak MB, ${role === "all" ? "reading" : role}`;
         rows[row] = Math.max(rows[row] ?? 0, peakBytes(pid) / 2 ** 20);
@@ -177,17 +178,18 @@ export class Measurement {
     }
     if (bucket) bucket.latencyMs = 0;
     await stopServer(server);
-    const summarize = (title: string, some: readonly QueryMeasurement[]) => {
-      rows[`${title} ms`] = geometricMean(some.map(({ ms }) => ms));
-      if (bucket) rows[`${title} requests`] = geometricMean(some.map(({ requests }) => requests));
+    const summarize = (title: string, measurements: readonly QueryMeasurement[]) => {
+      rows[`${title} ms`] = geometricMean(measurements.map(({ ms }) => ms));
+      if (bucket)
+        rows[`${title} requests`] = geometricMean(measurements.map(({ requests }) => requests));
     };
     for (const family of new Set(queries.map((query) => query.family)))
       summarize(
         family,
-        answers.filter(({ query }) => query.family === family),
+        queryMeasurements.filter(({ query }) => query.family === family),
       );
-    summarize("all queries", answers);
-    return { name, rows, answers };
+    summarize("all queries", queryMeasurements);
+    return { name, rows, answers: queryMeasurements };
   }
 
   async #query(server: Server, query: Query): Promise<QueryMeasurement> {
@@ -197,13 +199,15 @@ export class Measurement {
       headers: { "Accept-Encoding": "identity" },
     });
     const body = await response.text();
-    const answer = {
+    const measurement = {
       query,
       ms: performance.now() - startMs,
       requests: (this.#bucket?.reads ?? 0) - readsBefore,
     };
-    if (!response.ok) return { ...answer, error: `${response.status} ${body.slice(0, 200)}` };
-    return this.#subject instanceof Lokits ? { ...answer, digest: digestResponse(body) } : answer;
+    if (!response.ok) return { ...measurement, error: `${response.status} ${body.slice(0, 200)}` };
+    return this.#subject instanceof Lokits
+      ? { ...measurement, digest: digestResponse(body) }
+      : measurement;
   }
 
   #storedMb(): number {

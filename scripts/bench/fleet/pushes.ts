@@ -6,10 +6,13 @@ import type { Entry } from "./workload.ts";
 /** Promtail's default batch size. */
 const BODY_BYTES = 1 << 20;
 
+/**
+ * Yields a body each time the uncompressed entries exceed BODY_BYTES, and one for the remainder.
+ */
 export function* encodePushes(entries: Iterable<Entry>): Generator<Uint8Array<ArrayBuffer>> {
   const streams = new Map<string, ProtoWriter>();
   let size = 0;
-  const cut = () => {
+  const takeBody = () => {
     const body = new ProtoWriter();
     for (const stream of streams.values()) body.message(1, stream);
     streams.clear();
@@ -25,7 +28,7 @@ export function* encodePushes(entries: Iterable<Entry>): Generator<Uint8Array<Ar
     const encoded = entry.take();
     streams.get(labels)!.bytes(2, encoded);
     size += encoded.length;
-    if (size > BODY_BYTES) yield cut();
+    if (size > BODY_BYTES) yield takeBody();
   }
-  if (size > 0) yield cut();
+  if (size > 0) yield takeBody();
 }

@@ -11,6 +11,7 @@ export type Rows = Record<string, number>;
 export interface QueryMeasurement {
   readonly query: Query;
   readonly ms: number;
+  /** The number of S3 reads during the query, or 0 without S3. */
   readonly requests: number;
   /**
    * A hash of the result. It is absent for VictoriaLogs, whose queries are not exactly equivalent.
@@ -23,6 +24,7 @@ export interface QueryMeasurement {
 export interface Column {
   readonly name: string;
   readonly rows: Rows;
+  /** One measurement per query, in the same order in every column. */
   readonly answers: readonly QueryMeasurement[];
 }
 
@@ -71,6 +73,7 @@ export function formatTable(columns: readonly Column[]): string {
   return lines.map((line) => `| ${line.join(" | ")} |`).join("\n");
 }
 
+/** Describes each query that failed, or whose result differs from that of the first column. */
 export function* findProblems(columns: readonly Column[]): Generator<string> {
   for (const { name, answers } of columns) {
     for (const [index, { query, digest, error }] of answers.entries()) {

@@ -17,7 +17,7 @@ interface Reply {
 }
 
 export class SlowS3 {
-  /** Time to the first byte. */
+  /** The time to the first byte. At 0, the bandwidth is not limited either. */
   latencyMs = 0;
   reads = 0;
   writes = 0;
@@ -131,6 +131,10 @@ function failure(status: number, code: string): Reply {
   return { status, body: xml("Error", xml("Code", code)) };
 }
 
+/**
+ * Removes the `aws-chunked` framing, in which each chunk is preceded by a line with its size in
+ * hex.
+ */
 function decodeAwsChunked(body: Buffer): Buffer<ArrayBuffer> {
   const chunks: Buffer[] = [];
   for (let at = 0; ; ) {

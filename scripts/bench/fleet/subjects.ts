@@ -8,7 +8,7 @@ import { type Query, STEP_SECONDS } from "./queries.ts";
 
 const HOST = "127.0.0.1";
 const LINE_LIMIT = "1000";
-/** A querier needs an ingester in the ring, although all lines are stored. */
+/** A querier needs an ingester in the ring even when all lines are already in the store. */
 const READ_ROLES = ["query-frontend", "querier", "ingester"];
 
 export interface Storage {
@@ -26,6 +26,7 @@ export interface Server {
   queryUrl(query: Query): string;
 }
 
+/** Optional compaction steps: `join` merges small chunks, and `pack` recompresses chunks. */
 export interface Compaction {
   readonly join: boolean;
   readonly pack: boolean;

@@ -73,19 +73,23 @@ export class Workload {
     this.services = times(40, (index) => this.#createService(index));
   }
 
+  /**
+   * Yields the entries oldest first. It also saves about DRAWS request and trace IDs, evenly spaced
+   * in time.
+   */
   *entries(): Generator<Entry> {
     const pods = new Map<string, Pod>();
     for (let index = 0; index < this.#lines; index++) {
       const service = this.services[this.#zipf(40)]!;
       const second = (this.spanSeconds * index) / this.#lines;
       const ms = Math.floor((START_SECONDS + second) * 1000);
-      const key = `${service.name}/${this.#int(service.replicas)}/${Math.floor(second / service.podSeconds)}`;
+      const key = `${service.name}/${this.#intBelow(service.replicas)}/${Math.floor(second / service.podSeconds)}`;
       const level = this.#level();
       if (!pods.has(key)) pods.set(key, this.#createPod(service));
       const { labels, resource } = pods.get(key)!;
-      const id = this.#happens(0.4) ? this.#uuid() : undefined;
+      const id = this.#chance(0.4) ? this.#uuid() : undefined;
       const trace = service.hasOtel &&
-        this.#happens(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
+        this.#chance(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
       const samplesDue = (DRAWS * index) / this.#lines - 0.5;
       if (id && samplesDue > this.requestIds.length) this.requestIds.push(id);
       if (trace && samplesDue > this.traceIds.length) this.traceIds.push(trace.trace_id);
@@ -93,7 +97,7 @@ export class Workload {
         labels,
         line: this.#generateLine(service, new Date(ms).toISOString(), level, id),
         seconds: Math.floor(ms / 1000),
-        nanos: (ms % 1000) * 1e6 + this.#int(1e6),
+        nanos: (ms % 1000) * 1e6 + this.#intBelow(1e6),
         metadata: { detected_level: level, ...(service.hasOtel && resource), ...trace },
       };
     }
@@ -106,7 +110,7 @@ export class Workload {
       [fields.number]: Number(this.#millis()),
       [fields.many]: `u${this.#zipf(5000)}`,
     });
-    switch (this.#happens(0.02) ? "text" : service.format) {
+    switch (this.#chance(0.02) ? "text" : service.format) {
       case "json":
         return JSON.stringify({
           time,
@@ -114,7 +118,7 @@ export class Workload {
           msg: message(),
           ...values(),
           request_id: id,
-          ...(this.#happens(0.2) && { [fields.rare]: this.#ip() }),
+          ...(this.#chance(0.2) && { [fields.rare]: this.#ip() }),
         });
       case "nested":
         return JSON.stringify({
@@ -129,7 +133,7 @@ export class Workload {
         return [
           `ts=${time} level=${level} caller=${kind()}.go:${this.#zipf(300)}`,
           ` msg=${JSON.stringify(message())} ${fields.few}=${kind()}`,
-          this.#happens(0.8) ? ` ${fields.number}=${this.#millis()}ms` : "",
+          this.#chance(0.8) ? ` ${fields.number}=${this.#millis()}ms` : "",
           id ? ` req=${id}` : "",
         ].join("");
       case "access":
@@ -143,9 +147,9 @@ export class Workload {
       case "text": {
         const frame = () => `\n\tat org.${name}.${kind()}(${kind()}.java:${this.#zipf(400)})`;
         return [
-          `${time} ${level.toUpperCase()} [worker-${this.#int(16)}] org.${name}.${kind()} - ${message()}`,
+          `${time} ${level.toUpperCase()} [worker-${this.#intBelow(16)}] org.${name}.${kind()} - ${message()}`,
           id ? ` (${id})` : "",
-          ...times(level === "error" ? 4 + this.#int(12) : 0, frame),
+          ...times(level === "error" ? 4 + this.#intBelow(12) : 0, frame),
         ].join("");
       }
     }
@@ -153,14 +157,14 @@ export class Workload {
 
   #createService(index: number): Service {
     const templates = times(40, () => this.#createTemplate());
-    const kinds = times(4 + this.#int(12), () => this.#word());
+    const kinds = times(4 + this.#intBelow(12), () => this.#word());
     return {
       name: this.#word(),
       namespace: this.namespaces[(index + Math.floor(index / 5)) % 5]!,
       format: FORMATS[index % 5]!,
       hasOtel: index % 2 === 0,
-      replicas: 2 + this.#int(12),
-      podSeconds: 3600 * (3 + this.#int(20)),
+      replicas: 2 + this.#intBelow(12),
+      podSeconds: 3600 * (3 + this.#intBelow(20)),
       fields: {
         few: this.#word(),
         number: this.#word(),
@@ -174,13 +178,13 @@ export class Workload {
   }
 
   #createTemplate(): () => string {
-    const words = times(3 + this.#int(6), () => this.#vocabulary[this.#zipf(600)]!);
+    const words = times(3 + this.#intBelow(6), () => this.#vocabulary[this.#zipf(600)]!);
     const variable = this.random.pick([
       () => "",
       () => "",
-      () => ` ${this.#int(1e4)}`,
+      () => ` ${this.#intBelow(1e4)}`,
       () => ` ${this.#ip()}`,
-      () => ` "${this.#vocabulary[this.#int(9)]}"`,
+      () => ` "${this.#vocabulary[this.#intBelow(9)]}"`,
     ]);
     const sentence = words.join(" ").replace(/^./, (first) => first.toUpperCase());
     return () => {
@@ -193,9 +197,9 @@ export class Workload {
     return {
       labels: `{cluster="prod", namespace="${namespace}", pod="${name}-${this.#hex(9)}", service_name="${name}"}`,
       resource: {
-        k8s_node_name: `node-${this.#int(30)}`,
+        k8s_node_name: `node-${this.#intBelow(30)}`,
         k8s_pod_uid: this.#uuid(),
-        service_version: `1.${this.#int(40)}.0`,
+        service_version: `1.${this.#intBelow(40)}.0`,
         telemetry_sdk_language: "go",
       },
     };
@@ -209,14 +213,14 @@ export class Workload {
   }
 
   #word(): string {
-    const syllable = () => "bcdfghklmnprstvz"[this.#int(16)]! + "aeiou"[this.#int(5)]!;
-    return times(3 + this.#int(2), syllable).join("");
+    const syllable = () => "bcdfghklmnprstvz"[this.#intBelow(16)]! + "aeiou"[this.#intBelow(5)]!;
+    return times(3 + this.#intBelow(2), syllable).join("");
   }
 
   #hex(digits: number): string {
     let text = "";
     while (text.length < digits)
-      text += this.#int(2 ** 32)
+      text += this.#intBelow(2 ** 32)
         .toString(16)
         .padStart(8, "0");
     return text.slice(0, digits);
@@ -227,21 +231,24 @@ export class Workload {
   }
 
   #ip(): string {
-    return `10.${this.#zipf(8)}.${this.#zipf(40)}.${this.#int(254) + 1}`;
+    return `10.${this.#zipf(8)}.${this.#zipf(40)}.${this.#intBelow(254) + 1}`;
   }
 
   #millis(): string {
     return (Math.exp(this.random.next() * 8) / 3).toFixed(2);
   }
 
-  #happens(probability: number): boolean {
+  #chance(probability: number): boolean {
     return this.random.next() < probability;
   }
 
-  #int(bound: number): number {
+  #intBelow(bound: number): number {
     return this.random.int(0, bound - 1);
   }
 
+  /**
+   * Returns an integer in [0, bound). Small values are much more likely, as in a Zipf distribution.
+   */
   #zipf(bound: number): number {
     return Math.floor((bound + 1) ** this.random.next()) - 1;
   }

@@ -44,7 +44,7 @@ export async function buildDebianPackage(
   for (const name of ["postinst", "prerm", "postrm"])
     stage.copy(templatePath(name), `DEBIAN/${name}`, 0o755);
   const file = join(out, `lokits_${VERSION}_${architecture}.deb`);
-  // Every dpkg reads gzip, and xz takes a minute.
+  // Use gzip, which every dpkg can read. Compressing with xz would take a minute.
   runTool(["dpkg-deb", "--root-owner-group", "-Zgzip", "-z6", "--build", stage.path, file]);
   return file;
 }

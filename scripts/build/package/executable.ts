@@ -39,6 +39,7 @@ export interface Executable extends Disposable {
   readonly path: string;
 }
 
+/** Compiles lokits into a temporary directory. Disposing of the result deletes it. */
 export async function buildExecutable(platform: Platform): Promise<Executable> {
   using downloadDir = new StagingDir();
   const crossCompileOptions = platform !== HOST && {
@@ -70,6 +71,9 @@ function getExecutableSuffix(platform: Platform): string {
   return platform.startsWith("windows") ? ".exe" : "";
 }
 
+/**
+ * Packs the executable and its licences into the directory `out`, and returns the archive's path.
+ */
 export async function buildArchive({ platform, path }: Executable, out: string): Promise<string> {
   using stage = new StagingDir();
   stage.copy(path, basename(path), 0o755);

@@ -7,19 +7,20 @@ import { parse } from "yaml";
 import { VERSION } from "../../../cmd/platform/version.ts";
 import { loadConfig } from "../../../core/config/load.ts";
 
-const read = (name: string) =>
+const readExample = (name: string) =>
   readFileSync(join(import.meta.dirname, "../../../docs/examples", name), "utf8");
 
 test("the values name this release's image", () => {
   for (const chart of ["loki", "loki-distributed"])
-    assert.equal(parse(read(`helm/${chart}.yaml`)).loki.image.tag, VERSION);
+    assert.equal(parse(readExample(`helm/${chart}.yaml`)).loki.image.tag, VERSION);
 });
 
 test("the environment variables enable Loki 3's defaults and the admin route that the chart's hook calls", async () => {
-  const variables: { name: string; value: string }[] = parse(read("helm/loki.yaml")).write.extraEnv;
+  const variables: { name: string; value: string }[] = parse(readExample("helm/loki.yaml")).write
+    .extraEnv;
   const { config } = await loadConfig({
     args: ["-config.file=../../fixtures/config/newer-chart.yaml", "-target=write"],
-    readFile: async (name) => read(name),
+    readFile: async (name) => readExample(name),
     env: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     nowMs: Date.now(),
   });
@@ -28,10 +29,10 @@ test("the environment variables enable Loki 3's defaults and the admin route tha
 });
 
 test("the values turn off the workloads that lokits does not need", () => {
-  const values = parse(read("helm/loki.yaml"));
+  const values = parse(readExample("helm/loki.yaml"));
   for (const role of ["bloomBuilder", "bloomGateway", "bloomPlanner"])
     assert.equal(values[role].replicas, 0);
-  const older = parse(read("helm/loki-distributed.yaml"));
-  for (const block of [values.loki.ui, values.tableManager, older.tableManager])
+  const distributedValues = parse(readExample("helm/loki-distributed.yaml"));
+  for (const block of [values.loki.ui, values.tableManager, distributedValues.tableManager])
     assert.equal(block.enabled, false);
 });

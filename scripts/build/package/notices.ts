@@ -15,7 +15,7 @@ export function lockedPackages(): Record<string, LockedPackage> {
   return JSON.parse(readFileSync(join(ROOT, "package-lock.json"), "utf8")).packages;
 }
 
-const BUN =
+const BUN_NOTICE =
   "Executables contain Bun, whose parts and their licences are listed at https://bun.sh/docs/project/license.";
 
 /** Lists each licence text once, after the packages that use it. */
@@ -32,7 +32,7 @@ export function buildNotices(): string {
     namesByText.set(text, [...(namesByText.get(text) ?? []), name]);
   }
   return [
-    BUN,
+    BUN_NOTICE,
     ...[...namesByText].map(([text, names]) => `== ${names.join(", ")}\n\n${text}`),
   ].join("\n\n");
 }

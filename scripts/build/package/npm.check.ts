@@ -18,12 +18,13 @@ import {
   withoutRoot as skip,
 } from "./smoke-test.ts";
 
+/** The reason to skip the tests that clone the repository, or false if they can run. */
 const withoutGit = skip || (!existsSync(join(ROOT, ".git")) && "this is no clone");
 const NPM = ["npm", "--no-audit", "--no-fund", "--prefer-offline", "--no-update-notifier"];
 const MAX_INSTALLED_MB = 220;
 
 const oldestNodeDir = new StagingDir();
-const OLDEST_BIN = join(oldestNodeDir.path, "node_modules/.bin");
+const OLDEST_NODE_BIN = join(oldestNodeDir.path, "node_modules/.bin");
 before(() => {
   // Install the oldest supported Node and the npm version that shipped with it.
   const names = [`node-linux-${process.arch}@${manifest.engines.node.slice(2)}.0`, "npm@9.8.1"];
@@ -31,7 +32,7 @@ before(() => {
 });
 after(() => oldestNodeDir[Symbol.dispose]());
 
-test("a clone installs within the size limit, and it and its npm pack pass the smoke test", {
+test("a clone installs within the size limit, and both the clone and its packed tarball pass the smoke test", {
   skip: withoutGit,
 }, async () => {
   using stage = new StagingDir();
@@ -40,7 +41,7 @@ test("a clone installs within the size limit, and it and its npm pack pass the s
   runTool(
     [
       "env",
-      `PATH=${OLDEST_BIN}:${process.env["PATH"]}`,
+      `PATH=${OLDEST_NODE_BIN}:${process.env["PATH"]}`,
       ...NPM,
       "ci",
       "--omit=dev",
@@ -54,7 +55,7 @@ test("a clone installs within the size limit, and it and its npm pack pass the s
   console.log(`npm ci --omit=dev installs ${sizeMb} MB`);
   assert.ok(sizeMb <= MAX_INSTALLED_MB, `${sizeMb} MB`);
   await runSmokeTest({
-    lokits: [...asNobody(OLDEST_BIN), "node", join(clone, "cmd/launch.mjs")],
+    lokits: [...asNobody(OLDEST_NODE_BIN), "node", join(clone, "cmd/launch.mjs")],
     cwd: createDataFolder(stage),
   });
   await checkInstallation(join(clone, npmPack([], clone)));
@@ -105,7 +106,7 @@ test("the npm package depends only on Bun, passes the smoke test, and is a typed
     runTool(["tar", "-czf", "logs.tgz", "app.log"], path);
     project.write("program.mjs", LIBRARY_TEST_PROGRAM);
     const runtimes = [
-      [join(OLDEST_BIN, "node")],
+      [join(OLDEST_NODE_BIN, "node")],
       ...["node", "deno", "bun"].map((name) => testedRuntime(name)),
     ];
     for (const runtime of runtimes) {
@@ -154,7 +155,7 @@ async function checkInstallation(
   // lokits must ignore Bun settings in its working directory.
   project.write("data/bunfig.toml", 'preload = ["./absent.js"]\n');
   project.write("data/.env", "LOKITS_TARGET=absent\n");
-  await runSmokeTest({ lokits: [...asNobody(OLDEST_BIN), join(modules, ".bin/lokits")], cwd });
+  await runSmokeTest({ lokits: [...asNobody(OLDEST_NODE_BIN), join(modules, ".bin/lokits")], cwd });
   extraChecks?.(project);
   runTool([...NPM, "uninstall", "lokits"], project.path);
   assert.deepEqual(

@@ -12,6 +12,7 @@ import { buildNotices } from "./notices.ts";
 const BUNDLES = "dist/bundle";
 const DOCS = "docs";
 
+/** Writes the tarball into the directory `out` and returns its path. */
 export async function buildNpmPackage(out: string): Promise<string> {
   using stage = new StagingDir();
   const { name, version, description, license, type, engines, bin, exports, files } = manifest;

@@ -9,6 +9,7 @@ import { pushLines } from "../../../cmd/testing/process.ts";
 import { freePort } from "../../integration/free-port.ts";
 import { runTool, type StagingDir } from "./files.ts";
 
+/** The reason to skip tests that must switch users, or false if they can run. */
 export const withoutRoot =
   process.platform === "linux" && process.getuid?.() === 0
     ? false
@@ -46,9 +47,10 @@ export function listFiles(folder: string): string[] {
     .sort();
 }
 
+/** The command lines that run an installed lokits, and their working directory. */
 export interface Installed {
   readonly lokits: readonly string[];
-  /** Overrides for packages that define their own commands. */
+  /** `serve` and `health` default to `lokits serve` and `lokits serve -health`. */
   readonly serve?: readonly string[];
   readonly health?: readonly string[];
   readonly cwd: string;

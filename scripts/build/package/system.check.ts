@@ -60,9 +60,12 @@ test("the Debian unit's command passes the smoke test, and a purge keeps the dat
   runTool([...dpkg, "--install", file]);
 
   const unit = join(root.path, "usr/lib/systemd/system/lokits.service");
-  const setting = (name: string) =>
+  const readUnitSetting = (name: string) =>
     new RegExp(`^${name}=(.*)$`, "m").exec(readFileSync(unit, "utf8"))![1]!;
-  assert.equal(setting("WorkingDirectory"), `/var/lib/${setting("StateDirectory")}`);
+  assert.equal(
+    readUnitSetting("WorkingDirectory"),
+    `/var/lib/${readUnitSetting("StateDirectory")}`,
+  );
   if (!skipIfMissing("systemd-analyze"))
     runTool([
       "systemd-analyze",
@@ -72,17 +75,17 @@ test("the Debian unit's command passes the smoke test, and a purge keeps the dat
       "--man=no",
       unit,
     ]);
-  const start = `. "$0${setting("EnvironmentFile")}"; exec "$0"${setting("ExecStart")} "$@"`;
+  const start = `. "$0${readUnitSetting("EnvironmentFile")}"; exec "$0"${readUnitSetting("ExecStart")} "$@"`;
   await runSmokeTest({
     lokits: [...asNobody(), join(root.path, "usr/bin/lokits")],
     serve: [...asNobody(), "sh", "-c", start, root.path],
-    cwd: createDataFolder(root, setting("WorkingDirectory")),
+    cwd: createDataFolder(root, readUnitSetting("WorkingDirectory")),
   });
 
   const data = listFiles(root.path).filter((name) => name.startsWith("var/lib/lokits/"));
   assert.ok(data.length > 0);
   // Simulate the link that `systemctl enable` creates.
-  root.write(`etc/systemd/system/${setting("WantedBy")}.wants/lokits.service`, "");
+  root.write(`etc/systemd/system/${readUnitSetting("WantedBy")}.wants/lokits.service`, "");
   runTool([...dpkg, "--purge", "lokits"]);
   assert.deepEqual(
     listFiles(root.path).filter((name) => !name.startsWith("var/lib/dpkg/")),
@@ -90,7 +93,9 @@ test("the Debian unit's command passes the smoke test, and a purge keeps the dat
   );
 });
 
-test("the image's files are all that the Dockerfile's commands need", { skip }, async (t) => {
+test("the Dockerfile's commands pass the smoke test with only the image's files", {
+  skip,
+}, async (t) => {
   using root = new StagingDir();
   const folder = join(out.path, `container-${HOST}`);
   const dockerfile = readFileSync(join(folder, "Dockerfile"), "utf8");
@@ -106,26 +111,26 @@ test("the image's files are all that the Dockerfile's commands need", { skip }, 
   root.write("dev/urandom", "");
   const mounts =
     'mount -t proc proc "$0/proc" && mount --bind /dev/urandom "$0/dev/urandom" && exec "$@"';
-  const mounted = ["--mount", "sh", "-c", mounts, root.path];
-  if (spawnSync("unshare", [...mounted, "true"]).status !== 0)
+  const unshareArgs = ["--mount", "sh", "-c", mounts, root.path];
+  if (spawnSync("unshare", [...unshareArgs, "true"]).status !== 0)
     return t.skip("mounting is not permitted");
-  const inside = [
+  const inContainer = [
     "unshare",
-    ...mounted,
+    ...unshareArgs,
     "chroot",
     `--userspec=${readInstruction("USER")}`,
     root.path,
   ];
-  const image = listFiles(root.path);
+  const imageFiles = listFiles(root.path);
   await runSmokeTest({
-    lokits: [...inside, "/usr/bin/lokits"],
-    serve: [...inside, ...readExecForm("ENTRYPOINT"), ...readExecForm("CMD")],
-    health: [...inside, ...readExecForm("HEALTHCHECK .* CMD")],
+    lokits: [...inContainer, "/usr/bin/lokits"],
+    serve: [...inContainer, ...readExecForm("ENTRYPOINT"), ...readExecForm("CMD")],
+    health: [...inContainer, ...readExecForm("HEALTHCHECK .* CMD")],
     cwd: root.path,
   });
   const [, volume] = /"logs:\/(.*)"/.exec(readFileSync(join(folder, "compose.yaml"), "utf8"))!;
   assert.deepEqual(
     listFiles(root.path).filter((name) => !name.startsWith(`${volume}/`)),
-    image,
+    imageFiles,
   );
 });

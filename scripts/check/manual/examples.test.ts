@@ -1,4 +1,7 @@
-/** Checks the manual's examples in process, including those that need services which tests do not have. */
+/**
+ * Validates the manual's YAML, commands, queries and metric names without starting a server. This
+ * also covers examples that need unavailable services.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArgsDef } from "citty";
@@ -61,7 +64,8 @@ test("every command in the manual exists and takes the flags shown", async () =>
       try {
         const command = await COMMANDS[name]!(args);
         if (name === "serve") await loadConfig({ args, readFile: async () => "{}", env: {} });
-        // The agent and doctor take Go-style flags besides their own.
+        // Leave out Go-style flags such as `-config.file`, which the agent and doctor parse
+        // separately.
         else
           parseFlags(
             args.filter((word) => !/^-[a-z.-]{4}/.test(word) || word.startsWith("--")),

@@ -8,7 +8,7 @@ import { FENCE, markdownFiles, ROOT, readPage } from "./pages.ts";
  * Checks that relative links and images in Markdown files have existing targets. External URLs are
  * not checked.
  */
-function links(page: string): { target: string; anchor: string | undefined }[] {
+function findRelativeLinks(page: string): { target: string; anchor: string | undefined }[] {
   const prose = readPage(page)
     .replaceAll(FENCE, "")
     .replaceAll(/`[^`\n]*`/g, "");
@@ -19,7 +19,7 @@ function links(page: string): { target: string; anchor: string | undefined }[] {
 }
 
 /** Returns the anchors that GitHub generates for a page's headings. */
-function anchors(page: string): string[] {
+function listAnchors(page: string): string[] {
   const headings =
     readPage(page)
       .replaceAll(FENCE, "")
@@ -40,9 +40,9 @@ test("links in all Markdown files lead to existing files and headings", () => {
   ];
   const broken: string[] = [];
   for (const page of pages) {
-    for (const { target, anchor } of links(page)) {
+    for (const { target, anchor } of findRelativeLinks(page)) {
       if (!existsSync(join(ROOT, target))) broken.push(`${page}: ${target}`);
-      else if (anchor && !anchors(target).includes(anchor))
+      else if (anchor && !listAnchors(target).includes(anchor))
         broken.push(`${page}: ${target}#${anchor}`);
     }
   }
@@ -50,7 +50,7 @@ test("links in all Markdown files lead to existing files and headings", () => {
 });
 
 test("the manual's index links every page", () => {
-  const listed = new Set(links("docs/README.md").map(({ target }) => target));
+  const listed = new Set(findRelativeLinks("docs/README.md").map(({ target }) => target));
   assert.deepEqual(
     markdownFiles("docs").filter((page) => !listed.has(page)),
     ["docs/README.md"],

@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 export const ROOT = resolve(import.meta.dirname, "../../..");
+/** Matches a fenced code block, and captures its info string and its content. */
 export const FENCE = /^ *```(.*)\n([\s\S]*?)^ *```$/gm;
 
 export interface CodeBlock {
@@ -10,7 +11,7 @@ export interface CodeBlock {
   /** What follows the opening fence, such as `sh` or `sh norun`. */
   readonly info: string;
   readonly text: string;
-  /** The name in a first line such as `# lokits.yaml`. */
+  /** The file name, if the block starts with a comment such as `# lokits.yaml`. */
   readonly file: string | undefined;
 }
 

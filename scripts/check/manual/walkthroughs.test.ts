@@ -1,6 +1,8 @@
 /**
- * Runs pages of the manual in bash, as a reader would. `sh` blocks run in order, a YAML block that begins with a
- * file name is saved, and an `output` block is what the block before it must print. Only ports and paths change.
+ * Runs pages of the manual in bash, as a reader would. Only ports and paths are changed.
+ * - An `sh` block is executed.
+ * - A YAML block that starts with a file name is saved under that name.
+ * - An `output` block is compared with what the previous `sh` block printed.
  */
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -20,7 +22,10 @@ import { WITHOUT_MINIO } from "../../integration/minio.ts";
 import { type CodeBlock, codeBlocks } from "./pages.ts";
 
 const MINIO = join(INSTALLED, "minio/bin");
-/** Ends a wait loop that never succeeds, before the test runner gives up and leaves the servers behind. */
+/**
+ * This is shorter than the test runner's timeout, so that the servers of a stuck script are still
+ * killed.
+ */
 const TIMEOUT_MS = 110_000;
 
 function toScript(blocks: readonly CodeBlock[]): string {
@@ -32,7 +37,7 @@ function toScript(blocks: readonly CodeBlock[]): string {
   return steps.join("");
 }
 
-const page = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
+const scriptForPage = (name: string) => toScript(codeBlocks(`docs/${name}.md`));
 
 /**
  * Runs the steps as one bash script in a temporary folder, and asserts that it succeeds. A fake
@@ -88,19 +93,19 @@ const waitForLine = (selector: string, line: string) =>
 
 test("the getting started, backup, agent and sizing walkthroughs run as written", () =>
   runWalkthrough(
-    page("getting-started"),
-    page("backup"),
+    scriptForPage("getting-started"),
+    scriptForPage("backup"),
     `lokits query '{app="hello"}' --store copy -o raw | grep -x 'it works'`,
     "mkdir -p /var/log/shop /var/log/pods/shop_web-1_0a1b/nginx /state /etc/lokits",
     "echo 'from a file' > /var/log/shop/a.log",
-    page("sending-logs"),
+    scriptForPage("sending-logs"),
     waitForLine('{app="shop"}', "from a file"),
     'echo "$(date -u +%FT%TZ) stdout F from a pod" > /var/log/pods/shop_web-1_0a1b/nginx/0.log',
     "echo token > /etc/lokits/shipper.token",
     toScript(codeBlocks("docs/kubernetes.md").filter(({ file }) => file === "agent.yaml")),
     "lokits ingest -config.file=agent.yaml -server.disable &",
     waitForLine('{namespace="shop",pod="web-1",container="nginx"}', "from a pod"),
-    page("sizing"),
+    scriptForPage("sizing"),
   ));
 
 test(
@@ -108,14 +113,14 @@ test(
   { skip: !existsSync(join(MINIO, "mc")) && WITHOUT_MINIO },
   () =>
     runWalkthrough(
-      page("production"),
+      scriptForPage("production"),
       "until grep 'ERROR card declined' alerts.json; do sleep 1; done",
     ),
 );
 
 test("the alerting walkthrough runs as written", () =>
-  runWalkthrough(page("alerting"), "grep Timeouts .stdout"));
+  runWalkthrough(scriptForPage("alerting"), "grep Timeouts .stdout"));
 
 test("the monitoring walkthrough runs as written", { skip: skipIfMissing("promtool") }, () =>
-  runWalkthrough(page("monitoring")),
+  runWalkthrough(scriptForPage("monitoring")),
 );

@@ -1,5 +1,5 @@
 /**
- * Assembles the WebAssembly modules (kernels) for CRC-32C, snappy and line counting into
+ * Builds the WebAssembly modules (kernels) for CRC-32C, snappy, line counting and scanning into
  * kernels.gen.ts. Run it with `npm run wasm`. The output is committed, so that installing needs no
  * assembler.
  */

@@ -9,11 +9,11 @@
  * and a little over 209 words for the table-driven loop.
  */
 
-const WORD = 4;
+const WORD_BYTES = 4;
 /**
  * The folding distances in bytes. The shortest is last, because its data was stored most recently.
  */
-const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD * words);
+const DISTANCES = [209, 195, 170, 155, 65].map((words) => WORD_BYTES * words);
 
 /**
  * The minimum number of bytes left after folding, and the number of zero bytes required before the
@@ -25,16 +25,20 @@ export const FOLD_REACH = DISTANCES[0]!;
  * Emits a load of the 16 bytes that lie `distance` before the current position, which is `$at +
  * FOLD_REACH`.
  */
-const earlier = (distance: number) => `(v128.load offset=${FOLD_REACH - distance} (local.get $at))`;
+const loadEarlier = (distance: number) =>
+  `(v128.load offset=${FOLD_REACH - distance} (local.get $at))`;
 
-/** XORs the folded bytes `distance` earlier into the bytes from `$rest` on. */
-function carry(distance: number): string {
+/**
+ * Emits a loop that XORs the last `distance` folded bytes into the unfolded remainder, which starts
+ * at `$rest`.
+ */
+function emitCarry(distance: number): string {
   return `
   (local.set $at (i32.sub (local.get $rest) (i32.const ${distance})))
   (loop $word
     (i32.store offset=${distance} (local.get $at)
       (i32.xor (i32.load offset=${distance} (local.get $at)) (i32.load (local.get $at))))
-    (local.set $at (i32.add (local.get $at) (i32.const ${WORD})))
+    (local.set $at (i32.add (local.get $at) (i32.const ${WORD_BYTES})))
     (br_if $word (i32.lt_u (local.get $at) (local.get $rest))))`;
 }
 
@@ -52,9 +56,9 @@ export const FOLD_FUNCTION = `
   (local.set $last (i32.sub (local.get $end) (i32.const ${2 * FOLD_REACH + 16})))
   (loop $sixteen
     (v128.store offset=${FOLD_REACH} (local.get $at)
-      ${DISTANCES.reduce((sum, distance) => `(v128.xor ${sum} ${earlier(distance)})`, earlier(0))})
+      ${DISTANCES.reduce((sum, distance) => `(v128.xor ${sum} ${loadEarlier(distance)})`, loadEarlier(0))})
     (local.set $at (i32.add (local.get $at) (i32.const 16)))
     (br_if $sixteen (i32.le_u (local.get $at) (local.get $last))))
   (local.set $rest (i32.add (local.get $at) (i32.const ${FOLD_REACH})))
-  ${DISTANCES.map(carry).join("")}
+  ${DISTANCES.map(emitCarry).join("")}
   (call $crc32c (local.get $rest) (local.get $end) (i32.const -1)))`;

@@ -4,9 +4,9 @@
  */
 
 /**
- * `crc32c(at, end, crc)` in WebAssembly text. It extends the checksum `crc` over the bytes from
- * address `at` to `end`, first 16 at a time and then singly. The module's memory must start with
- * the 16 lookup tables of 1 KiB each.
+ * `crc32c(at, end, crc)` in WebAssembly text. It extends the checksum `crc` over the addresses [at,
+ * end), first 16 bytes at a time and then singly. The module's memory must start with the 16 lookup
+ * tables of 1 KiB each.
  */
 export const CRC32C_FUNCTION = `
 (func $crc32c (export "crc32c") (param $at i32) (param $end i32) (param $crc i32) (result i32)

@@ -3,7 +3,11 @@
  * containing a literal. SIMD compares three bytes of the literal at 16 positions at once. Each
  * candidate is then verified byte by byte, and a match skips the rest of its line.
  */
-import { FLAG, MAX_LITERAL, NEWLINE } from "../../../core/analysis/logfile/line-counter.ts";
+import {
+  MAX_LITERAL,
+  NEWLINE,
+  NON_ASCII_FLAG_OFFSET,
+} from "../../../core/analysis/logfile/line-counter.ts";
 
 /** Offsets of the first, middle and last byte of the literal. */
 const PROBES = [
@@ -12,14 +16,15 @@ const PROBES = [
   "(i32.sub (local.get $length) (i32.const 1))",
 ];
 
-const [first, middle, last] = PROBES.map(
+const [firstMatches, middleMatches, lastMatches] = PROBES.map(
   (offset, index) =>
     `(i8x16.eq (local.get $byte${index}) (v128.or (local.get $case${index}) (v128.load (i32.add (local.get $at) ${offset}))))`,
 );
 
 /**
- * `count(at, end, length)` in WebAssembly text. The literal is at address 0, and its case-folding
- * masks are at MAX_LITERAL. The byte at FLAG is set if the scan saw non-ASCII text.
+ * `count(at, end, length)` in WebAssembly text. It counts the matching lines at the addresses [at,
+ * end). The literal has `length` bytes and is at address 0. Its case-folding masks are at
+ * MAX_LITERAL. The byte at FLAG is set if the scan saw non-ASCII text.
  */
 export const LINE_COUNT = `
     (func $count (export "count") (param $at i32) (param $end i32) (param $length i32) (result i32)
@@ -33,7 +38,7 @@ export const LINE_COUNT = `
       (block $done (loop $scan
         (br_if $done (i32.ge_u (local.get $at) (local.get $end)))
         (local.set $seen (v128.or (local.get $seen) (v128.load (local.get $at))))
-        (local.set $hits (i8x16.bitmask (v128.and ${first} (v128.and ${middle} ${last}))))
+        (local.set $hits (i8x16.bitmask (v128.and ${firstMatches} (v128.and ${middleMatches} ${lastMatches}))))
         (local.set $at (i32.add (local.get $at) (i32.const 16)))
         (loop $candidates
           (br_if $scan (i32.eqz (local.get $hits)))
@@ -54,5 +59,5 @@ export const LINE_COUNT = `
           (local.set $hit (i32.add (local.get $hit) (i32.const 16)))
           (br_if $rest (i32.eqz (local.get $hits))))
         (br $scan)))
-      (i32.store8 (i32.const ${FLAG}) (i32.ne (i8x16.bitmask (local.get $seen)) (i32.const 0)))
+      (i32.store8 (i32.const ${NON_ASCII_FLAG_OFFSET}) (i32.ne (i8x16.bitmask (local.get $seen)) (i32.const 0)))
       (local.get $count))`;

@@ -40,8 +40,10 @@ const MAX_FAST_PATH_BYTES = 64;
 
 /**
  * Emits a load from the lookup table at address TAGS, which has four 16-bit fields per tag byte:
- * the output size, the input bytes consumed, the mask that extracts a copy's offset from the
- * following bytes (0 for a literal), and a constant to add to that offset.
+ * - SIZE: the number of output bytes.
+ * - CONSUMED: the number of input bytes.
+ * - MASK: extracts a copy's offset from the bytes after the tag. It is 0 for a literal.
+ * - ADDED: a constant to add to that offset.
  */
 const loadTagField = (field: number) =>
   `(i32.load16_u offset=${TAGS + 2 * field} (local.get $entry))`;

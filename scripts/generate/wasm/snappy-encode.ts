@@ -34,8 +34,8 @@ const EMIT_LITERAL = `
   (local.get $copyEnd))`;
 
 /**
- * Emits a match as copy elements of at most 64 bytes. The second to last is shortened if the last
- * would otherwise have fewer than 4.
+ * Emits a match as copy elements of 4 to 64 bytes. For example, 66 bytes become 60 + 6 rather than
+ * 64 + 2.
  */
 const EMIT_MATCH = `
 (func $match (param $size i32) (param $offset i32) (param $out i32) (result i32)
@@ -61,7 +61,10 @@ const EMIT_MATCH = `
   (i32.store16 offset=1 (local.get $out) (local.get $offset))
   (i32.add (local.get $out) (i32.const 3)))`;
 
-/** The slot in the hash table of the four bytes at $at. */
+/**
+ * Hashes the four bytes at $at with snappy's standard multiplier, and returns the address of their
+ * table slot.
+ */
 const HASH_SLOT = `
 (func $slot (param $at i32) (param $table i32) (param $shift i32) (result i32)
   (i32.add (local.get $table) (i32.shl

@@ -19,6 +19,10 @@ function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
   );
 }
 
+/**
+ * Returns the faults in order. The first may run only once, and the others may repeat. `cutSeconds`
+ * is how long an ingester stays cut off from the network.
+ */
 export function createFaults(topology: Topology, network: Network, cutSeconds: number): Fault[] {
   const { cluster, folder } = topology;
   const restart = async (
@@ -57,14 +61,14 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
   const rollingRestart = async () => {
     for (const name of INGESTERS) {
       await restart(name, "SIGTERM", () => {});
-      // This replaces min_ready_duration: the other members need time to see the restart.
+      // Give the other members time to see the restart, as `min_ready_duration` does in production.
       await sleep(3000);
     }
   };
   const wipe = () => rmSync(join(folder, "ingester-2"), { recursive: true });
   return [
-    // This runs first, while every line has three replicas. With only two, a lost disk would leave
-    // less than a quorum.
+    // This must run first, while every line still has three replicas. Later faults leave some lines
+    // with two, and losing one of those would break the quorum.
     ["ingester-2 loses its disk", () => restart("ingester-2", "SIGKILL", wipe)],
     ...[killFault("ingester-0"), pauseFault("ingester-1"), killFault("ingester-0", "ingester-1")],
     ["all ingesters flush", () => flush(topology)],

@@ -4,11 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 const STREAMS = 6;
 const LINES_PER_STREAM = 5;
 /**
- * Lines are large enough that counting is soon pushed down to the ingesters, so that faults hit
- * that path.
+ * Queriers let the ingesters count only when there is enough data. Long lines reach that point
+ * early, so the faults hit that path too.
  */
 const LINE_BYTES = 300;
-const PAGE = 5000;
+const PAGE_LINES = 5000;
 const SELECTOR = '{ledger=~".+"}';
 const PUSH_PAUSE_MS = 300;
 const READ_PAUSE_MS = 2000;
@@ -25,7 +25,7 @@ export class Ledger {
   /** Incorrect counts that were returned without a warning. */
   readonly wrong: string[] = [];
   readonly #url: string;
-  readonly #begin = now();
+  readonly #startNs = now();
   #sent = 0;
   #responseStats = new Map<string, { count: number; slowestMs: number }>();
 
@@ -58,20 +58,25 @@ export class Ledger {
    */
   async read(signal: AbortSignal): Promise<void> {
     for (; !signal.aborted; await sleep(READ_PAUSE_MS)) {
-      const least = this.acknowledged;
+      const minExpected = this.acknowledged;
       const body = await this.#request("query", { query: `sum(count_over_time(${SELECTOR}[1d]))` });
       if (body === undefined || body.warnings !== undefined) continue;
       const count = Number(body.data.result[0]?.value[1] ?? 0);
-      if (count < least || count > this.#sent)
-        this.wrong.push(`${count}, expected ${least} to ${this.#sent}`);
+      if (count < minExpected || count > this.#sent)
+        this.wrong.push(`${count}, expected ${minExpected} to ${this.#sent}`);
     }
   }
 
   /** Reads all lines back, and counts those that are missing or duplicated. */
   async audit(): Promise<{ readonly lost: number; readonly twice: number }> {
     const counts = new Uint8Array(this.acknowledged);
-    for (let start = this.#begin, size = PAGE; size === PAGE; ) {
-      const window = { start: `${start}`, end: `${now()}`, limit: `${PAGE}`, direction: "forward" };
+    for (let start = this.#startNs, size = PAGE_LINES; size === PAGE_LINES; ) {
+      const window = {
+        start: `${start}`,
+        end: `${now()}`,
+        limit: `${PAGE_LINES}`,
+        direction: "forward",
+      };
       const body = await this.#request("query_range", { query: SELECTOR, ...window });
       if (body === undefined) throw new Error(this.takeResponseSummary().join("\n"));
       const lines = body.data.result.flatMap((stream) => stream.values);

@@ -7,7 +7,9 @@ import { execFileSync, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 
 const IN_NAMESPACE_VARIABLE = "HAS_OWN_NETWORK";
-/** The address of this process and of the servers that it starts. */
+/**
+ * The bridge's address, at which members reach this process and shared servers such as memcached.
+ */
 export const HUB = "10.77.0.1";
 
 export class Network {
@@ -15,7 +17,7 @@ export class Network {
    * For each member, the PID of a placeholder process that keeps the member's namespace alive
    * across restarts.
    */
-  readonly #keepers = new Map<string, number>();
+  readonly #namespacePids = new Map<string, number>();
 
   private constructor() {}
 
@@ -34,42 +36,50 @@ export class Network {
       if (error !== undefined) throw error;
       process.exit(status ?? 1);
     }
-    ip([], "link set lo up", "link add name hub type bridge", `addr add ${HUB}/24 dev hub`);
+    runIpCommands(
+      [],
+      "link set lo up",
+      "link add name hub type bridge",
+      `addr add ${HUB}/24 dev hub`,
+    );
     // Give the bridge a fixed MAC address. By default it borrows that of a link, and changes it
     // when the link is detached.
-    ip([], "link set hub address 02:00:00:00:00:01 up");
+    runIpCommands([], "link set hub address 02:00:00:00:00:01 up");
     const network = new Network();
     for (const name of names) await network.#add(name);
     return network;
   }
 
   hostOf(name: string): string {
-    return HUB.replace(/1$/, `${2 + [...this.#keepers.keys()].indexOf(name)}`);
+    return HUB.replace(/1$/, `${2 + [...this.#namespacePids.keys()].indexOf(name)}`);
   }
 
   /** Returns the command prefix that runs a program in a member's namespace. */
   enter(name: string): readonly string[] {
-    return ["nsenter", "--net", `--target=${this.#keepers.get(name)}`];
+    return ["nsenter", "--net", `--target=${this.#namespacePids.get(name)}`];
   }
 
   /** Silently drops a member's packets, or reconnects it. */
   cut(name: string, isCut: boolean): void {
-    ip([], `link set link${this.#keepers.get(name)} ${isCut ? "nomaster" : "master hub"}`);
+    runIpCommands(
+      [],
+      `link set link${this.#namespacePids.get(name)} ${isCut ? "nomaster" : "master hub"}`,
+    );
   }
 
   async #add(name: string): Promise<void> {
     // `cat` exits when its stdin closes, and therefore with this process.
-    const keeper = spawn("unshare", ["--net", "cat"]);
-    keeper.stdin.write("\n");
-    await once(keeper.stdout, "data");
-    const pid = keeper.pid!;
-    this.#keepers.set(name, pid);
-    ip(
+    const placeholder = spawn("unshare", ["--net", "cat"]);
+    placeholder.stdin.write("\n");
+    await once(placeholder.stdout, "data");
+    const pid = placeholder.pid!;
+    this.#namespacePids.set(name, pid);
+    runIpCommands(
       [],
       `link add name link${pid} type veth peer name eth0 netns ${pid}`,
       `link set link${pid} master hub up`,
     );
-    ip(
+    runIpCommands(
       this.enter(name),
       "link set lo up",
       "link set eth0 up",
@@ -78,7 +88,7 @@ export class Network {
   }
 }
 
-function ip(commandPrefix: readonly string[], ...commands: readonly string[]): void {
+function runIpCommands(commandPrefix: readonly string[], ...commands: readonly string[]): void {
   const [program, ...args] = [...commandPrefix, "ip", "-batch", "-"];
   execFileSync(program!, args, { input: commands.join("\n") });
 }

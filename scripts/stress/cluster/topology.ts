@@ -25,7 +25,7 @@ export interface Topology {
 const readProjectFile = (name: string) =>
   readFileSync(join(import.meta.dirname, "../../..", name), "utf8");
 
-/** Retains lines from 2023, and matches the query settings of the recorded Loki. */
+/** The settings needed to replay Loki's recorded queries, whose lines date from 2023. */
 const RECORDING_SETTINGS = {
   chunk_store_config: { max_look_back_period: "0s" },
   limits_config: {

@@ -49,9 +49,14 @@ const STAGES = [
   '| keep a, b="x"',
   "| decolorize",
 ];
-const ENDINGS = ["| distinct a", "| sort by b", "| sort by a | first 3", "| last 4 | sort by a"];
+const FINAL_STAGES = [
+  "| distinct a",
+  "| sort by b",
+  "| sort by a | first 3",
+  "| last 4 | sort by a",
+];
 
-test("counts equal the lines of generated pipelines", async () => {
+test("the counting routes agree with the returned lines for random pipelines", async () => {
   const server = await new InMemoryServer().start();
   await server.push(
     { app: "x" },
@@ -69,7 +74,7 @@ test("counts equal the lines of generated pipelines", async () => {
   const random = new Random(1);
   for (let round = 0; round < rounds(300); round++) {
     const stages = Array.from({ length: random.int(0, 5) }, () => random.pick(STAGES));
-    if (random.chance(0.05)) stages.push(random.pick(ENDINGS));
+    if (random.chance(0.05)) stages.push(random.pick(FINAL_STAGES));
     const request = {
       route: random.pick(["line_counts", "top_values"] as const),
       query: `{app=~"x|y"} ${random.pick(PARSERS)} ${stages.join(" ")}`,

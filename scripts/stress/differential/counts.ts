@@ -109,6 +109,10 @@ async function toErrorResult(response: Response): Promise<CountResult> {
   return { rows: [], error: { status: response.status, message: await response.text() } };
 }
 
+/**
+ * Sums counts under descriptive keys. `toResult` shapes them like query rows, so that the usual
+ * comparison applies.
+ */
 class Counts {
   readonly #counts = new Map<string, number>();
 

@@ -25,6 +25,7 @@ export interface Stream {
   readonly entries: readonly Entry[];
 }
 
+/** A delete request for one stream. `start` and `end` are inclusive Unix nanoseconds. */
 export interface Deletion {
   readonly pod: string;
   /** Only lines that contain this text are deleted. An empty string matches every line. */
@@ -39,10 +40,13 @@ export interface Dataset {
 }
 
 export const SECOND = 1_000_000_000n;
-/** The data crosses midnight, and so two index tables. */
+/** The data crosses midnight, so it spans two index tables. */
 export const START = BigInt(Date.parse("2024-03-05T22:30:00Z") / 1000) * SECOND;
 export const SPAN_SECONDS = 3 * 3600;
-/** Private-use characters that are sent as single bytes, which are not valid UTF-8. */
+/**
+ * JavaScript strings cannot hold invalid UTF-8, so these private-use characters stand for the
+ * invalid bytes that are sent.
+ */
 export const INVALID_BYTES: Readonly<Record<string, number>> = { "\uf8ff": 0xff, "\uf8c3": 0xc3 };
 
 export const WORDS =
@@ -91,6 +95,10 @@ const ODD_NUMBERS = [
 ];
 const TEXT_FIELDS = ["level", "method", "user", "path", "msg"];
 
+/**
+ * The kinds of irregular line. "collisions" reuses the name of a label or metadata field, and
+ * "foreign" is a plain text line in a stream of another format.
+ */
 const QUIRKS = [
   "quotes",
   "unicode",
@@ -106,6 +114,7 @@ const QUIRKS = [
 ] as const;
 type Quirk = (typeof QUIRKS)[number] | keyof typeof ODD_VALUES;
 
+/** Describes a stream to generate. `padding` is the number of filler words per line. */
 interface Profile {
   readonly formats: readonly Format[];
   readonly lines: number;
@@ -187,7 +196,10 @@ export function applyDeletions({ streams, deletions }: Dataset): Stream[] {
   });
 }
 
-/** The entries between two fractions of the whole time span. */
+/**
+ * Keeps the entries in [from, to), given as fractions of the time span. For example, 0 and 0.5 keep
+ * the first half.
+ */
 export function timeSlice(streams: readonly Stream[], from: number, to: number): Stream[] {
   const at = (fraction: number) => START + BigInt(Math.round(fraction * SPAN_SECONDS)) * SECOND;
   const start = at(from);

@@ -30,8 +30,12 @@ export interface GeneratedQuery {
 }
 
 /**
- * Floating-point sums depend on their order, which is not defined. Operators that would turn a rounding error into another
- * result (comparisons, `topk`, `%`, `-`) therefore get no "rounded" operands. Sums of "integer" values are exact.
+ * How far a metric's values may differ between read paths.
+ * - "integer": identical whole numbers, whose sums are identical too.
+ * - "exact": identical values, but their sum depends on the order of addition.
+ * - "rounded": values that may differ by a rounding error.
+ *
+ * Comparisons, `topk`, `%` and `-` would amplify such an error, so they get no "rounded" operands.
  */
 type Precision = "integer" | "exact" | "rounded";
 
@@ -53,8 +57,8 @@ const APP_WEIGHTS = {
   deleted: 5,
   bulk: 3,
 };
-const NUMERIC = ["ms", "status", "req_cost", "workers", "shard"];
-const UNWRAPPABLE = [...NUMERIC, "took", "size"];
+const NUMERIC_LABELS = ["ms", "status", "req_cost", "workers", "shard"];
+const UNWRAPPABLE_LABELS = [...NUMERIC_LABELS, "took", "size"];
 /** Grouping by these gives about one series for each line. */
 const HIGH_CARDINALITY_LABELS = ["ms", "req_cost", "took", "size", "id", "span"];
 const RARE_NAMES = [
@@ -92,7 +96,10 @@ export function generateQuery(data: Dataset, seed: number, index: number): Gener
   return index % 4 === 0 ? generator.singleCondition() : generator.query();
 }
 
-/** Requests that an index, worker threads and a frontend are certain to speed up. */
+/**
+ * Returns requests that reliably use index segments, worker threads and frontend splitting. They
+ * prove that a setup takes those paths.
+ */
 export function probeRequests({ streams }: Dataset): Request[] {
   const range = (seconds: number) => ({
     start: `${START}`,
@@ -203,7 +210,10 @@ class QueryGenerator {
     return { tree, request };
   }
 
-  /** Counts the lines that pass one condition. No other stage or limit can hide a line that an index loses or adds. */
+  /**
+   * Generates a query that counts the lines passing one condition. Without other stages or a limit,
+   * every line that an index wrongly skips or adds changes the result.
+   */
   singleCondition(): GeneratedQuery {
     const random = this.#random;
     const { fields, metadata, format, line, time } = this.#entry;
@@ -412,7 +422,7 @@ class QueryGenerator {
     }
     if (random.chance(0.25)) return this.#matcher(name);
     const compare = (operand: string) => `${name} ${random.pick(COMPARISONS)} ${operand}`;
-    if (NUMERIC.includes(name)) return compare(`${Number(this.#pickLabelValue(name)) || 0}`);
+    if (NUMERIC_LABELS.includes(name)) return compare(`${Number(this.#pickLabelValue(name)) || 0}`);
     if (name === "took") return compare(random.pick(["1ms", "250ms", "1s", "1m2.5s"]));
     if (name === "size") return compare(random.pick(["500B", "1KiB", "300kB"]));
     if (name === "addr") return `addr ${random.pick(["=", "!="])} ${this.#ip()}`;
@@ -479,7 +489,7 @@ class QueryGenerator {
   #rename(): string {
     const target = this.#pickLabelName();
     const isAlike = (name: string) =>
-      name !== target && NUMERIC.includes(name) === NUMERIC.includes(target);
+      name !== target && NUMERIC_LABELS.includes(name) === NUMERIC_LABELS.includes(target);
     const source = this.#random.pick([...this.#labelNames().filter(isAlike), this.#focus]);
     this.#labels = { ...this.#labels, [target]: this.#labels[source] ?? "" };
     return `${target}=${source}`;
@@ -519,7 +529,7 @@ class QueryGenerator {
     this.#labels = parsed;
     const favorites =
       purpose === "unwrap"
-        ? [...UNWRAPPABLE, "ms", "ms"]
+        ? [...UNWRAPPABLE_LABELS, "ms", "ms"]
         : [...this.#labelNames(), "level", "user", "path", "method", "id", "span"];
     this.#focus = random.pick(favorites.filter((name) => name in parsed));
     this.#labels = unparsed;
@@ -543,7 +553,10 @@ class QueryGenerator {
     return sequence(...stages);
   }
 
-  /** How often a metric query filters out pipeline errors, which would otherwise be its whole result. */
+  /**
+   * The probability that a metric query filters out pipeline errors. It is high for irregular
+   * streams, where one unfiltered error fails the query.
+   */
   #errorFilterChance(): number {
     return ["json", "logfmt"].includes(this.#stream.labels["app"]!) ? 0.3 : 0.85;
   }
@@ -635,7 +648,10 @@ class QueryGenerator {
     );
   }
 
-  /** A range aggregation, nearly always grouped: without that, a parser makes a series of every line. */
+  /**
+   * Generates a range aggregation. It is nearly always grouped, because parsed labels would
+   * otherwise give each line its own series.
+   */
   #rangeAggregation(): Metric {
     const random = this.#random;
     const grouped = (inner: Metric) =>
@@ -676,19 +692,21 @@ class QueryGenerator {
   }
 
   #aggregate({ tree, precision }: Metric, fixedOp?: string): Metric {
-    const sensitive =
+    const roundingSensitiveOps =
       precision === "rounded"
         ? []
         : ["stddev", "stdvar", "count_distinct", "approx_count_distinct"];
-    const op = fixedOp ?? this.#random.pick(["sum", "min", "max", "count", "avg", ...sensitive]);
+    const op =
+      fixedOp ?? this.#random.pick(["sum", "min", "max", "count", "avg", ...roundingSensitiveOps]);
     const grouping = this.#maybe(0.75, () => this.#grouping());
     const parts = this.#random.chance(0.8)
       ? [op, grouping, " (", tree, ")"]
       : [op, "(", tree, ")", grouping];
-    const isKept = op === "min" || op === "max" || (op === "sum" && precision === "integer");
+    const keepsPrecision =
+      op === "min" || op === "max" || (op === "sum" && precision === "integer");
     return {
       tree: { parts, simpler: [tree] },
-      precision: op.includes("count") ? "integer" : isKept ? precision : "rounded",
+      precision: op.includes("count") ? "integer" : keepsPrecision ? precision : "rounded",
     };
   }
 

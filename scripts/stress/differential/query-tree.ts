@@ -1,4 +1,7 @@
 /**
+ * Represents a generated query as a tree, so that a failing query can be shrunk to a simpler one.
+ */
+/**
  * Literal text, or a node whose text is its concatenated `parts`. Shrinking may replace the node
  * with any tree in `simpler`.
  */
@@ -17,7 +20,7 @@ export function print(tree: Tree): string {
   return typeof tree === "string" ? tree : tree.parts.map(print).join("");
 }
 
-/** Every tree that is one replacement simpler, the largest steps first. */
+/** Yields every tree that results from simplifying one node, outer nodes first. */
 export function* simplifications(tree: Tree): Generator<Tree> {
   if (typeof tree === "string") return;
   yield* tree.simpler;

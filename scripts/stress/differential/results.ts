@@ -147,8 +147,8 @@ export function findDifference(
     return isSameError(expected, actual)
       ? undefined
       : `expected ${summary(expected)}\nreceived ${summary(actual)}`;
-  const exact = firstDifference(expected.rows, actual.rows);
-  if (exact === undefined) return undefined;
+  const unsortedDifference = firstDifference(expected.rows, actual.rows);
+  if (unsortedDifference === undefined) return undefined;
   return (
     firstDifference(canonicalize(request, expected), canonicalize(request, actual)) ??
     orderDifference(request, expected.rows, actual.rows)
@@ -156,8 +156,8 @@ export function findDifference(
 }
 
 /**
- * Compares only the status and the start of the message. The rest names the first bad line or
- * series, which depends on the read order.
+ * Compares only the status and the first 11 characters of the expected message. Later text may name
+ * the first bad line or series, which depends on the read order.
  */
 function isSameError({ error: expected }: QueryOutcome, { error: actual }: QueryOutcome): boolean {
   if (expected === undefined || actual === undefined) return false;
@@ -182,12 +182,16 @@ function canonicalize({ limit, direction, query }: Request, { rows }: QueryOutco
     (a, b) => compare(a.time, b.time) || compare(a.labels, b.labels) || compare(a.value, b.value),
   );
   if (rows.length !== limit || query.includes("| sort by")) return sorted;
-  const edge = sorted.at(direction === "forward" ? -1 : 0)!.time;
+  const cutOffTime = sorted.at(direction === "forward" ? -1 : 0)!.time;
   return sorted.map((row) =>
-    row.time === edge ? { time: edge, labels: "", value: "(at the limit)" } : row,
+    row.time === cutOffTime ? { time: cutOffTime, labels: "", value: "(at the limit)" } : row,
   );
 }
 
+/**
+ * Checks the row order where the API defines it: by value after `sort()`, by label after `| sort
+ * by`, and otherwise by time within each log stream.
+ */
 function orderDifference(
   { query, time, direction, categorize }: Request,
   expected: readonly Row[],

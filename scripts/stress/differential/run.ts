@@ -103,7 +103,8 @@ async function compareAll(
       : generateQuery(data, seed, index);
     const expected = await queryReference(reference, generated.request);
     report.outcomes[expected.error ? "errors" : expected.rows.length > 0 ? "results" : "empty"]++;
-    // The kind of a query follows from its index, so the rotation shifts each round to give every setup all kinds.
+    // A query's index determines its kind. The rotation shifts periodically so that every setup
+    // gets every kind.
     const first = index * fanout + Math.floor(index / (4 * rotating.length));
     const chosen = Array.from(
       { length: fanout },
@@ -172,6 +173,10 @@ async function probe(
   }
 }
 
+/**
+ * Sends the request to one setup and returns how its result differs, if it does. Also counts in
+ * `setup.observed` which optimizations the query used.
+ */
 async function check(
   setup: RunningSetup,
   request: Request,
@@ -198,6 +203,10 @@ async function check(
     .find((found) => found !== undefined);
 }
 
+/**
+ * Simplifies a failing query for as long as it keeps failing. `found` describes its current
+ * difference.
+ */
 async function shrink(
   { tree, request }: GeneratedQuery,
   found: string,

@@ -35,24 +35,30 @@ export interface Observed {
 
 /** A running setup that can be queried. */
 export interface Subject {
-  /** Every result is compared with the reference. An unsupported request returns none. */
+  /**
+   * Returns one result per execution, each of which must match the reference. The list is empty if
+   * the setup does not support the request.
+   */
   query(request: Request): Promise<QueryOutcome[]>;
   /** Counts that show that the paths under test were taken. A zero fails the run. */
   evidence?(observed: Observed): Promise<Record<string, number>>;
 }
 
 const NO_INDEX = { storage_config: { skip_files: false } };
-const indexWasUsed = async ({ pruned, aggregated }: Observed) => ({ pruned, aggregated });
+const indexEvidence = async ({ pruned, aggregated }: Observed) => ({ pruned, aggregated });
 
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subject>>> = {
   /** Stored lines, all indexed. */
   async indexed(testbed) {
-    return { query: queryOnce(await testbed.share(indexedServer)), evidence: indexWasUsed };
+    return { query: queryOnce(await testbed.share(indexedServer)), evidence: indexEvidence };
   },
 
   /** Stored lines without an index, scanned by worker threads. */
   async threads(testbed) {
-    const server = await testbed.serve(copy(testbed, await testbed.share(plainBucket)), NO_INDEX);
+    const server = await testbed.serve(
+      copyBucket(testbed, await testbed.share(plainBucket)),
+      NO_INDEX,
+    );
     return { query: queryOnce(server), evidence: async () => workerThreads(server) };
   },
 
@@ -83,7 +89,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(server.url);
     await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
     await testbed.requestDeletions(server.url);
-    return { query: queryOnce(server), evidence: indexWasUsed };
+    return { query: queryOnce(server), evidence: indexEvidence };
   },
 
   /**
@@ -95,9 +101,9 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     const bucket = testbed.folder();
     const complete = streams.filter((_, index) => index % 2 === 0);
     const others = streams.filter((_, index) => index % 2 === 1);
-    await store(testbed, bucket, [...complete, ...timeSlice(others, 0, 0.9)]);
+    await storeUnindexed(testbed, bucket, [...complete, ...timeSlice(others, 0, 0.9)]);
     const withGap = [...complete, ...timeSlice(others, 0, 0.3), ...timeSlice(others, 0.35, 1)];
-    await store(testbed, bucket, withGap, {
+    await storeUnindexed(testbed, bucket, withGap, {
       ingester: { chunk_block_size: 10_000, chunk_target_size: 40_000, chunk_encoding: "gzip" },
     });
     await buildIndex(testbed, bucket);
@@ -112,16 +118,16 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   /** Only the earlier chunks are indexed. */
   async partial(testbed) {
     const bucket = testbed.folder();
-    await store(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
+    await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
     await buildIndex(testbed, bucket);
-    await store(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
-    return { query: queryOnce(await testbed.serve(bucket)), evidence: indexWasUsed };
+    await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
+    return { query: queryOnce(await testbed.serve(bucket)), evidence: indexEvidence };
   },
 
   /** The segments of three flushes, merged by the compactor. */
   async merged(testbed) {
     const { bucket } = await testbed.share(flushedBucket);
-    const merged = copy(testbed, bucket);
+    const merged = copyBucket(testbed, bucket);
     await testbed.command("compact", "--store", merged);
     const server = await testbed.serve(merged);
     await testbed.requestDeletions(server.url);
@@ -129,7 +135,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     return {
       query: queryOnce(server),
       evidence: async (observed) => ({
-        ...(await indexWasUsed(observed)),
+        ...(await indexEvidence(observed)),
         "merged segments": segmentsRemoved,
       }),
     };
@@ -138,7 +144,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   /** The compactor has processed the delete requests, and so rewritten chunks and segments. */
   async deleted(testbed) {
     const { bucket, configFile } = await testbed.share(flushedBucket);
-    const bucketCopy = copy(testbed, bucket);
+    const bucketCopy = copyBucket(testbed, bucket);
     const requests = await addDueDeletions(testbed, bucketCopy);
     const configCopy = join(testbed.folder(), "config.yaml");
     writeFileSync(configCopy, readFileSync(configFile, "utf8").replaceAll(bucket, bucketCopy));
@@ -150,7 +156,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     return {
       query: queryOnce(await testbed.serve(bucketCopy)),
       evidence: async (observed) => ({
-        ...(await indexWasUsed(observed)),
+        ...(await indexEvidence(observed)),
         processed: Number(isDone),
       }),
     };
@@ -160,7 +166,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   async damaged(testbed) {
     const random = new Random(testbed.seed);
     const plain = await testbed.share(plainBucket);
-    const bucket = copy(testbed, await testbed.share(indexedBucket));
+    const bucket = copyBucket(testbed, await testbed.share(indexedBucket));
     const files = readdirSync(bucket, { recursive: true, withFileTypes: true })
       .flatMap((entry) => (entry.isFile() ? [join(entry.parentPath, entry.name)] : []))
       .filter((file) => !existsSync(file.replace(bucket, plain)))
@@ -202,7 +208,10 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     };
   },
 
-  /** A frontend that splits, shards and caches. The cache is filled by the same query, over all or a part of its range. */
+  /**
+   * A frontend that splits, shards and caches. Each range query runs twice. The first run fills the
+   * cache, with either the whole range or its middle third.
+   */
   async frontend(testbed) {
     const { url } = await testbed.serve(testbed.folder(), {
       target: "query-frontend",
@@ -274,8 +283,11 @@ function queryOnce({ url }: { readonly url: string }): Subject["query"] {
   return async (request) => [await queryServer(url, request)];
 }
 
-/** Adds chunks without an index to a bucket, and the delete requests if it is new. */
-async function store(
+/**
+ * Writes the streams to a bucket as unindexed chunks. An empty bucket also gets the dataset's
+ * delete requests.
+ */
+async function storeUnindexed(
   testbed: Testbed,
   bucket: string,
   streams: readonly Stream[],
@@ -303,7 +315,7 @@ function buildIndex(testbed: Testbed, bucket: string): Promise<void> {
   return testbed.command("compact", "skip-files", "--store", bucket);
 }
 
-function copy(testbed: Testbed, bucket: string): string {
+function copyBucket(testbed: Testbed, bucket: string): string {
   const folder = testbed.folder();
   cpSync(bucket, folder, { recursive: true });
   return folder;
@@ -311,12 +323,12 @@ function copy(testbed: Testbed, bucket: string): string {
 
 async function plainBucket(testbed: Testbed): Promise<string> {
   const bucket = testbed.folder();
-  await store(testbed, bucket, testbed.data.streams);
+  await storeUnindexed(testbed, bucket, testbed.data.streams);
   return bucket;
 }
 
 async function indexedBucket(testbed: Testbed): Promise<string> {
-  const bucket = copy(testbed, await testbed.share(plainBucket));
+  const bucket = copyBucket(testbed, await testbed.share(plainBucket));
   await buildIndex(testbed, bucket);
   return bucket;
 }
@@ -368,7 +380,7 @@ async function addDueDeletions({ data }: Testbed, bucket: string): Promise<Bucke
 }
 
 async function indexedServer(testbed: Testbed): Promise<Server> {
-  return await testbed.serve(copy(testbed, await testbed.share(indexedBucket)));
+  return await testbed.serve(copyBucket(testbed, await testbed.share(indexedBucket)));
 }
 
 /**

@@ -1,4 +1,7 @@
-/** The processes and folders of one differential run. Everything is done as a user would: by configuration, commands and HTTP. */
+/**
+ * Manages the servers and temporary folders of one run of the differential test. It controls them
+ * only through configuration, commands and HTTP.
+ */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -71,6 +74,7 @@ export class Testbed {
     process.once("exit", this.close);
   }
 
+  /** Creates a new empty folder, which `close` deletes. */
   folder(): string {
     return mkdtempSync(join(this.#root, "data-"));
   }
@@ -81,6 +85,7 @@ export class Testbed {
     return this.#shared.get(make) as T;
   }
 
+  /** Starts a single-process server that stores its data in the folder `bucket`. */
   async serve(
     bucket: string,
     settings: Settings = {},

@@ -64,7 +64,7 @@ import {
 export const RETENTION_MS = 72 * HOUR_MS;
 export const PASS_INTERVAL_MS = 8 * MINUTE_MS;
 const CANCEL_PERIOD_MS = MINUTE_MS;
-const DOWNTIME_MS = 90_000;
+const MAX_DOWNTIME_MS = 90_000;
 const LIMITS: Limits = {
   ...DEFAULT_LIMITS,
   retentionPeriodMs: RETENTION_MS,
@@ -73,7 +73,10 @@ const LIMITS: Limits = {
 
 type Role = "ingester" | "querier" | "compactor";
 
-/** The roles of each server. `lokits compact` runs beside all of them. */
+/**
+ * For each topology, the roles of each server. `lokits compact` also runs in every topology. In
+ * "cron" it is the only compactor.
+ */
 export const TOPOLOGIES = {
   single: { server: ["ingester", "querier", "compactor"] },
   cron: { server: ["ingester", "querier"] },
@@ -101,12 +104,13 @@ export interface Server {
   readonly disk: SimDisk;
   /** Local copies of uploaded index files, standing in for `active_index_directory`. */
   readonly indexCopies: MemoryObjectStore;
+  /** The time of the last WAL write, standing in for the files' modification time. */
   walWrittenMs: number;
   /** The server's components, or undefined while it is down or starting. */
-  running?: Running | undefined;
+  running?: RunningComponents | undefined;
 }
 
-interface Running {
+interface RunningComponents {
   readonly process: SimProcess;
   readonly requests: BucketDeleteRequests;
   readonly ingester: Ingester | undefined;
@@ -155,6 +159,7 @@ function openContext(process: SimProcess, setup: Setup, server?: Server) {
   };
 }
 
+/** The simulated servers. They start on construction, and restart by themselves after a kill. */
 export class Deployment {
   readonly servers: readonly Server[];
   readonly counts = { joinedByCommand: 0, packedByCommand: 0 };
@@ -205,11 +210,11 @@ export class Deployment {
   async compact(): Promise<void> {
     const process = new SimProcess(this.#env, "compact");
     const context = openContext(process, this.#setup);
-    const byWal: FlushBarrier = async (requests) => {
+    const walBarrier: FlushBarrier = async (requests) => {
       const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
     };
-    const barrier = this.#isClustered ? this.#createFlushBarrier(context, []) : byWal;
+    const barrier = this.#isClustered ? this.#createFlushBarrier(context, []) : walBarrier;
     const options = {
       ...this.#passOptions(context, barrier),
       verifyAllIndexes: true,
@@ -275,7 +280,7 @@ export class Deployment {
     const { clock, random } = this.#env;
     server.running = undefined;
     this.#network.crash(server.name);
-    clock.after(random.int(500, random.pick([2000, DOWNTIME_MS])), () => {
+    clock.after(random.int(500, random.pick([2000, MAX_DOWNTIME_MS])), () => {
       server.disk.crash("process");
       this.#start(server).catch(this.#onError);
     });

@@ -20,7 +20,7 @@ import { Random } from "../../../core/sim/random.ts";
 export const MINUTE_MS = 60_000;
 export const HOUR_MS = 60 * MINUTE_MS;
 export const INDEX_PREFIX = "index/";
-/** Shortly before midnight, so that a table ends during the run. */
+/** Shortly before midnight, so that a new daily index table begins during the run. */
 const START_MS = Date.UTC(2024, 0, 10, 23, 45);
 const SLOW_REQUEST_MS = 4000;
 
@@ -40,6 +40,7 @@ export const CODECS: Codecs = {
   },
 };
 
+/** Prepends `padding` bytes. The first holds their count, so that `decompress` can skip them. */
 function padded(bytes: Uint8Array, padding: number): Uint8Array {
   const result = new Uint8Array(padding + bytes.length);
   result[0] = padding;
@@ -50,8 +51,9 @@ function padded(bytes: Uint8Array, padding: number): Uint8Array {
 export interface FaultRates {
   /** The probability of a kill before and after each write. */
   readonly kill: number;
-  /** The shares of requests that fail and that are slow. */
+  /** The probability that a request fails. */
   readonly failure: number;
+  /** The probability that a request is delayed, and likewise its response. */
   readonly slow: number;
   /** The maximum delay before listings reflect a put or delete of a key under `lagPrefix`. */
   readonly lagMs: number;
@@ -78,6 +80,7 @@ export class SimEnvironment {
   }
 }
 
+/** Listings show the object from `fromMs` (inclusive) until `untilMs` (exclusive). */
 interface ListingEntry {
   readonly info: ObjectInfo;
   readonly fromMs: number;

@@ -9,6 +9,9 @@ import { type Invariant, type Report, runStorage } from "./run.ts";
 
 export interface InjectedBug {
   readonly name: string;
+  /**
+   * The violation that the simulation must report. See `Invariant` in run.ts for their meanings.
+   */
   readonly violates: Invariant;
   /**
    * Simulation settings that expose the bug within a few seeds. Ordinary runs can also choose these
@@ -28,15 +31,17 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
       const { guard } = Lease.prototype;
       // The store underneath ConsistentListingStore. One variable suffices, because only one
       // process holds the lease at a time.
-      let leased: ObjectStore;
+      let leaseGuardedStore: ObjectStore;
       return [
         patch(Lease.prototype, {
           guard(store) {
-            leased = guard.call(this, store);
-            return leased;
+            leaseGuardedStore = guard.call(this, store);
+            return leaseGuardedStore;
           },
         }),
-        patch(ConsistentListingStore.prototype, { put: (...request) => leased.put(...request) }),
+        patch(ConsistentListingStore.prototype, {
+          put: (...request) => leaseGuardedStore.put(...request),
+        }),
       ];
     },
   },

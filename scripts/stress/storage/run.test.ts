@@ -7,8 +7,8 @@ import { test } from "node:test";
 import { runStorage } from "./run.ts";
 
 /**
- * Enables chunk merging and recompression, and sets the probabilities of kills, failed requests and
- * slow requests, and the lag of listings.
+ * Enables chunk merging (`joins`), recompression (`packs`) and every fault. `kill`, `failure` and
+ * `slow` are probabilities, and `lagMs` is how far listings may lag.
  */
 const ALL_FAULTS_SETUP = {
   joins: true,

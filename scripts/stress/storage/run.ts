@@ -35,8 +35,12 @@ const SELECTOR = '{app=~".+"}';
 const LINE_TEXT = /line\d+ user\d+;/g;
 
 /**
- * The kinds of violation. "short answer" means that a query silently omitted an acknowledged line,
- * and "surviving text" that a deleted line is still stored or returned.
+ * The kinds of violation:
+ * - "lost line": an acknowledged line cannot be read from the bucket.
+ * - "doubled line": a query returned a line twice.
+ * - "short answer": a query omitted an acknowledged line without a warning.
+ * - "surviving text": a deleted line is still stored or returned.
+ * - "no recovery": a server did not start, or work did not finish after the faults ended.
  */
 export type Invariant =
   | "lost line"
@@ -52,6 +56,7 @@ export interface Violation {
 
 export interface Report {
   readonly setup: Setup & FaultRates;
+  /** Event totals. For example, `answers` counts the queries that succeeded without warnings. */
   readonly counts: Readonly<Record<string, number>>;
   /** The first violation of each invariant. */
   readonly violations: readonly Violation[];

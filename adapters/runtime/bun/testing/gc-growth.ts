@@ -8,7 +8,8 @@ let peak = 0;
 const held: Uint8Array[][] = [];
 for (let round = 0; round < 60; round++) {
   held.push(Array.from({ length: 5 }, () => new Uint8Array(MB).fill(1)));
-  // Objects that survive two collections are promoted and freed later.
+  // Hold each batch for four rounds, so that it ages into the old generation, which is collected
+  // less often.
   if (held.length > 4) held.shift();
   await new Promise((done) => setTimeout(done, 10));
   peak = Math.max(peak, process.memoryUsage.rss() - before);

@@ -1,6 +1,6 @@
 /**
  * The hash and encoding functions of Sprig (Go's template function library), and Promtail's salted
- * hashes.
+ * hashes, `Hash` and `Sha2Hash`.
  */
 // Web Crypto lacks some of these hashes and offers the others only asynchronously:
 // https://github.com/paulmillr/noble-hashes.

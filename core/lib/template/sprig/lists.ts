@@ -156,7 +156,10 @@ function requireMap(value: Value): JsonObject {
   );
 }
 
-/** Returns a string that is equal exactly for deeply equal values of the same type. */
+/**
+ * Returns a key for comparing values. Two values have the same key only if they are deeply equal
+ * and of the same type.
+ */
 export function equalityKey(value: Value): string {
   if (isArray(value)) return `[${value.map(equalityKey).join()}]`;
   if (isObject(value)) {

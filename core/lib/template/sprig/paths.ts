@@ -40,6 +40,7 @@ function fail(message: string): never {
   throw new GoError(message);
 }
 
+/** Resolves `.`, `..` and repeated slashes, like Go's path.Clean. */
 function cleanPath(path: string): string {
   const out: string[] = [];
   const isRooted = path.startsWith("/");

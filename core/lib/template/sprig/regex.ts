@@ -39,7 +39,9 @@ export const SPRIG_REGEX: FunctionTable = {
   regexQuoteMeta: define(["string"], ([s]) => s.replace(/[\\.+*?()|[\]{}^$]/g, "\\$&")),
 };
 
-/** Throws the message of regexp.MustCompile. */
+/**
+ * Compiles a pattern. If it is invalid, throws GoError with the message of Go's regexp.MustCompile.
+ */
 function mustCompile(pattern: string, context: CallContext): Regex {
   try {
     return context.regex(pattern);
@@ -62,6 +64,10 @@ function findMatches(regex: Regex, text: string, count: number, { budget }: Call
   return found;
 }
 
+/**
+ * Splits the text into at most `count` parts, like Go's Regexp.Split. A negative count means no
+ * limit.
+ */
 function splitBy(regex: Regex, text: string, count: number, context: CallContext): string[] {
   if (count === 0) return [];
   if (regex.source !== "" && text === "") return [""];

@@ -80,6 +80,7 @@ const UNITS: readonly (readonly [name: string, seconds: number])[] = [
   ["s", 1],
 ];
 
+/** Formats a duration in the largest unit that it exceeds, rounding down: 2h50m becomes `2h`. */
 function formatRounded(ns: bigint): string {
   const seconds = Math.abs(nsToSeconds(ns));
   const unit = UNITS.find(([, size]) => seconds > size);

@@ -25,6 +25,7 @@ export interface Case {
   readonly place: string;
   /** The description from the comment line above the case. */
   readonly about: string;
+  /** `eval` runs the stages of a log query. `samples` extracts the samples of a metric query. */
   readonly kind: "eval" | "samples";
   readonly stream: Labels;
   /** Stages of a log query, or a metric query. */

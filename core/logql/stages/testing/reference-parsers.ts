@@ -71,7 +71,7 @@ export function scanValue(text: string, at: number): [kind: string, past: number
     return ["string", end + 1];
   }
   if (first === "{" || first === "[") {
-    const valueEnd = blockEnd(text, at);
+    const valueEnd = findContainerEnd(text, at);
     if (valueEnd < 0) throw new ParseFailure(first === "{" ? E_OBJECT : E_ARRAY);
     return [first === "{" ? "object" : "array", valueEnd];
   }
@@ -89,7 +89,7 @@ export function stringEnd(text: string, at: number): number {
   return match === null ? -1 : at + match[0].length - 1;
 }
 
-function blockEnd(text: string, at: number): number {
+function findContainerEnd(text: string, at: number): number {
   const [open, close] = text[at] === "{" ? ["{", "}"] : ["[", "]"];
   let depth = 0;
   for (let index = at; index < text.length; index++) {
@@ -122,7 +122,10 @@ export function sanitizeSegment(name: string, isFirst: boolean): string {
   return isFirst && /^\d/.test(bare) ? `_${bare}` : bare;
 }
 
-/** `enters` selects, by flattened name, the objects to descend into. */
+/**
+ * Parses a line for `json`. A nested object is read only if `enters` returns true for its flattened
+ * name, such as `a_b`.
+ */
 export function parseJson(line: string, enters: (name: string) => boolean = () => true): Parsed {
   const fields: [string, string][] = [];
   const walk = (text: string, prefix: string): void =>
@@ -191,8 +194,8 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
       if (text === undefined) error = "invalid quoted value";
       else value = text;
     }
-    // After an invalid quoted value, parsing resumes at its closing quote. Other errors skip to the
-    // next space.
+    // After an invalid quoted value, parsing resumes right after its closing quote. Other errors
+    // skip to the next space.
     const isRecoverable = error === undefined || error === "invalid quoted value";
     at = isRecoverable ? next : errorOffset;
     if (error === undefined) fields.push([sanitizeSegment(key, true), clean(value)]);

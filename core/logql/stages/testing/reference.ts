@@ -20,7 +20,7 @@ import {
 import { findPath, logfmtNames } from "./reference-paths.ts";
 
 /** The labels that a metric query needs, or undefined if it needs all of them. */
-export type Wanted = ReadonlySet<string> | undefined;
+export type NeededLabels = ReadonlySet<string> | undefined;
 
 const ANSI_ESCAPES =
   /[\u001b\u009b][[\]()#;?]*(?:(?:(?:[a-zA-Z\d]*(?:;[a-zA-Z\d]*)*)?\u0007)|(?:(?:\d{1,4}(?:;\d{0,4})*)?[\dA-PRZcf-ntqry=><~]))/g;
@@ -33,7 +33,7 @@ export function evaluate(
   log: LogExpr,
   stream: Labels,
   entry: { line: string; time: bigint; metadata: Labels },
-  wanted?: Wanted,
+  wanted?: NeededLabels,
 ): Row | undefined {
   const stages = reorderStages(log.stages);
   const row = new Row(stream, entry, { stages, wanted });
@@ -95,7 +95,7 @@ class Row {
   readonly parsed = new Map<string, string>();
   readonly deleted = new Set<string>();
   readonly stages: readonly Stage[];
-  readonly wanted: Wanted;
+  readonly wanted: NeededLabels;
   /** The number of wanted labels that parsers have found so far. */
   found = 0;
   readonly time: bigint;
@@ -106,7 +106,7 @@ class Row {
   constructor(
     stream: Labels,
     entry: { line: string; time: bigint; metadata: Labels },
-    { stages, wanted }: { stages: readonly Stage[]; wanted: Wanted },
+    { stages, wanted }: { stages: readonly Stage[]; wanted: NeededLabels },
   ) {
     this.stages = stages;
     this.wanted = wanted;
@@ -235,8 +235,9 @@ class Row {
   }
 
   /**
-   * Applies the label's first filter after the parser, if it would see the same value. This is
-   * observable only in queries that extract all labels.
+   * Mimics early filtering: as soon as the parser at `index` extracts a label, applies the first
+   * later filter on it, unless a stage in between may change the label. This affects results only
+   * in queries that extract all labels.
    */
   passesEarly(name: string, index: number): boolean {
     if (this.wanted !== undefined) return true;

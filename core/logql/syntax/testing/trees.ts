@@ -143,7 +143,10 @@ const log: Arbitrary<LogExpr> = fc.record({
   stages: fc.array(stage, { maxLength: 4 }).filter((stages) => !stages.some(parsesAsMatcher)),
 });
 
-/** `| drop a != "x"` parses as a matcher, so a line filter cannot be written there, as in Loki. */
+/**
+ * Whether the stage is a line filter that cannot be written at its position. As in Loki, `| drop a`
+ * followed by `!= "x"` parses as the matcher `a != "x"`.
+ */
 function parsesAsMatcher(stage: Stage, index: number, stages: readonly Stage[]): boolean {
   const before = stages[index - 1];
   if (stage.kind !== "line-filter" || !/!=|!~/.test(stage.op)) return false;

@@ -1,6 +1,7 @@
 /**
  * Tests that query plans and partial results received from another process are rejected if their
- * sizes or counts are out of range.
+ * sizes or counts are out of range. A leaf is one range aggregation of a plan, such as `rate(...)`,
+ * and is referred to by its index.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -36,7 +36,10 @@ export interface SpansInOrder {
 
 /** Spans that one task must read together in order to deduplicate them. */
 export interface ScanRange extends SpansInOrder {
-  /** Inclusive. Rows outside these bounds belong to another range. */
+  /**
+   * Inclusive bounds, set only on a side where a span was split. Rows outside them belong to
+   * another range.
+   */
   readonly minTime: bigint | undefined;
   readonly maxTime: bigint | undefined;
 }
@@ -59,7 +62,8 @@ export function* scanRanges(
     for (const next of streamSpans) {
       if (spans.length > 0 && (next.low > high || bytes >= splitAtBytes)) {
         const crossing = spans.filter((span) => span.high >= next.low);
-        // A split is not worthwhile if many spans would be on both sides.
+        // Split only if at most a third of the spans would be on both sides. Otherwise, try again
+        // when the group has grown by a quarter.
         if (3 * crossing.length <= spans.length) {
           const isCut = crossing.length > 0;
           yield { stream, spans, minTime, maxTime: isCut ? next.low - 1n : undefined };

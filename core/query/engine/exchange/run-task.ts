@@ -50,6 +50,7 @@ type TaskContext = TaskDeps & ScanContext;
 /** A garbage collection is requested after a task whose peak memory reached this size. */
 const GC_THRESHOLD_BYTES = 16 << 20;
 
+/** Runs a task on the current thread. The result includes the task's own scan statistics. */
 export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
   const context = { ...deps, stats: newScanStats(), signal };
   if (task.kind === "text") return runTextTask(task, context);

@@ -24,6 +24,7 @@ export function toSharedTask(task: QueryTask): QueryTask {
   return { ...task, streams };
 }
 
+/** Converts a span of in-memory blocks (kind "held"). Other spans are returned unchanged. */
 function toSharedSpan(span: TaskSpan): TaskSpan {
   const { data } = span;
   if (data.kind !== "held") return span;

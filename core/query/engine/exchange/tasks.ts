@@ -96,6 +96,8 @@ export interface TextResult extends MetricResult {
   readonly lines: number;
   /** Lines without a timestamp, not counting continuation lines. */
   readonly untimed: number;
-  /** Undefined if a timestamp was missing or needed an assumption. */
+  /**
+   * The time range of the lines. Undefined if a timestamp was missing or had to be partly guessed.
+   */
   readonly span: TimeSpan | undefined;
 }

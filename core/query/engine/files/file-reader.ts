@@ -28,14 +28,15 @@ export interface FileStream {
   done(reader: LogReader): void;
 }
 
+/** Returns the files that a stream selector matches. */
 export function selectFiles(files: readonly FileStream[], matchers: readonly Matcher[]) {
   const compiled = matchers.map(compileMatcher);
   return files.filter(({ stream, isAny }) => isAny === true || matchesAll(compiled, stream.labels));
 }
 
 /**
- * A part of a file that consists of whole lines, with the timestamper that assigns their
- * timestamps.
+ * A part of a file that consists of whole lines. `clock` assigns timestamps and per-line labels to
+ * them.
  */
 export interface FileText {
   readonly text: Uint8Array;

@@ -42,10 +42,11 @@ interface FileScannerOptions extends LineOptions {
 }
 
 /** Smaller inputs use no workers, because scanning them is faster than starting a thread. */
-const THREAD_START_BYTES = 32 << 20;
+const WORKER_THRESHOLD_BYTES = 32 << 20;
 /** The maximum number of results queued behind an unfinished task. */
 const MAX_QUEUED_RESULTS = 16;
 
+/** Creates a Scanner in which each file is one stream. */
 export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
   const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
     const selector = consumer && new LineSelector(consumer, context.search);
@@ -115,7 +116,7 @@ async function* runTextTasks(
   context: ScanContext,
   { workers, memoryBytesMax = 0 }: FileScannerOptions,
 ): AsyncGenerator<TextResult> {
-  const isLarge = files.reduce((sum, { bytes }) => sum + bytes, 0) > THREAD_START_BYTES;
+  const isLarge = files.reduce((sum, { bytes }) => sum + bytes, 0) > WORKER_THRESHOLD_BYTES;
   // The calling thread reads the files, and runs a task itself whenever all workers are busy.
   const threads = isLarge && workers ? workers.width - 1 : 0;
   let busyThreads = 0;

@@ -38,8 +38,8 @@ export class LineSelector {
     // Validates all stages first, so that an error names its stage.
     compilePipeline(log, { search });
     const allStages = splitTail(log.stages).stages;
-    // A parser may apply a later filter early and set its error. A stage that reads errors can
-    // therefore run here only if all stages do.
+    // A parser may evaluate a later filter early, which can set `__error__`. If only part of the
+    // pipeline runs here, it must therefore end before the first stage that reads `__error__`.
     const end = allStages.findIndex((stage) => !needsOnlyText(stage) || readsError(stage));
     const leading = allStages.every(needsOnlyText) ? allStages : allStages.slice(0, end);
     const stages = leading.slice(0, leading.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);

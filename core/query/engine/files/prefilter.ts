@@ -7,7 +7,7 @@
 
 import type { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
-import { type BytePattern, bytePattern } from "../../../lib/regex/byte-pattern.ts";
+import { type BytePattern, compileBytePattern } from "../../../lib/regex/byte-pattern.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { LineSearch, LiteralSet } from "../plan/predicate.ts";
 
@@ -19,14 +19,17 @@ const NEWLINE = 10;
 const MAX_LITERALS = 8;
 
 /** Finding and testing a candidate costs as much as running a regex over this many bytes. */
-const CANDIDATE_BYTES = 512;
+const CANDIDATE_COST_BYTES = 512;
 /**
  * When the literals match too many lines, the regex is used for this many buffers before the
  * literals are tried again.
  */
 const REGEX_FALLBACK_BUFFERS = 32;
 
-/** Compiles the first literal search and the first regex that are cheap to run, if there are any. */
+/**
+ * Builds a prefilter from the first usable set of literals and the first usable regex. Returns
+ * undefined if there is neither.
+ */
 export function compilePrefilter(
   searches: readonly LineSearch[],
   search: ByteSearch,
@@ -35,7 +38,7 @@ export function compilePrefilter(
   let byRegex: Prefilter | undefined;
   for (const planned of searches) {
     if (planned.kind === "regex") {
-      const pattern = byRegex ? undefined : bytePattern(planned.pattern);
+      const pattern = byRegex ? undefined : compileBytePattern(planned.pattern);
       if (pattern && search.latin1) byRegex = createRegexPrefilter(pattern, search.latin1);
       continue;
     }
@@ -55,7 +58,8 @@ function preferLiterals(byLiterals: Prefilter, byRegex: Prefilter): Prefilter {
   return (text, bounds) => {
     if (regexBuffersLeft-- > 0) return byRegex(text, bounds);
     byLiterals(text, bounds);
-    regexBuffersLeft = bounds.count * CANDIDATE_BYTES > text.length ? REGEX_FALLBACK_BUFFERS : 0;
+    regexBuffersLeft =
+      bounds.count * CANDIDATE_COST_BYTES > text.length ? REGEX_FALLBACK_BUFFERS : 0;
   };
 }
 

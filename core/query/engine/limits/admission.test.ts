@@ -193,18 +193,21 @@ test("streamed queries obey all limits except the entry limit", async () => {
 
 test("context and explain requests obey the query limits", async () => {
   const { signal } = new AbortController();
-  const context = async (limits: Partial<Limits>) => {
+  const countContextWithLimits = async (limits: Partial<Limits>) => {
     const { querier } = await startServer(limits);
     const matchers = [{ name: "app", op: "=", value: "a1" }] as const;
     const request = { matchers, time: START + 9n * SECOND, before: 20, after: 1 };
     const { result } = await querier.context([SINGLE_TENANT], request, signal);
     return result.kind === "streams" ? result.streams[0]!.entries.length : -1;
   };
-  assert.equal(await context({}), 11);
-  assert.equal(await context({ maxQueryLengthMs: 6000 }), 5);
+  assert.equal(await countContextWithLimits({}), 11);
+  assert.equal(await countContextWithLimits({ maxQueryLengthMs: 6000 }), 5);
   // The clock is at START, so the lookback covers every line.
-  assert.equal(await context({ maxQueryLookbackMs: 4000 }), 11);
-  await assert.rejects(context({ requiredLabels: ["zone"] }), /missing required matchers \[zone\]/);
+  assert.equal(await countContextWithLimits({ maxQueryLookbackMs: 4000 }), 11);
+  await assert.rejects(
+    countContextWithLimits({ requiredLabels: ["zone"] }),
+    /missing required matchers \[zone\]/,
+  );
 
   const explain = async (analyze: boolean, query = '{app=~".+"}', bytes = 50_000) => {
     const { querier } = await startServer({ maxQueryBytesRead: bytes });
@@ -248,7 +251,7 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
   assert.equal(clock.sleepers, sleepers);
   await iterator.return?.();
 
-  const slow = new Querier({
+  const slowQuerier = new Querier({
     sources: [{ ...EMPTY_SOURCE, streams: () => clock.sleep(6000).then(() => []) }],
     limits: { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 5000 }) },
     clock,
@@ -256,7 +259,7 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
   });
   const { signal } = new AbortController();
   for (const query of ['{app="a"}', 'rate({app="a"}[1m])']) {
-    const running = slow
+    const running = slowQuerier
       .prepare([SINGLE_TENANT], createRangeRequest(query))
       .run(signal)
       .catch((thrown) => thrown);

@@ -1,6 +1,6 @@
 /**
  * Checks a query's text and time range against the tenant's limits before the query runs. Error
- * messages match Loki's.
+ * messages match Loki's, and `atFrontend` marks the errors that Loki raises in its query frontend.
  */
 import { fnv1 } from "../../../lib/bytes/fnv1.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
@@ -23,11 +23,11 @@ export interface QueryBounds {
 
 /** Checks the entry limit and the required labels before a query runs. */
 export function checkQuery(expr: Expr, request: { limit: number }, limits: Limits): void {
-  const { maxEntriesLimitPerQuery: entriesMax } = limits;
-  if (expr.kind === "log" && entriesMax > 0 && request.limit > entriesMax) {
+  const { maxEntriesLimitPerQuery: maxEntries } = limits;
+  if (expr.kind === "log" && maxEntries > 0 && request.limit > maxEntries) {
     throw new LimitExceeded(
       "max_entries_limit_per_query",
-      `max entries limit per query exceeded, limit > max_entries_limit (${request.limit} > ${entriesMax})`,
+      `max entries limit per query exceeded, limit > max_entries_limit (${request.limit} > ${maxEntries})`,
     );
   }
   checkRequiredLabels(expr, limits);
@@ -117,7 +117,10 @@ export function hashQueryText(text: string): number {
   return fnv1(utf8(text));
 }
 
-/** Throws if the query has too many matchers or matches `blocked_queries`. */
+/**
+ * Throws if the query has too many matchers or matches `blocked_queries`. `tags` holds the
+ * request's query tags, such as "source=grafana,feature=explore".
+ */
 export function checkQueryPolicy(expr: Expr, text: string, limits: Limits, tags = ""): void {
   checkMatchers(expr, limits);
   const pairs = tags.toLowerCase().split(",");

@@ -21,6 +21,7 @@ export function listScans(plan: Plan): readonly ScanSelection[] {
 
 type EstimateDeps = Pick<Select, "tenant" | "signal"> & { readonly source: LogSource };
 
+/** Returns the number of streams, chunks, entries and bytes that a scan would read. */
 export async function estimate(
   { matchers, from, through }: ScanSelection,
   { source, tenant, signal }: EstimateDeps,
@@ -59,7 +60,7 @@ export async function checkBytesRead(
     if (scan.bytes <= maxQuerierBytesRead) return;
     const first = getSplitIndex(scan.from, splitMs);
     const last = getSplitIndex(scan.through - 1n, splitMs);
-    if (first >= last) throw splitTooLarge(scan.bytes, maxQuerierBytesRead);
+    if (first >= last) throw createSplitTooLargeError(scan.bytes, maxQuerierBytesRead);
     const middle = ((first + last + 1n) / 2n) * msToNs(splitMs);
     await checkSplits(await measure({ ...scan, through: middle }));
     await checkSplits(await measure({ ...scan, from: middle }));
@@ -71,11 +72,11 @@ export async function checkBytesRead(
   if (maxQuerierBytesRead > 0) for (const scan of scans) await checkSplits(scan);
 }
 
-/** Throws LimitExceeded if `bytes` exceeds `bytesMax`. A limit of 0 disables the check. */
-export function checkTotalBytes(bytes: number, bytesMax: number): void {
-  if (bytesMax <= 0 || bytes <= bytesMax) return;
+/** Throws LimitExceeded if `bytes` exceeds the limit. A limit of 0 disables the check. */
+export function checkTotalBytes(bytes: number, maxBytes: number): void {
+  if (maxBytes <= 0 || bytes <= maxBytes) return;
   const query = printBinarySize(bytes);
-  const limit = printBinarySize(bytesMax);
+  const limit = printBinarySize(maxBytes);
   throw new LimitExceeded(
     "max_query_bytes_read",
     `the query would read too many bytes (query: ${query}, limit: ${limit}); ` +
@@ -84,9 +85,9 @@ export function checkTotalBytes(bytes: number, bytesMax: number): void {
   );
 }
 
-function splitTooLarge(bytes: number, bytesMax: number): LimitExceeded {
+function createSplitTooLargeError(bytes: number, maxBytes: number): LimitExceeded {
   const query = printBinarySize(bytes);
-  const limit = printBinarySize(bytesMax);
+  const limit = printBinarySize(maxBytes);
   return new LimitExceeded(
     "max_querier_bytes_read",
     `query too large to execute on a single querier: (query: ${query}, limit: ${limit}); consider adding more ` +

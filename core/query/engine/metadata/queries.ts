@@ -21,6 +21,10 @@ export type MetadataQueries = Pick<
 
 type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: readonly Matcher[] };
 
+/**
+ * Implements the metadata methods of `QueryService`. A request's `end` is inclusive, while the
+ * index's `through` is exclusive.
+ */
 export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): MetadataQueries {
   const { clock, schema } = deps;
 

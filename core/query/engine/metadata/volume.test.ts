@@ -41,7 +41,7 @@ test("volume by series sums bytes by the target labels", async () => {
         if (kept.length > 0) add(sums, printLabels(kept), bytes);
       }
       const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "series" });
-      assert.deepEqual(got, ranked(sums, limit));
+      assert.deepEqual(got, rankSums(sums, limit));
     }),
     RUNS,
   );
@@ -57,8 +57,8 @@ test("volume by labels sums the bytes of all streams that have each name", async
         }
       }
       const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "labels" });
-      const wanted = ranked(sums, limit).map(([name, bytes]) => [`{${name}=""}`, bytes]);
-      assert.deepEqual(got, wanted);
+      const expected = rankSums(sums, limit).map(([name, bytes]) => [`{${name}=""}`, bytes]);
+      assert.deepEqual(got, expected);
     }),
     RUNS,
   );
@@ -77,7 +77,7 @@ test("a volume request is rejected only above volume_max_series", async () => {
 });
 
 function hasAll({ labels }: StreamId, names: readonly string[]): boolean {
-  return names.every((name) => labels.some(([own]) => own === name));
+  return names.every((name) => labels.some(([labelName]) => labelName === name));
 }
 
 async function queryVolume(
@@ -97,7 +97,7 @@ function add(sums: Map<string, number>, key: string, bytes: number): void {
 }
 
 /** Sorts by descending size, then by UTF-8 bytes. */
-function ranked(sums: ReadonlyMap<string, number>, limit: number): [string, number][] {
+function rankSums(sums: ReadonlyMap<string, number>, limit: number): [string, number][] {
   return [...sums].sort(([a, x], [b, y]) => y - x || compareBytes(a, b)).slice(0, limit);
 }
 

@@ -29,7 +29,10 @@ export interface VolumeRange {
   readonly wholeKb?: boolean;
 }
 
-/** A longer range is not split by day. Loki rejects it unless its limits are raised. */
+/**
+ * A range longer than this is not split by day. By default Loki rejects such a range, so there is
+ * no result to match.
+ */
 const MAX_SPLIT_DAYS = 32;
 const DAY_NS = msToNs(DAY_MS);
 /** The index has millisecond resolution, so adjacent ranges must be a millisecond apart. */
@@ -62,8 +65,9 @@ type VolumeReader = (range: VolumeRange) => Promise<readonly StreamVolume[]>;
 const LONG_STEP_MS = 3_600_000;
 
 /**
- * Returns a vector at the end of the range or, with a step, a matrix. Its first point is at the
- * start, and the others are aligned to the step.
+ * Without a step, returns a vector stamped with the end of the range. With a step, returns a matrix
+ * with one point per step. The first step begins at `start`, and later ones at multiples of the
+ * step.
  */
 export async function computeVolume(
   request: VolumeRequest,
@@ -171,17 +175,20 @@ function sumByLabelSet(
   maxSeries: number,
 ): VolumeSum[] {
   const { targetLabels, matchers } = request;
-  const wanted = new Set(targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name));
-  const isWanted = (label: Label) => wanted.size === 0 || wanted.has(label[0]);
+  const groupingNames = new Set(
+    targetLabels.length > 0 ? targetLabels : matchers.map(({ name }) => name),
+  );
+  const isGroupingLabel = (label: Label) => groupingNames.size === 0 || groupingNames.has(label[0]);
   // Fast path for grouping by a single label: `numbers[i]` is the group ID of `volumes[i]`, and
   // `sets[id]` holds that group's labels. Both are cached between queries.
-  const values = wanted.size === 1 ? numbersByValue(volumes, [...wanted][0]!) : undefined;
-  const getGroupId = createGroupIdLookup(isWanted);
+  const values =
+    groupingNames.size === 1 ? numbersByValue(volumes, [...groupingNames][0]!) : undefined;
+  const getGroupId = createGroupIdLookup(isGroupingLabel);
   const groups = new Array<VolumeSum | undefined>(values?.sets.length ?? 0);
   const sums: VolumeSum[] = [];
   // With the pseudo-label `__all__`, streams that have none of the grouping labels form one extra
   // group.
-  const includesUnlabeled = targetLabels.length === 0 && wanted.has(ALL_LABEL);
+  const includesUnlabeled = targetLabels.length === 0 && groupingNames.has(ALL_LABEL);
   let unlabeled: VolumeSum | undefined;
   volumes.forEach(({ stream, bytes }, index) => {
     const groupId = values?.numbers[index] ?? getGroupId(stream.labels);
@@ -193,7 +200,7 @@ function sumByLabelSet(
     }
     if (groups[groupId] === undefined) {
       groups[groupId] = {
-        labels: values?.sets[groupId] ?? stream.labels.filter(isWanted),
+        labels: values?.sets[groupId] ?? stream.labels.filter(isGroupingLabel),
         bytes: 0,
       };
       if (values || hasAll(stream.labels, targetLabels)) sums.push(groups[groupId]);
@@ -212,15 +219,17 @@ function sumByLabelSet(
 const MAX_DISTINCT_LABELS = 2 ** 26;
 
 /**
- * Returns a function that maps a label set to a numeric group ID, based on the wanted labels only,
- * or to -1 if it has none of them. String keys would cost more than the summation itself.
+ * Returns a function that maps a label set to a numeric group ID, based on the grouping labels
+ * only, or to -1 if it has none of them. String keys would cost more than the summation itself.
  */
-function createGroupIdLookup(isWanted: (label: Label) => boolean): (labels: Labels) => number {
+function createGroupIdLookup(
+  isGroupingLabel: (label: Label) => boolean,
+): (labels: Labels) => number {
   const names = new Map<string, Map<string, number>>();
   const sets = new Map<number, number>();
   let labelCount = 0;
   const extend = (set: number, label: Label) => {
-    if (!isWanted(label)) return set;
+    if (!isGroupingLabel(label)) return set;
     const values = getOrInsert(names, label[0], () => new Map());
     const labelId = getOrInsert(values, label[1], () => labelCount++);
     return getOrInsert(sets, set * MAX_DISTINCT_LABELS + labelId, () => sets.size);

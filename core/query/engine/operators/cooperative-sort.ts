@@ -7,7 +7,7 @@ import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 /** Items that are sorted or merged between two checks of the clock. */
 const ITEMS_PER_CHECK = 4096;
 
-/** The sort is stable. */
+/** Returns a sorted copy of `items`. The sort is stable. */
 export async function sortCooperatively<T>(
   items: readonly T[],
   compare: (a: T, b: T) => number,

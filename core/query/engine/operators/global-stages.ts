@@ -29,7 +29,10 @@ export function scanOrder(stages: readonly ExtensionStage[], { direction, limit 
   return { direction, enough: stages.every(({ kind }) => kind === "distinct") ? limit : Infinity };
 }
 
-/** A filter that passes the first line with each combination of values. */
+/**
+ * Returns a filter that passes only the first line with each combination of values of the named
+ * labels. The estimated size of each remembered combination is charged to `budget`.
+ */
 export function distinctFilter(names: readonly string[], budget?: Budget) {
   const seen = new Set<string>();
   return ({ labels }: Labelled): boolean => {

@@ -1,4 +1,4 @@
-/** A binary heap: the least item by `before` is always on top. */
+/** A binary min-heap. `before(a, b)` returns true if `a` is less than `b`. */
 export class Heap<T> {
   readonly #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;

@@ -38,6 +38,10 @@ interface LogQueryOptions {
 
 const BATCH_LINES = 1024;
 
+/**
+ * One execution of a log query. Iterate `lines` or `withContext`, then read `position` and
+ * `hasMore` to paginate.
+ */
 export class LogQuery {
   /** The position after the last returned line, in scan order. */
   position: Position | undefined;
@@ -144,6 +148,10 @@ export class LogQuery {
   }
 }
 
+/**
+ * Reads the lines in time order, or in file order if the scanner reads local files and so provides
+ * `sequences`.
+ */
 function readLines(input: LinesInput): LineBatches {
   const sequences = input.context.scanner.sequences?.(input.request, input.context);
   return sequences === undefined ? orderedLines(input) : sequenceLines(sequences, input);

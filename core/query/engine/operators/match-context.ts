@@ -126,8 +126,8 @@ export async function* readMatchesWithContext(
     const { stream, block } = input;
     const rows = rowsWithin(block, from, through);
     if (rows.first === rows.end) continue;
-    // Blocks arrive ordered by their own first timestamp, even if it is outside the query's range,
-    // so test that timestamp.
+    // Stop once the scan is past the last match and its context. Test the block's first timestamp
+    // in scan order, even if it is outside the query's range, because blocks arrive sorted by it.
     if (
       distancePastLast(block.times[backward ? block.rows - 1 : 0]!) >
       (awaitingContext.size > 0 ? SEARCH_DISTANCE_NS : 0n)

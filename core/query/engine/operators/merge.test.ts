@@ -11,6 +11,10 @@ interface Item {
   readonly id: number;
 }
 
+/**
+ * Creates one sorted input of the merge. It returns the items in batches of random size, and claims
+ * to occupy `bytes` of memory.
+ */
 function makeRun(items: readonly Item[], bytes: number, random: Random): Run<Item> {
   const rest = [...items];
   const next = async () => {

@@ -40,13 +40,13 @@ export interface MergeOptions<T> {
 
 const OUTPUT_BATCH_BYTES = 512 << 10;
 /**
- * With a limit, the open runs are compacted to the items that can still be returned once they
- * retain this much memory.
+ * Compaction discards the items that cannot fit within the query's limit. It runs once the open
+ * runs have grown by this much memory.
  */
 const COMPACT_BYTES = 8 << 20;
 /**
- * Compaction also waits for this many bytes per remaining item, so that it costs no more than
- * reading did.
+ * Raises the compaction threshold for large limits, to this many bytes per item still to return.
+ * Compacting then costs no more than reading did.
  */
 const COMPACT_BYTES_PER_ITEM = 1024;
 

@@ -46,7 +46,10 @@ export interface LinesInput {
   readonly context: QueryContext;
 }
 
-/** Under a limit most blocks contribute few lines, so each is evaluated in growing batches. */
+/**
+ * The size of a block's first batch if the query has a limit. It is small because most blocks
+ * contribute few lines, and it doubles with each batch.
+ */
 const FIRST_BATCH_LINES = 8;
 const RUN_OVERHEAD_BYTES = 512;
 
@@ -185,7 +188,8 @@ async function* scanAsRuns<T>(
     yield {
       watermark: times[isForward ? 0 : rows - 1]!,
       start: times[isForward ? range.first : range.end - 1]!,
-      // In-memory blocks can share one text buffer, so count only this block's part of it.
+      // In-memory blocks can share one text buffer, so count only this block's part of it. If its
+      // lines are `scattered` in the buffer, count the whole buffer.
       bytes: RUN_OVERHEAD_BYTES + (scattered ? text.length : ends[rows - 1]! - starts[0]!),
       next: reader(input, range),
     };

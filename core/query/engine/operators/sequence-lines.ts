@@ -84,13 +84,17 @@ async function* readMatches(
 function materialize(passed: MatchedRows, { stream, lineNumber }: SequenceBlock): OrderedLine[] {
   return Array.from(passed.rows, (row, at) => {
     let line = lineAt(passed, at, stream);
-    // Invalid UTF-8 is passed through unchanged.
+    // Decoding replaces invalid UTF-8 with U+FFFD. Decode such a line again in a form that
+    // preserves its bytes.
     if (line.line.includes("\ufffd")) line = { ...line, line: rawText(passed.bytes(at)) };
     return lineNumber ? { ...line, number: lineNumber(row) } : line;
   });
 }
 
-/** A sequence is opened only when the merge reaches its first timestamp. */
+/**
+ * Merges the lines of several sequences by time. A sequence is opened only when the merge reaches
+ * its first timestamp.
+ */
 function mergeSequences(
   sequences: readonly Sequence[],
   read: (sequence: Sequence, index: number) => Batches,

@@ -43,17 +43,17 @@ class SlowStages {
   readonly steps: number;
   readonly ranges: RowRange[] = [];
   readonly #clock: WorkClock;
-  readonly #msOf: (row: number) => number;
+  readonly #getRowMs: (row: number) => number;
 
   constructor(clock: WorkClock, options: { msOf: (row: number) => number; steps?: number }) {
     this.steps = options.steps ?? 1;
     this.#clock = clock;
-    this.#msOf = options.msOf;
+    this.#getRowMs = options.msOf;
   }
 
   run(block: Block, rows: RowRange, { limit, backward = false }: RunOptions): MatchedRows {
     this.ranges.push(rows);
-    for (let row = rows.first; row < rows.end; row++) this.#clock.ms += this.#msOf(row);
+    for (let row = rows.first; row < rows.end; row++) this.#clock.ms += this.#getRowMs(row);
     const all = Uint32Array.from(
       { length: rows.end - rows.first },
       (_, index) => rows.first + index,
@@ -89,7 +89,8 @@ test("fast stages process a block in one batch", async () => {
 });
 
 test("once the batch size has adapted, the event loop is blocked for at most 50 ms", async () => {
-  // Slow rows imply many stages, for which the first batch is already smaller than a block.
+  // Each case has the time per row, the number of stages, and the longest that the first batch may
+  // block. The first batch is sized before any timing is known.
   for (const [msPerRow, steps, maxFirstWaitMs] of [
     [0.01, 1, 75],
     [0.1, 100, 60],

@@ -29,6 +29,7 @@ interface Stages<T> {
   run(block: Block, rows: RowRange, options: RunOptions): T;
 }
 
+/** Runs one pipeline in batches, and remembers the batch size from block to block. */
 export class TimeSlicer {
   readonly #clock: Clock;
   readonly #pacer: Pacer;
@@ -75,7 +76,8 @@ export class TimeSlicer {
 /** Takes rows from one end of the range until they have the allowed weight. */
 function nextBatch(block: Block, { first, end }: RowRange, maxWeight: number, backward: boolean) {
   const { starts, ends, scattered } = block;
-  // Fast path: the whole range fits in one batch.
+  // Fast path: the lines are contiguous in the buffer (not `scattered`), and the whole range fits
+  // in one batch.
   if (!scattered && end > first) {
     const weight = ends[end - 1]! - starts[first]! + ROW_WEIGHT * (end - first);
     if (weight <= maxWeight) return { count: end - first, weight };

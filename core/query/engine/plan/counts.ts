@@ -69,8 +69,12 @@ const DETECT_LEVEL: Stage = {
   formats: [{ kind: "template", name: DETECTED_LEVEL, template: DETECT_LEVEL_TEMPLATE }],
 };
 /** A filter that passes every line. Appending it forces an earlier `line_format` to run. */
-const READ_LINE: Stage = { kind: "line-filter", op: "|=", match: "", ip: false, or: [] };
+const MATCH_ALL_FILTER: Stage = { kind: "line-filter", op: "|=", match: "", ip: false, or: [] };
 
+/**
+ * Plans a count request over a log query. The plan has no `aggregation` if metric queries cannot
+ * give the exact count.
+ */
 export function planCount(original: LogExpr, request: CountRequest): CountPlan {
   // Drop trailing `sort` stages, which do not affect counts.
   const end = original.stages.findLastIndex(({ kind }) => kind !== "sort") + 1;
@@ -123,7 +127,7 @@ function canGroupBy(name: string): boolean {
  */
 function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
   const stages = [...log.stages];
-  if (needsSkippedFormat(stages)) stages.push(READ_LINE);
+  if (needsSkippedFormat(stages)) stages.push(MATCH_ALL_FILTER);
   // Drop pipeline errors: a log query returns lines that have one, but a metric query would fail.
   if (stages.some(({ kind }) => kind !== "line-filter"))
     stages.push({ kind: "drop", names: [ERROR, DETAILS, PRESERVE].map((name) => ({ name })) });

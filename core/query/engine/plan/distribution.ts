@@ -19,7 +19,7 @@ const PER_ROW: Splittability = { time: true, stream: true };
 const PER_STEP: Splittability = { time: true, stream: false };
 const GLOBAL: Splittability = { time: false, stream: false };
 
-const STAGES: Readonly<Record<Stage["kind"], Splittability>> = {
+const STAGE_SPLITTABILITY: Readonly<Record<Stage["kind"], Splittability>> = {
   "line-filter": PER_ROW,
   "label-filter": PER_ROW,
   json: PER_ROW,
@@ -68,7 +68,7 @@ const RANGE_AGGREGATIONS: Readonly<Record<RangeOp, Combine | "partial state">> =
 };
 
 /** Vector operators need all series of a step, so they can be split by time but not by stream. */
-const NODES: Readonly<Record<Node["kind"], Splittability>> = {
+const NODE_SPLITTABILITY: Readonly<Record<Node["kind"], Splittability>> = {
   leaf: PER_STEP,
   absent: PER_STEP,
   aggregate: PER_STEP,
@@ -81,20 +81,30 @@ const NODES: Readonly<Record<Node["kind"], Splittability>> = {
   constant: PER_STEP,
 };
 
-/** Whether a frontend can merge the finished results of time splits, or of shards. */
+/**
+ * Whether a frontend can split the plan along a dimension and merge the results. When splitting a
+ * metric plan by stream, only its leaves (range aggregations) are sharded, so the operators above
+ * them do not matter.
+ */
 export function canSplitPlan(plan: Plan, by: Dimension): boolean {
-  if (plan.kind === "log") return plan.log.stages.every(({ kind }) => STAGES[kind][by]);
+  if (plan.kind === "log")
+    return plan.log.stages.every(({ kind }) => STAGE_SPLITTABILITY[kind][by]);
   if (by === "time") return canSplitNode(plan.root, by);
   return plan.leaves.length > 0 && plan.leaves.every(({ op }) => shardCombiner(op) !== undefined);
 }
 
 function canSplitNode(node: Node, by: Dimension): boolean {
-  return NODES[node.kind][by] && getChildNodes(node).every((input) => canSplitNode(input, by));
+  return (
+    NODE_SPLITTABILITY[node.kind][by] &&
+    getChildNodes(node).every((input) => canSplitNode(input, by))
+  );
 }
 
 /** The leading stages that a thread or an ingester may run over its own part of the rows. */
 export function partialPipeline(log: LogExpr): LogExpr {
-  const end = log.stages.findIndex(({ kind }) => !STAGES[kind].time || !STAGES[kind].stream);
+  const end = log.stages.findIndex(
+    ({ kind }) => !STAGE_SPLITTABILITY[kind].time || !STAGE_SPLITTABILITY[kind].stream,
+  );
   return end < 0 ? log : { ...log, stages: log.stages.slice(0, end) };
 }
 

@@ -30,7 +30,10 @@ export interface LabelUsage {
   readonly comparisons: readonly Comparison[];
 }
 
-/** `output` is the grouping of the result; undefined keeps every label. */
+/**
+ * Returns the labels that the stages, the `unwrap` and the result depend on. `output` is the
+ * grouping of the result; undefined keeps every label.
+ */
 export function labelUsage(
   stages: readonly Stage[],
   output: Grouping | undefined,

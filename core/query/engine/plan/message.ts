@@ -29,7 +29,10 @@ const MAX_LEAVES = 1024;
  * read.
  */
 const MAX_LEAF_STEPS = 1 << 20;
-/** A range includes both its ends, and aligning them to the step adds up to two more. */
+/**
+ * A range that is `MAX_STEPS` steps long has one more evaluation time than that. Aligning its start
+ * and end to the step adds up to two more.
+ */
 const MAX_STEP_COUNT = MAX_STEPS + 3;
 
 export function encodeMessage(body: object): Uint8Array {

@@ -108,7 +108,10 @@ function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
   return { kind: "absent", leaf, labels: absentLabels(expr.range.log.matchers) };
 }
 
-/** The labels of `absent_over_time`: the names that have exactly one matcher, an equality. */
+/**
+ * Returns the labels of an `absent_over_time` result: those with a single matcher, which must be
+ * `=`. For example, `{a="1", b=~"2"}` gives `{a="1"}`.
+ */
 function absentLabels(matchers: readonly Matcher[]): Labels {
   const hasUniqueName = ({ name }: Matcher) =>
     matchers.filter((other) => other.name === name).length === 1;

@@ -12,7 +12,10 @@ export interface QueryParams {
   readonly end: bigint;
   /** Nanoseconds between two evaluations; whole milliseconds. */
   readonly step: bigint;
-  /** Nanoseconds that entries of a log query must be apart; 0 gives every entry. */
+  /**
+   * The minimum time between the entries that a log query returns, in nanoseconds; 0 returns every
+   * entry.
+   */
   readonly interval: bigint;
   /** The maximum number of entries of a log query. */
   readonly limit: number;

@@ -27,7 +27,7 @@ import {
   requiredLiterals,
 } from "./predicate.ts";
 import { rewriteStages, splitProjection } from "./rewrite.ts";
-import type { Leaf, Read, Scan } from "./scans.ts";
+import type { Leaf, Scan, ScanPipeline } from "./scans.ts";
 import type { Steps } from "./steps.ts";
 
 /** What a scan needs to know in order to skip rows and labels for a consumer. */
@@ -88,6 +88,7 @@ export interface MetricScan extends MetricFragment {
   readonly literals: readonly LiteralSet[];
 }
 
+/** Optimizes a log query's pipeline and derives what its scan may skip. */
 export function planLogScan(log: LogExpr): LogConsumer {
   const stages = rewriteStages(log.stages, { labels: "all", line: true });
   const predicate = linePredicate(stages);
@@ -103,6 +104,7 @@ export function planLogScan(log: LogExpr): LogConsumer {
   };
 }
 
+/** Plans one consumer for each of the scan's pipelines (`reads`). */
 export function planMetricScan({ scan, leaves, steps }: MetricFragment): MetricScan {
   const consumers = scan.reads.map((read) => planConsumer(read, leaves));
   const literals = requiredLiterals(or(consumers.map((consumer) => consumer.linePredicate)));
@@ -132,7 +134,7 @@ const ORDERED_OPS: ReadonlySet<Leaf["op"]> = new Set([
   "rate_counter",
 ]);
 
-function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
+function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsumer {
   const { op, range } = read.aggregation;
   const grouping = read.output ?? sampleGrouping(read.aggregation);
   const allStages = sampleStages(read.aggregation);
@@ -165,6 +167,7 @@ function planConsumer(read: Read, leaves: readonly Leaf[]): MetricConsumer {
   };
 }
 
+/** Returns the message that `explain` shows when a stage forces the scan to read line text. */
 export function stageReason({ kind }: Stage): string {
   return `${kind.replace("-", "_")} reads the line`;
 }

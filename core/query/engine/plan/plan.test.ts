@@ -1,4 +1,8 @@
-/** Tests the planner: steps, shared scans, and filters pushed down to the index. */
+/**
+ * Tests the planner: steps, shared scans, and filters pushed down to the index. In a metric plan,
+ * `scans` are passes over the data, a scan's `reads` are its pipelines, and `leaves` are the range
+ * aggregations that they feed.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
@@ -148,7 +152,7 @@ test("label filters on stream labels narrow the selector", () => {
   check('| keep a | pod=""', "a=b");
 });
 
-test("a shared scan is narrowed only by filters common to all its reads", () => {
+test("a shared scan is narrowed only by filters common to all its pipelines", () => {
   const { scans } = planMetric(
     'rate({a="b"} | pod="x" | c!="y" [5m]) / rate({a="b"} | c!="y" [5m])',
   );
@@ -214,20 +218,20 @@ test("makePlan() rejects invalid parameters and exceeded limits", () => {
 });
 
 test("time splits are aligned to multiples of the interval since the epoch", () => {
-  const half = 1_800_000;
-  assert.equal(getSplitIndex(START, half) + 1n, getSplitIndex(START + HOUR / 2n, half));
-  assert.equal(getSplitIndex(START, half), getSplitIndex(START + HOUR / 2n - 1n, half));
-  assert.equal(getSplitIndex(-1n, half), -1n);
+  const halfHourMs = 1_800_000;
+  assert.equal(getSplitIndex(START, halfHourMs) + 1n, getSplitIndex(START + HOUR / 2n, halfHourMs));
+  assert.equal(getSplitIndex(START, halfHourMs), getSplitIndex(START + HOUR / 2n - 1n, halfHourMs));
+  assert.equal(getSplitIndex(-1n, halfHourMs), -1n);
   assert.equal(getSplitIndex(START, 0), 0n);
   const log = { start: START, end: START + HOUR, direction: "forward" } as const;
-  assert.equal(spansSplits(log, half), true);
-  assert.equal(spansSplits({ ...log, end: START + HOUR / 2n }, half), false);
-  assert.equal(spansSplits(log, half, START + 1n), false);
-  assert.equal(spansSplits({ ...log, end: START }, half), false);
+  assert.equal(spansSplits(log, halfHourMs), true);
+  assert.equal(spansSplits({ ...log, end: START + HOUR / 2n }, halfHourMs), false);
+  assert.equal(spansSplits(log, halfHourMs, START + 1n), false);
+  assert.equal(spansSplits({ ...log, end: START }, halfHourMs), false);
   const minute = 60n * NS_PER_SECOND;
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 30 }, half, 0n), false);
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, half, 0n), true);
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, half, HOUR), false);
-  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 2 }, half, 0n), false);
-  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 3 }, half, 0n), true);
+  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 30 }, halfHourMs, 0n), false);
+  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, halfHourMs, 0n), true);
+  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, halfHourMs, HOUR), false);
+  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 2 }, halfHourMs, 0n), false);
+  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 3 }, halfHourMs, 0n), true);
 });

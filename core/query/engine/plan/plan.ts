@@ -51,8 +51,8 @@ export interface MetricPlan {
 }
 
 /**
- * Throws BadRequest or LimitExceeded, with Loki's texts, for errors that are detectable before
- * reading.
+ * Plans a log or metric query. Throws BadRequest or LimitExceeded, with Loki's messages, for errors
+ * that can be detected without reading data.
  */
 export function makePlan(expr: Expr, params: QueryParams): Plan {
   checkParams(params);
@@ -118,7 +118,9 @@ function checkMetric(expr: MetricExpr, { limits }: QueryParams): void {
 }
 
 /**
- * An instant query with a sort keeps its order. Loki orders merged time splits by printed labels.
+ * Chooses the order in which Loki would return the series. The default is by labels. An instant
+ * query with a sort keeps its sorted order, and a query that spans several time splits is ordered
+ * by printed labels.
  */
 function chooseSeriesOrder(
   expr: MetricExpr,

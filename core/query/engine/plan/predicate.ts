@@ -131,8 +131,8 @@ export function requiredLiterals(predicate: Predicate): LiteralSet[] {
   switch (predicate.kind) {
     case "contains": {
       const { text, ignoreCase } = predicate;
-      // Literals are sent as UTF-8, which turns invalid bytes into U+FFFD, so skip literals with
-      // either.
+      // Skip a literal that contains invalid bytes or U+FFFD. Literals are sent as UTF-8, in which
+      // the two cannot be told apart.
       const isPortable = !text.toWellFormed().includes("\ufffd");
       return isPortable && !(ignoreCase && /[a-z]/.test(text)) ? [[text]] : [];
     }
@@ -194,7 +194,10 @@ function fromLineFilter(filter: LineFilterStage): Predicate {
     if (op.endsWith("=")) return contains(match);
     if (op.endsWith("~")) return or(simplifyRegex(match, "line").map(fromRegex));
     const literals = splitPattern(match).filter((part) => captureName(part) === undefined);
-    return and([UNDECIDED, ...literals.map((literal) => containsFragments(literal, NOT_EXACT))]);
+    return and([
+      UNDECIDED,
+      ...literals.map((literal) => containsFragments(literal, UNSEARCHABLE_CHAR)),
+    ]);
   });
   return op.startsWith("!") ? { kind: "not", operand: or(alternatives) } : or(alternatives);
 }
@@ -206,9 +209,9 @@ function contains(text: string, ignoreCase = false): Predicate {
 
 const NOT_ASCII = /[^\x00-\x7f]/;
 /** Characters that can match invalid UTF-8, and so cannot be searched for literally. */
-const NOT_EXACT = /[\ufffd\p{Surrogate}]/u;
+const UNSEARCHABLE_CHAR = /[\ufffd\p{Surrogate}]/u;
 /** Characters that a parser may have unescaped or cleaned. */
-const NOT_VERBATIM = /[^A-Za-z0-9_.:-]/;
+const MAYBE_ESCAPED_CHAR = /[^A-Za-z0-9_.:-]/;
 
 /** Splits `text` at `separator`, and requires the line to contain each part that is long enough. */
 function containsFragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
@@ -226,7 +229,7 @@ function deriveRegexCondition(node: Node): Predicate {
   switch (node.kind) {
     case "literal": {
       const text = node.runes.map((rune) => String.fromCodePoint(rune)).join("");
-      return containsFragments(text, node.fold ? NOT_ASCII : NOT_EXACT, node.fold);
+      return containsFragments(text, node.fold ? NOT_ASCII : UNSEARCHABLE_CHAR, node.fold);
     }
     case "capture":
     case "plus":
@@ -267,8 +270,8 @@ function exactValue(filter: Simplified<"label">): string | undefined {
  */
 function hasValue(label: string, value: string | undefined, isParsed: boolean): Predicate {
   // A missing label equals "".
-  if (value === undefined || value === "" || NOT_EXACT.test(value)) return TRUE;
+  if (value === undefined || value === "" || UNSEARCHABLE_CHAR.test(value)) return TRUE;
   const origins = sourceNames(label).map((name): Predicate => ({ kind: "metadata", name, value }));
-  if (isParsed) origins.push(containsFragments(value, NOT_VERBATIM), { kind: "escaped" });
+  if (isParsed) origins.push(containsFragments(value, MAYBE_ESCAPED_CHAR), { kind: "escaped" });
   return or(origins);
 }

@@ -13,7 +13,7 @@ import {
 import { printNanos } from "../../../model/time.ts";
 import type { Node } from "./nodes.ts";
 import type { LogPlan, MetricPlan, Plan } from "./plan.ts";
-import type { Leaf, Read, Scan } from "./scans.ts";
+import type { Leaf, Scan, ScanPipeline } from "./scans.ts";
 import { lastStep } from "./steps.ts";
 
 /** Extra lines to print below each scan, in plan order. */
@@ -51,12 +51,12 @@ function explainMetric({ steps, instant, root, leaves, scans }: MetricPlan, note
     : `${steps.count} steps of ${printGoDuration(steps.step)} from ${printNanos(steps.first)} to ${printNanos(lastStep(steps))}`;
   const inputs = scans.flatMap((scan, index) => [
     printScan(scan),
-    ...[...scan.reads.map(explainRead), ...(notes[index] ?? [])].map((line) => `  ${line}`),
+    ...[...scan.reads.map(explainPipeline), ...(notes[index] ?? [])].map((line) => `  ${line}`),
   ]);
   return [head, ...explainNode(root, leaves), ...inputs].join("\n");
 }
 
-function explainRead({ aggregation, leaves }: Read): string {
+function explainPipeline({ aggregation, leaves }: ScanPipeline): string {
   const { range, grouping } = aggregation;
   const parts = [
     ...range.log.stages.map(printStage),

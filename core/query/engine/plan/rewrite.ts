@@ -7,7 +7,7 @@ import { compileRegex } from "../../../lib/regex/regex.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
 import { compileLineFilter, getAlternatives } from "../../../logql/stages/line-filter.ts";
-import { patternParts } from "../../../logql/stages/pattern-parts.ts";
+import { parsePatternParts } from "../../../logql/stages/pattern-parts.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
@@ -23,6 +23,7 @@ export interface Demand {
   readonly line: boolean;
 }
 
+/** Returns the optimized stages. Line filters that test the original line come first. */
 export function rewriteStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
   const { filters, rest } = splitLineFilters(stages);
   try {
@@ -150,5 +151,5 @@ function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
 function getCaptureNames(stage: Stage): readonly string[] | undefined {
   if (stage.kind === "regexp") return compileRegex(stage.pattern).groupNames;
   if (stage.kind !== "pattern") return undefined;
-  return patternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);
+  return parsePatternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);
 }

@@ -1,7 +1,7 @@
 /**
  * Plans the scans of a metric query so that lines are read as few times as possible. Range
- * aggregations with the same selector and overlapping time ranges share a `Scan`. Those that also
- * have the same pipeline share a `Read`, and identical ones share a `Leaf`.
+ * aggregations with the same selector and overlapping time ranges share one scan. Within a scan,
+ * equal pipelines run only once, and identical range aggregations become one leaf.
  */
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import {
@@ -22,15 +22,19 @@ export interface Leaf {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
-  /** The series limit, set if each of the leaf's series or groups becomes a result series. */
+  /**
+   * Lets the leaf enforce the series limit of the query's result (its answer) during the scan. Set
+   * only if each of the leaf's series, or each group of them under `grouping`, becomes a result
+   * series.
+   */
   readonly answer?: { readonly seriesMax: number; readonly grouping: Grouping | undefined };
 }
 
 /** One pipeline that runs over the lines of a scan, and the leaves that receive its samples. */
-export interface Read {
+export interface ScanPipeline {
   /**
-   * Defines the samples to extract. Leaves that share a read differ only in how they aggregate the
-   * samples.
+   * Defines the samples to extract. Leaves that share a pipeline differ only in how they aggregate
+   * the samples.
    */
   readonly aggregation: RangeAggregation;
   /** If set, the parent operator uses only these labels of the samples. */
@@ -43,51 +47,61 @@ export interface Read {
 }
 
 /**
- * One pass over the selected streams in a time range. Its blocks are fetched and decoded once for
- * all reads.
+ * One pass over the selected streams in the time range [from, through). Its blocks are fetched and
+ * decoded once for all its pipelines.
  */
 export interface Scan {
   readonly matchers: readonly Matcher[];
   readonly from: bigint;
   readonly through: bigint;
-  readonly reads: readonly Read[];
+  /** The pipelines that read the scanned lines. */
+  readonly reads: readonly ScanPipeline[];
 }
 
 /** Collects the range aggregations of a query. */
 export class LeafSet {
   readonly leaves: Leaf[] = [];
   readonly #steps: Steps;
-  /** One per leaf. Those with equal keys extract the same samples. */
-  readonly #reads: { readonly key: string; readonly read: Read }[] = [];
-  readonly #indexes = new Map<string, number>();
+  /** The pipeline of each leaf. Pipelines with equal keys extract the same samples. */
+  readonly #pipelines: { readonly key: string; readonly read: ScanPipeline }[] = [];
+  readonly #leafIndexByKey = new Map<string, number>();
 
   constructor(steps: Steps) {
     this.#steps = steps;
   }
 
-  /** Returns the index of the leaf. Equal leaves have one index. */
+  /** Adds a range aggregation unless an identical one exists, and returns its index in `leaves`. */
   add(aggregation: RangeAggregation, output?: Grouping): number {
     const { op, parameter } = aggregation;
     const { log, unwrap, range, offset } = aggregation.range;
     const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
     const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
     const key = treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) });
-    const existing = this.#indexes.get(key + treeKey(leaf));
+    const existing = this.#leafIndexByKey.get(key + treeKey(leaf));
     if (existing !== undefined) return existing;
     const index = this.leaves.push(leaf) - 1;
-    this.#indexes.set(key + treeKey(leaf), index);
+    this.#leafIndexByKey.set(key + treeKey(leaf), index);
     const from = this.#steps.first - offset - range + 1n;
     const through = lastStep(this.#steps) - offset + 1n;
     const read = { aggregation, ...(output && { output }), from, through, leaves: [index] };
-    this.#reads.push({ key, read });
+    this.#pipelines.push({ key, read });
     return index;
   }
 
-  /** Ranges with a gap between them are scanned separately, so that the gap is not read. */
+  /**
+   * Groups the pipelines into scans. Time ranges with a gap between them get separate scans, so
+   * that the gap is not read.
+   */
   scans(): Scan[] {
-    const scans: { selector: string; from: bigint; through: bigint; reads: Map<string, Read> }[] =
-      [];
-    for (const { key, read } of this.#reads.toSorted((a, b) => Number(a.read.from - b.read.from))) {
+    const scans: {
+      selector: string;
+      from: bigint;
+      through: bigint;
+      reads: Map<string, ScanPipeline>;
+    }[] = [];
+    for (const { key, read } of this.#pipelines.toSorted((a, b) =>
+      Number(a.read.from - b.read.from),
+    )) {
       const { from, through } = read;
       const selector = printMatchers(read.aggregation.range.log.matchers);
       let scan = scans.find((other) => other.selector === selector && other.through >= from);

@@ -14,7 +14,7 @@ import {
   SECOND,
 } from "../../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../../sim/random.ts";
-import type { ScanMeasure } from "../explain.ts";
+import type { ScanMeasurement } from "../explain.ts";
 
 const ROWS = 1500;
 const random = new Random(7);
@@ -39,6 +39,7 @@ const ENTRIES = IDS.flatMap((id, row) => {
   }));
 });
 
+/** All lines are flushed (`flushed` counts tenths) and have index segments (`skips`). */
 const indexedQuerier = createLayoutQuerier(
   ENTRIES,
   { ...MEMORY, blockSize: 16_384, flushed: 10, skips: true },
@@ -64,7 +65,7 @@ async function blocksRead(query: string): Promise<number> {
     analyze: true,
     signal,
   });
-  const [scan] = (json as { analysis: { scans: ScanMeasure[] } }).analysis.scans;
+  const [scan] = (json as { analysis: { scans: ScanMeasurement[] } }).analysis.scans;
   assert.equal(scan!.blocks, stats.scan.blocksRead, query);
   assert.equal(scan!.stats.postFilterLines, stats.scan.postFilterLines, query);
   assert.equal(text.includes("need their text"), scan!.blocks > 0, text);

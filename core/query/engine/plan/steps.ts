@@ -10,9 +10,9 @@ export interface Steps {
 }
 
 /**
- * A range query is aligned to multiples of its step since the epoch, so that its result does not
- * depend on when it is sent. If that leaves one step, it is at the requested start. As in Loki,
- * nothing is aligned when splitting is disabled.
+ * Returns a query's evaluation times. A range is widened to multiples of the step, so that the
+ * result does not depend on when the query is sent: 3s to 57s with a step of 10s gives 0s, 10s,
+ * ..., 60s. As in Loki, the range is not aligned when time splitting is disabled.
  */
 export function computeSteps(params: QueryParams): Steps {
   if (params.instant) return { first: params.end, step: NS_PER_MS, count: 1 };

@@ -36,6 +36,10 @@ function indexMatchers(stages: readonly Stage[]): Matcher[] {
   return matchers;
 }
 
+/**
+ * For example, `| pod="x"` becomes `pod=~"x|"`, whose empty alternative accepts streams without a
+ * `pod` label.
+ */
 function toStreamMatchers(filter: LabelFilter): Matcher[] {
   if (filter.kind === "and")
     return [...toStreamMatchers(filter.left), ...toStreamMatchers(filter.right)];

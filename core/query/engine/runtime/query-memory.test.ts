@@ -10,6 +10,10 @@ import { QueryMemory } from "./query-memory.ts";
 const MB = 1 << 20;
 const neverAborted = new AbortController().signal;
 
+/**
+ * Creates a pool of 64 MB. `used` and `limit` describe the memory of the whole process, and
+ * `collected` counts garbage collections.
+ */
 function setUp({ used = 0, limit = 256 * MB } = {}) {
   const clock = new SimClock(0n);
   const pool = new MemoryPool(64 * MB);

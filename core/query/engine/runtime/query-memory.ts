@@ -20,8 +20,8 @@ export interface QueryMemoryDeps {
 }
 
 /**
- * A query that runs out of memory while others hold at most this fraction of the pool is too large
- * by itself.
+ * If other queries hold at most this fraction of the pool, a query that still runs out of memory is
+ * rejected as too large. Above it, restarts wait.
  */
 const MAX_OTHER_QUERIES_FRACTION = 1 / 4;
 const POLL_MS = 25;
@@ -122,7 +122,7 @@ export class QueryMemory {
       // only if it had priority.
       const isConclusive = hasPriority || wanted > pool.allowed / 2;
       if (isConclusive && pool.held <= MAX_OTHER_QUERIES_FRACTION * pool.allowed)
-        throw tooLarge(wanted, pool.allowed);
+        throw createTooLargeError(wanted, pool.allowed);
       return RETRY;
     } finally {
       reservation.close();
@@ -144,7 +144,7 @@ export class QueryMemory {
   }
 }
 
-function tooLarge(wanted: number, allowed: number): LimitExceeded {
+function createTooLargeError(wanted: number, allowed: number): LimitExceeded {
   return new LimitExceeded(
     "max_inflight_query_bytes",
     `the query holds too much in memory: ${wanted} bytes and more wanted, querier.max_inflight_query_bytes allows ${allowed} for all queries; consider a shorter time range, fewer series or a more specific stream selector`,

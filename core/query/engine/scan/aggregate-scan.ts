@@ -36,7 +36,7 @@ export interface AggregateOptions {
   readonly taskBytes?: number | undefined;
 }
 
-/** Smaller tasks bypass the semaphore. */
+/** A task that fetches fewer bytes than this runs without a permit. */
 const SEMAPHORE_BYPASS_BYTES = 256 << 10;
 /** The number of spans whose digests are read concurrently. */
 const DIGEST_BATCH = 2048;
@@ -173,7 +173,10 @@ async function dropReplicas(
   return streams;
 }
 
-/** Appends one target per span to `targets`, and records which other spans overlap it. */
+/**
+ * Appends one target per span to `targets`, and lists the spans that overlap it. Past
+ * `MAX_OVERLAPS`, the list is replaced by "many".
+ */
 function addTargets({ stream, spans }: SpansInOrder, targets: ScanTarget[]): void {
   let active: ScanTarget[] = [];
   let manyOverlapsUntil: bigint | undefined;

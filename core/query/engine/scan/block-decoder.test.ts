@@ -20,7 +20,7 @@ const NOW = 1_700_000_000_000_000_000n;
 
 /**
  * Returns a function that encodes rows, removes the last `cut` bytes, and decodes them as a task
- * does.
+ * does. It returns the original rows (`all`) and those that passed the prefilter (`seen`).
  */
 function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);

@@ -22,7 +22,10 @@ const MAX_PREFILTER_FRACTION = 1 / 8;
  * literal from each set in `literals`.
  */
 export class BlockDecoder {
-  /** Codecs with both optimizations applied. Use them only to decode the rows of blocks. */
+  /**
+   * Codecs with both optimizations applied. Their `sift` hook drops rows between decompression and
+   * parsing. Use them only to decode the rows of blocks.
+   */
   readonly codecs: BlockCodecs;
   readonly #search: ByteSearch;
   readonly #literals: readonly (readonly Uint8Array[])[];
@@ -65,7 +68,7 @@ export class BlockDecoder {
   }
 
   #filterRows(allRows: RowBytes, tail: RowTail): RowBytes {
-    const rowsMax = MAX_PREFILTER_FRACTION * allRows.rows + 1;
+    const maxRows = MAX_PREFILTER_FRACTION * allRows.rows + 1;
     let best: RowBytes = allRows;
     let prefilters: Uint8Array[] = [];
     // Try every candidate literal on the first block, and keep only the most selective for later
@@ -74,7 +77,7 @@ export class BlockDecoder {
       const find = (from: number) => this.#search.indexOf(allRows.text, literal, from);
       const filtered = prefilterRows(allRows.text, {
         find,
-        rowsMax: Math.min(rowsMax, best.rows),
+        rowsMax: Math.min(maxRows, best.rows),
         tail,
       });
       if (filtered !== undefined) [best, prefilters] = [filtered, [literal]];

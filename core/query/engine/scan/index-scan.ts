@@ -102,6 +102,10 @@ const PENDING_DELETE = 1;
 const OVERLAP = 2;
 const WINDOW_EDGE = 3;
 
+/**
+ * Whether an error means that the index cannot be read, so that the scan should read the chunks
+ * instead.
+ */
 export function isIndexFailure(error: unknown): boolean {
   return (
     error instanceof Corrupt || error instanceof Unavailable || error instanceof StoreUnreachable
@@ -177,7 +181,7 @@ export class IndexScan {
    * must still be read.
    */
   async run(targets: readonly ScanTarget[]): Promise<void> {
-    const units = this.#partition(targets);
+    const units = this.#groupIntoSearchUnits(targets);
     while (units.length > 0) {
       const searches = units.splice(0, this.#maxConcurrentGroups).map((unit) => this.#search(unit));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
@@ -204,7 +208,7 @@ export class IndexScan {
    * Groups the targets into search units. A label predicate does not apply to a stream that has the
    * label itself, so such streams get a separate variant of the predicates.
    */
-  #partition(targets: readonly ScanTarget[]): SearchUnit[] {
+  #groupIntoSearchUnits(targets: readonly ScanTarget[]): SearchUnit[] {
     const all = this.#consumers.map(({ labelPredicates }) => labelPredicates);
     const names = new Set(all.flat().flatMap((condition) => condition.names));
     const variants = new Map<
@@ -296,9 +300,9 @@ export class IndexScan {
   async #evaluate(candidates: Candidates): Promise<() => void> {
     const { group, targets, matches, possible } = candidates;
     const context = this.#context;
-    const aggregates = this.#aggregators.length > 0;
+    const isMetricQuery = this.#aggregators.length > 0;
     const [timestamps, lengths] = await Promise.all([
-      aggregates ? group.timestamps(context) : undefined,
+      isMetricQuery ? group.timestamps(context) : undefined,
       this.#needsLengths.includes(true) ? group.lengths(context) : undefined,
     ]);
     await this.#pacer.step();

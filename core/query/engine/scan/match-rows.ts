@@ -8,6 +8,10 @@ import type { IndexAccess, RowGroup, RowMatch, RowSet } from "../../../ports/chu
 import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
 import type { Predicate } from "../plan/predicate.ts";
 
+/**
+ * If the index decides every row, `possible` and `certain` are the same object, so callers can test
+ * for that with `===`.
+ */
 export async function matchRows(
   predicate: Predicate,
   group: RowGroup,

@@ -24,8 +24,9 @@ import { SourceScanner } from "./scanner.ts";
 const CHUNKS = 100;
 
 /**
- * Returns the number of 1.5 MB chunks fetched by the time each block arrives. Each stream has a
- * chunk every ten nanoseconds, and the last `inMemory` need no fetch.
+ * Scans streams of 1.5 MB chunks, one every ten nanoseconds. For each block, returns how many
+ * chunks had been fetched when it arrived. `inMemory` is the number of newest chunks per stream
+ * that need no fetch.
  */
 async function countFetches(
   query: string,

@@ -59,7 +59,10 @@ export interface OrderedScanOptions {
   readonly wrap?: ((spans: readonly StreamSpan[]) => readonly Span[]) | undefined;
 }
 
-/** Bytes of lines in the first wave. Each wave costs round trips, so the next is larger. */
+/**
+ * The size of the first wave, in bytes of lines. A wave is looked up in the index at once, but its
+ * chunks are still fetched on demand. Each lookup costs round trips, so later waves are larger.
+ */
 const FIRST_WAVE_BYTES = 4 * 2 ** 30;
 const WAVE_GROWTH = 2;
 

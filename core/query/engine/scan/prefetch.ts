@@ -46,7 +46,10 @@ export class Prefetcher {
   /** The number of fetched spans consumed after `requiredBytes` was exceeded. */
   #takenSpans = 0;
 
-  /** Spans in roughly the order in which they will be taken. The caller may append more. */
+  /**
+   * `spans` must be in roughly the order in which they will be taken. The caller may append to the
+   * array later.
+   */
   constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryReservation) {
     this.#spans = spans;
     this.#bounds = bounds;

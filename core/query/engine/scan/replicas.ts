@@ -17,15 +17,22 @@ import { areDisjoint, byLow, clipSpan, type OrderedSpan } from "./scan-order.ts"
 
 /** An interval with more spans than this is bisected without comparing them. */
 const MAX_COMPARED_SPANS = 8;
-/** Only the longest gaps are cut out of a span, since each one costs another block decode. */
+/**
+ * At most this many duplicate intervals (gaps) are cut out of a span, longest first. Each gap costs
+ * another block decode.
+ */
 const MAX_GAPS = 8;
 
+/** The Unix milliseconds [fromMs, endMs). */
 interface Interval {
   readonly fromMs: number;
   readonly endMs: number;
 }
 
-/** A span with its digests. The inherited interval is the time that the digests cover. */
+/**
+ * One replica's span with its digests, called a copy in this file. The inherited interval is the
+ * time that the digests cover.
+ */
 interface ReplicaSpan extends Interval {
   readonly span: OrderedSpan;
   readonly digests: Digests;
@@ -42,8 +49,8 @@ interface ReplicaSpan extends Interval {
 }
 
 /**
- * The spans sorted by start, with duplicate intervals cut out. All inputs must be clipped to the
- * same window, because one replaces another wherever their digests agree.
+ * Returns the spans sorted by start, with duplicate intervals cut out. All spans must be clipped to
+ * the same time range, because any span may stand in for another with equal digests.
  */
 export async function dropDuplicates(
   spans: readonly OrderedSpan[],

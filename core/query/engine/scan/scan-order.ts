@@ -23,6 +23,7 @@ export interface ScanBounds {
   readonly high: bigint;
 }
 
+/** A span with the scan positions to read. `low` and `high` are both inclusive. */
 export interface OrderedSpan extends ScanBounds {
   readonly span: Span;
   /** The span's rank by arrival, oldest first. It orders entries with equal timestamps. */
@@ -49,10 +50,14 @@ export interface StreamProgress {
   /** Index of the first span that is not open yet. */
   next: number;
   readonly pending: OrderedHandle[];
-  /** A decoded block that is deferred, because its first rows are damaged, deleted or filtered. */
+  /**
+   * A decoded block that waits for its turn. It starts later than expected, because its first rows
+   * were damaged, deleted or filtered out.
+   */
   ready?: { readonly block: Block; readonly low: bigint } | undefined;
 }
 
+/** The time range [from, through) in Unix nanoseconds, and the direction in which to read it. */
 export interface ScanWindow {
   readonly from: bigint;
   readonly through: bigint;
@@ -231,13 +236,17 @@ export function mustMerge(
 ): boolean {
   for (const next of pending) {
     if (next.low !== high) return next.low < high;
-    // Keep looking past adjacent blocks of one span: another span may touch them all.
+    // A touching block of the same span holds no duplicates. Keep looking, because a block of
+    // another span may also start at `high`.
     if (next.isMixed || spans.size > 1 || !spans.has(next.span)) return true;
   }
   return false;
 }
 
-/** Whether any block overlaps its predecessor. In a span that is still filling, touching counts. */
+/**
+ * Whether any block overlaps the previous one. If an ingester is still appending to the span,
+ * sharing one timestamp also counts as overlap.
+ */
 function hasOverlappingBlocks(handles: readonly BlockHandle[], span: Span): boolean {
   return handles.some(({ minTime }, index) => {
     const before = handles[index - 1];

@@ -54,13 +54,13 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = cancellable(parentContext);
     try {
       if (!consumer?.hasFilter) {
-        const spans = await this.#select(select, context);
+        const spans = await this.#findSpans(select, context);
         return yield* readInOrder(spans, request, context, { fetch, endsSoon: !!consumer });
       }
       const { literals } = consumer;
       const log = partialPipeline(consumer.log);
       const hints = { literals, encodedPipeline: () => encodeMessage(log) };
-      const spans = await this.#select({ ...select, ...hints }, context);
+      const spans = await this.#findSpans({ ...select, ...hints }, context);
       const { from, through } = request;
       const filters =
         workers && filterInTasks({ log, literals, from, through }, workers, taskBytes, context);
@@ -95,14 +95,20 @@ export class SourceScanner implements Scanner {
     } as const;
     try {
       const options = { ...this.#options, workers, memoryBytesMax };
-      await aggregateSources(await this.#select(select, context), plan, leaves, context, options);
+      await aggregateSources(
+        await this.#findSpans(select, context),
+        plan,
+        leaves,
+        context,
+        options,
+      );
     } finally {
       cancel();
       select.loan.end();
     }
   }
 
-  async #select(
+  async #findSpans(
     select: Omit<Select, "tenant"> & ScanWindow,
     { stats, signal }: ScanContext & { readonly signal: AbortSignal },
   ): Promise<SourceSpan[]> {
@@ -125,6 +131,7 @@ function cancellable(parentContext: ScanContext) {
   return { context: { ...parentContext, signal }, cancel: () => controller.abort() };
 }
 
+/** Returns a callback that uses the index to cut spans down to the rows that may match. */
 function narrowByIndex(index: IndexScan, context: ScanContext): NarrowSpans {
   return async (targets) => {
     if (index.bypassReason === undefined) await locateChunks(targets, context);

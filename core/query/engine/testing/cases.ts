@@ -30,6 +30,10 @@ export interface CaseOptions {
   readonly direction: Direction;
 }
 
+/**
+ * Returns one case per `eval` block. Its entries come from the `load` blocks since the last
+ * `clear`.
+ */
 export function readCases(text: string): Case[] {
   const cases: Case[] = [];
   let entries: TestEntry[] = [];

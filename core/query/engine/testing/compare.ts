@@ -22,7 +22,10 @@ const EPOCH = 1_700_002_800_000_000_000n;
 const SECOND = 1_000_000_000n;
 const CLOCK = { now: () => EPOCH, nowMs: () => 0, ticksMs: () => 0, sleep: async () => {} };
 
-/** A query's lines or samples in a comparable form, or undefined if the query failed. */
+/**
+ * A query's lines or samples in a comparable form, or undefined if the query failed. `what` holds
+ * the timestamp, labels and any line text, and must match exactly. `value` may differ by rounding.
+ */
 type ResultRows = readonly { readonly what: string; readonly value: number }[] | undefined;
 
 export interface Comparison {

@@ -280,8 +280,8 @@ function generateMutatedQuery(random: Random): string {
 }
 
 function generateTokens(random: Random): string {
-  const blank = random.pick(["", " "]);
-  return Array.from({ length: random.int(1, 16) }, () => random.pick(TOKENS)).join(blank);
+  const separator = random.pick(["", " "]);
+  return Array.from({ length: random.int(1, 16) }, () => random.pick(TOKENS)).join(separator);
 }
 
 /**

@@ -75,6 +75,10 @@ export function generateStreams(random: Random, epoch: bigint): ReferenceStream[
   });
 }
 
+/**
+ * Generates a JSON, logfmt or plain line. Four in ten are then corrupted by truncating, deleting,
+ * inserting or repeating text.
+ */
 function generateLine(random: Random): string {
   const kind = random.fraction();
   const count = random.int(0, 5);

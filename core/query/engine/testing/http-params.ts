@@ -49,6 +49,10 @@ export function instantParams(params: HttpParams, now: bigint, limits: Limits): 
   };
 }
 
+/**
+ * Parses RFC 3339 or a Unix time. A decimal or an integer of up to ten characters is in seconds,
+ * and a longer integer is in nanoseconds.
+ */
 function readTime(text: string, name: string): bigint {
   if (/^-?\d+\.\d+$/.test(text)) return BigInt(Math.round(Number(text) * 1000)) * 1_000_000n;
   if (/^-?\d+$/.test(text)) return BigInt(text) * (text.length <= 10 ? NS_PER_SECOND : 1n);

@@ -4,7 +4,7 @@
  */
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { QUANTITIES } from "../../../logql/stages/quantity.ts";
-import { evaluate as rowOf, type Wanted } from "../../../logql/stages/testing/reference.ts";
+import { type NeededLabels, evaluate as rowOf } from "../../../logql/stages/testing/reference.ts";
 import { passesFilter } from "../../../logql/stages/testing/reference-filters.ts";
 import type {
   BinaryExpr,
@@ -69,13 +69,13 @@ function rangeAt(
   const { unwrap, log, offset } = range;
   const isBytes = op.startsWith("bytes_");
   const stages = isBytes ? log.stages : dropUnusedLineFormats(log.stages);
-  const wanted = getRequiredLabels(stages, expr);
+  const requiredLabels = getRequiredLabels(stages, expr);
   const end = time - offset;
   const groups = new Map<string, { labels: Labels; samples: NaiveRow[] }>();
   for (const stream of streams) {
     for (const entry of stream.entries) {
       if (entry.time <= end - range.range || entry.time > end) continue;
-      const row = rowOf({ ...log, stages }, stream.labels, entry, wanted);
+      const row = rowOf({ ...log, stages }, stream.labels, entry, requiredLabels);
       const value = row && sampleValue(row, unwrap, isBytes);
       if (row === undefined || value === undefined) continue;
       if (row.error !== "" && row.get("__preserve_error__") !== "true") throw new EvaluationError();
@@ -152,7 +152,7 @@ function dropUnusedLineFormats(stages: readonly Stage[]): Stage[] {
 function getRequiredLabels(
   stages: readonly Stage[],
   { grouping, range }: RangeAggregation,
-): Wanted {
+): NeededLabels {
   if (grouping === undefined || grouping.without) return undefined;
   const names = [...grouping.names, ...(range.unwrap ? [range.unwrap.name] : [])];
   for (const filter of range.unwrap?.filters ?? []) names.push(...namesIn(filter));
@@ -172,7 +172,10 @@ function namesIn(filter: LabelFilter): string[] {
   return [filter.kind === "string" ? filter.matcher.name : filter.name];
 }
 
-/** Handles only the templates that the query generator produces. */
+/**
+ * Returns the labels that a template reads. It handles only the templates that the query generator
+ * produces.
+ */
 function fieldsIn(template: string): string[] {
   return [...template.matchAll(/\.([a-z_]\w*)/g)].map(([, name]) => name!);
 }

@@ -105,19 +105,20 @@ function rateCounter(window: readonly NaiveSample[], seconds: number, end: bigin
   const secondsTo = (time: bigint) => Number(end - time) / 1e9;
   const first = window[0]!;
   const last = window.at(-1)!;
-  const covered = secondsTo(first.time) - secondsTo(last.time);
-  if (covered === 0) return 0;
+  const sampledSeconds = secondsTo(first.time) - secondsTo(last.time);
+  if (sampledSeconds === 0) return 0;
   // After a reset the counter restarts at 0, so its whole value counts as an increase.
   const increase = window.slice(1).reduce((sum, { value }, index) => {
     const before = window[index]!.value;
     return sum + (value < before ? value : value - before);
   }, 0);
-  const averageGap = covered / (window.length - 1);
+  const averageGap = sampledSeconds / (window.length - 1);
   let before = seconds - secondsTo(first.time);
   let after = secondsTo(last.time);
   if (before >= averageGap * 1.1) before = averageGap / 2;
   if (after >= averageGap * 1.1) after = averageGap / 2;
-  const sinceZero = increase > 0 && first.value >= 0 ? (first.value / increase) * covered : before;
-  const perSecond = increase / covered;
-  return (perSecond * (covered + Math.min(before, sinceZero) + after)) / seconds;
+  const sinceZero =
+    increase > 0 && first.value >= 0 ? (first.value / increase) * sampledSeconds : before;
+  const perSecond = increase / sampledSeconds;
+  return (perSecond * (sampledSeconds + Math.min(before, sinceZero) + after)) / seconds;
 }

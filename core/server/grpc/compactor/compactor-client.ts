@@ -35,6 +35,7 @@ export interface CompactorClientOptions {
 interface TenantState {
   readonly generation: string;
   readonly filter?: DeleteFilter | undefined;
+  /** Warnings to attach to the tenant's query results. */
   readonly problems: readonly string[];
   /** True if the last call to the compactor failed. */
   readonly isStale?: boolean;

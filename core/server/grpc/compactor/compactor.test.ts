@@ -1,4 +1,8 @@
-/** Tests the compactor's client and service, partly against calls recorded from Loki. */
+/**
+ * Tests the compactor's client and service, partly against calls recorded from Loki. A gRPC
+ * method's `answer` is the codec of its response, and `client.of(tenant)` returns the tenant's
+ * delete filter.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../../fixtures/grpc/calls.ts";

@@ -1,6 +1,8 @@
 /**
- * Tests when the flush barrier releases a delete request. The ingester "flushes" confirms the
- * flush, "fails" reports a failure, and "loki" does not implement the call.
+ * Tests when the flush barrier releases a delete request. The mock ingesters are named after their
+ * behaviour: "flushes" confirms the flush, "fails" reports a failure, and "loki" does not implement
+ * the call. Each case lists the ingesters, then the number of requests released at once and after
+ * the flush delay.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

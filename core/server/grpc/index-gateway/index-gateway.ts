@@ -31,6 +31,10 @@ import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
 const SHARD_LABEL = "__cortex_shard__";
 const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
 
+/**
+ * Returns the gateway's handlers. `schema` determines how shards are computed, which differs
+ * between index types.
+ */
 export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
   const handle = <Q extends IndexRequest, A>(
     method: Method<Q, unknown, unknown, A>,

@@ -86,7 +86,9 @@ function buildIndex(calls: Calls): LogSource {
   };
 }
 
-/** Decodes a response, ignoring order and timings. */
+/**
+ * Decodes a response, ignoring order and timings. A method's `answer` is the codec of its response.
+ */
 function normalize(path: string, bytes: Uint8Array): unknown {
   if (path === chunkRefs.path) {
     return chunkRefs.answer

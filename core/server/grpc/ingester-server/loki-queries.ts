@@ -99,16 +99,16 @@ export async function* serveTail(
   query: string,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
-  follow: SubscribeToTail,
+  subscribe: SubscribeToTail,
 ) {
   const { signal } = call;
   const expr = parseLogQuery(query);
   const pipeline = new LinePipeline(expr, { ...deps, signal });
-  const follower = follow(getCallTenant(call), expr.matchers);
+  const subscription = subscribe(getCallTenant(call), expr.matchers);
   try {
     while (!signal.aborted) {
-      await follower.wait(signal);
-      const { rows, dropped } = follower.take();
+      await subscription.wait(signal);
+      const { rows, dropped } = subscription.take();
       const droppedStreams = dropped.map(({ stream, time }) => {
         return { from: time, to: time, labels: printLabels(stream.labels) };
       });
@@ -122,10 +122,14 @@ export async function* serveTail(
       }
     }
   } finally {
-    follower.close();
+    subscription.close();
   }
 }
 
+/**
+ * Creates the query's execution context, and a function that returns the statistics for each
+ * response batch.
+ */
 function startQuery(request: ScopedRequest, call: ServerCallContext, deps: IngesterQueryDeps) {
   const { source, store } = deps;
   const sources = store && !isLokitsQuerier(call) ? [source, store] : [source];

@@ -105,7 +105,10 @@ async function replayCall(peer: Peer, call: RecordedCall): Promise<Uint8Array[]>
   return await Array.fromAsync(peer.stream(call.path, request, { metadata }));
 }
 
-/** Decodes responses, ignoring map iteration order. */
+/**
+ * Decodes responses, ignoring map iteration order. A method's `answer` is the codec of its
+ * response.
+ */
 function normalize(path: string, responses: readonly Uint8Array[]): unknown {
   const read = <T>({ answer }: { answer: { decode(bytes: Uint8Array): T } }) =>
     responses.map((bytes) => answer.decode(bytes));

@@ -70,8 +70,8 @@ export async function* serveRows(
 }
 
 /**
- * Yields each block that overlaps the time range, together with the range of its rows that lie
- * within it.
+ * Yields each block that overlaps the time range, together with the block's rows in that range.
+ * `from` is inclusive and `through` is exclusive.
  */
 export async function* readBlocks(
   spans: readonly Span[],

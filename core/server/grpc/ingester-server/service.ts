@@ -14,8 +14,9 @@ import type { IngesterQueryDeps } from "./scope.ts";
 import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
 /**
- * Returns all gRPC handlers of an ingester. `snapshots` enables the lokits-only call through which
- * queriers have the ingester aggregate metric queries (see snapshot.ts).
+ * Returns all gRPC handlers of an ingester. A lokits querier that sends `MERGING` sorts and
+ * deduplicates lines itself, so it gets unsorted rows. `snapshots` enables the lokits-only call
+ * through which queriers have the ingester aggregate metric queries (see snapshot.ts).
  */
 export function serveIngester(
   ingester: Ingester,
@@ -23,7 +24,7 @@ export function serveIngester(
   snapshots?: SnapshotOptions,
 ): RpcHandlers {
   const { tailers } = ingester;
-  const follow = tailers.follow.bind(tailers);
+  const subscribe = tailers.follow.bind(tailers);
   return {
     ...servePusher(ingester),
     ...handleServerStream(QUERIER.query, (request, call) =>
@@ -36,7 +37,9 @@ export function serveIngester(
       handleBidiStream(SNAPSHOT, (requests, call) =>
         serveSnapshot(requests, call, { ...deps, ...snapshots }),
       )),
-    ...handleServerStream(QUERIER.tail, ({ query }, call) => serveTail(query, call, deps, follow)),
+    ...handleServerStream(QUERIER.tail, ({ query }, call) =>
+      serveTail(query, call, deps, subscribe),
+    ),
     ...handleUnary(QUERIER.tailersCount, async (_, call) => ({
       count: tailers.count(getCallTenant(call)),
     })),

@@ -53,7 +53,10 @@ export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memo
 }
 
 interface Snapshot extends PushdownOptions {
-  /** The query's time range, extended to whole milliseconds like the querier's windows. */
+  /**
+   * The query's time range, extended to whole milliseconds like the querier's windows. Both ends
+   * are inclusive.
+   */
   readonly bounds: ScanBounds;
   readonly pacer: Pacer;
   readonly decoder: BlockDecoder;
@@ -190,6 +193,7 @@ async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock
   }
 }
 
+/** Sends the first response: each stream's labels and the digests of its runs. */
 async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   const streams = [];
   let bytes = 0;

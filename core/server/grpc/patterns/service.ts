@@ -24,6 +24,7 @@ import { servePusher } from "../ingester-server/pusher.ts";
 /** Keeps a message below the default gRPC limit of 4 MB. */
 const PATTERNS_PER_MESSAGE = 64;
 
+/** Returns the handler of an ordinary ingester, which reports patterns per stream. */
 export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHandlers {
   return handleServerStream(INGESTER_PATTERNS, async function* (message, call) {
     const pacer = new Pacer(clock, call.signal);
@@ -41,6 +42,7 @@ export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHan
   });
 }
 
+/** Returns the push and query handlers of a dedicated pattern ingester. */
 export function servePatternIngester(store: PatternStore, clock: Clock): RpcHandlers {
   const streamCache = new StreamCache();
   const observer: Pusher = {

@@ -19,6 +19,7 @@ interface TeeOptions {
   readonly timeoutMs: number;
 }
 
+/** While more bytes than this are being sent, further copies are dropped. */
 const MAX_IN_FLIGHT_BYTES = 32 << 20;
 
 export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: TeeOptions): Pusher {

@@ -19,7 +19,9 @@ export type ClusterFault = (typeof FAULTS)[number];
 export interface ClusterReport {
   readonly seed: number;
   readonly faults: readonly string[];
+  /** The number of acknowledged lines. */
   readonly acknowledged: number;
+  /** The number of failed push attempts. */
   readonly refused: number;
   readonly queries: number;
   readonly queriesFailed: number;
@@ -170,8 +172,8 @@ class ClusterRun {
     };
     this.#counts.queries++;
     const signal = new AbortController().signal;
-    // After a disk loss a quorum may lack a line that one ingester has, so the final query reads
-    // all ingesters.
+    // After a disk loss, an acknowledged line may survive on only one ingester. A quorum could miss
+    // it, so the final query reads all ingesters.
     const readsAll = this.#wasDiskLost && this.#isHealed;
     const response = await (readsAll ? running.allReplicasQuerier : running.querier)
       .prepare([SINGLE_TENANT], request)
@@ -234,8 +236,8 @@ class ClusterRun {
   }
 
   /**
-   * Returns undefined once every member sees all ingesters healthy, with heartbeats after
-   * `sinceSeconds`.
+   * Describes the first member that does not see all ingesters healthy, with heartbeats after
+   * `sinceSeconds`. Returns undefined if the ring has recovered.
    */
   #findRingProblem(sinceSeconds: number): string | undefined {
     for (const { name, running } of this.#cluster.members) {

@@ -63,7 +63,7 @@ export interface TestOptions {
   readonly releaseOf?: (name: string) => string;
   /** Wraps the workers that run a member's pushed-down tasks. */
   readonly workersOf?: (name: string, defaultWorkers: TaskWorkers) => TaskWorkers;
-  /** Where each member stores chunks. */
+  /** Creates a member's record of the chunks that it has uploaded. */
   readonly stored?: (clock: SimClock) => UploadedChunks;
 }
 

@@ -75,6 +75,7 @@ export function shiftTimestamps(streams: readonly PushStream[], ns: bigint): Pus
   });
 }
 
+/** Injects the bug in the merging of gossiped ring updates. */
 export function withCodecBug(
   codec: GossipCodec<RingDesc>,
   bug: InjectedBug | undefined,

@@ -30,6 +30,7 @@ export interface Replica {
 }
 
 export interface ReplicaOptions extends TestOptions {
+  /** Whether flushed chunks get index segments, which let queries skip blocks. Defaults to true. */
   readonly hasSegments?: boolean;
   readonly deletes?: readonly DeleteRequest[];
   readonly limits?: Partial<Limits>;

@@ -60,7 +60,7 @@ export interface StorageLayout {
    * Whether the flushed lines are pushed again, so that they are both in the bucket and in memory.
    */
   readonly twice: boolean;
-  /** Whether chunks have index segments. */
+  /** Whether flushed chunks get index segments, so that queries can skip blocks. */
   readonly skips: boolean;
   /** Pushes lines unsorted, so that blocks and chunks may overlap. */
   readonly asGiven?: boolean;
@@ -165,6 +165,7 @@ interface Options {
   readonly limit?: number;
 }
 
+/** Runs a query, by default over the 61 seconds from `EPOCH`. Throws if the result has warnings. */
 export async function runRangeQuery(
   querier: Querier,
   query: string,

@@ -219,8 +219,8 @@ export class CompactorTestEnv {
   }
 
   /**
-   * Returns the leaked chunks, which are neither indexed nor marked. Marks before `markedBeforeMs`
-   * are ignored.
+   * Returns the leaked chunks, which are neither indexed nor marked for deletion. Marks written
+   * before `markedBeforeMs` are ignored.
    */
   async orphans(options: { markedBeforeMs?: number } = {}): Promise<string[]> {
     const referenced = new Set((await this.indexedChunks()).map(({ key }) => key));

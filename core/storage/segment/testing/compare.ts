@@ -55,7 +55,8 @@ export async function compareFields(group: RowGroup, entries: readonly TestEntry
     labels: Map<string, string>,
   ) => {
     for (const { name, column } of fields) {
-      // Which of two paths with the same label name wins is up to the engine.
+      // Skip a label name that several paths produce, as `a.b` and `a_b` do. The query engine
+      // chooses between them, not the index.
       if (name === "" || fields.filter((field) => field.name === name).length > 1) continue;
       const value = cell(await group.field(column, access), row);
       counts[value === UNKNOWN ? "unknown" : "known"]++;

@@ -28,10 +28,13 @@ export function toEntries(lines: readonly (string | Uint8Array)[]): TestEntry[] 
   }));
 }
 
-/** Writes the entries as they are, without the sorting and deduplication of an ingester. */
+/**
+ * Encodes the entries as an uncompressed chunk. Unlike an ingester, it neither sorts nor
+ * deduplicates them.
+ */
 export function makeChunk(entries: readonly TestEntry[], blockRows = 50): SegmentInput {
   const symbols = new SymbolTable();
-  const tail = new ByteWriter();
+  const encodedMetadata = new ByteWriter();
   const blocks = Array.from({ length: Math.ceil(entries.length / blockRows) }, (_, block) => {
     const rows = entries.slice(block * blockRows, (block + 1) * blockRows);
     const out = new ByteWriter();
@@ -40,11 +43,12 @@ export function makeChunk(entries: readonly TestEntry[], blockRows = 50): Segmen
       out.varint64(time);
       out.uvarint(bytes.length);
       out.raw(bytes);
-      tail.reset();
-      tail.uvarint(metadata.length);
-      for (const pair of metadata) for (const text of pair) tail.uvarint(symbols.intern(text));
-      out.uvarint(tail.size);
-      out.append(tail);
+      encodedMetadata.reset();
+      encodedMetadata.uvarint(metadata.length);
+      for (const pair of metadata)
+        for (const text of pair) encodedMetadata.uvarint(symbols.intern(text));
+      out.uvarint(encodedMetadata.size);
+      out.append(encodedMetadata);
     }
     return {
       rows: rows.length,
@@ -68,7 +72,10 @@ export function makeChunk(entries: readonly TestEntry[], blockRows = 50): Segmen
   return { fingerprint: 2n ** 64n - 1n, ref, chunk };
 }
 
-/** A source that records its reads and the damage reported to it. */
+/**
+ * Serves a segment from memory. `reads` records the length of each read, and `damage` the reported
+ * errors.
+ */
 export function memorySource(bytes: Uint8Array, codecs = portableCodecs) {
   const reads: number[] = [];
   const damage: Corrupt[] = [];

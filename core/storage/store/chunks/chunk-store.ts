@@ -28,6 +28,10 @@ interface Naming {
   readonly form: KeyForm;
 }
 
+/**
+ * Every naming scheme. "v12" stands for all schemas with a folder per stream, including v13, and
+ * "v11" for those without.
+ */
 const NAMINGS: readonly Naming[] = [
   { schema: "v12", form: "filesystem" },
   { schema: "v12", form: "plain" },
@@ -37,7 +41,7 @@ const NAMINGS: readonly Naming[] = [
 
 export interface ChunkStoreOptions {
   readonly objects: ObjectStore;
-  /** Undefined when the schema is not known: then both forms of the key are tried. */
+  /** The bucket's schema, if known. It determines each chunk's native name. */
   readonly schema?: Schema | undefined;
   readonly form: KeyForm;
   readonly meter?: Meter;
@@ -46,7 +50,10 @@ export interface ChunkStoreOptions {
   readonly cacheBytes?: number | undefined;
 }
 
-/** After this many consecutive missing chunks, only one in this many is retried. */
+/**
+ * A missing chunk is normally requested again. After this many retries in a row have failed, only
+ * every 16th miss is retried.
+ */
 const MISS_RETRY_INTERVAL = 16;
 /** The number of initial deletions that probe every naming scheme. */
 const PROBED_DELETIONS = 16;

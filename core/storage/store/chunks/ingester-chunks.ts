@@ -18,7 +18,10 @@ interface IngesterChunksOptions {
   readonly buckets: Buckets;
   /** The index of the buckets, local or behind a gateway. */
   readonly index: LogSource;
-  /** The keys of matching chunks, possibly with duplicates. */
+  /**
+   * Asks the ingesters for the keys of their matching flushed chunks. The result may contain
+   * duplicates.
+   */
   readonly names: (select: Select) => Promise<readonly string[]>;
 }
 

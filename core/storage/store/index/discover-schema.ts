@@ -28,20 +28,20 @@ export const NEW_SCHEMA: Schema = [
  * missed.
  */
 export async function discoverSchema(bucket: Bucket): Promise<Schema> {
-  const days = new Map<number, string>();
+  const tablesByNumber = new Map<number, string>();
   for (const table of await bucket.files.tables()) {
-    const day = tableNumber(table);
-    // Tables are in descending name order. If two share a day, it is unknown which is newer, so the
-    // first wins.
-    if (day !== undefined && !days.has(day)) days.set(day, table);
+    const number = tableNumber(table);
+    // Tables are in descending name order. If two share a number, it is unknown which is newer, so
+    // the first wins.
+    if (number !== undefined && !tablesByNumber.has(number)) tablesByNumber.set(number, table);
   }
-  const tables = [...days].sort(([a], [b]) => a - b);
+  const tables = [...tablesByNumber].sort(([a], [b]) => a - b);
   const found = new Map<number, Promise<SchemaPeriod | undefined>>();
   /** Returns the period of this table or of the next readable one. */
   const findPeriod = async (index: number): Promise<SchemaPeriod | undefined> => {
-    const [day, table] = tables[index] ?? [];
-    if (day === undefined || table === undefined) return undefined;
-    const period = await getOrInsert(found, index, () => inferTablePeriod(bucket, table, day));
+    const [number, table] = tables[index] ?? [];
+    if (number === undefined || table === undefined) return undefined;
+    const period = await getOrInsert(found, index, () => inferTablePeriod(bucket, table, number));
     return period ?? (await findPeriod(index + 1));
   };
   const periods: SchemaPeriod[] = [];
@@ -71,19 +71,25 @@ function isSameSchema(a: SchemaPeriod, b: SchemaPeriod | undefined): boolean {
 async function inferTablePeriod(
   bucket: Bucket,
   table: string,
-  day: number,
+  number: number,
 ): Promise<SchemaPeriod | undefined> {
-  const indexPrefix = table.slice(0, -String(day).length);
+  const indexPrefix = table.slice(0, -String(number).length);
   for (const name of await bucket.files.tenants(table)) {
     const tenant = storedTenant(name);
     if (tenant === undefined) continue;
     for await (const [key, file] of bucket.files.openReadable(
       await bucket.files.list(table, tenant),
     )) {
-      const bolt = await bucket.files.readBoltSchema(key);
-      if (bolt !== undefined) {
-        const tableMs = tableDays(key, day) * DAY_MS;
-        return { ...NEW_SCHEMA[0]!, store: "boltdb-shipper", schema: bolt, indexPrefix, tableMs };
+      const boltSchema = await bucket.files.readBoltSchema(key);
+      if (boltSchema !== undefined) {
+        const tableMs = tableDays(key, number) * DAY_MS;
+        return {
+          ...NEW_SCHEMA[0]!,
+          store: "boltdb-shipper",
+          schema: boltSchema,
+          indexPrefix,
+          tableMs,
+        };
       }
       const schema = file.reader.version === 3 ? "v13" : await detectV11OrV12(bucket, file, tenant);
       return { ...NEW_SCHEMA[0]!, schema, indexPrefix };

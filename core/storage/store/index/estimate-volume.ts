@@ -4,7 +4,7 @@ import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import type { StreamVolume } from "../../../ports/log-source.ts";
 import type { Window } from "../../tsdb/chunk-list.ts";
 
-/** Below this size, rounding to whole KiB can be more than 5 % off. */
+/** Below this size, the index's rounding of a chunk to whole KiB can be more than 5 % off. */
 export const SMALL_BYTES = 10 * 1024;
 
 /**

@@ -19,6 +19,10 @@ const SERIES_WITH_FINGERPRINT = 2;
 /** The type of the Prometheus series record nested in Loki's. */
 const PROMETHEUS_SERIES = 1;
 
+/**
+ * The records read so far. A chunk record refers to its series by a numeric ID, so `series` is
+ * keyed by tenant and that ID.
+ */
 interface HeadLog {
   readonly series: Map<string, Omit<IndexEntry, "ref">>;
   readonly chunks: Map<string, IndexEntry>;

@@ -202,14 +202,18 @@ test("sync() prefetches the tables of recent days", async () => {
 test("sync() prefetches a tenant's files for its configured number of days", async () => {
   const env = await new TestEnv().fill(4);
   const keys = (await Array.fromAsync(env.remote.list("index/"))).map(({ key }) => key);
-  const owned = (tenant: string) =>
+  const keysForTenant = (tenant: string) =>
     keys.map((key) => key.replace(/[^/]+$/, `${tenant}/1-compactor-2-3.tsdb.gz`));
   for (const tenant of ["a", "b"]) {
-    for (const [at, key] of owned(tenant).entries()) {
+    for (const [at, key] of keysForTenant(tenant).entries()) {
       await env.remote.put(key, (await env.remote.get(keys[at]!))!);
     }
   }
   for (const key of keys) await env.remote.delete(key);
+  /**
+   * Syncs onto an empty disk and returns the tenant of each downloaded file: "aab" means two files
+   * of `a` and one of `b`.
+   */
   const fetched = async (options: BootOptions) => {
     await Promise.all((await env.diskKeys()).map((key) => env.disk.delete(key)));
     const node = env.boot(options);

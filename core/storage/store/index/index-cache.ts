@@ -38,7 +38,7 @@ export class IndexCache {
 
   /** Undefined when the file is absent or damaged. `path` is `<table>/[<tenant>/]<file>.tsdb`. */
   async get(path: string): Promise<Uint8Array | undefined> {
-    const name = (await this.#names()).get(path);
+    const name = (await this.#fileNamesByPath()).get(path);
     if (name === undefined) return undefined;
     const bytes = await this.#ignoreDiskErrors(() => this.#options.folder.get(name));
     if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
@@ -54,11 +54,11 @@ export class IndexCache {
   }
 
   async has(path: string): Promise<boolean> {
-    return (await this.#names()).has(path);
+    return (await this.#fileNamesByPath()).has(path);
   }
 
   async put(path: string, bytes: Uint8Array): Promise<void> {
-    const names = await this.#names();
+    const names = await this.#fileNamesByPath();
     const name = fileName(path, bytes);
     if (names.get(path) === name || !path.split("/").every((part) => SAFE_NAME.test(part))) return;
     if (names.has(path)) await this.remove([path]);
@@ -69,11 +69,11 @@ export class IndexCache {
 
   /** The paths of the cached files, by table. */
   async tables(): Promise<Map<string, string[]>> {
-    return groupBy((await this.#names()).keys(), tableFromPath);
+    return groupBy((await this.#fileNamesByPath()).keys(), tableFromPath);
   }
 
   async remove(paths: readonly string[]): Promise<void> {
-    const names = await this.#names();
+    const names = await this.#fileNamesByPath();
     for (const path of paths) {
       const name = names.get(path);
       names.delete(path);
@@ -93,8 +93,11 @@ export class IndexCache {
     }
   }
 
-  /** Returns the file names by path. Files from an earlier process count as just used. */
-  #names(): Promise<Map<string, string>> {
+  /**
+   * Maps each path to its name on disk, which adds the checksum. Files left by an earlier process
+   * count as just used.
+   */
+  #fileNamesByPath(): Promise<Map<string, string>> {
     const list = () => listKeys(this.#options.folder, "", CACHE_FILE_PATTERN);
     this.#listing ??= this.#ignoreDiskErrors(list).then((names = []) => {
       for (const name of names) this.touch(name);

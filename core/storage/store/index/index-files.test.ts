@@ -53,14 +53,14 @@ test("decoded series count towards the limit and evict the least recently used f
   assert.equal(unlimited.gauge.bytes, sample.bytes);
 
   // The limit fits all three files undecoded, or one decoded and one undecoded.
-  const bound = Math.max(4 * undecodedBytes, sample.bytes + undecodedBytes);
-  const { open, decode, gauge } = await setUp(bound);
+  const maxBytes = Math.max(4 * undecodedBytes, sample.bytes + undecodedBytes);
+  const { open, decode, gauge } = await setUp(maxBytes);
   for (let round = 0; round < 4; round++) {
     for (const name of FILES) {
       const file = await open(name);
       for (let lookup = 0; lookup < 2; lookup++) decode(name, file);
       assert.equal(file.bytes, sample.bytes, `${name} is decoded`);
-      assert.ok(gauge.bytes <= bound, `${gauge.bytes} of ${bound} bytes`);
+      assert.ok(gauge.bytes <= maxBytes, `${gauge.bytes} of ${maxBytes} bytes`);
       assert.ok(gauge.bytes >= file.bytes);
     }
   }

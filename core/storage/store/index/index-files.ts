@@ -189,7 +189,10 @@ export class IndexFiles {
     this.#readers.clear();
   }
 
-  /** A file's path in the disk cache, which holds uncompressed tsdb files whatever the bucket has. */
+  /**
+   * Returns a file's path in the disk cache. It always ends in `.tsdb`, because files are
+   * decompressed and converted to TSDB before caching.
+   */
   cachePath(key: string): string {
     const path = key.slice(this.#options.prefix.length).replace(/\.gz$/, "");
     return path.endsWith(".tsdb") ? path : `${path}.tsdb`;

@@ -80,6 +80,7 @@ export class IndexHead {
   }
 }
 
+/** Serializes one table of the head as an uncompressed multi-tenant index file. */
 export function buildHeadFile({ table, tenants }: HeadTable): Uint8Array {
   const writer = new IndexWriter({ version: getIndexVersion(table.period) });
   for (const [tenant, series] of tenants) {

@@ -41,7 +41,7 @@ export interface IndexesOptions {
   readonly files: IndexFiles;
   readonly replacements: ReplacementTracker;
   readonly head: IndexHead;
-  /** Whether the bucket owns a table, and it may have chunks in the window. */
+  /** Whether a table belongs to this bucket and may have chunks in the window. */
   readonly isWanted: (table: string, window: Window) => boolean;
   readonly meter: Meter;
 }
@@ -98,18 +98,20 @@ export class Indexes {
   /** The series that `visit` finds in the files, oldest first, and then those of the head. */
   async #find(select: Select, purpose: Purpose, visit = findSeries): Promise<IndexedSeries[]> {
     const matchers = select.matchers.map(compileMatcher);
-    const exact = { ...indexWindow(select), tenant: select.tenant, matchers };
+    const exactQuery = { ...indexWindow(select), tenant: select.tenant, matchers };
     // Read the head first. A chunk that is flushed from it in the meantime is then found in the
     // files.
-    const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exact);
+    const unflushed = select.uploadedOnly ? [] : this.#options.head.find(exactQuery);
     const found: IndexedSeries[] = [];
     const { replacements, isWanted } = this.#options;
-    const findIncomplete = replacements.begin(select.tenant, (table) => isWanted(table, exact));
+    const findIncomplete = replacements.begin(select.tenant, (table) =>
+      isWanted(table, exactQuery),
+    );
     const used = new Set<string>();
     const listed = await this.#visitFiles(select, (file, key) => {
       const isBolt = purpose !== "chunks" && isBoltKey(key);
       if (isBolt && purpose === "sizes") return addWarning(select.stats, NO_SIZES_WARNING);
-      const query = isBolt ? { ...exact, ...wholeDays(exact) } : exact;
+      const query = isBolt ? { ...exactQuery, ...wholeDays(exactQuery) } : exactQuery;
       const countBefore = found.length;
       if (overlaps(file.reader, query)) visit(file, query, found);
       if (found.length > countBefore) used.add(key);
@@ -183,6 +185,7 @@ export function indexWindow({ from, through }: Select): Window {
  * shared, so they are not modified.
  */
 function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
+  /** For each entry of `found`, its stream's number in order of first appearance. */
   const numbers = numbersByFingerprint([found.map(({ stream }) => stream)])[0]!;
   const merged: IndexedSeries[] = [];
   const combined = new Array<ChunkRef[] | undefined>(found.length);

@@ -13,7 +13,7 @@ import { countOutcome } from "../metered.ts";
 import type { IndexCache } from "./index-cache.ts";
 import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
 
-const CLEANUP_MS = 3_600_000;
+const CLEANUP_INTERVAL_MS = 3_600_000;
 
 export interface IndexSyncOptions {
   readonly files: IndexFiles;
@@ -21,7 +21,9 @@ export interface IndexSyncOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
+  /** The pause between syncs. */
   readonly resyncMs: number;
+  /** How many days of tables to download before any query asks for them. */
   readonly ready: PrefetchDays;
 }
 
@@ -46,7 +48,7 @@ export class IndexSync {
     let cleanedMs = clock.ticksMs();
     while (!signal.aborted) {
       await this.sync();
-      if (clock.ticksMs() - cleanedMs >= CLEANUP_MS) {
+      if (clock.ticksMs() - cleanedMs >= CLEANUP_INTERVAL_MS) {
         await cache.expire();
         cleanedMs = clock.ticksMs();
       }

@@ -23,6 +23,7 @@ class FaultyStore extends MemoryObjectStore {
     this.#pinned.set(folder, listing);
   }
 
+  /** Freezes the listings of these folders at their current contents. */
   async lag(...folders: string[]): Promise<void> {
     for (const folder of folders) this.pinListing(folder, await super.folders(folder));
   }
@@ -52,6 +53,7 @@ async function setUp(...keys: string[]) {
   await clock.advance(60 * MINUTE);
   const listings = new Listings({ objects: store, clock });
   const lags: Lag[] = [];
+  /** Lists a folder and returns its file names as one string, such as "a b". */
   const files = async (folder = "index/t_1/") => {
     const { keys: found } = await listings.get(folder, {
       lagging: (lag) => lags.push(lag),

@@ -94,8 +94,8 @@ export class Listings {
   }
 
   /**
-   * Returns the keys of a folder and one subfolder, from listings that cannot miss data that
-   * compaction moved between them.
+   * Returns the keys of a folder and of its subfolder `name`. The subfolder's listing is newer than
+   * the folder's last observed change, so data that compaction moved there is not missed.
    */
   async withSubfolder(
     folder: string,
@@ -173,7 +173,7 @@ export class Listings {
   async #refresh(folder: string, after = 0): Promise<Entry> {
     try {
       for (;;) {
-        // This may join a request in flight that was sent too early.
+        // This may join an older request that is still in flight. If so, the loop sends another.
         const entry = (await this.#cache.load(folder, () => this.#load(folder)))!;
         if (entry.request > after) return entry;
       }

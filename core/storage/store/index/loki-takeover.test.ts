@@ -1,6 +1,6 @@
 /**
- * Tests the takeover of index files and head WALs that Loki had not uploaded. The WALs are built
- * byte by byte in Loki's format.
+ * Tests the takeover of index data that Loki had not uploaded: finished index files, and the WAL of
+ * its in-memory index (the "head"). The WALs are built byte by byte in Loki's format.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -111,6 +111,10 @@ async function listChunks({ objects }: TestEnv) {
 
 type Chunk = Awaited<ReturnType<typeof listChunks>>[number];
 
+/**
+ * Encodes a series record. Type 2 includes the fingerprint, and type 0 does not. Chunk records
+ * refer to the series by `ref`.
+ */
 function seriesRecord(type: 0 | 2, ref: bigint, app: string, fingerprint: bigint): Uint8Array {
   const out = new ByteWriter();
   out.u8(type);

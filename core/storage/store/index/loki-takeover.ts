@@ -97,8 +97,12 @@ async function uploadFiles(
   return count;
 }
 
+/**
+ * Indexes the chunks recorded in the WALs of Loki's in-memory index (the "head"), then deletes the
+ * WALs. Returns the number of chunks.
+ */
 async function uploadHeads({ folder, buckets, logger }: TakeoverDeps): Promise<number> {
-  // Key order is segment order, since their names are numbers of one length.
+  // Segment names are zero-padded numbers, so key order is write order.
   const keys = await listKeys(folder, "wal/", WAL_SEGMENT);
   const warn = (what: string) =>
     logger.log("warn", "the WAL of an index head is damaged", { what });

@@ -86,18 +86,18 @@ test("cached series give the same results as the uncached reader", () => {
         const bytes = buildFile(all, { version, isMultiTenant });
         const file = openWarm(bytes, isMultiTenant);
         assert.equal(isDecoded(file), file.reader.seriesCount() > 0, "it is decoded");
-        const withFullCache = new OpenIndex(IndexReader.open(bytes), {
+        const withoutCacheSpace = new OpenIndex(IndexReader.open(bytes), {
           isMultiTenant,
           bytesMax: 0,
         });
-        for (const item of queries) {
-          const select = { tenant: TENANT, ...item };
+        for (const query of queries) {
+          const select = { tenant: TENANT, ...query };
           assert.deepEqual(runLookup(file, select), runLookup(uncached(file), select));
           const names = new Set<string>();
           file.addLabelNames(select, names);
           const labels = runLookup(uncached(file), select).series.flatMap(([first]) => first);
           assert.deepEqual(names, new Set(labels.map(([first]) => first)));
-          assert.deepEqual(runLookup(withFullCache, select), runLookup(uncached(file), select));
+          assert.deepEqual(runLookup(withoutCacheSpace, select), runLookup(uncached(file), select));
         }
       },
     ),
@@ -121,8 +121,8 @@ test("a corrupt file gives the same error and partial result with and without th
           assert.ok(error instanceof Corrupt);
           return;
         }
-        for (const item of queries) {
-          const select = { tenant: TENANT, ...item };
+        for (const query of queries) {
+          const select = { tenant: TENANT, ...query };
           const got = runLookup(file, select);
           assert.deepEqual(got, runLookup(uncached(file), select));
           if (got.damage !== undefined) errorCount++;
@@ -142,7 +142,7 @@ test("a selected series is decoded once, unless the cache is full", () => {
     chunks: [{ fromMs: 10, throughMs: 20, checksum: at, kb: 1, entries: 1 }],
   }));
   const bytes = buildFile(all, { version: 3, isMultiTenant: false });
-  const item = {
+  const query = {
     tenant: TENANT,
     fromMs: 0,
     throughMs: 100,
@@ -151,8 +151,8 @@ test("a selected series is decoded once, unless the cache is full", () => {
   for (const bytesMax of [LARGE_LIMIT, bytes.length]) {
     const file = new OpenIndex(IndexReader.open(bytes), { isMultiTenant: false, bytesMax });
     const found: IndexedSeries[] = [];
-    file.find(item, found);
-    file.find(item, found);
+    file.find(query, found);
+    file.find(query, found);
     assert.equal(found.length, 2);
     assert.equal(found[0] === found[1], bytesMax === LARGE_LIMIT);
     assert.equal(isDecoded(file), bytesMax === LARGE_LIMIT);
@@ -173,7 +173,7 @@ test("orderChunks() sorts and deduplicates as the index writer does", () => {
       const columns = new ChunkColumns();
       columns.addAll(refs);
       columns.sortUnique();
-      assert.deepEqual(orderChunks(refs.map((item) => ({ ...item }))), columns.refs());
+      assert.deepEqual(orderChunks(refs.map((query) => ({ ...query }))), columns.refs());
     }),
     RUNS,
   );

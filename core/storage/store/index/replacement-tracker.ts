@@ -70,7 +70,8 @@ export class ReplacementTracker {
           incomplete.push(table);
           continue;
         }
-        // The compacted files of boltdb-shipper need not be in a tenant's folder.
+        // BoltDB files are not tracked, because their replacement may be outside the tenant's
+        // folder.
         const keys = current.filter(
           (key) => (used.has(key) || previous.has(key)) && !isBoltKey(key),
         );

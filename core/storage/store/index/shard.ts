@@ -29,6 +29,10 @@ export function parseShard(text: string): { min: bigint; max: bigint } {
   return { min: BigInt(bounds[1]!), max: BigInt(bounds[2]!) };
 }
 
+/**
+ * Marks a shard that divides streams by series ID, the hash of the labels that a BoltDB index uses:
+ * `series-id:3_of_16`.
+ */
 const SERIES_ID_PREFIX = "series-id:";
 const NUMBERED_SHARD_PATTERN = /^(\d{1,9})_of_(\d{1,9})$/;
 

@@ -1,6 +1,7 @@
 /**
  * Tests how writes and queries handle schema periods whose index type lokits cannot read, such as
- * DynamoDB.
+ * DynamoDB. "Late" lines are those pushed now with a timestamp in such a period. They are indexed
+ * in separate `late_` tables, in the store of a supported period (their `home`).
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -10,7 +10,7 @@ import type { LogSource, Select } from "../../../ports/log-source.ts";
 export interface UnsupportedPeriod {
   /** -Infinity for the schema's first period, which also covers all earlier times. */
   readonly fromMs: number;
-  /** The start of the next supported period. */
+  /** The exclusive end: the start of the next supported period, or Infinity. */
   readonly endMs: number;
   /** The index types, such as `aws-dynamo`. */
   readonly stores: readonly string[];
@@ -35,9 +35,12 @@ export function findUnsupportedPeriods(schema: Schema): readonly UnsupportedPeri
 }
 
 /**
- * Returns the schema used for writes. Late lines for an unsupported period go to the next TSDB
- * period's store, in separate `late_` tables, because Loki would fail on a TSDB file in an old
- * table. Earlier releases did the same for boltdb-shipper periods, so those tables are still read.
+ * Returns the schema used for writes. A line may arrive late, with a timestamp in an unsupported
+ * period. It then goes to the next TSDB period's store, in separate `late_` tables, because Loki
+ * would fail on a TSDB file in an old table.
+ *
+ * Earlier releases did the same for boltdb-shipper periods. Such a period gets a `late` field so
+ * that those tables are still read; `late.home` is the period whose store holds them.
  */
 export function schemaForWrites(schema: Schema): Schema {
   return schema.map((period, index) => {

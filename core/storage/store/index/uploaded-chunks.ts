@@ -37,7 +37,8 @@ interface Upload {
  */
 export const INDEX_PROPAGATION_MS = 20 * 60_000;
 /**
- * The number of newest tables that `recall` searches. Few lines arrive later than this many days.
+ * The number of newest tables that `recall` searches. A table usually covers a day, and few lines
+ * arrive more than a week late.
  */
 const RECALLED_TABLES = 8;
 

@@ -43,7 +43,7 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
    * Reads an index file or segment range through the cache. Cached values are prefixed with their
    * checksum.
    */
-  async function getChecked(cache: Cache, name: string, options: GetOptions) {
+  async function getWithChecksum(cache: Cache, name: string, options: GetOptions) {
     const { range } = options;
     const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
     const [cached] = await cache.get([key]);
@@ -78,11 +78,11 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
   return {
     get: (name, options = {}) => {
       if (chunks !== undefined && name.startsWith(SEGMENTS_PREFIX))
-        return getChecked(chunks, name, options);
+        return getWithChecksum(chunks, name, options);
       if (options.range !== undefined) return store.get(name, options);
       const isIndex = name.endsWith(".tsdb.gz");
       const cache = isIndex ? index : chunks;
-      const get = isIndex ? getChecked : getChunk;
+      const get = isIndex ? getWithChecksum : getChunk;
       return cache === undefined ? store.get(name, options) : get(cache, name, options);
     },
     put,

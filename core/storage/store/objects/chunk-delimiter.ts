@@ -1,6 +1,7 @@
 /**
- * Applies a bucket's prefix and `chunk_delimiter`. Objects are written under Loki's names, in which the delimiter
- * replaces the colons. Earlier releases kept the colons below a prefix, so reads, listings and deletes cover both.
+ * Applies a bucket's prefix and `chunk_delimiter`. Objects are written under Loki's names, in which
+ * the delimiter replaces the colons. Earlier releases kept the colons if a prefix was configured,
+ * so reads, listings and deletes also cover those "legacy" names.
  */
 import { compareText } from "../../../lib/bytes/text.ts";
 import type { ObjectInfo, ObjectStore } from "../../../ports/object-store.ts";
@@ -28,8 +29,8 @@ export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":")
     async get(key, options = {}) {
       const name = names.toStoredName(key);
       if (!isRenamed(key)) return await current.get(name, options);
-      // Try both names without not-found retries first, so that reading a legacy chunk does not
-      // wait for them.
+      // The `named` option retries a read that finds nothing. Try both names without it first, so
+      // that reading a legacy chunk is not delayed.
       const withoutRetries = { ...options, named: false };
       const bytes =
         (await current.get(name, withoutRetries)) ?? (await legacy.get(key, withoutRetries));

@@ -74,8 +74,9 @@ const BATCH_WEIGHT = 8 << 10;
 const CONCURRENT_FETCHES = 16;
 
 /**
- * Estimates the cost of indexing a chunk, in KiB of lines. A chunk of unknown size, from a BoltDB
- * index, counts as 512.
+ * Estimates the cost of indexing a chunk, in KiB of lines. A line counts as at least a quarter of a
+ * KiB, and a chunk as at least 32 KiB. A chunk of unknown size, from a BoltDB index, counts as 512
+ * KiB.
  */
 export function chunkWeight({ kb, entries }: ChunkRef): number {
   return entries === 0 && kb === 0 ? 512 : Math.max(kb, entries / 4, 32);

@@ -54,12 +54,16 @@ export interface CatalogOptions extends CatalogSettings {
 }
 
 const LISTING_TTL_MS = 60_000;
-/** A listing that leaves chunks uncovered expires sooner. */
+/**
+ * If a listing's segments do not cover all requested chunks, the lookup is repeated with a listing
+ * at most this old.
+ */
 const INCOMPLETE_LISTING_TTL_MS = 5000;
 const DEFAULT_CACHE_BYTES = 32 << 20;
 const FOOTER_CACHE_BYTES = 64 << 20;
 const LISTING_CACHE_BYTES = 8 << 20;
 const LISTING_ENTRY_BYTES = 300;
+/** On a remote store, byte ranges at most this far apart are fetched in one request. */
 const MAX_REMOTE_GAP_BYTES = 512 << 10;
 const CONCURRENT_PARTITIONS = 16;
 const CONCURRENT_FOOTERS = 32;

@@ -1,7 +1,11 @@
 /**
- * Object keys of index segments:
- * `lokits/segments/<tenant>/<day>/<created>-<first end>-<last end>-<footer size>-<crc32c>[-full].seg`.
- * A key says enough to choose a segment from a listing and to read its footer with one request.
+ * Object keys of index segments, the search indexes over the contents of chunks:
+ * `lokits/segments/<tenant>/<day>/<created>-<first end>-<last end>-<footer
+ * size>-<crc32c>[-full].seg`.
+ *
+ * The two ends are the earliest and latest end time of the segment's chunks, in milliseconds since
+ * the start of the day. A key therefore suffices to choose a segment from a listing, and to read
+ * its footer with one request.
  */
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { DAY_MS } from "../../../model/schema.ts";

@@ -69,7 +69,10 @@ export interface ReconcileContext
 
 export interface SegmentCounts {
   chunks: number;
-  /** Chunks that had no usable segment, their uncompressed size, and how many of them have one now. */
+  /**
+   * `missing` counts the chunks that had no usable segment, and `missingKb` is their uncompressed
+   * size. `made` counts those of them that have a segment now.
+   */
   missing: number;
   missingKb: number;
   made: number;
@@ -84,7 +87,7 @@ export function emptyCounts(): SegmentCounts {
   return { chunks: 0, missing: 0, missingKb: 0, made: 0, strays: 0, written: 0, removed: 0 };
 }
 
-/** While a day is being written, this many segments of similar size are merged. */
+/** Until a day is complete, a merge needs at least this many segments of similar size. */
 const MERGE_FAN_IN = 8;
 /** Chunks whose labels are in memory at once. */
 const CHUNKS_PER_ROUND = 65_536;

@@ -2,11 +2,11 @@
  * Feeds range aggregations, such as `count_over_time`, with samples computed from index columns
  * instead of line text.
  *
- * The pipeline has already run once per tuple, which is a group of rows with equivalent values:
+ *  The pipeline has already run once per tuple, which is a group of rows with equivalent values.
  * `rows[i]` has the result `outcomes[tuples[i]]`, and only results that are objects are samples.
- * This module finds each sample's pane (the time bucket between two consecutive window boundaries,
- * or edges) and adds the sample to that pane of its series. Panes are numbered from 1, so 0 means
- * no pane.
+ *
+ *  The start and end times of all windows, called edges, divide time into panes. This module adds
+ * each sample to its pane. Panes are numbered from 1, so 0 means no pane.
  */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
@@ -176,6 +176,10 @@ function addRows(
   }
 }
 
+/**
+ * Adds a value to a pane of the sample's series. A pane that no window covers is not `live` and is
+ * skipped.
+ */
 function addSample(
   { leaf, accumulators }: AggregationTarget,
   { series }: Sample,

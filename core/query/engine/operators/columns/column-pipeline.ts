@@ -78,9 +78,9 @@ export interface BatchResult {
 }
 
 /** This constant and the next two are reasons why a row needs its text. */
-const RETURNS_LINES = "the query returns lines";
-const NOT_INDEXED = "a value is not indexed";
-const IRREGULAR = "a line has an irregular format";
+const REASON_RETURNS_LINES = "the query returns lines";
+const REASON_NOT_INDEXED = "a value is not indexed";
+const REASON_IRREGULAR = "a line has an irregular format";
 
 /** Past this many columns, parsing the text is cheaper. */
 const MAX_COLUMNS = 48;
@@ -112,12 +112,13 @@ interface Columns {
   readonly fields: ReadonlyMap<number, ClassifiedColumn>;
 }
 
+/** One pipeline of a query, compiled to read its labels from columns. */
 export class ColumnPipeline implements FieldReader {
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
   readonly #runner: StageRunner;
   readonly #parsers: ColumnParser[] = [];
-  readonly #demand: { readonly usage: LabelUsage; readonly unwrap: Unwrap | undefined };
+  readonly #labelRequirements: { readonly usage: LabelUsage; readonly unwrap: Unwrap | undefined };
   /**
    * If set, the reason why every row that passes needs its text. The columns are then used only to
    * filter rows out.
@@ -142,7 +143,7 @@ export class ColumnPipeline implements FieldReader {
    * never run.
    */
   #isReachable = true;
-  #canDrop = false;
+  #hasLabelFilter = false;
 
   // The row being evaluated.
   #columns!: Columns;
@@ -156,8 +157,8 @@ export class ColumnPipeline implements FieldReader {
     const unwrap = metric?.aggregation.range.unwrap;
     this.#context = context;
     this.#pacer = new Pacer(context.clock, context.signal);
-    this.#demand = { usage: consumer.usage, unwrap };
-    this.#textReason = metric ? metric.textReason : RETURNS_LINES;
+    this.#labelRequirements = { usage: consumer.usage, unwrap };
+    this.#textReason = metric ? metric.textReason : REASON_RETURNS_LINES;
     this.#runner = compileForColumns(consumer, context, this.#substitute);
     const { names } = this.#runner;
     this.#projection = createProjection(metric?.output, names);
@@ -167,7 +168,7 @@ export class ColumnPipeline implements FieldReader {
 
   /** The outcome of all rows, if it is known without any column. */
   get fixedOutcome(): string | undefined {
-    return this.#canDrop ? undefined : this.#textReason;
+    return this.#hasLabelFilter ? undefined : this.#textReason;
   }
 
   /**
@@ -217,12 +218,12 @@ export class ColumnPipeline implements FieldReader {
       this.#isReachable = false;
       return { labelsOnly: true, run: () => this.#deferToText(reason) };
     }
-    this.#canDrop ||= stage.kind === "label-filter";
+    this.#hasLabelFilter ||= stage.kind === "label-filter";
     if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
     const parser = createColumnParser(stage, {
       hints,
       names,
-      required: this.#demand.usage.required,
+      required: this.#labelRequirements.usage.required,
     });
     const index = this.#parsers.push(parser) - 1;
     return {
@@ -230,7 +231,7 @@ export class ColumnPipeline implements FieldReader {
       run: ({ labels }) => {
         const { codes, plans } = this.#columns.shapes[index]!;
         const plan = plans[codes[this.#row]!];
-        return (plan && parser.apply(plan, labels, this)) ?? this.#deferToText(IRREGULAR);
+        return (plan && parser.apply(plan, labels, this)) ?? this.#deferToText(REASON_IRREGULAR);
       },
     };
   };
@@ -243,7 +244,7 @@ export class ColumnPipeline implements FieldReader {
   #readValue({ codes, text, offsets }: Column): string | undefined {
     const code = codes[this.#row]!;
     if (code >= FIRST_VALUE) return this.#strings.exact(text, offsets[code]!, offsets[code + 1]!);
-    this.#deferToText(NOT_INDEXED);
+    this.#deferToText(REASON_NOT_INDEXED);
     return undefined;
   }
 
@@ -256,7 +257,7 @@ export class ColumnPipeline implements FieldReader {
   }
 
   async #loadMetadata({ group, rows }: ColumnBatch): Promise<Columns["metadata"] | undefined> {
-    const { required } = this.#demand.usage;
+    const { required } = this.#labelRequirements.usage;
     const names =
       required === "all"
         ? await group.metadataNames(this.#context)
@@ -268,7 +269,7 @@ export class ColumnPipeline implements FieldReader {
       const column = found[index];
       if (column === undefined || name === "") continue;
       await this.#pacer.step();
-      columns.push({ name, column: classifyColumn(column, [name], rows, this.#demand) });
+      columns.push({ name, column: classifyColumn(column, [name], rows, this.#labelRequirements) });
     }
     return columns;
   }
@@ -302,7 +303,7 @@ export class ColumnPipeline implements FieldReader {
     const fields = new Map<number, ClassifiedColumn>();
     for (const [index, [column, labels]] of wanted.entries()) {
       await this.#pacer.step();
-      fields.set(column, classifyColumn(found[index]!, [...labels], rows, this.#demand));
+      fields.set(column, classifyColumn(found[index]!, [...labels], rows, this.#labelRequirements));
     }
     return { shapes, fields };
   }
@@ -310,7 +311,9 @@ export class ColumnPipeline implements FieldReader {
   #getStateId(stream: StreamId): number {
     let stateId = this.#stateByStream.get(stream);
     if (stateId !== undefined) return stateId;
-    const labels = stream.labels.filter((label) => hasName(this.#demand.usage.required, label[0]));
+    const labels = stream.labels.filter((label) =>
+      hasName(this.#labelRequirements.usage.required, label[0]),
+    );
     stateId = internKey(this.#stateByLabels, labelsKey(labels));
     this.#states[stateId] ??= new StreamState(
       this.#runner,

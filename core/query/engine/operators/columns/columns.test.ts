@@ -93,7 +93,8 @@ class Generator extends Random {
     return Array.from({ length: 120 }, (_, index) => ({
       labels: this.pick(streams),
       time: EPOCH + BigInt(index >> 3) * SECOND + this.pick(JITTER),
-      // The padding keeps lines distinct, and columns within their byte budget.
+      // The padding makes lines distinct. It also makes them long enough for the index to store all
+      // their columns.
       line: this.pick(lines) + " ".repeat(60 + (index % 8)),
       metadata: this.chance(0.6) ? [] : this.pick(metadata),
     }));
@@ -232,11 +233,11 @@ test("`date` of a non-time value falls back to the clock on index columns too", 
   );
 });
 
-test("an __error__ filter sees an error from a later filter that the parser applies early", async () => {
+test("`pattern` and `logfmt` agree when an __error__ filter precedes a failing numeric filter", async () => {
   const querier = await createLayoutQuerier(SINGLE_WORD_ENTRIES, MEMORY);
   for (const filter of ['__error__=""', '__error__!=""']) {
-    const after = (parser: string) =>
+    const runWithParser = (parser: string) =>
       runRangeQuery(querier, `{app="x"} | ${parser} | ${filter} | a > 1`);
-    assert.deepEqual(await after('pattern "a=<a> "'), await after("logfmt"));
+    assert.deepEqual(await runWithParser('pattern "a=<a> "'), await runWithParser("logfmt"));
   }
 });

@@ -105,7 +105,12 @@ function wantedField(name: string, column: number, { hints, names, required }: P
  * Sets labels like a parser without arguments: the first value of a repeated name wins, and parsing
  * stops once all required labels are set.
  */
-function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, keepsEmpty: boolean) {
+function setLabelsFirstWins(
+  plan: ShapePlan,
+  labels: LabelBuilder,
+  row: FieldReader,
+  keepsEmpty: boolean,
+) {
   for (const { id, column } of plan.fields) {
     const value = row.value(column);
     if (value === undefined) return undefined;
@@ -120,7 +125,7 @@ function extractAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader, kee
 }
 
 /** Sets labels like a parser with explicit extractions: the last value of a repeated name wins. */
-function assignAll(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
+function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
   for (const { id, column } of plan.fields) {
     if (column === MISSING) {
       if (labels.get(id) === undefined) labels.set(id, "");
@@ -149,7 +154,7 @@ function createJsonParser({ arrays }: JsonStage, context: ParserContext): Column
   };
   return {
     load: async (group, access) => planShapes(await group.jsonShapes(access), plan),
-    apply: (shape, labels, row) => extractAll(shape, labels, row, true),
+    apply: (shape, labels, row) => setLabelsFirstWins(shape, labels, row, true),
   };
 }
 
@@ -175,7 +180,7 @@ function createJsonPathParser(
   };
   return {
     load: async (group, access) => planShapes(await group.jsonShapes(access), plan),
-    apply: assignAll,
+    apply: setLabelsLastWins,
   };
 }
 
@@ -207,9 +212,10 @@ function createLogfmtParser(
   return {
     load: async (group, access) => planShapes(await group.logfmtShapes(access), plan),
     apply(shape, labels, row) {
-      // The text parser would stop after its first token, which a shape does not identify.
+      // If all required labels are already set, the text parser stops after one token. The shape
+      // does not say which token that is, so the text is needed.
       if (labels.isComplete && shape.fields.length > 0) return undefined;
-      return extractAll(shape, labels, row, keepEmpty);
+      return setLabelsFirstWins(shape, labels, row, keepEmpty);
     },
   };
 }
@@ -225,7 +231,7 @@ function createLogfmtKeyParser(
     .filter((name) => hasName(required, name))
     .map((name) => names.id(name));
   for (const { name, path } of extractions) targets.set(sanitizeName(parseLogfmtKey(path)), name);
-  const renames = [...targets].some(([key, name]) => key !== name);
+  const hasRenames = [...targets].some(([key, name]) => key !== name);
   const plan = ({ fields: all, isLoose }: LogfmtShape): ShapePlan | undefined => {
     const fields = all.flatMap(({ name: key, column }) => {
       const name = targets.get(key);
@@ -233,7 +239,7 @@ function createLogfmtKeyParser(
     });
     // A loose line may contain a key without a value, which could overwrite a renamed label with
     // "".
-    if (isLoose && (strict || (renames && fields.length > 0))) return undefined;
+    if (isLoose && (strict || (hasRenames && fields.length > 0))) return undefined;
     return targets.has("") ? undefined : { fields, isLoose };
   };
   return {
@@ -244,7 +250,7 @@ function createLogfmtKeyParser(
         // A key without a value would create the `_extracted` label, so the text is needed.
         else if (shape.isLoose) return undefined;
       }
-      return assignAll(shape, labels, row);
+      return setLabelsLastWins(shape, labels, row);
     },
   };
 }

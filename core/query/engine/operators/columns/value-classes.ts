@@ -57,8 +57,9 @@ export function classifyColumn(
         comparison.kind === "ip" ||
         (comparison.kind === "string" && comparison.matcher.op.endsWith("~")),
     );
-  // A negative key gives a value its own class. Empty values need that, and so do unparsable ones,
-  // which error messages quote.
+  // A negative key gives a value its own class. That applies to all values if the pipeline needs
+  // their exact text (`isVerbatim`). It always applies to empty values, and to unparsable ones
+  // because error messages quote them.
   const keys = new Int32Array(codeCount).fill(-1, 0, isVerbatim ? codeCount : FIRST_VALUE);
   let numbers: Float64Array | undefined;
   if (!isVerbatim) {

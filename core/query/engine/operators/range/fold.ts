@@ -21,6 +21,7 @@ export function getStreamHash({ fingerprint }: StreamId): number {
   return Number(BigInt.asUintN(64, fingerprint) >> 11n);
 }
 
+/** The largest `stateSize` of any fold. */
 export const MAX_STATE_SIZE = 3;
 
 export interface Fold {
@@ -36,10 +37,7 @@ export interface Fold {
   result(state: Float64Array, offset: number): number;
 }
 
-/**
- * Sums the values, which also counts samples whose value is 1. Adding the first value to 0 turns -0
- * into 0.
- */
+/** Sums the values. Counts use it too, with the value 1 per line. `0 + value` turns -0 into 0. */
 export const sumFold: Fold = {
   stateSize: 1,
   start: (state, offset, value) => {

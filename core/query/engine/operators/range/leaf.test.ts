@@ -91,9 +91,9 @@ async function runAggregation(
 ): Promise<(number | undefined)[]> {
   const leafRun = new LeafRun(leaf, steps, () => {});
   const set = new LabelSet(createLabels({ g: "x" }), new Uint8Array(1));
-  const blocks = STREAMS.flatMap((stream, number) => {
+  const blocks = STREAMS.flatMap((stream, streamIndex) => {
     const streamSamples = samples
-      .filter((sample) => sample.stream === number)
+      .filter((sample) => sample.stream === streamIndex)
       .sort((a, b) => a.at - b.at);
     const pieces = [];
     for (let at = 0; at < streamSamples.length; at += blockRows)
@@ -140,11 +140,11 @@ function checkAgainstNaive(unit: bigint, value: fc.Arbitrary<number>): void | Pr
         offset: BigInt(params.offset) * unit,
       };
       const steps: Steps = { first: BASE, step: BigInt(params.step) * unit, count: params.count };
-      const naive = [0, 1, 2].flatMap((number) =>
+      const naive = [0, 1, 2].flatMap((streamIndex) =>
         samples
-          .filter(({ stream }) => stream === number)
+          .filter(({ stream }) => stream === streamIndex)
           .map(({ at, value }): NaiveSample => {
-            const hash = STREAMS[number]!.fingerprint;
+            const hash = STREAMS[streamIndex]!.fingerprint;
             return { time: BASE + BigInt(at) * unit, hash, value };
           }),
       );

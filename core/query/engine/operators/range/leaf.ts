@@ -40,6 +40,10 @@ interface SeriesState {
 export class LeafRun {
   readonly panes: Panes;
   readonly #reserve: ReserveMemory;
+  /**
+   * Enforces the series limit during the scan. It is set if the leaf has an `answer`, which says
+   * how its series map to those of the query's result.
+   */
   readonly #countSeries: ReturnType<typeof createSeriesCounter> | undefined;
   readonly #newAccumulator: () => Accumulator;
   /**

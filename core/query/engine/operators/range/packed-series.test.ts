@@ -19,10 +19,11 @@ const arbitrarySeries = fc.array(
   { maxLength: 12 },
 );
 
-function createColumn(panes: readonly number[]): Accumulator {
-  const column = new FoldAccumulator(sumFold, () => {});
-  for (const pane of panes) column.add(pane, pane + 0.5, { time: 0, hash: 0 });
-  return column;
+/** Creates a sum accumulator with one sample in each of the given panes (time buckets). */
+function createAccumulator(panes: readonly number[]): Accumulator {
+  const accumulator = new FoldAccumulator(sumFold, () => {});
+  for (const pane of panes) accumulator.add(pane, pane + 0.5, { time: 0, hash: 0 });
+  return accumulator;
 }
 
 function serialize(accumulator: Accumulator) {
@@ -36,8 +37,8 @@ test("keys, labels and states round-trip through packSeries() and unpackSeries()
     fc.property(arbitrarySeries, (all) => {
       const series = new Map(
         all.map(({ values, panes }) => {
-          const labels = createLabels(values.map((each, at) => [NAMES[at]!, each]));
-          return [printLabels(labels), { labels, accumulator: createColumn(panes) }] as const;
+          const labels = createLabels(values.map((labelValue, at) => [NAMES[at]!, labelValue]));
+          return [printLabels(labels), { labels, accumulator: createAccumulator(panes) }] as const;
         }),
       );
       const packed = structuredClone(packSeries(series));
@@ -45,7 +46,7 @@ test("keys, labels and states round-trip through packSeries() and unpackSeries()
         const unpacked = unpackSeries(packed, index);
         assert.equal(unpacked.key, key);
         assert.deepEqual(unpacked.labels(), labels);
-        const merged = createColumn([]);
+        const merged = createAccumulator([]);
         merged.mergeState(packed.states, unpacked.stateRange);
         assert.deepEqual(serialize(merged), serialize(accumulator));
       }

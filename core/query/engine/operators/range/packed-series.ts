@@ -99,14 +99,20 @@ export function isConsistent({ count, series, labels, states }: PackedSeries): b
  * from another partial result.
  */
 export function unpackSeries({ text, names, series, labels }: PackedSeries, index: number) {
-  const end = (field: number) => series[FIELDS_PER_SERIES * index + field]!;
-  const start = (field: number) => (index === 0 ? 0 : end(field - FIELDS_PER_SERIES));
+  const readField = (field: number) => series[FIELDS_PER_SERIES * index + field]!;
+  const readPreviousEnd = (field: number) =>
+    index === 0 ? 0 : readField(field - FIELDS_PER_SERIES);
   return {
-    key: text.slice(end(0), end(1)),
-    stateRange: { paneFrom: start(3), paneEnd: end(3), numberFrom: start(4), numberEnd: end(4) },
+    key: text.slice(readField(0), readField(1)),
+    stateRange: {
+      paneFrom: readPreviousEnd(3),
+      paneEnd: readField(3),
+      numberFrom: readPreviousEnd(4),
+      numberEnd: readField(4),
+    },
     labels(): Labels {
       const decoded: Label[] = [];
-      for (let offset = start(2); offset < end(2); offset += FIELDS_PER_LABEL)
+      for (let offset = readPreviousEnd(2); offset < readField(2); offset += FIELDS_PER_LABEL)
         decoded.push([
           names[labels[offset]!]!,
           text.slice(labels[offset + 1]!, labels[offset + 2]!),

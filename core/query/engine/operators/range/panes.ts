@@ -107,9 +107,9 @@ const MAX_EXACT_INTEGER = 2 ** 53;
 const COARSE_UNIT = 64;
 
 /**
- * Represents timestamps as doubles relative to a base. The unit is 1 ns for up to 104 days, and
- * otherwise 64 ns, rounded up, which preserves comparisons with bounds at whole milliseconds from
- * the base.
+ * Represents timestamps as doubles relative to a base time. The unit is 1 ns if the range is at
+ * most 104 days long. For a longer range, timestamps are rounded up to units of 64 ns. Rounding
+ * never moves a timestamp across an edge that is a whole number of milliseconds from the base.
  */
 export class TimeScale {
   readonly unit: number;

@@ -23,6 +23,7 @@ import { RankedRuns } from "./rank.ts";
  * The maximum number of values to sort, or to step over in a rank search, between chances to yield.
  */
 const MAX_RUN_LENGTH = 1 << 13;
+/** For a large series, the number of query steps between chances to yield to the event loop. */
 const STEPS_PER_CHECK = 16;
 
 export class QuantileAccumulator implements Accumulator {

@@ -1,4 +1,8 @@
-/** Tests selection by rank across a sliding window of sorted arrays. */
+/**
+ * Tests `RankedRuns`, which finds the k-th smallest value in a sliding window of sorted arrays
+ * (runs). It keeps a cut between smaller and larger values, and moves the cut by one value at a
+ * time.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../../sim/random.ts";

@@ -18,8 +18,9 @@ export function tooManySeries(allowed: number): LimitExceeded {
 }
 
 /**
- * Returns the plan's leaves (range aggregations), with the series limit attached to a leaf that can
- * enforce it.
+ * Returns the plan's leaves (range aggregations). If the query is one leaf, or an aggregation such
+ * as `sum by (x)` directly over one, that leaf gets an `answer` field: the series limit, and the
+ * grouping that maps its series to those of the result.
  */
 export function attachSeriesLimit({ root, leaves, seriesMax }: MetricPlan): readonly Leaf[] {
   const isGrouped = root.kind === "aggregate" && isFolding(root.op) && !root.grouping.without;

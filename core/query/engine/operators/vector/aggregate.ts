@@ -29,7 +29,10 @@ interface Reducer {
   readonly needsSquares?: boolean;
 }
 
-/** Unlike `avg_over_time`, this gives NaN after an infinity, as Loki does. */
+/**
+ * Updates a running mean. As in Loki, any value that follows an infinite one makes it NaN, which
+ * differs from `avg_over_time`.
+ */
 const mean: Reducer["update"] = (running, value, count) => running + (value - running) / count;
 
 const COUNT: Reducer = { update: () => 0, finish: (count) => count };

@@ -185,7 +185,10 @@ async function* matchSamples(
   });
 }
 
-/** The labels that two samples must share in order to match. An empty one counts as absent. */
+/**
+ * Returns the labels that two samples must share in order to match. A label with an empty value
+ * counts as absent.
+ */
 function signature(labels: Labels, { on, names }: VectorMatching): Labels {
   return labels.filter(([name, value]) => names.includes(name) === on && value !== "");
 }

@@ -9,13 +9,14 @@ import { replaceLabels } from "./label-replace.ts";
 import { mapSeries, Points, type SeriesBatches, type VectorContext } from "./series.ts";
 import { sortSeries, topSeries } from "./topk-sort.ts";
 
-export interface Evaluation extends VectorContext {
+export interface EvaluationContext extends VectorContext {
   /** The range aggregations, computed here or by other queriers. */
   readonly leaves: readonly Pick<LeafRun, "series">[];
   readonly instant: boolean;
 }
 
-export function evaluateNode(node: Node, context: Evaluation): SeriesBatches {
+/** Returns the series that a node produces. They are computed lazily, as the caller iterates. */
+export function evaluateNode(node: Node, context: EvaluationContext): SeriesBatches {
   const evaluate = (input: Node) => evaluateNode(input, context);
   switch (node.kind) {
     case "leaf":
@@ -39,7 +40,7 @@ export function evaluateNode(node: Node, context: Evaluation): SeriesBatches {
   }
 }
 
-function evaluateAggregate(node: AggregateNode, context: Evaluation): SeriesBatches {
+function evaluateAggregate(node: AggregateNode, context: EvaluationContext): SeriesBatches {
   const { op, grouping, inner } = node;
   let input = evaluateNode(inner, context);
   if (op === "topk" || op === "approx_topk" || op === "bottomk")

@@ -9,8 +9,8 @@ import type { LabelReplaceNode } from "../../plan/nodes.ts";
 import { inBatches, type Series, type SeriesBatches, type VectorContext } from "./series.ts";
 
 /**
- * The maximum length of a produced value, in UTF-16 units. Loki has no limit; stream labels are a
- * thousand times shorter.
+ * The maximum length of the target label's new value, in UTF-16 units. Loki has no such limit, but
+ * real label values are far shorter.
  */
 const MAX_VALUE_LENGTH = 1 << 20;
 

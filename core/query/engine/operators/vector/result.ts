@@ -10,7 +10,7 @@ import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
 import { tooManySeries } from "../range/series-limit.ts";
-import { type Evaluation, evaluateNode } from "./evaluate-node.ts";
+import { type EvaluationContext, evaluateNode } from "./evaluate-node.ts";
 import { type Series, seriesBytes } from "./series.ts";
 
 interface ResultOptions {
@@ -19,9 +19,13 @@ interface ResultOptions {
   readonly pacer: Pacer;
 }
 
+/**
+ * Evaluates the plan's operators over its range aggregations (`leaves`). Returns a scalar or vector
+ * for an instant query, and a matrix for a range query.
+ */
 export async function buildMetricResult(
   plan: MetricPlan,
-  leaves: Evaluation["leaves"],
+  leaves: EvaluationContext["leaves"],
   { budget, context, pacer }: ResultOptions,
 ): Promise<QueryResult> {
   const { root, steps, instant, order } = plan;
@@ -60,6 +64,9 @@ export async function buildMetricResult(
   return { kind: "matrix", series };
 }
 
+/**
+ * The orders of a result: by label set, by printed labels, or as the operators produced the series.
+ */
 const COMPARATORS: Record<MetricPlan["order"], (a: Series[], b: Series[]) => number> = {
   labels: (a, b) => compareLabels(a[0]!.labels, b[0]!.labels),
   text: (a, b) => compareText(a[0]!.key, b[0]!.key),

@@ -42,7 +42,7 @@ export async function* sortSeries(
  * sample.
  */
 export async function* topSeries(
-  { op, parameter: size = 0, grouping }: AggregateNode,
+  { op, parameter: k = 0, grouping }: AggregateNode,
   input: SeriesBatches,
   { budget, pacer }: VectorContext,
 ): SeriesBatches {
@@ -60,7 +60,7 @@ export async function* topSeries(
       let heap = heaps.get(steps[index]!);
       if (heap === undefined) heaps.set(steps[index]!, (heap = new Heap(worstFirst)));
       const { items } = heap;
-      if (items.length < size) budget.hold(48);
+      if (items.length < k) budget.hold(48);
       else if (isWorse(items[0]!.value, value)) heap.pop();
       else continue;
       heap.push({ value, series });
