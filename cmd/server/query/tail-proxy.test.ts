@@ -1,6 +1,7 @@
 /** Tests the frontend's tail proxy against a WebSocket server that sends a querier's frames. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { encodeTailFrame } from "../../../core/server/routes/tail-routes.ts";
 import { createTailProxy } from "./tail-proxy.ts";
 
@@ -17,7 +18,7 @@ test("the tail proxy passes on the entries that a querier dropped", async () => 
   try {
     const tail = createTailProxy(querier.url.href, () => ({}));
     const request = { query: '{app="a"}', start: 0n, limit: 10, delayMs: 0 };
-    const first = await tail("fake", request, stop.signal)[Symbol.asyncIterator]().next();
+    const first = await tail(SINGLE_TENANT, request, stop.signal)[Symbol.asyncIterator]().next();
     assert.deepEqual(first.value, frame);
   } finally {
     stop.abort();
