@@ -1,4 +1,4 @@
-/** A gRPC client, and the TLS keys of every client. */
+/** Declares the settings of a gRPC client, and the TLS settings that all kinds of client share. */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 /** `ignoredReason` is reported for the keys of the block that lokits does not implement. */
