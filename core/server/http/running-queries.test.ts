@@ -117,12 +117,15 @@ test("a query that exceeds the slow query threshold is logged with its plan", as
   ]);
 });
 
-/** Sets up a streamed query of three batches, and records how it ends. */
+/** Sets up a streamed query that does not finish by itself, and records how it ends. */
 function setupStream() {
   const ended = { statuses: [] as unknown[], isReleased: false };
-  async function* batches() {
+  async function* batches(signal: AbortSignal) {
     try {
-      yield* [[], [], []];
+      yield [];
+      // Deno reads ahead until a response yields bytes, which empty batches never do.
+      await new Promise((resolve) => signal.addEventListener("abort", resolve));
+      yield [];
     } finally {
       ended.isReleased = true;
     }
@@ -132,7 +135,11 @@ function setupStream() {
       if (message === "query") ended.statuses.push(fields?.["status"]);
     },
   };
-  const lines = () => ({ batches: batches(), scan: newScanStats(), cursor: () => undefined });
+  const lines: QueryService["lines"] = (_tenants, _request, signal) => ({
+    batches: batches(signal!),
+    scan: newScanStats(),
+    cursor: () => undefined,
+  });
   const { send, listQueries } = setup({ lines }, logger);
   const assertEnded = async (status: number) => {
     await new Promise(setImmediate);
