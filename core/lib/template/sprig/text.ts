@@ -2,6 +2,8 @@
  * The string functions of Sprig (Go's template function library) that Promtail offers in addition
  * to Loki's.
  */
+
+import { rawBytes, rawText } from "../../bytes/raw-text.ts";
 import { GoError } from "../../go/go-error.ts";
 import { toLower, toTitle, toUpper } from "../../go/letter-case.ts";
 import { quote } from "../../go/quote.ts";
@@ -28,9 +30,11 @@ export const SPRIG_TEXT: FunctionTable = {
   snakecase: define(["string"], ([text]) => splitWords(text).join("_")),
   kebabcase: define(["string"], ([text]) => splitWords(text).join("-")),
   camelcase: define(["string"], ([text]) => splitWords(text).map(toTitle).join("")),
-  wrap: define(["int", "string"], ([{ value }, text]) => wrapText(text, Number(value), "\n")),
-  wrapWith: define(["int", "string", "string"], ([{ value }, line, text]) =>
-    wrapText(text, Number(value), line),
+  wrap: define(["int", "string"], ([{ value }, text]) =>
+    wrapText(text, { width: Number(value), lineEnd: "\n", breaksWords: false }),
+  ),
+  wrapWith: define(["int", "string", "string"], ([{ value }, lineEnd, text]) =>
+    wrapText(text, { width: Number(value), lineEnd: lineEnd || "\n", breaksWords: true }),
   ),
   plural: define(["string", "string", "int"], ([one, many, { value }]) =>
     value === 1n ? one : many,
@@ -131,22 +135,31 @@ function splitWords(text: string): string[] {
     .map(toLower);
 }
 
-function wrapText(text: string, width: number, lineEnd: string): string {
-  const size = Math.max(1, width);
-  let out = "";
-  let rest = text;
-  while (rest.length > size) {
-    if (rest.startsWith(" ")) {
-      rest = rest.slice(1);
+const SPACE = 0x20;
+
+interface WrapOptions {
+  /** The length of a line in bytes. */
+  readonly width: number;
+  readonly lineEnd: string;
+  /** Whether a word that is longer than a line is split. Otherwise it overflows its line. */
+  readonly breaksWords: boolean;
+}
+
+function wrapText(text: string, { width, lineEnd, breaksWords }: WrapOptions): string {
+  const lineBytes = Math.max(1, width);
+  let wrapped = "";
+  let rest = rawBytes(text);
+  while (rest.length > lineBytes) {
+    if (rest[0] === SPACE) {
+      rest = rest.subarray(1);
       continue;
     }
-    // Break at the last space that fits, or else after the overlong word.
-    const before = rest.lastIndexOf(" ", size);
-    const cut = before >= 0 ? before : rest.indexOf(" ", size);
-    if (cut < 0) break;
-    out += rest.slice(0, cut) + lineEnd;
-    rest = rest.slice(cut + 1);
-    checkSize(out.length);
+    let end = rest.lastIndexOf(SPACE, lineBytes);
+    if (end < 0) end = breaksWords ? lineBytes : rest.indexOf(SPACE, lineBytes);
+    if (end < 0) break;
+    wrapped += rawText(rest.subarray(0, end)) + lineEnd;
+    rest = rest.subarray(rest[end] === SPACE ? end + 1 : end);
+    checkSize(wrapped.length);
   }
-  return out + rest;
+  return wrapped + rawText(rest);
 }
