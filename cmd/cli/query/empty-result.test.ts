@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
+import { compileSearch } from "../../../core/logql/search/translate.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { queryPlainFiles } from "./file-query.ts";
 import { openFiles } from "./input-files.ts";
@@ -108,4 +109,15 @@ test("the syntax hint follows the error line, with columns relative to the typed
   const other = new Error("no connection");
   assert.equal(withSyntaxHint(other, "{a"), other);
   assert.equal(other.message, "no connection");
+});
+
+test("the explanation shows a search's text conditions instead of their temporary labels", async () => {
+  const explainSearch = (words: string) =>
+    explain(compileSearch({ logql: '{filename=~".+"}', words }));
+  assert.equal(
+    await explainSearch("-level OR zzz"),
+    '| ( line does not match "(?i)level" or line matches "(?i)zzz" ) matched none of the remaining 3 lines',
+  );
+  for (const words of ["a=7", "a=7 OR x.y", '-"" OR zzz'])
+    assert.doesNotMatch((await explainSearch(words))!, /_match/);
 });

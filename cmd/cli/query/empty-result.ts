@@ -7,6 +7,7 @@ import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { portableSearch } from "../../../core/lib/bytes/search.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";
+import { describeTextConditions } from "../../../core/logql/search/text-conditions.ts";
 import { findDroppingStage } from "../../../core/logql/stages/explain-empty.ts";
 import type { Expr, LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -47,7 +48,7 @@ export async function explainEmptyResult(
       const selector = lacksSelector ? undefined : printMatchers(log.matchers);
       const window = getScannedRange(expr, userQuery, source);
       const reason = await findReason(log, { selector, window, userQuery, source });
-      if (reason !== undefined) return reason;
+      if (reason !== undefined) return describeTextConditions(reason, userQuery.text);
     }
     return undefined;
   } catch {

@@ -9,7 +9,10 @@ import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { compileMatcher, printMatchers } from "../../../core/lib/labels/matcher.ts";
 import { levelByName } from "../../../core/lib/log-format/message-level.ts";
 import { nearest } from "../../../core/lib/text/nearest.ts";
-import { TEXT_MATCH_PREFIX } from "../../../core/logql/search/translate.ts";
+import {
+  describeTextConditions,
+  TEXT_MATCH_PREFIX,
+} from "../../../core/logql/search/text-conditions.ts";
 import { getLabelName } from "../../../core/logql/stages/parser-hints.ts";
 import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
 import type { LogRange } from "../../../core/logql/syntax/ast.ts";
@@ -58,7 +61,8 @@ export async function findBlindSpot(
   const empty: BlindSpot[] = [];
   for (const scan of scans) {
     const blindSpot = await checkScan(scan, userQuery, querySource);
-    if (blindSpot?.kind === "filter") return blindSpot;
+    if (blindSpot?.kind === "filter")
+      return { kind: "filter", message: describeTextConditions(blindSpot.message, userQuery.text) };
     if (blindSpot !== undefined) empty.push(blindSpot);
   }
   // Report only if every selector is empty. In a ratio of errors to requests, for example, it is

@@ -1,5 +1,6 @@
 /** Explains why a search found nothing, and offers the next step. */
 
+import { describeTextConditions } from "../../../core/logql/search/text-conditions.ts";
 import { setQuery, setRange } from "../state/actions.ts";
 import { diagnoseEmptyResult, type EmptyReason, MINUTE } from "../state/empty-result.ts";
 import { withoutStages } from "../state/query-edit.ts";
@@ -87,7 +88,7 @@ function Reason({ reason, query }: { reason: EmptyReason; query: string }) {
               {reason.stages.map(({ stage, lines }, index) => (
                 <tr key={index}>
                   <td>
-                    <code>{abbreviate(stage)}</code>
+                    <code>{abbreviate(describeTextConditions(stage, query))}</code>
                   </td>
                   <td class="share">
                     <Meter share={lines / reason.stages[0]!.lines} />

@@ -21,6 +21,7 @@ import {
 } from "./conditions.ts";
 import type { SearchInput } from "./input.ts";
 import { listTerms, parseSearch, type Search } from "./parse.ts";
+import { TEXT_MATCH_PREFIX } from "./text-conditions.ts";
 
 /** Describes the logs that are searched. */
 export interface SearchSource {
@@ -29,9 +30,6 @@ export interface SearchSource {
   /** False for files, whose lines have no structured metadata in which to look for IDs. */
   readonly hasMetadata?: boolean;
 }
-
-/** The start of the names of the temporary labels that report a match in the text. */
-export const TEXT_MATCH_PREFIX = "_match";
 
 const DEFAULT_SCHEMA: Schema = { streamLabels: new Set(), hasMetadata: true };
 const ERROR_LABELS = ["__error__", "__error_details__"];
