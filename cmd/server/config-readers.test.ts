@@ -87,7 +87,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "": "shutdown_delay",
     common: "path_prefix",
     ingester:
-      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_dropped_streams max_returned_stream_errors",
+      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_returned_stream_errors",
     "ingester.lifecycler": "id",
     "ingester.wal":
       "checkpoint_duration dir disk_full_threshold enabled flush_on_shutdown replay_memory_ceiling sync",

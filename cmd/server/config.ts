@@ -247,7 +247,6 @@ function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
     flushCheckPeriodMs: ms("flush_check_period"),
     concurrentFlushes: number("concurrent_flushes"),
     maxReturnedStreamErrors: number("max_returned_stream_errors"),
-    maxDroppedStreams: number("max_dropped_streams"),
     indexVisibilityDelayMs: sharesRings(config) ? 2 * LISTING_MS + INDEX_READ_MS : 0,
     wal: {
       enabled: config.bool("ingester.wal.enabled"),

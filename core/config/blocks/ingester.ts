@@ -244,7 +244,8 @@ export const INGESTER: readonly KeyDefinition[] = [
   setting("max_dropped_streams", "int", {
     default: "10",
     flag: "ingester.tailer.max-dropped-streams",
-    description: "Maximum number of dropped streams reported to a live tail that falls behind",
+    ignored:
+      "a live tail that falls behind reports its dropped lines, whatever the number of streams",
   }),
   setting("shutdown_marker_path", "string", {
     default: "",

@@ -24,8 +24,6 @@ export interface IngesterSettings {
   readonly flushBatchStreams: number;
   /** The number of rejected entries that a stream's error lists. */
   readonly maxReturnedStreamErrors: number;
-  /** The ingester does not read this setting. */
-  readonly maxDroppedStreams: number;
   readonly wal: WalSettings;
   /** lokits only: the time and the flushed bytes after which the index is uploaded. */
   readonly indexUploadPeriodMs: number;
@@ -66,7 +64,6 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   // Indexing this many streams takes tens of milliseconds.
   flushBatchStreams: 2000,
   maxReturnedStreamErrors: 10,
-  maxDroppedStreams: 10,
   wal: {
     enabled: true,
     checkpointDurationMs: 5 * 60_000,

@@ -58,11 +58,17 @@ test("every key is either read or marked as ignored", async () => {
   assert.deepEqual(problems, []);
 });
 
-test("every field of Limits is referenced in the source code", async () => {
-  let sources = await readFile(join(ROOT, "cmd/server/storage/served-store.ts"), "utf8");
-  for (const name of await readdir(join(ROOT, "core"), { recursive: true })) {
-    if (!/\.ts$/.test(name) || /\.test\.ts$|model\/limits\.ts$/.test(name)) continue;
-    sources += await readFile(join(ROOT, "core", name), "utf8");
+/** These files name every limit, because they declare it or give it its value. */
+const DEFINING_FILES = ["model/limits.ts", "model/default-limits.ts", "settings/tenant-limits.ts"];
+
+test("every field of Limits is used outside the files that define it", async () => {
+  let sources = "";
+  for (const folder of ["core", "cmd/server"]) {
+    for (const name of await readdir(join(ROOT, folder), { recursive: true })) {
+      const isProductionCode = name.endsWith(".ts") && !/\.test\.ts$|\/testing\//.test(name);
+      if (!isProductionCode || DEFINING_FILES.some((file) => name.endsWith(file))) continue;
+      sources += await readFile(join(ROOT, folder, name), "utf8");
+    }
   }
   const unused = Object.keys(DEFAULT_LIMITS).filter(
     (name) => !new RegExp(`\\b${name}\\b`).test(sources),
