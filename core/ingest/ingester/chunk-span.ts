@@ -21,6 +21,7 @@ import type {
 } from "../../ports/log-source.ts";
 import { mergeBlocks, overlappingRuns, rowsWithin } from "../../storage/chunk/merge.ts";
 import { compactBlock, sliceRows } from "../../storage/chunk/replicas.ts";
+import { SmallHead } from "../../storage/chunk/small-head.ts";
 import { copyRows, pickRows } from "../../storage/chunk/sort.ts";
 import { MAX_SPARSE_FRACTION, openSpan, toInMemoryBlock } from "../../storage/store/open-span.ts";
 import { type Run, rowMs, startOfMs } from "./chunk-coverage.ts";
@@ -39,33 +40,61 @@ interface SelectedRows {
 
 /** The span is its own `MemoryIndex`, because a query may create one for 100,000 chunks. */
 export class ChunkSpan implements MemorySpan, MemoryIndex {
-  readonly kind = "memory";
-  readonly bytes = 0;
-  readonly isFilling = true;
   readonly minTime: bigint;
   readonly maxTime: bigint;
   readonly storedAs: ChunkRef | undefined;
   readonly runs: readonly Run[];
   readonly #tailStartMs: number;
   readonly #hasDuplicates: boolean;
-  readonly #handles: readonly BlockHandle[];
+  readonly #content: SmallHead | readonly BlockHandle[];
   readonly #query: Select;
   readonly #codecs: Codecs;
 
-  constructor({ builder, storedAs, coverage }: MemChunk, query: Select, codecs: Codecs) {
+  /** Returns undefined unless the chunk overlaps the query's time range. */
+  static create(chunk: MemChunk, query: Select, codecs: Codecs): ChunkSpan | undefined {
+    const { builder } = chunk;
+    const { smallContent } = builder;
+    if (smallContent === undefined && builder.rows === 0) return undefined;
+    const bounds = smallContent ?? builder.bounds();
+    if (bounds.maxTime < query.from || bounds.minTime >= query.through) return undefined;
     // Only spilled chunks are charged to the query. The memory limit for lines already bounds the
     // number of in-memory chunks.
     if (builder.isSpilled) query.reserve?.(SPILLED_HANDLE_BYTES * (1 + builder.blocks.length));
-    const { minTime, maxTime } = builder.bounds();
+    return new ChunkSpan(chunk, bounds, query, codecs);
+  }
+
+  private constructor(
+    { builder, storedAs, coverage }: MemChunk,
+    { minTime, maxTime }: Pick<MemorySpan, "minTime" | "maxTime">,
+    query: Select,
+    codecs: Codecs,
+  ) {
     this.minTime = minTime;
     this.maxTime = maxTime;
     this.storedAs = storedAs;
     this.runs = coverage?.runs ?? NO_RUNS;
     this.#tailStartMs = coverage?.tailStartMs ?? Number.NEGATIVE_INFINITY;
     this.#hasDuplicates = coverage?.hasDuplicates ?? false;
-    this.#handles = builder.handles(query.lease);
+    this.#content = builder.smallContent ?? builder.handles(query.lease);
     this.#query = query;
     this.#codecs = codecs;
+  }
+
+  // The constants are getters, so that they take no room in each span.
+  get kind(): "memory" {
+    return "memory";
+  }
+
+  get bytes(): number {
+    return 0;
+  }
+
+  get isFilling(): boolean {
+    return true;
+  }
+
+  get #handles(): readonly BlockHandle[] {
+    return this.#content instanceof SmallHead ? [this.#content.handle()] : this.#content;
   }
 
   get lineBytes(): number {

@@ -25,7 +25,7 @@ import { type InnerRange, indexedSize, summaryIfWithin, toInnerRange } from "./s
  */
 const STREAMS_PER_VALUE = 4;
 /** The number of streams that are listed between chances to yield to the event loop. */
-const STREAMS_PER_STEP = 64;
+const STREAMS_PER_STEP = 256;
 
 export class IngesterSource implements LogSource {
   readonly #ingester: Ingester;
@@ -45,7 +45,7 @@ export class IngesterSource implements LogSource {
     // in the store, which is queried afterwards.
     for (let first = 0; first < streams.length; first += STREAMS_PER_STEP) {
       await pacer.step();
-      found.push(...listSpans(streams.slice(first, first + STREAMS_PER_STEP), select, codecs));
+      addSpans(found, streams.slice(first, first + STREAMS_PER_STEP), select, codecs);
     }
     if (found.length > 0) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
@@ -144,17 +144,27 @@ export class IngesterSource implements LogSource {
   }
 }
 
-function listSpans(streams: readonly Stream[], select: Select, codecs: Codecs): StreamSpans[] {
-  const found: StreamSpans[] = [];
+/** Appends to `found` the streams that have chunks in the query's range. */
+function addSpans(
+  found: StreamSpans[],
+  streams: readonly Stream[],
+  select: Select,
+  codecs: Codecs,
+): void {
   for (const stream of streams) {
     if (select.wants?.(stream) === false) continue;
-    const spans: Span[] = [];
-    for (const chunk of stream.chunks)
-      if (chunkOverlaps(chunk, select)) spans.push(new ChunkSpan(chunk, select, codecs));
-    if (spans.length > 0) found.push({ stream, spans });
+    let spans: Span[] | undefined;
+    for (const chunk of stream.chunks) {
+      const span = ChunkSpan.create(chunk, select, codecs);
+      if (span === undefined) continue;
+      // Most streams have one span, and an array literal allocates no spare room.
+      if (spans === undefined) spans = [span];
+      else spans.push(span);
+    }
+    if (spans === undefined) continue;
+    found.push({ stream, spans });
     if (select.stats !== undefined) select.stats.ingesterChunks += spans.length;
   }
-  return found;
 }
 
 function haveSameNames(a: Labels, b: Labels): boolean {
@@ -207,13 +217,6 @@ function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): bo
   if (builder.rows === 0) return false;
   const { minTime, maxTime } = builder.bounds();
   return nsToMsCeil(maxTime) >= nsToMs(from) && nsToMs(minTime) < nsToMsCeil(through);
-}
-
-/** Whether a chunk overlaps [from, through), in nanoseconds. */
-function chunkOverlaps({ builder }: MemChunk, { from, through }: Select): boolean {
-  if (builder.rows === 0) return false;
-  const { minTime, maxTime } = builder.bounds();
-  return maxTime >= from && minTime < through;
 }
 
 /** Returns the chunk's index entry, without rounding the size of a small chunk. */

@@ -39,10 +39,10 @@ export class StreamClasses<State> {
 
   /** Returns the state of the stream's class. */
   get(stream: StreamId): State {
+    if (this.#inspectedNames !== "all") return this.#findByLabels(stream, this.#inspectedNames);
     let state = this.#byStream.get(stream);
     if (state === undefined) {
-      const names = this.#inspectedNames;
-      state = names === "all" ? this.#createState(stream) : this.#findByLabels(stream, names);
+      state = this.#createState(stream);
       this.#byStream.set(stream, state);
     }
     return state;
@@ -51,18 +51,29 @@ export class StreamClasses<State> {
   #findByLabels({ labels }: StreamId, names: ReadonlySet<string>): State {
     const usesAll = this.#usedNames === "all";
     let node = this.#root;
-    for (const label of labels) {
-      if (names.has(label[0])) node = getChild(getChild(node, label[0]), label[1]);
-      else if (usesAll) node = getChild(getChild(node, label[0]), label[1] && PLACEHOLDER_VALUE);
+    let missingNames = usesAll ? Infinity : names.size;
+    for (let index = 0; index < labels.length && missingNames > 0; index++) {
+      const label = labels[index]!;
+      if (names.has(label[0])) {
+        node = getChild(getChild(node, label[0]), label[1]);
+        missingNames--;
+      } else if (usesAll) {
+        node = getChild(getChild(node, label[0]), label[1] && PLACEHOLDER_VALUE);
+      }
     }
-    node.state ??= this.#createState({
+    node.state ??= this.#createClassState(labels, names);
+    return node.state;
+  }
+
+  #createClassState(labels: StreamId["labels"], names: ReadonlySet<string>): State {
+    const usesAll = this.#usedNames === "all";
+    return this.#createState({
       labels: labels
         .filter(([name]) => usesAll || names.has(name))
         .map(([name, value]) => [name, names.has(name) ? value : value && PLACEHOLDER_VALUE]),
       // This stream stands for the whole class, so it has no real fingerprint.
       fingerprint: 0n,
     });
-    return node.state;
   }
 }
 

@@ -305,23 +305,22 @@ export class ChunkBuilder {
 
   /** Returns handles through which a query reads the cut blocks, in order, and then the head. */
   handles(lease?: ReadLease): BlockHandle[] {
-    const handles = this.cutHandles(lease);
-    const head = this.#head;
-    if (head.rows > 0) {
-      // Snapshot the head now, because later rows may fall outside these time bounds.
-      const block = head instanceof SmallHead ? undefined : head.block(lease);
-      const { minTime, maxTime, rows, size: bytes } = head;
-      const read = () => block ?? head.block();
-      handles.push({ minTime, maxTime, rows, bytes, read, content: read });
-    }
+    const spilled = this.#spilledSymbols;
+    const symbols = spilled === undefined ? this.#symbols.list : () => spilled.load();
+    const handles = this.#blocks.list.map((block) => block.handle(symbols, lease));
+    if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
     return handles;
   }
 
-  /** Like `handles`, without the head. */
-  cutHandles(lease?: ReadLease): BlockHandle[] {
-    const spilled = this.#spilledSymbols;
-    const symbols = spilled === undefined ? this.#symbols.list : () => spilled.load();
-    return this.#blocks.list.map((block) => block.handle(symbols, lease));
+  /**
+   * The chunk's head, if it is small and has all the rows. It is immutable, so it is a snapshot of
+   * the chunk that costs no allocation.
+   */
+  get smallContent(): SmallHead | undefined {
+    const head = this.#head;
+    return head instanceof SmallHead && head.rows > 0 && this.blocks.length === 0
+      ? head
+      : undefined;
   }
 
   /**

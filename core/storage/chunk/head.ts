@@ -16,6 +16,7 @@ import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
 import { DuplicateDetector, NO_PAIRS, type Pairs } from "./deduplicate.ts";
 import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { sortedByTime } from "./sort.ts";
@@ -166,6 +167,23 @@ export class HeadBlock {
   }
 
   /**
+   * Like `block`, but builds the block only if it is read. It then has just the rows that the head
+   * has now. The head must not be empty.
+   */
+  handle(lease?: ReadLease): BlockHandle {
+    this.#text.share(lease);
+    const { minTime, maxTime, rows, size: bytes } = this;
+    const { bytes: buffer, size: textSize } = this.#text;
+    const read = () => {
+      if (rows !== this.#rows || buffer !== this.#text.bytes)
+        return sortedByTime(this.#inArrivalOrder(rows, buffer.subarray(0, textSize)));
+      this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
+      return this.#snapshot;
+    };
+    return { minTime, maxTime, rows, bytes, read, content: read };
+  }
+
+  /**
    * Returns the encoded, uncompressed block. The result is a view unless rows arrived out of order
    * and had to be sorted.
    */
@@ -229,13 +247,12 @@ export class HeadBlock {
     return { lanes: this.#lanes, text: this.#text.bytes, starts: this.#starts, ends: this.#ends };
   }
 
-  #inArrivalOrder(): Block {
-    const rows = this.#rows;
+  #inArrivalOrder(rows = this.#rows, text = this.#text.written()): Block {
     const metadata = this.#pairs?.column(rows);
     return {
       rows,
       times: this.#times.subarray(0, rows),
-      text: this.#text.written(),
+      text,
       starts: this.#starts.subarray(0, rows),
       ends: this.#ends.subarray(0, rows),
       ...(metadata && { metadata }),
@@ -408,7 +425,7 @@ class HeadPairs {
     return {
       symbols: this.#symbols.list,
       firsts: this.#firsts.subarray(0, rows + 1),
-      pairs: this.#pairs.subarray(0, 2 * this.count),
+      pairs: this.#pairs.subarray(0, 2 * this.#firsts[rows]!),
     };
   }
 }

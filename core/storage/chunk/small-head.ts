@@ -6,6 +6,7 @@
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
 import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
 import { HeadBlock } from "./head.ts";
 import type { WrittenFormat } from "./layout.ts";
@@ -103,6 +104,12 @@ export class SmallHead {
     const tail = this.#format >= 4 ? "sized-pairs" : "none";
     const { list: symbols } = this.#symbols;
     return splitRows(this.#payload, { maxRows: this.rows, tail, symbols });
+  }
+
+  handle(): BlockHandle {
+    const { minTime, maxTime, rows, size: bytes } = this;
+    const read = () => this.block();
+    return { minTime, maxTime, rows, bytes, read, content: read };
   }
 
   toHeadBlock({ format, symbols }: HeadFormat): HeadBlock {

@@ -19,7 +19,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import { hasRow, listRows } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
-import type { OrderedSpan, ScanTarget } from "./scan-order.ts";
+import type { Extent, ScanTarget } from "./scan-order.ts";
 
 /** Runs of one row group. `runs[i]` belongs to `targets[i]`. */
 export interface GroupRuns {
@@ -50,13 +50,14 @@ const WINDOW_EDGE = 3;
 
 /** Whether the query starts to read the target after the run's first row. */
 function startsInside({ extent }: ScanTarget, run: IndexedRows): boolean {
-  return extent!.low > run.minTime;
+  return extent !== undefined && extent.low > run.minTime;
 }
 
 /** Whether the query stops reading the target before the run's last row. */
 function endsInside({ extent, chunk, span }: ScanTarget, run: IndexedRows): boolean {
+  if (extent === undefined) return false;
   // The end of an in-memory run may be rounded up beyond the end of its span.
-  return extent!.high < run.maxTime && extent!.high < (chunk ?? span!).maxTime;
+  return extent.high < run.maxTime && extent.high < (chunk ?? span!).maxTime;
 }
 
 /** Returns the run's first row at or after a millisecond, or the end of the run. */
@@ -125,7 +126,8 @@ export class RowMarker {
   #markCutEnds(index: number): void {
     const target = this.#candidates.targets[index]!;
     const run = this.#candidates.runs[index]!;
-    const { low, high } = target.extent!;
+    if (target.extent === undefined) return;
+    const { low, high } = target.extent;
     // The index rounds timestamps up, so one of its milliseconds begins 1 ns after a whole
     // millisecond and ends on the next.
     if (startsInside(target, run) && (low - 1n) % NS_PER_MS !== 0n)
@@ -153,7 +155,7 @@ export class RowMarker {
   /** Duplicates share a timestamp. Both copies are marked, and the text scan keeps one. */
   async #markOverlaps(
     index: number,
-    overlaps: readonly OrderedSpan[],
+    overlaps: readonly Extent[],
     access: IndexAccess,
     pacer: Pacer,
   ): Promise<void> {
