@@ -9,7 +9,7 @@ import type { HttpListener } from "../../core/ports/http-server.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
-import { isTlsEnabled, readTls } from "../server/auth/listener-tls.ts";
+import { isTlsEnabled, readListenerTls } from "../server/auth/listener-tls.ts";
 import { errorMessage } from "./sources/source.ts";
 
 /** `path` excludes the server's path prefix. */
@@ -43,7 +43,7 @@ export async function openListener(
       return handle(request, pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
     },
   };
-  const tls = isTlsEnabled(config) ? await readTls(config, readTextFile) : undefined;
+  const tls = isTlsEnabled(config) ? await readListenerTls(config, readTextFile) : undefined;
   try {
     const listening = await (tls === undefined
       ? listen(options)

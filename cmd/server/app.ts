@@ -9,7 +9,7 @@ import { ModuleManager } from "../../core/server/lifecycle/module-manager.ts";
 import { withShutdownTimeout } from "../../core/server/lifecycle/shutdown-timeout.ts";
 import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "../platform/runtime.ts";
-import { createAdmin } from "./auth/admin.ts";
+import { createAdmin } from "./admin-service.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import type { AppSettings } from "./config.ts";
 import { isCoveredByWal } from "./ingest/ingester.ts";
@@ -19,7 +19,7 @@ import { distributorModule } from "./modules/distributor.ts";
 import { createIngester, ingesterModules } from "./modules/ingester.ts";
 import { querierModule, querierWorkerModule } from "./modules/querier.ts";
 import { frontendDrainModule, frontendModule } from "./modules/query-frontend.ts";
-import { QUERY_SCHEDULER_MODULE, schedulerModule } from "./modules/query-scheduler.ts";
+import { SCHEDULER_TARGET_MODULE, schedulerModule } from "./modules/query-scheduler.ts";
 import { rulerApiModule, rulerEvaluationModule } from "./modules/ruler.ts";
 import { grpcModule, httpModule, INDEX_GATEWAY_MODULE, tracingModule } from "./modules/servers.ts";
 
@@ -44,18 +44,18 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const querier = querierModule(context, ingester);
   const frontend = frontendModule(context, querier);
   const scheduler = schedulerModule(context);
-  const rules = rulerApiModule(context, querier);
+  const rulerApi = rulerApiModule(context, querier);
   const tracing = tracingModule(context);
-  const served = { ingester, querier, frontend, scheduler, rules };
+  const roleModules = { ingester, querier, frontend, scheduler, rules: rulerApi };
   // This is a function because `manager` is created later.
-  const admin = (): Admin => createAdmin(settings, { target: manager, logger });
-  const server = httpModule(context, served, { tracing, admin, requestStop });
+  const getAdmin = (): Admin => createAdmin(settings, { modules: manager, logger });
+  const server = httpModule(context, roleModules, { tracing, admin: getAdmin, requestStop });
 
   const modules = [
     ...sharedModules(context),
     tracing,
     server,
-    grpcModule(context, served, server),
+    grpcModule(context, roleModules, server),
     distributorModule(context, server),
     ...(ingester ? ingesterModules(context, ingester) : []),
     querier,
@@ -63,11 +63,11 @@ export async function startApp(settings: AppSettings): Promise<App> {
     frontend,
     frontendDrainModule(frontend, server),
     scheduler,
-    QUERY_SCHEDULER_MODULE,
+    SCHEDULER_TARGET_MODULE,
     INDEX_GATEWAY_MODULE,
     compactorModule(context, ingester),
-    rules,
-    rulerEvaluationModule(context, rules),
+    rulerApi,
+    rulerEvaluationModule(context, rulerApi),
   ];
   const manager = new ModuleManager(listModuleNames(settings, context.roles), modules, {
     logger,

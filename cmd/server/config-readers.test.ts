@@ -1,6 +1,7 @@
 /**
- * Checks that every configuration key is either read by a source file or warns that it has no
- * effect. A new key must be in the table below, be declared as ignored, or carry a note.
+ * Guards against settings that are accepted but silently ignored. Every configuration key must
+ * either produce a warning when it is set, or be listed in `KEYS_READ_BY_FILE` under the source
+ * file that reads it. The tests at the end check that table against the text of the source files.
  */
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
@@ -38,20 +39,20 @@ const GRPC_CLIENTS = [
   "compactor_grpc_client",
 ];
 
-/** Builds `READERS` entries that list the same keys for several blocks. */
-function underBlocks(
+/** Builds `KEYS_READ_BY_FILE` entries that list the same keys for several blocks. */
+function sameKeysInBlocks(
   blocks: readonly string[],
   suffix: string,
-  list: string,
+  keyNames: string,
 ): Record<string, string> {
-  return Object.fromEntries(blocks.map((block) => [block + suffix, list]));
+  return Object.fromEntries(blocks.map((block) => [block + suffix, keyNames]));
 }
 
 /**
  * Lists the keys that each source file reads, as `{ file: { parentBlock: "key1 key2" } }`. The
  * parent block "" is the top level. A listed name may also be a whole block.
  */
-const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   "cmd/cli/serve/serve.ts": {
     "": "legacy_read_target",
   },
@@ -111,7 +112,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "storage_config.named_stores": "aws filesystem",
     storage_config: "object_prefix",
   },
-  "cmd/stores/segments.ts": { storage_config: "index_segments index_segment_cache_bytes" },
+  "cmd/stores/segment-settings.ts": { storage_config: "index_segments index_segment_cache_bytes" },
   "core/server/settings/otlp-config.ts": {
     "distributor.otlp_config": "default_resource_attributes_as_index_labels",
   },
@@ -135,16 +136,16 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
       "abort_if_cluster_join_fails advertise_addr advertise_port bind_port broadcast_timeout_for_local_updates_on_shutdown cluster_label cluster_label_verification_disabled compression_enabled dead_node_reclaim_time gossip_interval gossip_nodes gossip_to_dead_nodes_time join_members leave_timeout left_ingesters_timeout max_join_backoff max_join_retries min_join_backoff node_name packet_dial_timeout packet_write_timeout pull_push_interval randomize_node_name rejoin_interval retransmit_factor stream_timeout",
   },
   "cmd/server/cluster/ring-stores.ts": {
-    ...underBlocks(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),
-    ...underBlocks(KVSTORES, ".etcd", "endpoints dial_timeout username password"),
+    ...sameKeysInBlocks(KVSTORES, ".consul", "host acl_token http_client_timeout consistent_reads"),
+    ...sameKeysInBlocks(KVSTORES, ".etcd", "endpoints dial_timeout username password"),
   },
   "cmd/server/cluster/grpc.ts": {
-    ...underBlocks(
+    ...sameKeysInBlocks(
       KVSTORES,
       ".etcd",
       "tls_ca_path tls_cert_path tls_enabled tls_insecure_skip_verify tls_key_path tls_server_name",
     ),
-    ...underBlocks(
+    ...sameKeysInBlocks(
       GRPC_CLIENTS,
       "",
       "grpc_compression max_recv_msg_size max_send_msg_size tls_ca_path tls_cert_path tls_enabled tls_insecure_skip_verify tls_key_path tls_server_name",
@@ -154,9 +155,9 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   "cmd/server/storage/caches.ts": {
     storage_config: "memory_cache_bytes",
-    ...underBlocks(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
-    ...underBlocks(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
-    ...underBlocks(
+    ...sameKeysInBlocks(RESULT_CACHES, ".embedded_cache", "max_size_mb ttl"),
+    ...sameKeysInBlocks(CACHES, "", "default_validity memcached.batch_size memcached.expiration"),
+    ...sameKeysInBlocks(
       CACHES,
       ".memcached_client",
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
@@ -195,7 +196,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ingester: "shutdown_marker_path",
     "ingester.lifecycler": "min_ready_duration readiness_check_ring_health",
   },
-  "cmd/server/cluster/member-tls.ts": {
+  "cmd/server/cluster/gossip-tls.ts": {
     memberlist:
       "tls_ca_path tls_cert_path tls_cipher_suites tls_enabled tls_insecure_skip_verify tls_key_path tls_min_version tls_server_name",
   },
@@ -203,22 +204,22 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     ingester: "autoforget_unhealthy",
     "ingester.lifecycler":
       "address availability_zone heartbeat_period interface_names join_after num_tokens observe_period port ring.excluded_zones ring.heartbeat_timeout ring.kvstore.prefix ring.kvstore.store ring.replication_factor ring.zone_awareness_enabled tokens_file_path unregister_on_shutdown",
-    ...underBlocks(
+    ...sameKeysInBlocks(
       ["distributor.ring", "ruler.ring"],
       "",
       "heartbeat_timeout kvstore.prefix kvstore.store",
     ),
-    ...underBlocks(
+    ...sameKeysInBlocks(
       ["index_gateway.ring", "compactor.compactor_ring", "query_scheduler.scheduler_ring"],
       "",
       "heartbeat_timeout kvstore.prefix kvstore.store replication_factor tokens_file_path zone_awareness_enabled",
     ),
   },
-  "cmd/server/storage/active-index.ts": {
+  "cmd/server/storage/local-index-files.ts": {
     "storage_config.tsdb_shipper": "active_index_directory",
     "storage_config.boltdb_shipper": "active_index_directory",
   },
-  "cmd/server/storage/served-store.ts": {
+  "cmd/server/storage/server-storage.ts": {
     storage_config: "max_bytes_in_flight max_parallel_get_chunk chunk_cache_bytes",
     "storage_config.tsdb_shipper":
       "cache_location cache_ttl open_files_bytes query_ready_num_days resync_interval",
@@ -309,7 +310,7 @@ const READERS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 /**
- * Blocks that are not listed in `READERS`. A key in one of them counts as read if any of the
+ * Blocks that are not listed in `KEYS_READ_BY_FILE`. A key in one of them counts as read if any of the
  * server's wiring source files mentions it.
  */
 const SEARCHED_BLOCKS = [
@@ -366,12 +367,12 @@ function mentionsKey(file: string, path: string): boolean {
   );
 }
 
-/** Maps each key path in `READERS` to its file. */
+/** Maps each key path in `KEYS_READ_BY_FILE` to its file. */
 function buildReaderIndex(): Map<string, string> {
   const fileByKey = new Map<string, string>();
-  for (const [file, blocks] of Object.entries(READERS)) {
-    for (const [block, list] of Object.entries(blocks)) {
-      for (const name of list.split(" "))
+  for (const [file, blocks] of Object.entries(KEYS_READ_BY_FILE)) {
+    for (const [block, keyNames] of Object.entries(blocks)) {
+      for (const name of keyNames.split(" "))
         fileByKey.set(block === "" ? name : `${block}.${name}`, file);
     }
   }
@@ -423,7 +424,7 @@ test("every key has a reader or a warning", () => {
   );
 });
 
-test("every file in READERS mentions the keys listed for it", () => {
+test("every file in KEYS_READ_BY_FILE mentions the keys listed for it", () => {
   const staleEntries = [...buildReaderIndex()].flatMap(([path, file]) =>
     // An entry is also stale if no such key or block exists.
     keysBelow(path).length === 0 || !mentionsKey(file, path) ? [`${file}: ${path}`] : [],

@@ -1,4 +1,7 @@
-/** Tests the conversion of a configuration to settings and opened stores. */
+/**
+ * Tests what the server makes of a configuration file at startup: its settings, the object stores
+ * that it opens, the per-tenant overrides, and the detection of its memory limit.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -14,7 +17,7 @@ import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { querierSources } from "../../core/server/settings/querier-sources.ts";
 import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { memoryLimit } from "../platform/memory.ts";
-import { openBucket, openBuckets } from "../stores/bucket.ts";
+import { openBucket, openBuckets } from "../stores/open-buckets.ts";
 import { openStoresFromConfigFile, type PeriodStore } from "../stores/store-config.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { loadSettings } from "./config.ts";
@@ -26,7 +29,7 @@ const SCHEMA = `schema_config:
 `;
 const FILESYSTEM_STORAGE = "storage_config: {filesystem: {directory: ./data}}\n";
 
-function fixture(name: string): string {
+function fixturePath(name: string): string {
   return fileURLToPath(new URL(`../../fixtures/config/${name}`, import.meta.url));
 }
 
@@ -42,9 +45,9 @@ test("a minimal configuration gives the library defaults, except for zstd chunk 
     "-ingester.wal-replay-memory-ceiling=4GB",
   ]);
   // Level field names have defaults even while level discovery is off.
-  const { logLevelFields, ...own } = limits.of(TENANT);
+  const { logLevelFields, ...loadedLimits } = limits.of(TENANT);
   const { logLevelFields: defaultLevelFields, ...defaults } = DEFAULT_LIMITS;
-  assert.deepEqual(own, defaults);
+  assert.deepEqual(loadedLimits, defaults);
   assert.ok(logLevelFields.length > 0 && defaultLevelFields.length === 0);
   assert.deepEqual(ingester, { ...DEFAULT_INGESTER, chunkEncoding: "zstd" });
 });
@@ -73,15 +76,15 @@ test("without a configuration file, all data is in one local directory", async (
 
 test("-verify-config checks the Helm chart's configuration without opening its store", async () => {
   const settings = await loadSettings([
-    `-config.file=${fixture("seed-rendered.yaml")}`,
+    `-config.file=${fixturePath("seed-rendered.yaml")}`,
     "-verify-config",
   ]);
   assert.equal(settings.verifyOnly, true);
   // These two warnings are Loki's. The tests of core/config cover the others.
-  for (const own of ["max_look_back_period is deprecated", "global timeout not configured"]) {
+  for (const expected of ["max_look_back_period is deprecated", "global timeout not configured"]) {
     assert.ok(
-      settings.warnings.some((text) => text.includes(own)),
-      own,
+      settings.warnings.some((text) => text.includes(expected)),
+      expected,
     );
   }
   // The chart sets a ceiling of 800 MiB and a look-back of 48 hours.
@@ -92,8 +95,8 @@ test("-verify-config checks the Helm chart's configuration without opening its s
 test("an unsupported or incomplete store is rejected with the reason", async () => {
   // The chart's S3 store opens, and uses "plain" (unencoded) chunk keys. The second argument would
   // override the store's URL.
-  const seed = await openStoresFromConfigFile(fixture("seed-rendered.yaml"), undefined);
-  assert.equal(seed.stores[0]?.form, "plain");
+  const helmChart = await openStoresFromConfigFile(fixturePath("seed-rendered.yaml"), undefined);
+  assert.equal(helmChart.stores[0]?.form, "plain");
   const assertRejected = async (change: [string, string], message: string) => {
     const file = await writeConfig((SCHEMA + FILESYSTEM_STORAGE).replace(...change));
     await assert.rejects(openStoresFromConfigFile(file, undefined), { message });
@@ -121,7 +124,10 @@ test("an unsupported or incomplete store is rejected with the reason", async () 
 });
 
 test("openStoresFromConfigFile() returns the configured store and schema", async () => {
-  const { schema, stores } = await openStoresFromConfigFile(fixture("push-limits.yaml"), undefined);
+  const { schema, stores } = await openStoresFromConfigFile(
+    fixturePath("push-limits.yaml"),
+    undefined,
+  );
   const [{ form, indexPrefix, periods = [] }, ...others] = stores as [PeriodStore];
   assert.deepEqual([form, indexPrefix, schema.length], ["filesystem", "index/", 1]);
   assert.deepEqual([[...periods], others.length], [schema, 0]);
@@ -130,7 +136,7 @@ test("openStoresFromConfigFile() returns the configured store and schema", async
 
 test("openStoresFromConfigFile() keeps the file's schema when the store URL is overridden", async () => {
   const { schema } = await openStoresFromConfigFile(
-    fixture("seed-rendered.yaml"),
+    fixturePath("seed-rendered.yaml"),
     "file:///tmp/nowhere",
   );
   assert.equal(schema[0]?.indexPrefix, "loki_index_");
@@ -177,9 +183,9 @@ test("shared_store keeps the index apart from the chunks", async () => {
     .stores;
   assert.ok(store?.indexObjects !== undefined && store.indexObjects !== store.objects);
   const same = `storage_config: {filesystem: {directory: ./data}, tsdb_shipper: {shared_store: filesystem}}\n`;
-  const [one] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + same), undefined))
+  const [sameStore] = (await openStoresFromConfigFile(await writeConfig(SCHEMA + same), undefined))
     .stores;
-  assert.equal(one?.indexObjects, undefined);
+  assert.equal(sameStore?.indexObjects, undefined);
 });
 
 test("periods that share a chunk store each use the shared_store of their own index type", async () => {
@@ -207,8 +213,8 @@ async function readIndexPrefix(text: string): Promise<string | undefined> {
 test("a period's index prefix overrides the shipper's", async () => {
   const shipper = `storage_config: {filesystem: {directory: d}, tsdb_shipper: {shared_store_key_prefix: a/}}`;
   assert.equal(await readIndexPrefix(SCHEMA + shipper), "a/");
-  const own = SCHEMA.replace("period: 24h", "period: 24h, path_prefix: b/");
-  assert.equal(await readIndexPrefix(own + shipper), "b/");
+  const periodWithPrefix = SCHEMA.replace("period: 24h", "period: 24h, path_prefix: b/");
+  assert.equal(await readIndexPrefix(periodWithPrefix + shipper), "b/");
 });
 
 test("overrides are reloaded, and an invalid file keeps the previous ones", async () => {
@@ -258,12 +264,17 @@ test("memoryLimit() honors the limits of a systemd service and its slice", () =>
   const limitOf = (groups: string, files: Record<string, string>) =>
     memoryLimit((path) => (path === "/proc/self/cgroup" ? groups : files[path]));
   const slice = "/sys/fs/cgroup/system.slice";
-  const own = "/system.slice/lokits.service";
+  const serviceGroup = "/system.slice/lokits.service";
   const service = { [`${slice}/lokits.service/memory.max`]: "2097152\n" };
-  assert.equal(limitOf(`0::${own}\n`, service), 2097152);
-  assert.equal(limitOf(`0::${own}\n`, { ...service, [`${slice}/memory.max`]: "4096\n" }), 4096);
-  const cgroupV1Files = { [`/sys/fs/cgroup/memory${own}/memory.limit_in_bytes`]: "8192\n" };
-  assert.equal(limitOf(`5:cpu:/\n4:memory:${own}\n0::/\n`, cgroupV1Files), 8192);
+  assert.equal(limitOf(`0::${serviceGroup}\n`, service), 2097152);
+  assert.equal(
+    limitOf(`0::${serviceGroup}\n`, { ...service, [`${slice}/memory.max`]: "4096\n" }),
+    4096,
+  );
+  const cgroupV1Files = {
+    [`/sys/fs/cgroup/memory${serviceGroup}/memory.limit_in_bytes`]: "8192\n",
+  };
+  assert.equal(limitOf(`5:cpu:/\n4:memory:${serviceGroup}\n0::/\n`, cgroupV1Files), 8192);
 });
 
 test("object_prefix puts every object of a bucket below a folder", async () => {
@@ -273,8 +284,11 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
   const { stores } = await openStoresFromConfigFile(await writeConfig(text("s3")), undefined);
   const { put } = MemoryObjectStore.prototype;
   const keys: string[] = [];
-  // Record the key that reaches the underlying store. The comparison makes `put` return true.
-  MemoryObjectStore.prototype.put = async (key) => keys.push(key) > 0;
+  // Record the key that reaches the underlying store.
+  MemoryObjectStore.prototype.put = async (key) => {
+    keys.push(key);
+    return true;
+  };
   try {
     await stores[0]!.objects.put("a", new Uint8Array());
   } finally {

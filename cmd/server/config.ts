@@ -1,4 +1,7 @@
-/** Converts a loaded configuration into the settings of the server's modules. */
+/**
+ * Turns the arguments of `lokits serve` into the settings that the server starts with. It loads and
+ * validates the configuration, collects the startup warnings, and opens the object stores.
+ */
 
 import type { Config } from "../../core/config/config.ts";
 import { unsupportedProblems } from "../../core/config/ignored.ts";
@@ -29,8 +32,8 @@ import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { sharesRings } from "./cluster/rings.ts";
-import { usesCurrentDefaults } from "./data-folder.ts";
-import { abandonedChunkWarnings, locateData } from "./data-location.ts";
+import { usesCurrentDefaults } from "./defaults-marker.ts";
+import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 
 /**
@@ -38,6 +41,7 @@ import { checkRuler } from "./ruler/ruler-check.ts";
  * server really starts.
  */
 export interface CheckedSettings {
+  /** The whole configuration, for the keys that have no field of their own here. */
   readonly loaded: LoadedConfig;
   readonly warnings: readonly string[];
   readonly target: readonly string[];
@@ -69,7 +73,7 @@ export interface CheckedSettings {
 }
 
 /** Settings for a run that starts no server: `-verify-config`, `-list-targets` and `-health`. */
-export interface VerifiedSettings extends CheckedSettings {
+export interface VerifyOnlySettings extends CheckedSettings {
   readonly verifyOnly: true;
 }
 
@@ -82,7 +86,7 @@ export interface AppSettings extends CheckedSettings {
 /** Loads settings from the arguments of `lokits serve`. Throws ConfigError. */
 export async function loadSettings(
   args: readonly string[],
-): Promise<AppSettings | VerifiedSettings> {
+): Promise<AppSettings | VerifyOnlySettings> {
   handleVersionAndHelp(args);
   let isNew = false;
   const loaded = await loadConfig({
@@ -95,7 +99,7 @@ export async function loadSettings(
       isNew = await usesCurrentDefaults(folder);
       return isNew;
     },
-    locateData,
+    locateData: chooseStorageDirectory,
     check: (config) => [...findLimitProblems(config), ...unsupportedProblems(config)],
   });
   const checked = buildCheckedSettings(loaded);
@@ -104,7 +108,7 @@ export async function loadSettings(
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     // `healthUrl` is set only for `-health`, which opens no ports.
     ...(loaded.healthUrl === undefined ? await openPortWarnings(loaded.config) : []),
-    ...(await abandonedChunkWarnings(loaded)),
+    ...(await unreadLocalChunkWarnings(loaded)),
   ];
   const settings = { ...checked, warnings, isNewFolder: isNew };
   if (loaded.print) process.stderr.write(`${formatConfigHeading()}${loaded.text("all")}`);
@@ -135,6 +139,7 @@ function listS3CompatibleStores(config: Config): readonly string[] {
   return ["bos", "cos", "alibabacloud"].filter((name) => names.includes(name));
 }
 
+/** Converts a loaded configuration to typed settings, without opening any store. */
 export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
   const { config } = loaded;
   const id = config.text("ingester.lifecycler.id");

@@ -1,4 +1,7 @@
-/** Wires the HTTP server: its services, routes and listener. */
+/**
+ * Starts the HTTP server with the routes of the roles that this process runs. The same routes also
+ * handle the requests that other cluster members send over gRPC or through the query queue.
+ */
 
 import { bunProfiler } from "../../adapters/runtime/bun/profiler.ts";
 import { maskCommandLine } from "../../core/config/mask-command-line.ts";
@@ -17,7 +20,7 @@ import { createHttpApp } from "../../core/server/routes/app.ts";
 import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
-import { createHttpListener } from "./auth/http-listener.ts";
+import { prepareHttpListener } from "./auth/http-listener.ts";
 import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import type { Deletes } from "./compactor/deletes.ts";
@@ -45,7 +48,7 @@ export interface ServerDeps {
   readonly rings: Services["rings"] & object;
   /** Additional routes from other modules. */
   readonly routes: readonly Route[];
-  readonly retention: readonly Route[];
+  readonly retentionRoutes: readonly Route[];
   readonly patterns: PatternSource | undefined;
   readonly metrics: Metrics;
   readonly tracer: Tracer | undefined;
@@ -67,7 +70,7 @@ export interface Server {
  * Builds the routes and starts listening. Aborting the signal stops the reloading of certificate
  * and credential files.
  */
-export async function openServer(
+export async function startHttpServer(
   settings: AppSettings,
   deps: ServerDeps,
   signal: AbortSignal,
@@ -78,7 +81,7 @@ export async function openServer(
   const { admin, ingester, distributor, querier, deletes, patterns, logger, metrics } = deps;
   const { tracer, rings } = deps;
   const query = deps.frontend ?? querier;
-  const listener = await createHttpListener(config, {
+  const listener = await prepareHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
     logger,
@@ -109,7 +112,7 @@ export async function openServer(
   };
   const routes = [
     ...(deletes?.routes ?? []),
-    ...deps.retention,
+    ...deps.retentionRoutes,
     ...deps.routes,
     ...listener.loginRoutes,
   ];
@@ -139,7 +142,11 @@ export async function openServer(
     settings.http.pathPrefix,
   );
   const { connections } = listening;
-  registerServerGauges(metrics, { local: ingester, connections, isShared: sharesRings(config) });
+  registerServerGauges(metrics, {
+    localIngester: ingester,
+    connections,
+    hasSharedRing: sharesRings(config),
+  });
   let stopped: Promise<void> | undefined;
   return {
     url: listening.url,

@@ -1,6 +1,6 @@
 /**
- * Supplies the web UI's files: prebuilt in a bundle or executable, otherwise built on first
- * request.
+ * Supplies the HTTP server with the built-in web UI: its static files, which are loaded on the
+ * first request, and the operator's settings for it from the configuration's `page` block.
  */
 import type { Config } from "../../core/config/config.ts";
 import type { Logger } from "../../core/ports/logger.ts";
@@ -26,6 +26,7 @@ export function createUiSource(config: Config, logger: Logger): UiSource {
       url: String(url),
     })),
     grafanaUrl: config.text("page.grafana_url"),
+    // The UI asks for confirmation before it runs a query that would read more than this.
     askAboveBytes: config.bytes("page.ask_above"),
     file: async (name) => {
       const all = await load();

@@ -10,16 +10,16 @@ import { loadSettings } from "./config.ts";
 
 test("enabling an unsupported setting fails startup with an error that names the setting", async () => {
   await using cluster = await inProcessCluster(["all"]);
-  for (const [block, key, on, off] of [
+  for (const [block, key, enabledValue, disabledValue] of [
     ["server", "proxy_protocol_enabled", true, false],
     ["querier", "per_request_limits_enabled", true, false],
     ["limits_config", "policy_override_limits", { noisy: { max_streams_per_user: 1 } }, {}],
   ] as const) {
     await assert.rejects(
-      cluster.load("all", { [block]: { [key]: on } }),
+      cluster.load("all", { [block]: { [key]: enabledValue } }),
       new RegExp(`${block}.${key} is not supported`),
     );
-    await cluster.load("all", { [block]: { [key]: off } });
+    await cluster.load("all", { [block]: { [key]: disabledValue } });
   }
 });
 
@@ -49,17 +49,17 @@ test("-verify-config fails when no rule would be evaluated, although the server 
   const storage = { type: "local", local: { directory: `${cluster.folder}/store` } };
   // Loads the configuration as a normal start would, which must succeed. Returns a function that
   // loads it again with `-verify-config`.
-  const verify = async (ruler: object, ...flags: string[]) => {
+  const prepareVerification = async (ruler: object, ...flags: string[]) => {
     const { loaded } = await cluster.load("all", { ruler });
     return () => loadSettings([`-config.file=${loaded.file}`, "-verify-config", ...flags]);
   };
   const alertmanager_url = "http://127.0.0.1:9093";
   await assert.rejects(
-    await verify({ storage, alertmanager_url: "alertmanager:9093" }),
+    await prepareVerification({ storage, alertmanager_url: "alertmanager:9093" }),
     /alertmanager_url/,
   );
-  await assert.rejects(await verify({ alertmanager_url }), /ruler.storage/);
+  await assert.rejects(await prepareVerification({ alertmanager_url }), /ruler.storage/);
   // The write target has no ruler, so it needs no rule storage.
-  await assert.doesNotReject(await verify({ alertmanager_url }, "-target=write"));
-  await assert.doesNotReject(await verify({ storage, alertmanager_url }));
+  await assert.doesNotReject(await prepareVerification({ alertmanager_url }, "-target=write"));
+  await assert.doesNotReject(await prepareVerification({ storage, alertmanager_url }));
 });

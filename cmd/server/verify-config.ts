@@ -19,10 +19,10 @@ import { openNamedStore } from "../stores/named-store.ts";
 import { openConfigured } from "../stores/store-config.ts";
 import { getClusterAuth } from "./auth/cluster-auth.ts";
 import { CredentialLoader } from "./auth/credentials.ts";
-import { describeTlsSettings, isTlsEnabled, readTls } from "./auth/listener-tls.ts";
+import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./auth/listener-tls.ts";
 import { openOidc } from "./auth/oidc.ts";
+import { readGossipTls } from "./cluster/gossip-tls.ts";
 import { readGrpcClientTls, readGrpcServerTls } from "./cluster/grpc.ts";
-import { readMemberTls } from "./cluster/member-tls.ts";
 import { sharesRings } from "./cluster/rings.ts";
 import { resolveRoles } from "./cluster/roles.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
@@ -37,6 +37,7 @@ export interface StartProblems {
   readonly missing: readonly string[];
 }
 
+/** Tries the steps of startup that can fail, without starting anything, and collects their errors. */
 export async function findStartProblems(settings: CheckedSettings): Promise<StartProblems> {
   const { config } = settings.loaded;
   const errors: string[] = [];
@@ -80,7 +81,7 @@ async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<v
   const client = "ingester_client.grpc_client_config";
   await withKeysInError(client, () => readGrpcClientTls(config, client));
   if (findRingBackend(config, "ingester")?.store === "memberlist")
-    await withKeysInError("memberlist", () => readMemberTls(config));
+    await withKeysInError("memberlist", () => readGossipTls(config));
   if (roles.every((role) => role === "distributor")) return;
   await withKeysInError("server.grpc_tls_config", () => readGrpcServerTls(config));
 }
@@ -88,7 +89,7 @@ async function checkMemberTls(config: Config, roles: readonly Role[]): Promise<v
 async function checkTls(config: Config, block: ListenerBlock): Promise<void> {
   if (!isTlsEnabled(config, block)) return;
   await withKeysInError(describeTlsSettings(config, block), async () =>
-    assertTls(await readTls(config, readText, block)),
+    assertTls(await readListenerTls(config, readText, block)),
   );
 }
 

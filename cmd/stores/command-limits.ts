@@ -1,12 +1,12 @@
-/** The limits of commands that read a bucket or files without a server. */
+/**
+ * The query limits for CLI commands that read a bucket or files without a server. A server's limits
+ * protect its tenants from each other. A command has only one user, so most of them are lifted.
+ */
 
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import type { Limits, LimitsProvider } from "../../core/model/limits.ts";
 
-/**
- * A value of 0 disables a limit. Commands run on the user's own machine, so only memory and the
- * number of points are bounded.
- */
+/** A value of 0 disables a limit. */
 const LIMITS: Limits = {
   ...DEFAULT_LIMITS,
   maxEntriesLimitPerQuery: 0,
@@ -16,4 +16,5 @@ const LIMITS: Limits = {
   queryTimeoutMs: 0,
 };
 
+/** Gives every tenant the same limits. */
 export const COMMAND_LIMITS: LimitsProvider = { of: () => LIMITS };

@@ -1,4 +1,7 @@
-/** The interface that each kind of remote object store implements. */
+/**
+ * The interface through which every cloud storage provider (S3, GCS, Azure) is opened, either from
+ * a `--store` URL or from its block in the configuration. providers.ts lists the implementations.
+ */
 import type { Value } from "../../core/config/value.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
@@ -28,6 +31,7 @@ export interface StoreTelemetry {
   readonly maxAttempts?: number;
 }
 
+/** A client for a whole bucket, before the configured key prefix is applied. */
 export interface RemoteBucket {
   readonly objects: ObjectStore;
   /**

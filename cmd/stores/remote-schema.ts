@@ -1,16 +1,20 @@
-/** `--remote-schema`: reads the schema configuration from an object in the bucket. */
+/**
+ * Implements the `--remote-schema` flag of commands that query a bucket directly. As in Loki's
+ * logcli, it takes the storage schema from a YAML file in the bucket instead of the local
+ * configuration.
+ */
 import { readFile } from "node:fs/promises";
 import { replaceSchemaConfig } from "../../core/config/replace-schema-config.ts";
 import { literalTenant, SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { type Flags, UsageError } from "../terminal/flags.ts";
-import { resolveStores } from "./bucket.ts";
+import { resolveStores } from "./open-buckets.ts";
 
 /**
  * Returns a function that reads a configuration file and replaces its `schema_config` with the one
  * in the bucket. Returns undefined without `--remote-schema`. Throws UsageError if the bucket has
  * no schema.
  */
-export async function configReader(
+export async function createRemoteSchemaConfigReader(
   flags: Flags,
   location: { readonly store: string | undefined; readonly config: string | undefined },
 ): Promise<((path: string) => Promise<string>) | undefined> {

@@ -25,6 +25,7 @@ export const S3: RemoteOpener = {
   },
 };
 
+/** Opens a store from a URL such as `s3://bucket/prefix?region=eu-west-1`. */
 export async function openS3(address: string, env: Env = process.env): Promise<OpenedStore> {
   const { options, prefix, name } = readS3Address(address);
   const store = await openS3Options(options, env);
@@ -68,14 +69,14 @@ export function formatS3Location(options: S3Options, env: Env = process.env): st
 }
 
 /** Loki's default retry count. It is treated as unset, so that our own default applies. */
-const LOKI_TRIES = 5;
+const LOKI_DEFAULT_RETRIES = 5;
 
 /** Reads the S3 options from a configuration block, converting durations to milliseconds. */
 export function readS3Options(read: SettingReader): S3Options {
   const text = (key: string) => String(read(key) ?? "");
   const flag = (key: string) => read(key) === true;
   const ms = (key: string) => Number(read(key) ?? 0n) / 1e6;
-  const tries = Number(read("backoff_config.max_retries") ?? LOKI_TRIES);
+  const maxRetries = Number(read("backoff_config.max_retries") ?? LOKI_DEFAULT_RETRIES);
   return {
     s3: text("s3"),
     bucketnames: text("bucketnames"),
@@ -109,7 +110,7 @@ export function readS3Options(read: SettingReader): S3Options {
     backoff_config: {
       min_period: ms("backoff_config.min_period"),
       max_period: ms("backoff_config.max_period"),
-      ...(tries !== LOKI_TRIES && { max_retries: tries }),
+      ...(maxRetries !== LOKI_DEFAULT_RETRIES && { max_retries: maxRetries }),
     },
   };
 }

@@ -12,9 +12,9 @@ import type { OpenedStore } from "./remote-opener.ts";
 export async function openStore(address: string): Promise<OpenedStore> {
   const scheme = address.match(/^([a-z0-9+.-]+):\/\//i)?.[1]?.toLowerCase();
   if (scheme === undefined) return openDiskStore(isAbsolute(address) ? address : resolve(address));
-  if (scheme === "file") return openDiskStore(fileURLToPath(relativeFile(address)));
-  const type = STORE_PROVIDERS.find(({ schemes }) => schemes.includes(scheme));
-  if (type !== undefined) return await (await type.load()).openFromUrl(address);
+  if (scheme === "file") return openDiskStore(fileURLToPath(toAbsoluteFileUrl(address)));
+  const provider = STORE_PROVIDERS.find(({ schemes }) => schemes.includes(scheme));
+  if (provider !== undefined) return await (await provider.load()).openFromUrl(address);
   throw new UsageError(
     `--store has the scheme "${scheme}", want file:///path/of/bucket or s3://bucket/prefix?region=…`,
   );
@@ -26,7 +26,7 @@ function openDiskStore(path: string): OpenedStore {
 }
 
 /** Accepts `file://./bucket` as a relative path, although it is not a valid file URL. */
-function relativeFile(address: string): string {
+function toAbsoluteFileUrl(address: string): string {
   const path = address.slice("file://".length);
   return path.startsWith("/") ? address : `file://${resolve(path)}`;
 }

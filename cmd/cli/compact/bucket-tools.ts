@@ -7,7 +7,7 @@ import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
-import { openBucket, openNamedBuckets } from "../../stores/bucket.ts";
+import { openBucket, openNamedBuckets } from "../../stores/open-buckets.ts";
 import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output, print } from "../../terminal/output.ts";
 import type { Progress } from "../../terminal/progress.ts";

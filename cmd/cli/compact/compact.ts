@@ -1,7 +1,7 @@
 /** `lokits compact`: runs one compactor pass, or dispatches to a subcommand. */
 import { type ArgsDef, type CommandContext, type CommandDef, defineCommand } from "citty";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
-import { openBuckets } from "../../stores/bucket.ts";
+import { openBuckets } from "../../stores/open-buckets.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { command as passCommand } from "./pass.ts";
 

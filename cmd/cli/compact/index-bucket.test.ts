@@ -11,13 +11,13 @@ import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../../../core/storage/store/segments/legacy-skip-files.ts";
 import { openTestBucket, smallBucket } from "../../../fixtures/repair/small-bucket.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { commandSegments } from "../../stores/segments.ts";
+import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 
 /** Creates a bucket with five unindexed chunks, and helpers to index, verify and list it. */
 async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
-  const bucket = openTestBucket(objects, { segments: commandSegments() });
+  const bucket = openTestBucket(objects, { segments: createCliSegmentSettings() });
   const findings: string[] = [];
   const onFinding = ({ kind }: Finding) => void findings.push(kind);
   const run = (overrides: Partial<IndexBucketOptions> = {}) =>

@@ -28,9 +28,9 @@ import {
 } from "../../server/compactor/deletes.ts";
 import { createCliFlushBarrier } from "../../server/compactor/flush-barrier.ts";
 import { buildCheckedSettings } from "../../server/config.ts";
-import { createBuckets, openWritableBuckets } from "../../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import { commandSegments } from "../../stores/segments.ts";
+import { createServerBuckets, openWritableBuckets } from "../../stores/open-buckets.ts";
+import { createCliSegmentSettings } from "../../stores/segment-settings.ts";
 import { openStoresFromConfigFile } from "../../stores/store-config.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -219,8 +219,8 @@ async function loadConfiguredOptions(
   await settings.limits.reload();
   const storage = await openStoresFromConfigFile(file, store);
   const { limits, schema } = settings;
-  const segments = commandSegments(loaded.config.bool("storage_config.index_segments"));
-  const buckets = createBuckets(storage, {
+  const segments = createCliSegmentSettings(loaded.config.bool("storage_config.index_segments"));
+  const buckets = createServerBuckets(storage, {
     limits,
     logger,
     uploader: createLeaseHolderId(),

@@ -21,7 +21,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { readTextFile } from "../../platform/text-file.ts";
 import { listAppliedDeletes } from "../../server/compactor/deletes.ts";
-import { resolveStores } from "../../stores/bucket.ts";
+import { resolveStores } from "../../stores/open-buckets.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import {

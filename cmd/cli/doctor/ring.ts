@@ -18,9 +18,9 @@ import {
 } from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../../server/auth/cluster-auth.ts";
-import { readMemberTls } from "../../server/cluster/member-tls.ts";
+import { readGossipTls } from "../../server/cluster/gossip-tls.ts";
 import { hasOnlyRunAlone } from "../../server/cluster/peer-history.ts";
-import { openKeyValue } from "../../server/cluster/ring-stores.ts";
+import { openConsulOrEtcd } from "../../server/cluster/ring-stores.ts";
 import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
 import { diagnose, failure, ok, type Probe, type Result, warning } from "./probe.ts";
 
@@ -47,7 +47,7 @@ export function ringProbes(config: Config): Probe[] {
     }
     const subject = `${store} ${config.value(`${block}.${store}.${store === "etcd" ? "endpoints" : "host"}`)}`;
     const run = async (signal: AbortSignal) => {
-      const server = await openKeyValue(config, block, signal, store);
+      const server = await openConsulOrEtcd(config, block, signal, store);
       const members = toMembers(decodeRing((await server.get(ringKey(config, name))).bytes));
       return name === "ingester" ? checkIngesters(config, members) : [ok("answers")];
     };
@@ -60,7 +60,7 @@ export function ringProbes(config: Config): Probe[] {
 async function checkGossip(config: Config): Promise<Result[]> {
   const { addresses, failures } = await resolveSeeds(config);
   const unresolved = failures.map((error) => diagnose(error, "correct memberlist.join_members"));
-  const tls = await readMemberTls(config);
+  const tls = await readGossipTls(config);
   const transport = await openTcpTransport({
     // Without bind addresses, the transport is only a client.
     hosts: [],

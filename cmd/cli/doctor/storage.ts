@@ -10,8 +10,8 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { hasRules, ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
-import { createBuckets } from "../../stores/bucket.ts";
 import { openNamedStore } from "../../stores/named-store.ts";
+import { createServerBuckets } from "../../stores/open-buckets.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
 import { chunkProbe } from "./chunks.ts";
 import { deletesProbe } from "./deletes.ts";
@@ -26,7 +26,7 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   // An error in opening the stores is ignored here, because the configuration check reports it.
   const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
   if (storage === undefined) return [];
-  const buckets = createBuckets(storage, {
+  const buckets = createServerBuckets(storage, {
     limits: settings.limits,
     logger: NOOP_LOGGER,
     uploader: "doctor",

@@ -19,7 +19,7 @@ import {
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
-import { DistinctEntries } from "../../stores/import/distinct.ts";
+import { DistinctEntries } from "../../stores/import/distinct-entries.ts";
 import {
   type Batch,
   deliverWhileWaiting,
@@ -28,7 +28,7 @@ import {
   type TimeField,
 } from "../../stores/import/line-reader.ts";
 import { type Sink, StoreSink } from "../../stores/import/sinks.ts";
-import { timeFormat } from "../../stores/import/timestamps.ts";
+import { createTimestampParser } from "../../stores/import/timestamps.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
@@ -336,7 +336,10 @@ function parseTimestampFlags(
   const zone = flags.given("timezone") ? resolveTimezone(flags) : undefined;
   return {
     modifiedMs,
-    time: { field, read: timeFormat(format ?? flags.text("time-format"), modifiedMs, zone) },
+    time: {
+      field,
+      read: createTimestampParser(format ?? flags.text("time-format"), modifiedMs, zone),
+    },
   };
 }
 

@@ -6,8 +6,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { entryAt } from "../../stores/import/rows.ts";
-import { LineSorter, type SortedWriter } from "../../stores/import/sort.ts";
+import { entryAt } from "../../stores/import/blocks.ts";
+import { LineSorter, type SortedWriter } from "../../stores/import/line-sorter.ts";
 import { runCommands } from "../../testing/many-commands.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
 

@@ -6,11 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Block, Entry, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { Client } from "../../client/client.ts";
-import type { DistinctEntries } from "../../stores/import/distinct.ts";
+import { entryAt } from "../../stores/import/blocks.ts";
+import type { DistinctEntries } from "../../stores/import/distinct-entries.ts";
 import type { Batch } from "../../stores/import/line-reader.ts";
-import { entryAt } from "../../stores/import/rows.ts";
+import { LineSorter, type SortedWriter } from "../../stores/import/line-sorter.ts";
 import { MetadataFallback, type Sink } from "../../stores/import/sinks.ts";
-import { LineSorter, type SortedWriter } from "../../stores/import/sort.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 

@@ -14,9 +14,9 @@ import { labelRoutes } from "../../../core/server/routes/label-routes.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { withoutDeletedLines } from "../../server/compactor/bucket-deletes.ts";
-import { openBuckets } from "../../stores/bucket.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import { configReader } from "../../stores/remote-schema.ts";
+import { openBuckets } from "../../stores/open-buckets.ts";
+import { createRemoteSchemaConfigReader } from "../../stores/remote-schema.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { parseWindow } from "../../terminal/time-flags.ts";
 import { resolveBucketTenant } from "../query/bucket.ts";
@@ -28,7 +28,7 @@ interface BucketLocation {
 
 /** Opens a bucket and creates an in-process querier for it that hides deleted lines. */
 export async function openBucketQuerier(flags: Flags, location: BucketLocation) {
-  const readConfig = await configReader(flags, location);
+  const readConfig = await createRemoteSchemaConfigReader(flags, location);
   const buckets = await openBuckets({
     ...location,
     readConfig,

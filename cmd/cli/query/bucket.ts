@@ -4,8 +4,8 @@ import { msToNs } from "../../../core/model/time.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { withoutDeletedLines } from "../../server/compactor/bucket-deletes.ts";
-import { openBuckets } from "../../stores/bucket.ts";
-import { configReader } from "../../stores/remote-schema.ts";
+import { openBuckets } from "../../stores/open-buckets.ts";
+import { createRemoteSchemaConfigReader } from "../../stores/remote-schema.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { queryInProcess } from "./in-process.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
@@ -20,7 +20,7 @@ export async function openBucketForQueries(
   flags: Flags,
 ): Promise<(userQuery: UserQuery) => Promise<QueryResponse>> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
-  const readConfig = await configReader(flags, location);
+  const readConfig = await createRemoteSchemaConfigReader(flags, location);
   const buckets = await openBuckets({
     ...location,
     readConfig,

@@ -5,7 +5,7 @@
 import { describeConnectionError } from "../../client/response.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { readTextFile } from "../../platform/text-file.ts";
-import { isTlsEnabled, readTls } from "../../server/auth/listener-tls.ts";
+import { isTlsEnabled, readListenerTls } from "../../server/auth/listener-tls.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 
 /** Below the usual health check timeout of five seconds. */
@@ -47,6 +47,6 @@ function buildReadyUrl({ http, loaded: { config } }: CheckedSettings): string {
  */
 async function loadTlsOptions({ loaded: { config } }: CheckedSettings): Promise<object> {
   if (!isTlsEnabled(config)) return {};
-  const { cert, key } = await readTls(config, readTextFile);
+  const { cert, key } = await readListenerTls(config, readTextFile);
   return { tls: { cert, key, rejectUnauthorized: false } };
 }

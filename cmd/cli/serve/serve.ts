@@ -11,7 +11,7 @@ import { stderrLogger } from "../../platform/logger.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { type App, startApp } from "../../server/app.ts";
 import { startGateway } from "../../server/cluster/gateway.ts";
-import { loadSettings, type VerifiedSettings } from "../../server/config.ts";
+import { loadSettings, type VerifyOnlySettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
 import { print } from "../../terminal/output.ts";
 import { printBanner } from "./banner.ts";
@@ -114,7 +114,7 @@ function reportFailure(error: unknown, format?: "logfmt" | "json"): number {
   return 1;
 }
 
-async function verifyConfig(settings: VerifiedSettings): Promise<number> {
+async function verifyConfig(settings: VerifyOnlySettings): Promise<number> {
   const { loaded, warnings, limits, logFormat } = settings;
   const logger = stderrLogger("info", logFormat);
   if (loaded.listTargets) {

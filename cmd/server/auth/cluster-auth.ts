@@ -35,7 +35,7 @@ export interface ClusterAuth {
    * Call when other members are discovered. If the gRPC and gossip ports were closed only because
    * the process appeared to run alone, this opens them and returns true.
    */
-  peersFound(): boolean;
+  openPortsToPeers(): boolean;
 }
 
 const NO_SECRET: ClusterAuth = {
@@ -43,22 +43,22 @@ const NO_SECRET: ClusterAuth = {
   verify: () => false,
   requiresToken: () => false,
   gossip: {},
-  peersFound: () => false,
+  openPortsToPeers: () => false,
 };
 
-const instances = new WeakMap<Config, Promise<ClusterAuth>>();
+const authByConfig = new WeakMap<Config, Promise<ClusterAuth>>();
 
 /**
  * Returns the ClusterAuth for a configuration. All listeners and clients must share one instance,
  * because its secret may be randomly generated.
  */
 export function getClusterAuth(config: Config): Promise<ClusterAuth> {
-  if (!instances.has(config))
-    instances.set(
+  if (!authByConfig.has(config))
+    authByConfig.set(
       config,
       withKeysInError("cluster_auth", () => createClusterAuth(config)),
     );
-  return instances.get(config)!;
+  return authByConfig.get(config)!;
 }
 
 async function createClusterAuth(config: Config): Promise<ClusterAuth> {
@@ -79,7 +79,7 @@ async function createClusterAuth(config: Config): Promise<ClusterAuth> {
     verify: (token) => usesTokens() && secret.verify(token),
     requiresToken: () => coversGrpc && mode === "enforce",
     gossip: coversGossip ? { keyring, mode: () => mode } : {},
-    peersFound: () => {
+    openPortsToPeers: () => {
       if (!usesRandomSecret || mode !== "enforce") return false;
       // In this mode the process sends plaintext and accepts callers without the secret.
       mode = "accept";

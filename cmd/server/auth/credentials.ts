@@ -1,4 +1,7 @@
-/** Reads the credentials of the `auth` block: users, tokens, certificates and their files. */
+/**
+ * Loads the credentials that the HTTP server accepts, and what each is permitted to do, from the
+ * configuration's `auth` block: users with passwords, API tokens, JWTs and client certificates.
+ */
 
 import type { KeySource } from "../../../adapters/jwt/verify.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -31,7 +34,10 @@ export interface CredentialLoaderDeps {
   readonly logger: Logger;
 }
 
-/** Builds the authentication settings from the current contents of the files. */
+/**
+ * Builds the authenticator's settings. Secrets may be kept in separate files, so the server calls
+ * `loadSettings` again whenever one of those files changes.
+ */
 export class CredentialLoader {
   readonly #config: Config;
   readonly #deps: CredentialLoaderDeps;
@@ -133,6 +139,7 @@ function readCertificate(item: Item, index: number): KnownCertificate {
   return { name, field, value: String(item[field]), grants };
 }
 
+/** Reads `auth.groups`, which grants permissions to the groups named in a JWT or an OIDC login. */
 export function readGroups(config: Config): Group[] {
   return config.items("auth.groups").map((item, index) => ({
     name: String(item["name"]),

@@ -37,7 +37,7 @@ import { systemFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "./cluster-auth.ts";
 import { CredentialLoader } from "./credentials.ts";
-import { describeTlsSettings, isTlsEnabled, readTls } from "./listener-tls.ts";
+import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./listener-tls.ts";
 import { openOidc } from "./oidc.ts";
 import { passwords } from "./passwords.ts";
 import { RpcCaller } from "./rpc-caller.ts";
@@ -70,17 +70,17 @@ export interface ListenerSetup {
  * Loads the credentials and builds the authentication middleware. No port is opened until `listen`
  * is called on the result.
  */
-export async function createHttpListener(
+export async function prepareHttpListener(
   config: Config,
   deps: HttpListenerDeps,
 ): Promise<ListenerSetup> {
   const { logger, meter, signal } = deps;
   const { clock } = runtime;
   const read = (path: string) => readFile(path, "utf8");
-  const reload: ReloadDeps = { clock, logger, meter, read };
+  const reloadDeps: ReloadDeps = { clock, logger, meter, read };
   const reloaders: FileReloader[] = [];
   const authenticator = hasAuthentication(config)
-    ? await openAuthenticator(config, reload, reloaders)
+    ? await openAuthenticator(config, reloadDeps, reloaders)
     : undefined;
   const oidc = await openOidc(config);
   const memberAuth = await getClusterAuth(config);
@@ -111,7 +111,7 @@ export async function createHttpListener(
   });
   const open = (block: ListenerBlock, options: ListenOptions): Promise<HttpListener> =>
     isTlsEnabled(config, block)
-      ? openTlsListener(config, block, { options, reload, reloaders })
+      ? openTlsListener(config, block, { options, reload: reloadDeps, reloaders })
       : withKeysInError(describeListenSettings(config, block), () => listen(options));
   return {
     authMiddleware,
@@ -207,10 +207,10 @@ function describeListenSettings(config: Config, block: ListenerBlock): string {
 
 async function openAuthenticator(
   config: Config,
-  reload: ReloadDeps,
+  reloadDeps: ReloadDeps,
   reloaders: FileReloader[],
 ): Promise<Authenticator> {
-  const { clock, logger, meter } = reload;
+  const { clock, logger, meter } = reloadDeps;
   const loader = new CredentialLoader(config, { clock, logger, fetch: systemFetch });
   let authenticator: Authenticator | undefined;
   const reloader = new FileReloader(
@@ -221,7 +221,7 @@ async function openAuthenticator(
       if (authenticator !== undefined) authenticator.replace(settings);
       else authenticator = new Authenticator(settings, { clock, logger, meter, passwords, salt });
     },
-    reload,
+    reloadDeps,
   );
   // `open` runs the callback for the first time, which creates the authenticator.
   await withKeysInError("auth", () => reloader.open());
@@ -234,17 +234,17 @@ async function openTlsListener(
   block: ListenerBlock,
   {
     options,
-    reload,
+    reload: reloadDeps,
     reloaders,
   }: { options: ListenOptions; reload: ReloadDeps; reloaders: FileReloader[] },
 ): Promise<ListeningTls> {
   let server: ListeningTls | undefined;
-  const onHandshakeError = reportHandshakeFailures(reload);
+  const onHandshakeError = reportHandshakeFailures(reloadDeps);
   const reloader = new FileReloader(
     block === "server" ? "tls" : "internal-tls",
     async (read) => {
       const tls = await withKeysInError(describeTlsSettings(config, block), async () => {
-        const found = await readTls(config, read, block);
+        const found = await readListenerTls(config, read, block);
         assertTls(found);
         return found;
       });
@@ -254,7 +254,7 @@ async function openTlsListener(
         server = await withKeysInError(describeListenSettings(config, block), open);
       }
     },
-    reload,
+    reloadDeps,
   );
   // `open` runs the callback for the first time, which starts the server.
   await reloader.open();

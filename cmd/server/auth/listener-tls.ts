@@ -1,4 +1,7 @@
-/** The TLS settings of an HTTP listener. */
+/**
+ * Reads the HTTPS certificate and TLS options from the configuration. The server has up to two HTTP
+ * listeners, configured by the blocks `server` and `internal_server`; `block` selects one.
+ */
 import type { TlsProxyConfig } from "../../../adapters/runtime/bun/tls-proxy.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { type ListenerBlock, tlsCiphers, toOpenSslVersion } from "../../../core/config/tls.ts";
@@ -28,7 +31,7 @@ export function describeTlsSettings(config: Config, block: ListenerBlock = "serv
  * Reads a listener's TLS settings. A file such as `cert_file` takes precedence over the inline
  * `cert`.
  */
-export async function readTls(
+export async function readListenerTls(
   config: Pick<Config, "text">,
   read: ReadText,
   block: ListenerBlock = "server",
@@ -38,12 +41,14 @@ export async function readTls(
     return file === "" ? config.text(`${block}.http_tls_config.${name}`) : await read(file);
   };
   const mode = config.text(`${block}.http_tls_config.client_auth_type`);
-  const areRequired = mode === "RequireAndVerifyClientCert";
-  const areVerified = areRequired || mode === "VerifyClientCertIfGiven";
+  const requiresClientCert = mode === "RequireAndVerifyClientCert";
+  const verifiesClientCert = requiresClientCert || mode === "VerifyClientCertIfGiven";
   return {
     cert: await readPem("cert"),
     key: await readPem("key"),
-    clients: areVerified ? { authority: await readPem("client_ca"), areRequired } : undefined,
+    clients: verifiesClientCert
+      ? { authority: await readPem("client_ca"), areRequired: requiresClientCert }
+      : undefined,
     minVersion: toOpenSslVersion(config.text(`${block}.tls_min_version`)) ?? "TLSv1.2",
     ciphers: tlsCiphers(config.text(`${block}.tls_cipher_suites`))?.join(":"),
   };

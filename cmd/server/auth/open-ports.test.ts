@@ -16,7 +16,7 @@ const AUTH_FLAGS = "-auth.jwt.issuer=http://127.0.0.1 -auth.jwt.audience=a";
 const AUTH_WITH_PEER_FLAGS = `${AUTH_FLAGS} -memberlist.join=127.0.0.1:1`;
 const SECRET_FLAG = `-cluster-auth.secret=${"s".repeat(32)}`;
 
-async function load(flags: string) {
+async function configFromFlags(flags: string) {
   return (await loadConfig({ args: flags.split(" "), env: {}, readFile: async () => undefined }))
     .config;
 }
@@ -38,24 +38,27 @@ test("unauthenticatedPorts() lists the ports that a configuration leaves open", 
     [`${AUTH_WITH_PEER_FLAGS} -memberlist.tls-enabled`, "gRPC gossip"],
     [`${AUTH_WITH_PEER_FLAGS} -memberlist.tls-enabled -memberlist.tls-ca-path=ca.pem`, "gRPC"],
   ] as const) {
-    const ports = await unauthenticatedPorts(await load(flags));
+    const ports = await unauthenticatedPorts(await configFromFlags(flags));
     assert.equal(ports.map(({ protocol }) => protocol).join(" "), expected, flags);
   }
 });
 
 test("the warning names the ports and the setting", async () => {
-  const [warning] = await openPortWarnings(await load(AUTH_WITH_PEER_FLAGS));
+  const [warning] = await openPortWarnings(await configFromFlags(AUTH_WITH_PEER_FLAGS));
   assert.match(warning!, /gRPC 0.0.0.0:9095, gossip 0.0.0.0:7946; set cluster_auth.secret/);
 });
 
 test("ineffective auth settings are rejected by name", async () => {
   await assert.rejects(
-    load("-lbac.enabled -auth.enabled=false"),
+    configFromFlags("-lbac.enabled -auth.enabled=false"),
     /lbac.enabled needs auth_enabled/,
   );
-  await assert.rejects(load("-cluster-auth.mode=send"), /needs secret/);
-  await assert.rejects(load(`${SECRET_FLAG} -cluster-auth.mode=enforced`), /cluster_auth.mode is/);
-  await assert.rejects(load("-auth.no-auth-tenant=.."), /no_auth_tenant/);
+  await assert.rejects(configFromFlags("-cluster-auth.mode=send"), /needs secret/);
+  await assert.rejects(
+    configFromFlags(`${SECRET_FLAG} -cluster-auth.mode=enforced`),
+    /cluster_auth.mode is/,
+  );
+  await assert.rejects(configFromFlags("-auth.no-auth-tenant=.."), /no_auth_tenant/);
 });
 
 test("a link-local address is advertised last", () => {
@@ -71,14 +74,15 @@ test("a link-local address is advertised last", () => {
 });
 
 test("a seed node with replication that would reject its peers logs a warning that names the setting to change", async () => {
-  // `flags` starts with the replication factor, which further flags may follow.
-  const warnings = async (flags: string) =>
-    (
-      await openPortWarnings(await load(`${AUTH_FLAGS} -distributor.replication-factor=${flags}`))
-    ).join();
-  for (const seed of ["-ring.store=memberlist", "-memberlist.join=127.0.0.1"]) {
-    assert.match(await warnings(`3 ${seed}`), /refuses peers.*cluster_auth.mode: open/);
-    assert.equal(await warnings(`1 ${seed}`), "");
-    assert.equal(await warnings(`3 ${seed} ${SECRET_FLAG}`), "");
+  const warnings = async (replicationFactor: number, flags: string) => {
+    const config = await configFromFlags(
+      `${AUTH_FLAGS} -distributor.replication-factor=${replicationFactor} ${flags}`,
+    );
+    return (await openPortWarnings(config)).join();
+  };
+  for (const seedFlag of ["-ring.store=memberlist", "-memberlist.join=127.0.0.1"]) {
+    assert.match(await warnings(3, seedFlag), /refuses peers.*cluster_auth.mode: open/);
+    assert.equal(await warnings(1, seedFlag), "");
+    assert.equal(await warnings(3, `${seedFlag} ${SECRET_FLAG}`), "");
   }
 });

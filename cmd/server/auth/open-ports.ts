@@ -10,9 +10,9 @@ import { hasAuthentication, hasClusterSecret } from "../../../core/config/valida
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
 import { findRingBackend } from "../../../core/server/settings/ring-settings.ts";
-import { joinHost } from "../cluster/member-address.ts";
+import { formatHostPort } from "../cluster/member-address.ts";
 import { sharesRings } from "../cluster/rings.ts";
-import { bindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
+import { gossipBindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
 import { closesPortsWhileAlone, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
 
 export interface OpenPort {
@@ -70,6 +70,9 @@ function closedSeedWarnings(config: Config): string[] {
   ];
 }
 
+/**
+ * Returns a warning that lists the gRPC and gossip ports without a secret or mutual TLS, if any.
+ */
 export function memberPortsWarning(config: Config): string | undefined {
   const ports = listOpenMemberPorts(config);
   if (ports.length === 0) return undefined;
@@ -107,7 +110,7 @@ function listOpenMemberPorts(config: Config): OpenPort[] {
     isShared && rings.some((name) => findRingBackend(config, name)?.store === "memberlist");
   if (usesGossip && !hasGossipMtls(config)) {
     const port = config.number("memberlist.bind_port");
-    for (const host of bindHosts(config))
+    for (const host of gossipBindHosts(config))
       ports.push({ protocol: "gossip", ...describeListener(host, port), fix });
   }
   return ports;
@@ -115,7 +118,7 @@ function listOpenMemberPorts(config: Config): OpenPort[] {
 
 function describeListener(host: string, port: number) {
   return {
-    address: joinHost(host || "0.0.0.0", port),
+    address: formatHostPort(host || "0.0.0.0", port),
     isLoopback: host === "localhost" || isLoopback(host),
   };
 }

@@ -1,8 +1,9 @@
 /**
- * Connects this process to its cluster. A ring is the list of the processes that run one role.
- * Rings are "shared" if they are stored in memberlist (gossip), Consul or etcd; otherwise the
- * process is standalone and keeps them in memory. A lifecycler registers this process in one ring
- * and sends its heartbeats. This file opens the rings and the gRPC connections to their members.
+ * Connects this process to its cluster at startup: it joins the rings of its roles and opens gRPC
+ * connections to the ingesters. A ring is the list of the processes that run one role.
+ *
+ * Processes share their rings through memberlist (gossip), Consul or etcd. A standalone process
+ * keeps them in memory instead, and connects to nobody.
  */
 
 import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
@@ -26,6 +27,7 @@ import type { AppSettings } from "../config.ts";
 import type { Gossip } from "./gossip.ts";
 import { createGrpcDialer, serveGrpc } from "./grpc.ts";
 import { PeerHistory } from "./peer-history.ts";
+import type { RingStores } from "./ring-stores.ts";
 import { openRings, type Rings, sharesRings } from "./rings.ts";
 
 export interface Cluster {
@@ -61,21 +63,19 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   const hasSharedRings = roles.length > 0 && sharesRings(config);
   const auth = await getClusterAuth(config);
   const peersFound = () => {
-    // `auth.peersFound` opens ports that were closed while the process ran alone, and returns
-    // whether it did.
-    const warning = auth.peersFound() && memberPortsWarning(config);
+    const didOpenPorts = auth.openPortsToPeers();
+    if (!didOpenPorts) return;
+    const warning = memberPortsWarning(config);
     if (warning) logger.log("warn", `this process has peers, so ${warning}`);
   };
   const history =
     hasSharedRings && roles.includes("ingester") ? new PeerHistory(config, logger) : undefined;
   const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
-  const stores = hasSharedRings
-    ? await (await import("./ring-stores.ts")).openRingStores(
-        config,
-        { ...deps, peersFound },
-        mayStartAlone,
-      )
-    : undefined;
+  let stores: RingStores | undefined;
+  if (hasSharedRings) {
+    const { openRingStores } = await import("./ring-stores.ts");
+    stores = await openRingStores(config, { ...deps, peersFound }, mayStartAlone);
+  }
   const gossip = stores?.gossip;
   const rings = openRings(config, stores?.store, logger, history);
   history?.watch(
@@ -91,7 +91,8 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
         "single process with an auth block: other members need cluster_auth.secret, or cluster_auth.mode: open, to join it",
       );
   }
-  // The ingester joins its ring separately, after the WAL replay.
+  // A lifecycler registers this process in one ring and sends its heartbeats. The ingester joins
+  // its ring separately, after the WAL replay.
   const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
   await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
   const peers = await createIngesterPool(config, rings);

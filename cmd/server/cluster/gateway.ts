@@ -1,4 +1,8 @@
-/** `-target=gateway`: a stateless reverse proxy in front of a cluster's roles. */
+/**
+ * Runs the server as `-target=gateway`: a stateless reverse proxy that gives a cluster one address.
+ * It authenticates each request and forwards it to the role that serves its path, such as a push to
+ * the distributor. Live tails are forwarded as WebSockets.
+ */
 
 import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import {
@@ -17,7 +21,7 @@ import { memoryLimit } from "../../platform/memory.ts";
 import { openWebSocket, unlimitedFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { App } from "../app.ts";
-import { createHttpListener } from "../auth/http-listener.ts";
+import { prepareHttpListener } from "../auth/http-listener.ts";
 import type { AppSettings } from "../config.ts";
 import { createMemoryBudget, watchMemory } from "../memory-budget.ts";
 import { MAX_TAIL_BACKLOG_BYTES, TAIL_TOO_SLOW } from "../query/tail-proxy.ts";
@@ -30,7 +34,7 @@ const NORMAL_CLOSURE = 1000;
 const NO_STATUS_RECEIVED = 1005;
 const INTERNAL_ERROR = 1011;
 
-const TOO_SLOW = { code: INTERNAL_ERROR, reason: TAIL_TOO_SLOW };
+const CLIENT_TOO_SLOW = { code: INTERNAL_ERROR, reason: TAIL_TOO_SLOW };
 
 export async function startGateway(settings: AppSettings): Promise<App> {
   const { config } = settings.loaded;
@@ -38,7 +42,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const logger = openLogger(settings, meter);
   const shutdown = new AbortController();
   const { signal } = shutdown;
-  const listener = await createHttpListener(config, {
+  const listener = await prepareHttpListener(config, {
     tenants: settings.http,
     zeroConfig: settings.zeroConfig,
     logger,
@@ -90,13 +94,13 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   };
 }
 
-const proxyHttp: ProxyHandler = async (base, request) => {
+const proxyHttp: ProxyHandler = async (upstreamUrl, request) => {
   const { method, signal } = request;
   const headers = stripHopHeaders(request);
   // Without this header, fetch would request compression on its own.
   headers.set("Accept-Encoding", request.headers.get("accept-encoding") ?? "identity");
   const hasBody = method !== "GET" && method !== "HEAD";
-  const response = await unlimitedFetch(base + pathAndQuery(request), {
+  const response = await unlimitedFetch(upstreamUrl + pathAndQuery(request), {
     method,
     headers,
     signal,
@@ -119,8 +123,8 @@ const proxyHttp: ProxyHandler = async (base, request) => {
  * Proxies a tail WebSocket to the querier. If the querier rejects the upgrade, the request is
  * repeated over plain HTTP to get the error response.
  */
-const proxyWebSocket: ProxyHandler = async (base, request, env) => {
-  const url = new URL(base.replace(/^http/, "ws") + pathAndQuery(request));
+const proxyWebSocket: ProxyHandler = async (upstreamUrl, request, env) => {
+  const url = new URL(upstreamUrl.replace(/^http/, "ws") + pathAndQuery(request));
   const query = url.searchParams.get("query");
   // Rename the parameter, so that a server without label policies rejects the tail instead of
   // serving it unrestricted.
@@ -132,32 +136,32 @@ const proxyWebSocket: ProxyHandler = async (base, request, env) => {
   const headers = Object.fromEntries(
     [...stripHopHeaders(request)].filter(([name]) => !name.startsWith("sec-websocket")),
   );
-  const socket = await openWebSocket(url.href, { headers });
+  const upstream = await openWebSocket(url.href, { headers });
   const frames = new AsyncQueue<string>();
   let closeStatus = { code: NORMAL_CLOSURE, reason: "" };
   // The size of the frames received from the querier and not yet sent to the client.
   let backlogBytes = 0;
-  socket.onmessage = ({ data }) => {
-    if (closeStatus === TOO_SLOW) return;
+  upstream.onmessage = ({ data }) => {
+    if (closeStatus === CLIENT_TOO_SLOW) return;
     const text = String(data);
     if (backlogBytes > MAX_TAIL_BACKLOG_BYTES) {
-      closeStatus = TOO_SLOW;
-      return socket.close();
+      closeStatus = CLIENT_TOO_SLOW;
+      return upstream.close();
     }
     backlogBytes += text.length;
     frames.put(text);
   };
   const isOpen = await new Promise<boolean>((resolve) => {
-    socket.onopen = () => resolve(true);
-    socket.onclose = ({ code, reason }) => {
-      if (closeStatus !== TOO_SLOW) closeStatus = { code, reason };
+    upstream.onopen = () => resolve(true);
+    upstream.onclose = ({ code, reason }) => {
+      if (closeStatus !== CLIENT_TOO_SLOW) closeStatus = { code, reason };
       frames.end();
       resolve(false);
     };
   });
-  if (!isOpen) return await proxyHttp(base, request, env);
+  if (!isOpen) return await proxyHttp(upstreamUrl, request, env);
   const upgraded = upgrade(request, env, async (client) => {
-    client.gone.addEventListener("abort", () => socket.close(), { once: true });
+    client.gone.addEventListener("abort", () => upstream.close(), { once: true });
     for await (const text of frames) {
       backlogBytes -= text.length;
       await client.send(text);
@@ -167,8 +171,8 @@ const proxyWebSocket: ProxyHandler = async (base, request, env) => {
   });
   if (upgraded !== undefined) return upgraded;
   // The client's connection could not be upgraded.
-  socket.close();
-  return await proxyHttp(base, request, env);
+  upstream.close();
+  return await proxyHttp(upstreamUrl, request, env);
 };
 
 function pathAndQuery({ url }: Request): string {

@@ -1,4 +1,7 @@
-/** Starts memberlist and its gossiped key-value store from the `memberlist` block. */
+/**
+ * Starts memberlist, the gossip protocol through which cluster members find each other and share
+ * their rings without Consul or etcd. It is configured by the `memberlist` block.
+ */
 
 import { hostname, networkInterfaces } from "node:os";
 import { openTcpTransport } from "../../../adapters/cluster/memberlist/tcp.ts";
@@ -21,13 +24,16 @@ import type { RingStore } from "../../../core/ports/ring.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
-import { joinHost, sortByAdvertisePreference, wildcardHost } from "./member-address.ts";
-import { readMemberTls } from "./member-tls.ts";
+import { readGossipTls } from "./gossip-tls.ts";
+import { detectWildcardHost, formatHostPort, sortByAdvertisePreference } from "./member-address.ts";
 import { includesPeer, resolveSeeds } from "./seeds.ts";
 
 export interface Gossip {
+  /** This process as a participant in the gossip. */
   readonly member: GossipMember;
+  /** The key-value data that gossip replicates to all members. */
   readonly store: KeyValueStore;
+  /** Reads and updates the rings in that data. */
   readonly rings: RingStore;
   /** Broadcasts that this member is leaving, then stops. */
   close(): Promise<void>;
@@ -49,8 +55,8 @@ const PROTOCOL_VERSIONS = [1, 5, 2, 0, 0, 0] as const;
 export async function openGossip(config: Config, deps: GossipDeps): Promise<Gossip> {
   const { clock, random } = runtime;
   const { logger, meter } = deps;
-  const ms = (key: string) => config.ms(`memberlist.${key}`);
-  const codec = ringCodec(clock, ms("left_ingesters_timeout"));
+  const durationMs = (key: string) => config.ms(`memberlist.${key}`);
+  const codec = ringCodec(clock, durationMs("left_ingesters_timeout"));
   const store = new KeyValueStore([codec], logger);
   const auth = await getClusterAuth(config);
   const transport = await withKeysInError("memberlist.bind_addr, bind_port", () =>
@@ -70,7 +76,7 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
       acceptsAnyLabel: config.bool("memberlist.cluster_label_verification_disabled"),
     }),
     compress: config.bool("memberlist.compression_enabled"),
-    streamTimeoutMs: ms("stream_timeout"),
+    streamTimeoutMs: durationMs("stream_timeout"),
     transport,
     application: store,
     clock,
@@ -88,23 +94,23 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
     store,
     rings: new GossipRingStore(store, codec, clock),
     close: async () => {
-      await member.flushBroadcasts(ms("broadcast_timeout_for_local_updates_on_shutdown"));
-      await member.leave(ms("leave_timeout"));
+      await member.flushBroadcasts(durationMs("broadcast_timeout_for_local_updates_on_shutdown"));
+      await member.leave(durationMs("leave_timeout"));
       await member.stop();
     },
   };
 }
 
 function readGossipSettings(config: Config): GossipSettings {
-  const ms = (key: string) => config.ms(`memberlist.${key}`);
+  const durationMs = (key: string) => config.ms(`memberlist.${key}`);
   return {
     ...DSKIT_GOSSIP,
-    gossipIntervalMs: ms("gossip_interval"),
+    gossipIntervalMs: durationMs("gossip_interval"),
     gossipNodes: config.number("memberlist.gossip_nodes"),
-    gossipToDeadMs: ms("gossip_to_dead_nodes_time"),
-    deadReclaimMs: ms("dead_node_reclaim_time"),
+    gossipToDeadMs: durationMs("gossip_to_dead_nodes_time"),
+    deadReclaimMs: durationMs("dead_node_reclaim_time"),
     retransmitFactor: config.number("memberlist.retransmit_factor"),
-    syncIntervalMs: ms("pull_push_interval"),
+    syncIntervalMs: durationMs("pull_push_interval"),
   };
 }
 
@@ -126,20 +132,20 @@ async function openTransport(config: Config) {
   const hosts = config.list("memberlist.bind_addr");
   const advertised = config.text("memberlist.advertise_addr");
   const transport = await openTcpTransport({
-    hosts: hosts.length > 0 ? hosts : [await wildcardHost()],
+    hosts: hosts.length > 0 ? hosts : [await detectWildcardHost()],
     port: config.number("memberlist.bind_port"),
     dialTimeoutMs: config.ms("memberlist.packet_dial_timeout"),
     writeTimeoutMs: config.ms("memberlist.packet_write_timeout"),
-    tls: await readMemberTls(config),
+    tls: await readGossipTls(config),
   });
   const boundPort = Number(transport.address.slice(transport.address.lastIndexOf(":") + 1));
   // The advertised address is often shared by all listeners, so the port defaults to the bound one.
   const isPortGiven = !config.isDefault("memberlist.advertise_port");
   const port = isPortGiven ? config.number("memberlist.advertise_port") : boundPort;
   // Without an advertised address, a wildcard address is replaced by one that peers can dial.
-  if (advertised !== "") transport.address = joinHost(advertised, port);
+  if (advertised !== "") transport.address = formatHostPort(advertised, port);
   else if (/^(0\.0\.0\.0|\[::\]):/.test(transport.address))
-    transport.address = joinHost(findPrivateAddress(), boundPort);
+    transport.address = formatHostPort(findPrivateAddress(), boundPort);
   return transport;
 }
 

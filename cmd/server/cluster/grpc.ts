@@ -1,4 +1,7 @@
-/** Creates the gRPC server and dialers from the configuration. */
+/**
+ * Sets up gRPC between cluster members from the configuration: the server for incoming calls, and
+ * the dialers and connection pools for outgoing ones, with TLS and member authentication.
+ */
 
 import { readFile } from "node:fs/promises";
 import type { Authenticate } from "../../../adapters/cluster/grpc/server.ts";
@@ -16,10 +19,11 @@ import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth, hasGrpcMtls } from "../auth/cluster-auth.ts";
-import { wildcardHost } from "./member-address.ts";
+import { detectWildcardHost } from "./member-address.ts";
 
-/** The health check always returns SERVING. */
-const HEALTH_HANDLER = handleUnary(HEALTH.check, async () => ({ status: 1 }));
+/** The status of a healthy server in gRPC's health checking protocol. */
+const SERVING = 1;
+const HEALTH_HANDLER = handleUnary(HEALTH.check, async () => ({ status: SERVING }));
 
 interface Telemetry {
   readonly logger: Logger;
@@ -32,18 +36,18 @@ export async function serveGrpc(
   handlers: RpcHandlers,
   telemetry: Telemetry,
 ): Promise<RpcListener> {
-  const number = (key: string) => config.number(`server.${key}`);
+  const serverSetting = (key: string) => config.number(`server.${key}`);
   const { listenGrpc } = await import("../../../adapters/cluster/grpc/server.ts");
   const tls = await readGrpcServerTls(config);
-  const hostname = config.text("server.grpc_listen_address") || (await wildcardHost());
+  const hostname = config.text("server.grpc_listen_address") || (await detectWildcardHost());
   const authenticate = await createMemberAuthenticator(config, telemetry);
   return await withKeysInError("server.grpc_listen_port", () =>
     listenGrpc(meteredHandlers({ ...HEALTH_HANDLER, ...handlers }, telemetry.meter), {
       hostname,
-      port: number("grpc_listen_port"),
-      maxReceiveBytes: number("grpc_server_max_recv_msg_size"),
-      maxSendBytes: number("grpc_server_max_send_msg_size"),
-      maxConcurrentStreams: number("grpc_server_max_concurrent_streams"),
+      port: serverSetting("grpc_listen_port"),
+      maxReceiveBytes: serverSetting("grpc_server_max_recv_msg_size"),
+      maxSendBytes: serverSetting("grpc_server_max_send_msg_size"),
+      maxConcurrentStreams: serverSetting("grpc_server_max_concurrent_streams"),
       tls,
       authenticate,
     }),
@@ -77,20 +81,20 @@ async function createMemberAuthenticator(
 
 export async function readGrpcServerTls(config: Config) {
   const block = "server.grpc_tls_config";
-  const read = async (name: string) => {
+  const readPem = async (name: string) => {
     const file = config.text(`${block}.${name}_file`);
     const text = config.text(`${block}.${name}`);
     if (file !== "") return readFile(file);
     return text === "" ? undefined : new TextEncoder().encode(text);
   };
-  const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(read));
-  const isRequired = hasGrpcMtls(config);
+  const [cert, key, ca] = await Promise.all(["cert", "key", "client_ca"].map(readPem));
+  const requiresClientCert = hasGrpcMtls(config);
   // Incomplete TLS settings must not leave the port unprotected.
-  if (isRequired && ca === undefined)
+  if (requiresClientCert && ca === undefined)
     throw new Error(`${block}: client_auth_type needs client_ca_file`);
-  if ((isRequired || cert || key) && !(cert && key))
+  if ((requiresClientCert || cert || key) && !(cert && key))
     throw new Error(`${block} needs both cert_file and key_file`);
-  const clientCa = isRequired ? ca : undefined;
+  const clientCa = requiresClientCert ? ca : undefined;
   return cert === undefined || key === undefined ? undefined : { cert, key, clientCa };
 }
 
@@ -115,12 +119,12 @@ export async function createGrpcDialer(config: Config, clientBlock: string): Pro
 export async function readGrpcClientTls(config: Config, clientBlock: string) {
   if (!config.bool(`${clientBlock}.tls_enabled`)) return undefined;
   if (config.text(`${clientBlock}.tls_ca_path`) === "") await loadSystemCaCertificates();
-  const read = async (key: string) => {
+  const readPem = async (key: string) => {
     const file = config.text(`${clientBlock}.${key}`);
     return file === "" ? undefined : await readFile(file);
   };
   const [ca, cert, key] = await Promise.all(
-    ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(read),
+    ["tls_ca_path", "tls_cert_path", "tls_key_path"].map(readPem),
   );
   return {
     ca,

@@ -1,4 +1,8 @@
-/** Connects a querier to the index gateways, found by address or through their ring. */
+/**
+ * Chooses where a querier looks up the index. Index gateways are processes that serve such lookups
+ * over gRPC, so that queriers need not download index files. They are found by a configured address
+ * or through their ring.
+ */
 
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
 import { isBolt } from "../../../core/model/schema.ts";
@@ -20,7 +24,6 @@ interface IndexDeps {
   readonly signal: AbortSignal;
 }
 
-/** The interval between DNS lookups. */
 const DNS_LOOKUP_INTERVAL_MS = 10_000;
 /**
  * Health checks are frequent: there is often one gateway, and queries block until a hang is
@@ -29,18 +32,18 @@ const DNS_LOOKUP_INTERVAL_MS = 10_000;
 const HEALTH_CHECKS = { checkIntervalMs: 2000, checkTimeoutMs: 2000 };
 
 /** Returns an index source backed by the gateways, or the local index if none is configured. */
-export async function openIndex(
+export async function openIndexSource(
   settings: AppSettings,
   cluster: Cluster,
   { buckets, logger, signal }: IndexDeps,
 ): Promise<LogSource> {
   const { config } = settings.loaded;
   const usesBolt = isBolt(settings.schema.at(-1)!);
-  const client = `storage_config.${usesBolt ? "boltdb_shipper" : "tsdb_shipper"}.index_gateway_client`;
-  const gateways = await discoverGateways(settings, cluster, { client, logger, signal });
+  const clientBlock = `storage_config.${usesBolt ? "boltdb_shipper" : "tsdb_shipper"}.index_gateway_client`;
+  const gateways = await discoverGateways(settings, cluster, { clientBlock, logger, signal });
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
-  const dialer = await createGrpcDialer(config, `${client}.grpc_client_config`);
+  const dialer = await createGrpcDialer(config, `${clientBlock}.grpc_client_config`);
   const peers = new PeerPool({ dialer, clock, ...HEALTH_CHECKS });
   void peers.run(signal);
   // Starting at a random gateway spreads the load.
@@ -54,12 +57,12 @@ export async function openIndex(
 
 /**
  * Returns a function that lists a tenant's gateway addresses, or undefined if no gateway is
- * configured. `client` is the path of the client's configuration block.
+ * configured. `clientBlock` is the path of the client's configuration block.
  */
 async function discoverGateways(
   { loaded: { config }, limits }: AppSettings,
   { rings }: Cluster,
-  { client, logger, signal }: { client: string; logger: Logger; signal: AbortSignal },
+  { clientBlock, logger, signal }: { clientBlock: string; logger: Logger; signal: AbortSignal },
 ): Promise<((tenant: Tenant) => readonly string[]) | undefined> {
   if (rings.isShared && config.text("index_gateway.mode") === "ring") {
     const ring = rings.ring("index-gateway");
@@ -71,7 +74,7 @@ async function discoverGateways(
         .healthy("read")
         .map(({ address }) => address);
   }
-  const names = config.text(`${client}.server_address`);
+  const names = config.text(`${clientBlock}.server_address`);
   if (names === "") return undefined;
   let addresses: readonly string[] = [];
   const lookup = addressLookup(names, logger);

@@ -1,6 +1,7 @@
 /**
- * Wires both sides of reading from ingesters: the gRPC handlers that expose this process's
- * ingester, and the log sources through which a querier reads and tails the ingesters of the ring.
+ * Gives queries access to recent logs, which only the ingesters have. For an ingester, this file
+ * creates the gRPC handlers that serve its logs. For a querier, it creates the clients that query
+ * and tail the ingesters and list their tenants.
  */
 
 import { INGESTER_TENANTS } from "../../../core/cluster/rpc/methods.ts";
@@ -27,6 +28,7 @@ import type { AppSettings } from "../config.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import type { Cluster } from "./cluster.ts";
 
+/** Returns the gRPC handlers through which other processes call this process's ingester. */
 export function createIngesterHandlers(
   { ingester, source, uploaded, buckets, logger }: LocalIngester,
   { limits, schema, target, loaded: { config } }: AppSettings,
@@ -86,7 +88,7 @@ interface StoreDeps {
  * directly, without gRPC.
  */
 export function createQuerySources(
-  local: LocalIngester | undefined,
+  localIngester: LocalIngester | undefined,
   { rings, peers }: Cluster,
   { buckets, index, withinMs, schema }: StoreDeps,
 ): AvailableSources {
@@ -105,8 +107,8 @@ export function createQuerySources(
     index,
     names: (select) => ringIngesters.chunkNames(select),
   });
-  if (local === undefined) return { ingester: ringIngesters, store, storeWithRecentChunks };
-  const localSource = local.source;
+  if (localIngester === undefined) return { ingester: ringIngesters, store, storeWithRecentChunks };
+  const localSource = localIngester.source;
   if (!rings.isShared) return { ingester: localSource, store, storeWithRecentChunks: store };
   const isAlone = () => rings.history?.isStandalone;
   return {
@@ -129,11 +131,11 @@ function dynamicSource(choose: () => LogSource): LogSource {
 
 /** Tails the local ingester, or every ingester of a shared ring. */
 export function createTailSource(
-  local: LocalIngester | undefined,
+  localIngester: LocalIngester | undefined,
   { rings, peers }: Cluster,
 ): SubscribeToTail {
-  if (local !== undefined && !rings.isShared) {
-    const { tailers } = local.ingester;
+  if (localIngester !== undefined && !rings.isShared) {
+    const { tailers } = localIngester.ingester;
     return (tenant, matchers) => tailers.follow(tenant, matchers);
   }
   return tailIngesters({ ring: rings.ring("ingester"), peers, clock: runtime.clock });
@@ -141,7 +143,7 @@ export function createTailSource(
 
 /** Lists the tenants of the ingesters and then of the store, the order in which data moves. */
 export function createTenantLister(
-  local: LocalIngester | undefined,
+  localIngester: LocalIngester | undefined,
   { rings, peers }: Cluster,
   buckets: Buckets,
 ): ListTenants {
@@ -150,7 +152,7 @@ export function createTenantLister(
 
   async function listIngesterTenants(signal: AbortSignal): Promise<string[]> {
     const isAlone = !rings.isShared || rings.history?.isStandalone;
-    if (local !== undefined && isAlone) return local.ingester.tenants();
+    if (localIngester !== undefined && isAlone) return localIngester.ingester.tenants();
     const quorum = new Quorum(() => ring.allReplicas("read"), network, { signal });
     return (await quorum.unary(INGESTER_TENANTS, {})).flatMap(({ values }) => values);
   }

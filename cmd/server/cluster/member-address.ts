@@ -4,12 +4,12 @@ import { createServer } from "node:net";
 import { networkInterfaces } from "node:os";
 
 /**
- * Returns the address of the first existing interface of `names` (by default eth0 and en0), else
+ * Returns the address of the first existing interface of `interfaceNames` (by default eth0 and en0), else
  * the loopback address.
  */
-export function firstAddress(names: readonly string[]): string {
+export function findInterfaceAddress(interfaceNames: readonly string[]): string {
   const interfaces = networkInterfaces();
-  for (const name of names.length > 0 ? names : ["eth0", "en0"]) {
+  for (const name of interfaceNames.length > 0 ? interfaceNames : ["eth0", "en0"]) {
     const [found] = sortByAdvertisePreference(interfaces[name] ?? []);
     if (found !== undefined) return found;
   }
@@ -29,7 +29,7 @@ export function sortByAdvertisePreference(
   return addresses.map(({ address }) => address).sort((a, b) => rank(a) - rank(b));
 }
 
-export function joinHost(host: string, port: number): string {
+export function formatHostPort(host: string, port: number): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
@@ -37,7 +37,7 @@ export function joinHost(host: string, port: number): string {
  * Returns the address for listening on all interfaces: `::`, which accepts both IP families, or
  * `0.0.0.0` on a system without IPv6.
  */
-export function wildcardHost(): Promise<string> {
+export function detectWildcardHost(): Promise<string> {
   return new Promise((resolve) => {
     const probe = createServer((socket) => socket.destroy());
     probe.once("error", () => resolve("0.0.0.0"));

@@ -24,6 +24,10 @@ export function hasOnlyRunAlone(config: Config): boolean {
   return existsSync(folder) && !existsSync(join(folder, MARKER_NAME));
 }
 
+/**
+ * Watches the ingester ring, writes the marker when a peer appears, and decides if a quorum is
+ * needed.
+ */
 export class PeerHistory {
   readonly #folder: string;
   readonly #markerPath: string;

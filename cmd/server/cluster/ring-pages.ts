@@ -1,4 +1,7 @@
-/** Supplies the ring status pages, which list members and can forget dead ones. */
+/**
+ * Supplies the data for the HTTP status pages of the rings, such as `/ring`. A page lists a ring's
+ * members with their health, and lets an operator remove ("forget") a dead one.
+ */
 
 import { isAlive } from "../../../core/cluster/ring/health.ts";
 import { removeMembers } from "../../../core/cluster/ring/lifecycler.ts";
@@ -8,7 +11,7 @@ import type { RingView, Services } from "../../../core/server/http/services.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { Rings } from "./rings.ts";
 
-const PATHS: Readonly<Record<RingName, string>> = {
+const PAGE_PATHS: Readonly<Record<RingName, string>> = {
   ingester: "/ring",
   distributor: "/distributor/ring",
   "query-scheduler": "/scheduler/ring",
@@ -18,23 +21,26 @@ const PATHS: Readonly<Record<RingName, string>> = {
   "pattern-ingester": "/pattern/ring",
 };
 
-const NO_DISTRIBUTOR_RING =
+const NO_DISTRIBUTOR_RING_MESSAGE =
   "Not running with Global Rating Limit - ring not being used by the Distributor.";
 
-const NO_PATTERN_RING =
+const NO_PATTERN_RING_MESSAGE =
   "Patterns are detected by the ingesters - there is no ring of pattern ingesters.";
 
-/** Returns, by URL path, views of the ingester ring and the rings that this process joins. */
+/**
+ * Returns the pages by URL path, for the ingester ring and the rings that this process joins. The
+ * page of a ring that is not in use is just a message that says so.
+ */
 export function createRingPages(config: Config, rings: Rings): NonNullable<Services["rings"]> {
   const names = new Set<RingName>(["ingester", ...rings.lifecyclers().keys()]);
-  const pages = [...names].map((name) => [PATHS[name], createRingView(rings, name)] as const);
+  const pages = [...names].map((name) => [PAGE_PATHS[name], createRingView(rings, name)] as const);
   return {
     ...Object.fromEntries(pages),
-    ...(!names.has("distributor") && { [PATHS.distributor]: NO_DISTRIBUTOR_RING }),
+    ...(!names.has("distributor") && { [PAGE_PATHS.distributor]: NO_DISTRIBUTOR_RING_MESSAGE }),
     ...(config.bool("pattern_ingester.enabled") && {
-      [PATHS["pattern-ingester"]]: rings.isShared
+      [PAGE_PATHS["pattern-ingester"]]: rings.isShared
         ? createRingView(rings, "pattern-ingester")
-        : NO_PATTERN_RING,
+        : NO_PATTERN_RING_MESSAGE,
     }),
   };
 }

@@ -9,7 +9,7 @@ import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { startTokenServer } from "../../../scripts/integration/token-server.ts";
 import { inFolder } from "../../testing/process.ts";
-import { openKeyValue, openRingStores } from "./ring-stores.ts";
+import { openConsulOrEtcd, openRingStores } from "./ring-stores.ts";
 
 const BLOCK = "common.ring.kvstore";
 
@@ -20,7 +20,9 @@ async function readFromConsul(host: string, token = "") {
       [`${BLOCK}.consul.acl_token`, token],
     ]),
   ]);
-  return await (await openKeyValue(config, BLOCK, new AbortController().signal, "consul")).get("k");
+  return await (await openConsulOrEtcd(config, BLOCK, new AbortController().signal, "consul")).get(
+    "k",
+  );
 }
 
 test("the Consul token comes from acl_token, else CONSUL_HTTP_TOKEN_FILE, else CONSUL_HTTP_TOKEN", () =>

@@ -1,4 +1,7 @@
-/** Opens each ring's store (memberlist, Consul or etcd) according to its `kvstore` block. */
+/**
+ * Connects to the key-value stores through which processes share their rings, the member lists of
+ * each role. Each ring's `kvstore` block selects memberlist (gossip), Consul or etcd.
+ */
 
 import { readFileSync } from "node:fs";
 import { consulKeyValue } from "../../../adapters/cluster/consul/consul.ts";
@@ -46,7 +49,7 @@ export async function openRingStores(
       gossip ??= await openGossip(config, deps);
       stores.set(ringKey(config, name), gossip.rings);
     } else {
-      const client = await openKeyValue(config, block, shutdown.signal, store);
+      const client = await openConsulOrEtcd(config, block, shutdown.signal, store);
       const server = store === "consul" ? meteredConsul(client, name, deps.meter) : client;
       stores.set(ringKey(config, name), new KvRingStore({ ...deps, server, clock, random }));
     }
@@ -85,7 +88,7 @@ export async function openRingStores(
  * Opens the Consul or etcd client that a `kvstore` block configures. Aborting the signal closes its
  * connections.
  */
-export async function openKeyValue(
+export async function openConsulOrEtcd(
   config: Config,
   block: string,
   signal: AbortSignal,

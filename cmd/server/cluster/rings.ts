@@ -17,9 +17,9 @@ import {
   type SelfConfig,
 } from "../../../core/server/settings/ring-settings.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { firstAddress, joinHost } from "./member-address.ts";
+import { findInterfaceAddress, formatHostPort } from "./member-address.ts";
 import type { PeerHistory } from "./peer-history.ts";
-import { tokensFile } from "./tokens-file.ts";
+import { openTokensFile } from "./tokens-file.ts";
 
 export interface Rings {
   /** Whether other processes can join the rings. */
@@ -84,7 +84,7 @@ export function openRings(
         random,
         logger,
         self: resolveIdentity(self, config.number("server.grpc_listen_port")),
-        tokensFile: file === "" ? undefined : tokensFile(file, logger),
+        tokensFile: file === "" ? undefined : openTokensFile(file, logger),
       });
       lifecyclers.set(name, lifecycler);
       return lifecycler;
@@ -104,7 +104,7 @@ export function sharesRings(config: Config): boolean {
 function resolveIdentity({ id, host, port, zone, interfaces }: SelfConfig, grpcPort: number) {
   return {
     id: id || hostname(),
-    address: joinHost(host || firstAddress(interfaces), port || grpcPort),
+    address: formatHostPort(host || findInterfaceAddress(interfaces), port || grpcPort),
     zone,
   };
 }

@@ -1,4 +1,7 @@
-/** Tests the optional targets that Loki's Helm charts deploy. */
+/**
+ * Starts small clusters to test the less common values of `-target` that Loki's Helm charts deploy:
+ * the pattern ingester, the overrides exporter, and targets that lokits accepts but does not need.
+ */
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -143,23 +146,22 @@ test("-verify-config accepts exactly the configurations that can start", async (
   await using cluster = await inProcessCluster(["member"]);
   // member.yaml is a file, so no directory can be created below it.
   const invalidWalDir = { ingester: { wal: { dir: `${cluster.folder}/member.yaml/wal` } } };
-  // The failing cases are an unsupported target, a gateway with another role, a ruler without
-  // storage, a querier without a ring, a certificate without a key, and an unusable WAL directory.
-  for (const [shouldStart, overrides] of [
-    [false, { target: "querier,ingest-limits" }],
-    [false, { target: "gateway,querier" }],
-    [false, { target: "ruler" }],
-    [false, { target: "querier", memberlist: { join_members: [] } }],
-    [
-      false,
-      {
-        target: "query-scheduler",
-        server: { grpc_tls_config: { cert_file: import.meta.filename } },
-      },
-    ],
-    [false, { target: "ingester", ...invalidWalDir }],
-    [true, { target: "distributor,ui", ...invalidWalDir }],
-  ] as const) {
+  const certificateWithoutKey = {
+    server: { grpc_tls_config: { cert_file: import.meta.filename } },
+  };
+  const noRing = { memberlist: { join_members: [] } };
+  for (const { shouldStart, ...overrides } of [
+    // ingest-limits is not supported.
+    { shouldStart: false, target: "querier,ingest-limits" },
+    // A gateway must run alone.
+    { shouldStart: false, target: "gateway,querier" },
+    // No rule storage is configured.
+    { shouldStart: false, target: "ruler" },
+    { shouldStart: false, target: "querier", ...noRing },
+    { shouldStart: false, target: "query-scheduler", ...certificateWithoutKey },
+    { shouldStart: false, target: "ingester", ...invalidWalDir },
+    { shouldStart: true, target: "distributor,ui", ...invalidWalDir },
+  ]) {
     const { errors } = await findStartProblems(await cluster.load("member", overrides));
     const hasStarted = await cluster.start("member", overrides).then(
       () => true,

@@ -1,6 +1,7 @@
 /**
- * Resolves `-target` to roles. Start-up and `-verify-config` share this, so they reject the same
- * targets.
+ * Works out which roles (distributor, ingester, querier and so on) this process runs from its
+ * `-target`, such as `all` or `write`. Start-up and `-verify-config` both use this, so they reject
+ * the same targets.
  */
 import { type Role, rolesOf, targetProblem } from "../../../core/config/targets.ts";
 import {
@@ -11,7 +12,10 @@ import {
 import type { CheckedSettings } from "../config.ts";
 import { dropRulerWithoutStorage } from "../ruler/ruler.ts";
 
-/** Throws when the target cannot run with this configuration. */
+/**
+ * Returns the target's roles, without those that the configuration disables. Throws if the target
+ * is invalid, or if it needs other processes but has no ring store through which to find them.
+ */
 export function resolveRoles(settings: CheckedSettings): readonly Role[] {
   const {
     target,
@@ -23,8 +27,8 @@ export function resolveRoles(settings: CheckedSettings): readonly Role[] {
   const roles = dropRulerWithoutStorage(targetRoles, config).filter(
     (role) => role !== "pattern-ingester" || config.bool("pattern_ingester.enabled"),
   );
-  const ringError =
-    roles.length === 0 || isSelfContained(roles) ? undefined : findRingProblem(settings);
+  const needsOtherProcesses = roles.length > 0 && !isSelfContained(roles);
+  const ringError = needsOtherProcesses ? findRingProblem(settings) : undefined;
   if (ringError !== undefined) throw new Error(ringError);
   return roles;
 }

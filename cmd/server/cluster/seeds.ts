@@ -29,7 +29,7 @@ export async function resolveSeeds(
   return { addresses: [...new Set(addresses)], failures };
 }
 
-export function bindHosts(config: Config): readonly string[] {
+export function gossipBindHosts(config: Config): readonly string[] {
   const hosts = config.list("memberlist.bind_addr");
   return hosts.length > 0 ? hosts : ["0.0.0.0"];
 }
@@ -61,7 +61,7 @@ function isOwnAddress(config: Config, address: string): boolean {
     : config.number("memberlist.advertise_port");
   if (port === advertisedPort && isSameHost(config.text("memberlist.advertise_addr"))) return true;
   if (port !== bindPort) return false;
-  return bindHosts(config).some((bindHost) => {
+  return gossipBindHosts(config).some((bindHost) => {
     // `localhost` resolves to both 127.0.0.1 and ::1, so treat both as this process, whichever one
     // is bound.
     const localhost = ["localhost", "127.0.0.1", "::1"];

@@ -1,6 +1,7 @@
 /**
- * Persists ring tokens in Loki's format, `{"tokens":[1,2,3]}`. A missing or unreadable file counts
- * as empty, so the member gets new tokens.
+ * Saves a member's ring tokens, the numbers that place it on the hash ring, so that it owns the
+ * same streams after a restart. The file has Loki's format, `{"tokens":[1,2,3]}`. A missing or
+ * unreadable file counts as empty, so the member gets new tokens.
  */
 import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
@@ -8,7 +9,7 @@ import { syncFolder } from "../../../adapters/disk/files.ts";
 import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 
-export function tokensFile(path: string, logger: Logger): TokensFile {
+export function openTokensFile(path: string, logger: Logger): TokensFile {
   return {
     read: async () => {
       const text = await readFile(path, "utf8").catch((error) => {

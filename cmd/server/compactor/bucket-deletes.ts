@@ -1,6 +1,6 @@
 /**
- * Hides the lines that a bucket's delete requests match, for commands that read the bucket without
- * a server.
+ * Applies delete requests for CLI commands that read a bucket without a server. Deleted lines stay
+ * in their chunks until the compactor rewrites those, so every reader must filter them out.
  */
 
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -14,6 +14,7 @@ import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 
+/** Returns a source of the buckets' logs that omits the lines matched by their delete requests. */
 export function withoutDeletedLines(buckets: Buckets): LogSource {
   const { clock, search } = runtime;
   const logger = stderrLogger("warn");
@@ -28,5 +29,6 @@ export function withoutDeletedLines(buckets: Buckets): LogSource {
   };
   const listUnreadable = () => requestStores.flatMap((store) => store.listUnreadable());
   const deps = { requests: { list, listUnreadable }, limits: COMMAND_LIMITS, meter: NOOP_METER };
-  return new FilteredSource(buckets.source, new ActiveDeletes({ ...deps, clock, logger, search }));
+  const activeDeletes = new ActiveDeletes({ ...deps, clock, logger, search });
+  return new FilteredSource(buckets.source, activeDeletes);
 }

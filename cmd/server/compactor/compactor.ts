@@ -1,4 +1,7 @@
-/** Builds the compactor's settings from the configuration and starts it. */
+/**
+ * Configures and starts the compactor, the background job that compacts stored data and applies
+ * retention and delete requests. `lokits compact` uses the same helpers to run it without a server.
+ */
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
@@ -47,6 +50,7 @@ export function readCompactorSettings(config: Config): CompactorSettings & {
   return { ...settingsOf(config), chunkMerge, recompression };
 }
 
+/** Returns the settings for recompressing data at a higher level once it is `afterMs` old. */
 export function createRecompressSettings(afterMs: number): RecompressSettings {
   return { afterMs, codecs: createCompactorCodecs(runtime.codecs) };
 }
@@ -70,7 +74,9 @@ export function listIndexLocations({ all }: Buckets): IndexLocation[] {
   });
 }
 
-/** Returns a lease holder ID that is unique to this process. */
+/**
+ * Returns a unique name for this process in the lease that lets only one compactor run at a time.
+ */
 export function createLeaseHolderId(instance = hostname()): string {
   return `${instance}-${process.pid}-${runtime.clock.nowMs()}`;
 }

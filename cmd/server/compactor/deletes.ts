@@ -38,9 +38,17 @@ import { runtime } from "../../platform/runtime.ts";
 import { openNamedStore } from "../../stores/named-store.ts";
 import type { OpenedStore } from "../../stores/remote-opener.ts";
 import type { AppSettings } from "../config.ts";
-import { importLokiDeletes, type RequestSources, readLokiDeleteRequests } from "./loki-deletes.ts";
+import {
+  type DeleteStorageSettings,
+  importLokiDeletes,
+  readLokiDeleteRequests,
+} from "./loki-deletes.ts";
 import { importLokiMarkers } from "./loki-markers.ts";
 
+/**
+ * What the server's other modules need in order to accept delete requests and to hide deleted
+ * lines.
+ */
 export interface Deletes {
   /**
    * Looks up the cache generation, a value that changes with a tenant's delete requests and so
@@ -76,6 +84,9 @@ const NO_DELETES: Deletes = {
   close: async () => {},
 };
 
+/**
+ * Opens the stored delete requests, and starts importing any that a Loki compactor left pending.
+ */
 export async function openDeletes(
   settings: AppSettings,
   { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
@@ -123,6 +134,7 @@ function hasCompactorAddress(config: Config): boolean {
   );
 }
 
+/** Creates the cached view of the delete requests that queries must still apply as filters. */
 export function createActiveDeletes(
   { limits, ingester }: AppSettings,
   requests: DeleteRequests,
@@ -195,14 +207,14 @@ async function openSqliteStore(
       return undefined;
     }
     if (!(error instanceof Corrupt)) throw error;
-    const aside = `${path}.damaged-${clock.nowMs()}`;
+    const corruptFilePath = `${path}.damaged-${clock.nowMs()}`;
     logger.log("error", "reloading delete requests from the bucket", {
       err: error.message,
-      aside,
+      aside: corruptFilePath,
     });
     // SQLite's two companion files move too, if they exist.
     for (const suffix of ["", "-wal", "-shm"]) {
-      await rename(path + suffix, aside + suffix).catch(() => undefined);
+      await rename(path + suffix, corruptFilePath + suffix).catch(() => undefined);
     }
     return new SqliteDeleteRequests(path, { clock });
   }
@@ -229,7 +241,7 @@ export async function resolveDeleteRequestStore({
  * have since been disabled.
  */
 export async function listAppliedDeletes(
-  settings: RequestSources,
+  settings: DeleteStorageSettings,
   logger: Logger,
 ): Promise<DeleteRequest[]> {
   const { config } = settings.loaded;

@@ -59,7 +59,7 @@ export function createServerFlushBarrier(
   const ingesters = () => {
     const flushers = new Map<string, FlushForDeletes>();
     if (localIngester !== undefined)
-      flushers.set(localIngester.lifecycler().id, createLocalFlusher(localIngester));
+      flushers.set(localIngester.ringMembership().id, createLocalFlusher(localIngester));
     for (const { id, address } of rings.ring("ingester").instances()) {
       if (!flushers.has(id)) flushers.set(id, createRemoteFlusher(peers.getPeer(address)));
     }
@@ -110,6 +110,9 @@ export function createCliFlushBarrier(settings: CheckedSettings, logger: Logger)
   };
 }
 
+/**
+ * Returns the requests whose stream selector and time range cover a line in the write-ahead log.
+ */
 export async function findRequestsMatchingWal(
   requests: readonly DeleteRequest[],
   disk: WalDisk,

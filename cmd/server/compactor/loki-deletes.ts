@@ -1,4 +1,8 @@
-/** Imports the delete requests that Loki's compactor had pending. Loki's own files are only read. */
+/**
+ * When lokits replaces Loki, some delete requests may have been accepted but not yet carried out.
+ * This file reads them from Loki's database files and adds them to lokits' own request store, so
+ * that the lines are still deleted. Loki's files are never changed.
+ */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,7 +25,7 @@ import type { AppSettings } from "../config.ts";
 const IMPORTED_PREFIX = `${STATE_PREFIX}deletes-from-loki/`;
 const MAX_FILE_BYTES = 256 << 20;
 
-export interface RequestSources extends Pick<AppSettings, "loaded"> {
+export interface DeleteStorageSettings extends Pick<AppSettings, "loaded"> {
   readonly storage: Pick<AppSettings["storage"], "stores">;
 }
 
@@ -30,7 +34,7 @@ export interface RequestSources extends Pick<AppSettings, "loaded"> {
  * undefined if neither exists. `objects` is the delete request store.
  */
 export async function readLokiDeleteRequests(
-  { loaded: { config }, storage }: RequestSources,
+  { loaded: { config }, storage }: DeleteStorageSettings,
   objects: ObjectStore,
 ): Promise<DeleteRequest[] | undefined> {
   const prefixes = new Set([

@@ -1,8 +1,7 @@
 /**
- * Imports Loki's retention marker files, which list chunks that Loki has removed from the index but
- * not yet deleted. Each file is converted to lokits deletion marks with the original timestamp. The
- * sweeper later checks these marks against the index and deletes the chunks, as it does for its own
- * marks.
+ * Takes over Loki's unfinished retention work after a migration. Loki removes expired chunks from
+ * the index, lists them in "marker files", and deletes them later. Without this import, the chunks
+ * that were waiting would stay in the bucket forever.
  */
 
 import { join } from "node:path";
@@ -22,6 +21,10 @@ import type { AppSettings } from "../config.ts";
 /** A marker file's name is its creation time in Unix nanoseconds. */
 const MARKER_FILE = /(?:^|\/)(\d{19})$/;
 
+/**
+ * Replaces each of Loki's marker files, on disk or in the bucket, with lokits' equivalent. The
+ * creation time is preserved, so the delay before the chunks are deleted does not start again.
+ */
 export async function importLokiMarkers(
   { loaded: { config }, storage }: AppSettings,
   logger: Logger,
@@ -34,13 +37,13 @@ export async function importLokiMarkers(
 
   async function importFrom(source: ObjectStore, prefix: string): Promise<void> {
     for await (const { key } of source.list(prefix)) {
-      const time = MARKER_FILE.exec(key)?.[1];
-      const file = time && (await source.get(key));
+      const createdNs = MARKER_FILE.exec(key)?.[1];
+      const file = createdNs && (await source.get(key));
       if (!file) continue;
       try {
         const chunks = await decodeLokiMarkers(file);
-        for (const [store, storeChunks] of groupBy(chunks, chunkStore)) {
-          await new Marker({ ...runtime, store }).mark(storeChunks, nsToMs(BigInt(time)));
+        for (const [store, storeChunks] of groupBy(chunks, findStoreOfChunk)) {
+          await new Marker({ ...runtime, store }).mark(storeChunks, nsToMs(BigInt(createdNs)));
         }
         await source.delete(key);
         logger.log("info", "imported retention marks from Loki", {
@@ -57,7 +60,7 @@ export async function importLokiMarkers(
     }
   }
 
-  function chunkStore({ fromMs }: ChunkName): ObjectStore {
+  function findStoreOfChunk({ fromMs }: ChunkName): ObjectStore {
     const period = storage.schema && periodAt(storage.schema, fromMs);
     const periodStore = period && storage.stores.find(({ periods }) => periods?.has(period));
     return (periodStore ?? storage.stores[0]!).objects;

@@ -41,14 +41,14 @@ export interface MissedDeletesOptions {
  * Replays the WAL and starts the ingester. If retention is enabled, it also resubmits the delete
  * requests that the ingester missed.
  */
-export async function startWithMissedDeletes(
+export async function startIngesterFromSettings(
   settings: AppSettings,
   { lifecycle, ingester }: Pick<MissedDeletesOptions, "lifecycle" | "ingester">,
   signal: AbortSignal,
 ): Promise<void> {
   const { config } = settings.loaded;
   if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
-  await startAndRepeatDeletes({
+  await startAndResubmitDeletes({
     lifecycle,
     ingester,
     signal,
@@ -63,7 +63,7 @@ export async function startWithMissedDeletes(
  * Starts the ingester, then resubmits the missed delete requests that match the replayed chunks,
  * retrying on failure.
  */
-export async function startAndRepeatDeletes(options: MissedDeletesOptions): Promise<void> {
+export async function startAndResubmitDeletes(options: MissedDeletesOptions): Promise<void> {
   const { lifecycle, ingester, signal } = options;
   const { clock, logger } = ingester.deps;
   await lifecycle.start();

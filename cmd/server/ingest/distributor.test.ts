@@ -1,4 +1,6 @@
-/** Tests the distributor's wiring in a ring. */
+/**
+ * Tests that a distributor's metrics count a replicated push once for each ingester that got it.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
@@ -12,17 +14,13 @@ test("a replicated push counts one append for each replica, including the local 
   });
   const url = await cluster.start("write-0");
   await cluster.start("write-1");
-  const metrics = async () => (await fetch(`${url}/metrics`)).text();
+  const fetchMetrics = async () => (await fetch(`${url}/metrics`)).text();
   await until("both ingesters are active", async () =>
-    (await metrics()).includes('ring_members{name="ingester",state="ACTIVE"} 2'),
+    (await fetchMetrics()).includes('ring_members{name="ingester",state="ACTIVE"} 2'),
   );
   await pushLines(url, { app: "web" }, [[msToNs(Date.now()), "line"]]);
-  // There is one series per ingester. The pattern skips those that are zero.
-  const appends = (await metrics()).matchAll(
-    /^loki_distributor_ingester_appends_total\S* ([1-9]\d*)/gm,
-  );
-  assert.deepEqual(
-    Array.from(appends, ([, count]) => count),
-    ["1", "1"],
-  );
+  const nonZeroAppendCounter = /^loki_distributor_ingester_appends_total\S* ([1-9]\d*)/gm;
+  const counters = (await fetchMetrics()).matchAll(nonZeroAppendCounter);
+  const appendsPerIngester = Array.from(counters, ([, count]) => count);
+  assert.deepEqual(appendsPerIngester, ["1", "1"]);
 });

@@ -36,7 +36,7 @@ export interface DistributorDeps {
 interface Forwarding {
   readonly pusher: Pusher;
   /** Returns the ingesters to poll for per-stream ingestion rates, which drive stream sharding. */
-  readonly rates: () => readonly StreamRateSource[];
+  readonly listRateSources: () => readonly StreamRateSource[];
   /** The number of distributors that share each tenant's rate limit. */
   readonly distributors: () => number;
 }
@@ -45,10 +45,10 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
   const { clock, codecs } = runtime;
   const { config } = settings.loaded;
   const { meter, logger, signal } = deps;
-  const { pusher, rates, distributors } = openForwarding(settings, deps);
+  const { pusher, listRateSources, distributors } = openForwarding(settings, deps);
   const replicationFactor = config.number("ingester.lifecycler.ring.replication_factor");
   const streamRates = new RateStore({
-    sources: rates,
+    sources: listRateSources,
     replicationFactor,
     clock,
     meter,
@@ -72,12 +72,17 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
   });
 }
 
+/** A standalone process calls its own ingester. In a cluster, pushes are replicated over gRPC. */
 function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwarding {
   const { ingester, rings, peers, meter } = deps;
   const localPusher = ingester && withPushDurations(ingester, meter);
   const standalonePusher = localPusher && withAppendCounters(localPusher, meter);
   if (!rings.isShared && ingester !== undefined)
-    return { pusher: standalonePusher!, rates: () => [ingester.rates], distributors: () => 1 };
+    return {
+      pusher: standalonePusher!,
+      listRateSources: () => [ingester.rates],
+      distributors: () => 1,
+    };
 
   const { config } = settings.loaded;
   const ring = rings.ring("ingester");
@@ -103,7 +108,7 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
   ring.watch(preconnect);
   preconnect();
   const ratesTimeoutMs = config.ms("distributor.rate_store.ingester_request_timeout");
-  const distributors = rings.ring("distributor");
+  const distributorRing = rings.ring("distributor");
   const pusher: Pusher = {
     // A standalone ingester cannot reach a quorum, so it stores a single replica locally.
     push: (tenant, streams) =>
@@ -115,12 +120,12 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
     pusher: config.bool("pattern_ingester.enabled")
       ? teePatterns(pusher, { ring: rings.ring("pattern-ingester"), peers, meter, timeoutMs })
       : pusher,
-    rates: () =>
+    listRateSources: () =>
       settings.limits.anyTenantShardsStreams
         ? ring
             .healthy("read")
             .map(({ address }) => remoteRates(peers.getPeer(address), ratesTimeoutMs))
         : [],
-    distributors: () => Math.max(1, distributors.healthy("reporting").length),
+    distributors: () => Math.max(1, distributorRing.healthy("reporting").length),
   };
 }

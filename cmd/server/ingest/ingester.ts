@@ -1,8 +1,6 @@
 /**
- * Builds this process's ingester and defines how it starts and stops. Three similarly named objects
- * are involved: the `Ingester` holds recent lines in memory, its `lifecycle` replays the
- * write-ahead log (WAL) and flushes chunks, and the `lifecycler` (Loki's term) maintains its entry
- * in the hash ring. The admin actions for flushing and shutting down are implemented here too.
+ * Builds this process's ingester, which holds recent logs until they are flushed to the store, and
+ * defines how it starts and stops. It also implements the admin requests to flush and shut down.
  */
 
 import { hostname } from "node:os";
@@ -32,10 +30,10 @@ import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Rings, sharesRings } from "../cluster/rings.ts";
 import { createIngesterCodecs } from "../compactor/compression-offload.ts";
-import { startWithMissedDeletes } from "../compactor/missed-deletes.ts";
+import { startIngesterFromSettings } from "../compactor/missed-deletes.ts";
 import type { AppSettings } from "../config.ts";
-import { ActiveIndex } from "../storage/active-index.ts";
-import { isMarkerSet, openShutdownMarker, stopIngester } from "./shutdown-marker.ts";
+import { LocalIndexFiles } from "../storage/local-index-files.ts";
+import { isShutdownMarkerSet, openShutdownMarker, stopAndClearMarker } from "./shutdown-marker.ts";
 
 /**
  * The maximum time to wait for a requested flush. It is short because HTTP clients and proxies time
@@ -63,7 +61,9 @@ const STATE_BY_PHASE: Readonly<Partial<Record<IngesterPhase["name"], ServiceStat
 
 /** The ingester that runs in this process, with the components around it. */
 export interface LocalIngester {
+  /** Accepts pushes and holds their lines in memory. */
   readonly ingester: Ingester;
+  /** Replays the write-ahead log (WAL) at startup, and flushes chunks. */
   readonly lifecycle: IngesterLifecycle;
   /** Reads in-memory lines once the WAL is replayed. */
   readonly source: LogSource;
@@ -74,12 +74,14 @@ export interface LocalIngester {
   /** The marker file that makes the next shutdown flush, if a path for it is configured. */
   readonly marker: ShutdownMarker | undefined;
   readonly logger: Logger;
-  /** The ring lifecycler. Call it only after the ring is open. */
-  readonly lifecycler: () => Lifecycler;
+  /**
+   * Returns what maintains this ingester's entry in the ring. Call it only after the ring is open.
+   */
+  readonly ringMembership: () => Lifecycler;
 }
 
 export interface LocalIngesterDeps {
-  readonly lifecycler: () => Lifecycler;
+  readonly ringMembership: () => Lifecycler;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly memory: MemoryBudget;
@@ -98,7 +100,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
   const { schema, limits, loaded, ingester: ingesterSettings } = settings;
   const { clock } = runtime;
   const codecs = createIngesterCodecs(runtime.codecs);
-  const { logger, meter, patterns, buckets, lifecycler } = deps;
+  const { logger, meter, patterns, buckets, ringMembership } = deps;
   const ingesters = cacheForOneSecond(deps.ingesters);
   const replicationFactor = loaded.config.number(`${RING_BLOCK}.replication_factor`);
   const ingester = new Ingester({
@@ -144,7 +146,7 @@ export function openIngester(settings: AppSettings, deps: LocalIngesterDeps): Lo
     buckets,
     marker,
     logger,
-    lifecycler,
+    ringMembership,
   };
 }
 
@@ -156,13 +158,13 @@ async function stopAndLeaveRing(
   local: LocalIngester,
   { flush, keepsTokens }: { readonly flush: boolean; readonly keepsTokens: boolean },
 ): Promise<void> {
-  const lifecycler = local.lifecycler();
+  const ringMembership = local.ringMembership();
   // The flush must go ahead even if the ring's store is unavailable.
   const logRingError = (err: unknown) =>
     local.logger.log("warn", "failed to update the ring", { err });
-  await lifecycler.changeState("LEAVING").catch(logRingError);
-  await stopIngester(local.lifecycle, { ...local, flush });
-  await lifecycler.leave({ keepsTokens }).catch(logRingError);
+  await ringMembership.changeState("LEAVING").catch(logRingError);
+  await stopAndClearMarker(local.lifecycle, { ...local, flush });
+  await ringMembership.leave({ keepsTokens }).catch(logRingError);
 }
 
 /** The ingester joins the ring after the WAL replay and leaves it after stopping. */
@@ -189,9 +191,9 @@ export function createIngesterModule(
     needs: ["wal", "store", ...needs],
     start: async (signal) => {
       if (sharesRings(config))
-        await new ActiveIndex(config, local.logger).loadLocalCopies(local.uploaded);
+        await new LocalIndexFiles(config, local.logger).loadLocalCopies(local.uploaded);
       const uploadsLoaded = sharesRings(config) ? loadRecentUploads(settings, local) : undefined;
-      await startWithMissedDeletes(settings, local, signal);
+      await startIngesterFromSettings(settings, local, signal);
       await waitAtMost({ clock: runtime.clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
       const { history } = rings();
       history?.firstPeer.then(() => (hasNewPeers = true));
@@ -200,7 +202,7 @@ export function createIngesterModule(
       history?.firstPeer
         .then(() => lifecycle.flush(FLUSH_WAIT_MS))
         .catch((err) => local.logger.log("warn", "unreplicated lines were not flushed", { err }));
-      await local.lifecycler().join();
+      await local.ringMembership().join();
     },
     stop: async () => {
       const flush = await shouldFlushOnStop(settings, local);
@@ -265,7 +267,7 @@ async function shouldFlushOnStop(
   { ingester }: AppSettings,
   { marker, logger }: LocalIngester,
 ): Promise<boolean> {
-  return ingester.wal.flushOnShutdown || (await isMarkerSet(marker, logger));
+  return ingester.wal.flushOnShutdown || (await isShutdownMarkerSet(marker, logger));
 }
 
 /** Implements the admin routes. `requestStop` ends the process. */

@@ -1,6 +1,8 @@
 /**
- * The marker file that makes the next shutdown flush. `/ingester/prepare_shutdown` sets it; it
- * survives restarts and is removed after the flush.
+ * Remembers that the ingester must flush all its data when it next stops. Normally it can leave
+ * that data in its write-ahead log (WAL), but not if it is about to be removed for good. Operators
+ * announce this through `/ingester/prepare_shutdown`, which creates a marker file. The file
+ * survives a crash, and is removed after the flush.
  */
 import { mkdir, open, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -24,11 +26,11 @@ const FILE = "shutdown-requested.txt";
 export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker | undefined {
   if (folder === "") return undefined;
   const path = join(folder, FILE);
-  const gauge = (set: boolean) => meter.gauge("loki_ingester_shutdown_marker", set ? 1 : 0);
+  const updateGauge = (set: boolean) => meter.gauge("loki_ingester_shutdown_marker", set ? 1 : 0);
 
   async function isSet(): Promise<boolean> {
     const found = await wrapDiskErrors(path, ignoreErrorCodes(["ENOENT"], stat(path)));
-    gauge(found !== undefined);
+    updateGauge(found !== undefined);
     return found !== undefined;
   }
 
@@ -48,13 +50,13 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
 
   return {
     isSet,
-    set: () => wrapDiskErrors(path, write()).then(() => gauge(true)),
-    clear: () => wrapDiskErrors(path, remove()).then(() => gauge(false)),
+    set: () => wrapDiskErrors(path, write()).then(() => updateGauge(true)),
+    clear: () => wrapDiskErrors(path, remove()).then(() => updateGauge(false)),
   };
 }
 
 /** Stops the ingester, and removes the marker only if this call flushed. */
-export async function stopIngester(
+export async function stopAndClearMarker(
   lifecycle: IngesterLifecycle,
   options: {
     readonly flush: boolean;
@@ -72,7 +74,7 @@ export async function stopIngester(
 }
 
 /** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
-export async function isMarkerSet(
+export async function isShutdownMarkerSet(
   marker: ShutdownMarker | undefined,
   logger: Logger,
 ): Promise<boolean> {

@@ -21,6 +21,7 @@ export function compactorModule(
     needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
     open: () => {
       const { rings } = cluster.instance;
+      // The barrier delays each delete request until the ingesters have flushed its lines.
       const barrier = createServerFlushBarrier(settings, cluster.instance, ingester, logger);
       return startCompactor(settings, {
         rings,

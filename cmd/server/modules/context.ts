@@ -1,6 +1,7 @@
 /**
- * Builds the context that all server modules share: settings, telemetry, the store, cluster
- * membership and delete requests.
+ * The server is made of modules: named parts that start after the modules they need, and stop in
+ * reverse order. This file builds what they all share (settings, telemetry, memory, the store,
+ * cluster membership and delete requests), and defines the modules that belong to no single role.
  */
 
 import type { Role } from "../../../core/config/targets.ts";
@@ -28,14 +29,14 @@ import { resolveRoles } from "../cluster/roles.ts";
 import { type Deletes, openDeletes } from "../compactor/deletes.ts";
 import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
-import { initDataFolder } from "../data-folder.ts";
+import { writeDefaultsMarker } from "../defaults-marker.ts";
 import { instanceName } from "../ingest/ingester.ts";
 import { createMemoryBudget } from "../memory-budget.ts";
-import { Patterns } from "../query/patterns.ts";
+import { PatternDetection } from "../query/patterns.ts";
 import { createQueryMemory } from "../query/query-memory.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 import { makeChunkFolder } from "../storage/chunk-folder.ts";
-import { ServedStore } from "../storage/served-store.ts";
+import { ServerStorage } from "../storage/server-storage.ts";
 import { openMetrics } from "../telemetry/metrics.ts";
 import { exportOverrides } from "../telemetry/overrides-exporter.ts";
 import { openLogger } from "../telemetry/server-logger.ts";
@@ -46,15 +47,16 @@ export interface ModuleContext {
   readonly storage: AppSettings["storage"];
   /** Tracks object store requests, so that shutdown can abort them. */
   readonly storeCalls: StoreCallTracker;
-  readonly store: ServedStore;
+  readonly store: ServerStorage;
   readonly roles: readonly Role[];
   readonly hasRole: (role: Role) => boolean;
   readonly telemetry: { readonly logger: LineLogger; readonly meter: Metrics };
   readonly memory: MemoryBudget;
   readonly queryBudget: QueryMemory;
+  /** The cache of intermediate results that later queries can reuse. */
   readonly partialResults: PartialResultRegion;
   /** Undefined unless `pattern_ingester.enabled` is set. */
-  readonly patterns: Patterns | undefined;
+  readonly patterns: PatternDetection | undefined;
   /** A module may use `cluster.instance` only if it declares a dependency on "ring". */
   readonly cluster: InstanceModule<Cluster>;
   /** A module may use `deletes.instance` only if it declares a dependency on "deletes". */
@@ -70,7 +72,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const metrics = openMetrics(config);
   if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
   const logger = openLogger(settings, metrics);
-  if (settings.isNewFolder) await initDataFolder(settings.dataDir);
+  if (settings.isNewFolder) await writeDefaultsMarker(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
   const memory = createMemoryBudget(config, roles, memoryLimit());
@@ -85,7 +87,15 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   // This name goes into the names of uploaded index files. The time makes it differ after a
   // restart.
   const uploader = `${instanceName(settings)}-${clock.now()}`;
-  const store = new ServedStore({ config, storage, limits, uploader, roles, memory, ...telemetry });
+  const store = new ServerStorage({
+    config,
+    storage,
+    limits,
+    uploader,
+    roles,
+    memory,
+    ...telemetry,
+  });
   const cluster = defineModule({
     name: "ring",
     needs: [],
@@ -103,7 +113,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
     close: (instance) => instance.close(),
   });
   const patterns = config.bool("pattern_ingester.enabled")
-    ? new Patterns(config, roles, () => cluster.instance)
+    ? new PatternDetection(config, roles, () => cluster.instance)
     : undefined;
   const queryBudget = createQueryMemory(config, memory, metrics);
   return {

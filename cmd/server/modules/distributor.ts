@@ -1,4 +1,7 @@
-/** Defines the server module for the distributor role, which handles the HTTP push routes. */
+/**
+ * Fits the distributor, which validates pushes and forwards them to ingesters, into the server's
+ * startup and shutdown.
+ */
 
 import type { Distributor } from "../../../core/ingest/distributor/distributor.ts";
 import type { InstanceModule, Module } from "../../../core/server/lifecycle/module.ts";
@@ -7,15 +10,15 @@ import { openDistributor } from "../ingest/distributor.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import type { ModuleContext } from "./context.ts";
 
-/** Creates the distributor. The "ring" module must have started. */
+/** Creates the distributor for the HTTP push routes. The process must have joined its cluster. */
 export function createDistributor(
   { settings, cluster, telemetry, memory }: ModuleContext,
-  local: LocalIngester | undefined,
+  localIngester: LocalIngester | undefined,
   signal: AbortSignal,
 ): Distributor {
   const { rings, peers } = cluster.instance;
   return openDistributor(settings, {
-    ingester: local?.ingester,
+    ingester: localIngester?.ingester,
     rings,
     peers,
     memory: memory.holder("pushes"),
@@ -24,6 +27,10 @@ export function createDistributor(
   });
 }
 
+/**
+ * Returns the distributor's step in the shutdown order. There is nothing to start, because the
+ * distributor works only inside HTTP requests.
+ */
 export function distributorModule(
   { hasRole }: ModuleContext,
   server: InstanceModule<Server>,

@@ -5,7 +5,7 @@
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { createIngesterModule, type LocalIngester, openIngester } from "../ingest/ingester.ts";
-import { isMarkerSet } from "../ingest/shutdown-marker.ts";
+import { isShutdownMarkerSet } from "../ingest/shutdown-marker.ts";
 import { lockWalFolder } from "../ingest/wal-lock.ts";
 import type { ModuleContext } from "./context.ts";
 
@@ -19,22 +19,23 @@ export async function createIngester(context: ModuleContext): Promise<LocalInges
     ingesters: () => cluster.instance.rings.ring("ingester").instances().length,
     patterns: patterns?.store,
     hasPatternIngesters: () => patterns?.hasPatternIngesters() === true,
-    lifecycler: () => cluster.instance.rings.lifecycler("ingester"),
+    ringMembership: () => cluster.instance.rings.lifecycler("ingester"),
   });
-  if (await isMarkerSet(ingester.marker, telemetry.logger))
+  if (await isShutdownMarkerSet(ingester.marker, telemetry.logger))
     telemetry.logger.log("info", "prepared for shutdown: the next stop flushes");
   return ingester;
 }
 
+/** Returns the start and stop steps. The WAL directory stays locked while the ingester runs. */
 export function ingesterModules(context: ModuleContext, ingester: LocalIngester): Module[] {
   const { settings, cluster } = context;
   const { logger } = context.telemetry;
-  const wal = defineModule({
+  const walLock = defineModule({
     name: "wal",
     needs: [],
     open: () => (settings.ingester.wal.enabled ? lockWalFolder(settings.walDir, logger) : () => {}),
-    close: (release) => release(),
+    close: (unlock) => unlock(),
   });
   const rings = () => cluster.instance.rings;
-  return [wal, createIngesterModule(settings, ingester, { rings, needs: ["grpc"] })];
+  return [walLock, createIngesterModule(settings, ingester, { rings, needs: ["grpc"] })];
 }

@@ -13,12 +13,12 @@ import { runWarmUpQueries } from "../../../core/server/lifecycle/warm-up.ts";
 import { querierSources } from "../../../core/server/settings/querier-sources.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { openIndex } from "../cluster/index-gateways.ts";
+import { openIndexSource } from "../cluster/index-gateways.ts";
 import { createQuerySources, createTailSource } from "../cluster/ingester-rpc.ts";
 import type { Server } from "../http-server.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import { createWorkerModule } from "../query/query-queue.ts";
-import { readFetchBounds } from "../storage/served-store.ts";
+import { readFetchBounds } from "../storage/server-storage.ts";
 import type { ModuleContext } from "./context.ts";
 
 /** The warm-up is delayed so that it does not slow the start, and skipped in small processes. */
@@ -42,7 +42,7 @@ export function querierModule(
       // An index gateway reads the index directly.
       const index = hasRole("index-gateway")
         ? buckets.source
-        : await openIndex(settings, cluster.instance, { buckets, logger, signal });
+        : await openIndexSource(settings, cluster.instance, { buckets, logger, signal });
       const withinMs = config.ms("querier.query_ingesters_within");
       const availableSources = createQuerySources(ingester, cluster.instance, {
         buckets,

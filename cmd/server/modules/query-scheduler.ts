@@ -22,7 +22,7 @@ export function schedulerModule({ settings, telemetry }: ModuleContext) {
  * The module that `-target=query-scheduler` selects. It only pulls in the scheduler and the gRPC
  * server.
  */
-export const QUERY_SCHEDULER_MODULE: Module = {
+export const SCHEDULER_TARGET_MODULE: Module = {
   name: "query-scheduler",
   needs: ["scheduler", "grpc"],
 };

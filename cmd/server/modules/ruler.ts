@@ -8,7 +8,7 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
-import { evaluatesLocally, openRuler, type ServedRuler } from "../ruler/ruler.ts";
+import { evaluatesLocally, openRuler, type RulerService } from "../ruler/ruler.ts";
 import type { ModuleContext } from "./context.ts";
 
 /**
@@ -18,7 +18,7 @@ import type { ModuleContext } from "./context.ts";
 export function rulerApiModule(
   context: ModuleContext,
   querier: InstanceModule<Querier>,
-): InstanceModule<ServedRuler> {
+): InstanceModule<RulerService> {
   const { cluster, deletes, telemetry } = context;
   const settings = { ...context.settings, storage: context.storage };
   const { config } = settings.loaded;
@@ -40,7 +40,7 @@ export function rulerApiModule(
 /** Starts evaluating rules once the logs can be read. */
 export function rulerEvaluationModule(
   { settings, hasRole }: ModuleContext,
-  rules: InstanceModule<ServedRuler>,
+  rules: InstanceModule<RulerService>,
 ): Module {
   const { config } = settings.loaded;
   const needs = ["grpc", "limits"];

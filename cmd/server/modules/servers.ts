@@ -20,12 +20,12 @@ import { createIngesterHandlers, createTenantLister } from "../cluster/ingester-
 import { createRingPages } from "../cluster/ring-pages.ts";
 import { sharesRings } from "../cluster/rings.ts";
 import { createLocalFlusher } from "../compactor/flush-barrier.ts";
-import { wireRetentionRoutes } from "../compactor/retention.ts";
-import { openServer, type Server, type ServerDeps } from "../http-server.ts";
+import { createRetentionForecastRoutes } from "../compactor/retention-forecast.ts";
+import { type Server, type ServerDeps, startHttpServer } from "../http-server.ts";
 import type { LocalIngester } from "../ingest/ingester.ts";
 import { expireIdleEntries, watchMemory } from "../memory-budget.ts";
 import type { OpenedFrontend } from "../query/frontend.ts";
-import type { ServedRuler } from "../ruler/ruler.ts";
+import type { RulerService } from "../ruler/ruler.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 import { openTracer } from "../telemetry/tracing.ts";
 import type { ModuleContext } from "./context.ts";
@@ -43,7 +43,7 @@ interface ServedRoles {
   readonly querier: InstanceModule<Querier>;
   readonly frontend: InstanceModule<OpenedFrontend | undefined>;
   readonly scheduler: InstanceModule<{ handlers(): RpcHandlers }>;
-  readonly rules: InstanceModule<ServedRuler>;
+  readonly rules: InstanceModule<RulerService>;
 }
 
 interface HttpModuleDeps {
@@ -62,7 +62,10 @@ export function tracingModule({ settings }: ModuleContext): HttpModuleDeps["trac
   });
 }
 
-/** The listener opens before the WAL replay, so that /ready can report its progress. */
+/**
+ * Defines the HTTP server module. It starts before the WAL replay, so that /ready can report
+ * progress.
+ */
 export function httpModule(
   context: ModuleContext,
   { ingester, querier, frontend, rules }: ServedRoles,
@@ -108,9 +111,11 @@ export function httpModule(
           : localFrontend?.listTenants,
         deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
         rings: createRingPages(config, rings),
-        retention: hasRole("compactor") ? wireRetentionRoutes(settings, buckets) : [],
+        retentionRoutes: hasRole("compactor")
+          ? createRetentionForecastRoutes(settings, buckets)
+          : [],
       };
-      return openServer(settings, serverDeps, signal);
+      return startHttpServer(settings, serverDeps, signal);
     },
     close: (instance, waitMs) => instance.stop(waitMs),
   });

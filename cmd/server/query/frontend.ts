@@ -1,4 +1,7 @@
-/** Wires the query frontend: its queue, caches and tail proxy. */
+/**
+ * Builds the query frontend from the configuration. The frontend splits each query into smaller
+ * ones, queues them for the queriers and caches their results.
+ */
 
 import type { Config } from "../../../core/config/config.ts";
 import type { LabelPolicy } from "../../../core/model/label-policy.ts";
@@ -19,6 +22,7 @@ import { type FrontendQueue, openFrontendQueue } from "./query-queue.ts";
 import { createTailProxy } from "./tail-proxy.ts";
 
 export interface OpenedFrontend extends FrontendQueue {
+  /** Runs the queries of the HTTP API. */
   readonly service: QueryService;
   readonly patterns: PatternSource;
   readonly listTenants: ListTenants;
@@ -41,7 +45,7 @@ export async function openFrontend(
   const deps = { ...baseDeps, signal: shutdown.signal };
   const queue = await openFrontendQueue(config, cluster, deps);
   const maxAttempts = Math.max(1, config.number("query_range.max_retries"));
-  const generation = await openCacheGenerationLookup(settings, deps);
+  const cacheGeneration = await openCacheGenerationLookup(settings, deps);
   const tailUrl = config.text("frontend.tail_proxy_url");
   const api = new QuerierApi({ queriers: queue.queriers, maxAttempts });
   const frontend = createFrontend({
@@ -52,11 +56,14 @@ export async function openFrontend(
     ...openResultCaches(config, deps),
     schema: settings.schema,
     isSharding: config.bool("query_range.parallelise_shardable_queries"),
-    ...(generation && { generation }),
+    ...(cacheGeneration && { generation: cacheGeneration }),
   });
   const { headers: memberHeaders } = await getClusterAuth(config);
 
-  /** Adds the streaming calls, which bypass the queue, to the frontend. */
+  /**
+   * Adds tailing and line streaming, which bypass the queue, to the frontend. A policy restricts
+   * the service to the streams that a user may see.
+   */
   function createService(policy?: LabelPolicy): QueryService {
     const querier = policy ? deps.querier?.restrict(policy) : deps.querier;
     return {

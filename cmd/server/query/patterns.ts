@@ -25,7 +25,7 @@ import { runtime } from "../../platform/runtime.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
-export class Patterns {
+export class PatternDetection {
   readonly store: PatternStore;
   readonly #roles: readonly Role[];
   readonly #cluster: () => Cluster;
@@ -76,6 +76,7 @@ export class Patterns {
     return withStoredPatterns(detected, { querier, maxLineBytes: this.#maxLineBytes });
   }
 
+  /** Returns the gRPC handlers through which other processes use the local pattern store. */
   createHandlers(): RpcHandlers {
     if (this.#roles.includes("ingester")) return serveIngesterPatterns(this.store, runtime.clock);
     if (!this.#roles.includes("pattern-ingester")) return {};
@@ -90,6 +91,10 @@ export class Patterns {
     };
   }
 
+  /**
+   * Returns the startup step, which applies delete requests and, on a pattern ingester, joins its
+   * ring.
+   */
   createModule(deletes: { readonly instance: Deletes }): Module {
     const name = "pattern-ingester";
     const hideDeleted = () => this.store.hideDeleted(deletes.instance.filters);

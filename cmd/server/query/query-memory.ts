@@ -14,15 +14,19 @@ import { runtime } from "../../platform/runtime.ts";
 const TYPICAL_QUERY_BYTES = { queries: 16 << 20, frontend: 1 << 20 };
 const MIN_RUNNING_QUERIES = 4;
 
+/**
+ * Creates the admission control that limits how many queries run at once and how much memory they
+ * reserve. `budgetShare` selects the querier's part of the budget ("queries") or the frontend's.
+ */
 export function createQueryMemory(
   config: Config,
   budget: MemoryBudget,
   meter: Meter,
-  holder: "queries" | "frontend" = "queries",
+  budgetShare: "queries" | "frontend" = "queries",
 ): QueryMemory {
-  const fittingQueries = Math.floor(budget.capacityBytes / TYPICAL_QUERY_BYTES[holder]);
+  const fittingQueries = Math.floor(budget.capacityBytes / TYPICAL_QUERY_BYTES[budgetShare]);
   return new QueryMemory({
-    pool: budget.holder(holder),
+    pool: budget.holder(budgetShare),
     process: processMemory(),
     clock: runtime.clock,
     meter,

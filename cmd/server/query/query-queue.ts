@@ -33,7 +33,7 @@ import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import { openPeerPool } from "../cluster/grpc.ts";
-import { firstAddress, joinHost } from "../cluster/member-address.ts";
+import { findInterfaceAddress, formatHostPort } from "../cluster/member-address.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
 interface QueueDeps {
@@ -90,13 +90,13 @@ export async function openFrontendQueue(
   const { clock, random } = runtime;
   const host =
     config.text("frontend.address") ||
-    firstAddress(config.list("frontend.instance_interface_names"));
+    findInterfaceAddress(config.list("frontend.instance_interface_names"));
   const port = config.number("frontend.port") || config.number("server.grpc_listen_port");
   const queriers = new SchedulerClient({
     clock,
     random,
     logger,
-    ownAddress: joinHost(host, port),
+    ownAddress: formatHostPort(host, port),
     addresses: discoverSchedulers(queue.addresses, cluster, logger),
     lookupMs:
       queue.addresses === "ring" ? RING_POLL_MS : config.ms("frontend.scheduler_dns_lookup_period"),

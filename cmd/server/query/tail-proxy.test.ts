@@ -1,4 +1,7 @@
-/** Tests the frontend's tail proxy against a WebSocket server that sends a querier's frames. */
+/**
+ * When a live tail cannot keep up, the querier skips entries and reports them as dropped. This test
+ * checks, with a mock querier, that the report survives being proxied by a query frontend.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
@@ -16,9 +19,11 @@ test("the tail proxy passes on the entries that a querier dropped", async () => 
   });
   const stop = new AbortController();
   try {
-    const tail = createTailProxy(querier.url.href, () => ({}));
+    const noAuthHeaders = () => ({});
+    const tail = createTailProxy(querier.url.href, noAuthHeaders);
     const request = { query: '{app="a"}', start: 0n, limit: 10, delayMs: 0 };
-    const first = await tail(SINGLE_TENANT, request, stop.signal)[Symbol.asyncIterator]().next();
+    const batches = tail(SINGLE_TENANT, request, stop.signal)[Symbol.asyncIterator]();
+    const first = await batches.next();
     assert.deepEqual(first.value, frame);
   } finally {
     stop.abort();

@@ -1,4 +1,7 @@
-/** Proxies a frontend's tail requests to the querier at `frontend.tail_proxy_url`. */
+/**
+ * Lets a query frontend serve live tails. A tail never ends, so it cannot go through the query
+ * queue. The frontend instead opens a WebSocket to the querier at `frontend.tail_proxy_url`.
+ */
 
 import { AsyncQueue } from "../../../core/lib/concurrency/async-queue.ts";
 import { printLabelPolicy } from "../../../core/lib/labels/label-policy.ts";
@@ -25,7 +28,7 @@ type LabelObject = Readonly<Record<string, string>>;
 interface Frame {
   readonly streams?: readonly {
     readonly stream: LabelObject;
-    readonly values: readonly (readonly [ns: string, line: string, own?: LabelCategories])[];
+    readonly values: readonly (readonly [ns: string, line: string, categories?: LabelCategories])[];
   }[];
   readonly dropped_entries?: readonly {
     readonly labels: LabelObject;
@@ -41,8 +44,12 @@ interface LabelCategories {
   readonly parsed?: LabelObject;
 }
 
+/**
+ * Returns a tail function that yields the querier's entries until its signal aborts. A policy
+ * restricts the tail to the streams that the user may see.
+ */
 export function createTailProxy(
-  base: string,
+  querierUrl: string,
   authHeaders: () => Record<string, string>,
   policy?: LabelPolicy,
 ): QueryService["tail"] {
@@ -50,7 +57,7 @@ export function createTailProxy(
     const params = new URLSearchParams({ start: `${start}`, limit: `${limit}` });
     params.set(policy ? RESTRICTED_QUERY_PARAMETER : "query", query);
     if (delayMs > 0) params.set("delay_for", `${Math.round(delayMs / 1000)}`);
-    const url = `${base.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
+    const url = `${querierUrl.replace(/^http/, "ws").replace(/\/$/, "")}/loki/api/v1/tail?${params}`;
     const headers = {
       ...authHeaders(),
       ...(policy && { [POLICY_HEADER]: printLabelPolicy(policy) }),

@@ -31,10 +31,10 @@ export class ReceiverClient {
   readonly #azureTokens: TokenSource | undefined;
   #awsSigning: AwsSigning | undefined;
 
-  constructor(http: Item) {
-    this.#httpConfig = http;
-    this.#client = new HttpClient(http);
-    this.#azureTokens = hasBlock(http, "azuread") ? azureAdTokens(http) : undefined;
+  constructor(httpConfig: Item) {
+    this.#httpConfig = httpConfig;
+    this.#client = new HttpClient(httpConfig);
+    this.#azureTokens = hasBlock(httpConfig, "azuread") ? azureAdTokens(httpConfig) : undefined;
   }
 
   /** Sends an authenticated request. Redirects are not followed. */
@@ -72,9 +72,9 @@ export class ReceiverClient {
  * Builds the headers configured in `http_headers`. Files are read on every request, so that a
  * rotated secret takes effect.
  */
-function extraHeaders(http: Item): Record<string, string> {
+function extraHeaders(httpConfig: Item): Record<string, string> {
   const headers = new Headers();
-  for (const [key, values] of Object.entries(http)) {
+  for (const [key, values] of Object.entries(httpConfig)) {
     // Keys have the form `http_headers.<name>.<kind>`, where the kind is `values`, `secrets` or
     // `files`.
     const [, name, kind] = /^http_headers\.(.+)\.(\w+)$/.exec(key) ?? [];
@@ -85,52 +85,52 @@ function extraHeaders(http: Item): Record<string, string> {
   return Object.fromEntries(headers);
 }
 
-async function awsSigning(http: Item, env = process.env): Promise<AwsSigning> {
-  const text = (key: string) => String(http[`sigv4.${key}`] ?? "");
-  const profile = text("profile");
+async function awsSigning(httpConfig: Item, env = process.env): Promise<AwsSigning> {
+  const setting = (key: string) => String(httpConfig[`sigv4.${key}`] ?? "");
+  const profile = setting("profile");
   const region =
-    text("region") ||
+    setting("region") ||
     env["AWS_REGION"] ||
     env["AWS_DEFAULT_REGION"] ||
     (await (
       await import("../../../adapters/objstore/s3-sdk/object-store.ts")
     ).resolveSdkRegion(profile));
   if (!region) throw new Error("sigv4 has no region: set sigv4.region or AWS_REGION");
-  const keys = { accessKeyId: text("access_key"), secretAccessKey: text("secret_key") };
+  const keys = { accessKeyId: setting("access_key"), secretAccessKey: setting("secret_key") };
   const identity = {
     region,
     profile,
     keys: keys.accessKeyId === "" ? undefined : keys,
-    roleArn: text("role_arn"),
-    externalId: text("external_id"),
-    stsFips: http["sigv4.use_fips_sts_endpoint"] === true,
+    roleArn: setting("role_arn"),
+    externalId: setting("external_id"),
+    stsFips: httpConfig["sigv4.use_fips_sts_endpoint"] === true,
   };
   // "aps" is the signing name of Amazon Managed Service for Prometheus.
-  const signer = new Signer(text("service_name") || "aps", nativeDigests);
+  const signer = new Signer(setting("service_name") || "aps", nativeDigests);
   return { region, signer, credentials: await awsCredentials(identity, env) };
 }
 
-function azureAdTokens(http: Item, env = process.env): TokenSource {
-  const text = (key: string) => String(http[`azuread.${key}`] ?? "");
-  const cloud = AZURE_CLOUDS.get(text("cloud") || "AzurePublic")!;
+function azureAdTokens(httpConfig: Item, env = process.env): TokenSource {
+  const setting = (key: string) => String(httpConfig[`azuread.${key}`] ?? "");
+  const cloud = AZURE_CLOUDS.get(setting("cloud") || "AzurePublic")!;
   const authority = (env["AZURE_AUTHORITY_HOST"] || cloud.authority).replace(/\/$/, "");
-  const resource = text("scope").replace(/\.default$/, "") || cloud.resource;
-  if (hasBlock(http, "azuread.oauth")) {
+  const resource = setting("scope").replace(/\.default$/, "") || cloud.resource;
+  if (hasBlock(httpConfig, "azuread.oauth")) {
     const principal = {
-      tenantId: text("oauth.tenant_id"),
-      clientId: text("oauth.client_id"),
-      clientSecret: text("oauth.client_secret"),
+      tenantId: setting("oauth.tenant_id"),
+      clientId: setting("oauth.client_id"),
+      clientSecret: setting("oauth.client_secret"),
     };
     return azureCredentials({ kind: "principal", authority, ...principal }, env, resource);
   }
-  if (hasBlock(http, "azuread.managed_identity"))
+  if (hasBlock(httpConfig, "azuread.managed_identity"))
     return azureCredentials(
-      { kind: "managed", clientId: text("managed_identity.client_id") },
+      { kind: "managed", clientId: setting("managed_identity.client_id") },
       env,
       resource,
     );
-  if (hasBlock(http, "azuread.sdk")) {
-    const tenant = text("sdk.tenant_id") || env["AZURE_TENANT_ID"];
+  if (hasBlock(httpConfig, "azuread.sdk")) {
+    const tenant = setting("sdk.tenant_id") || env["AZURE_TENANT_ID"];
     return azureCredentials(
       { kind: "default", authority },
       { ...env, AZURE_TENANT_ID: tenant },
@@ -138,10 +138,10 @@ function azureAdTokens(http: Item, env = process.env): TokenSource {
     );
   }
   const workload = {
-    AZURE_TENANT_ID: text("workload_identity.tenant_id") || env["AZURE_TENANT_ID"],
-    AZURE_CLIENT_ID: text("workload_identity.client_id") || env["AZURE_CLIENT_ID"],
+    AZURE_TENANT_ID: setting("workload_identity.tenant_id") || env["AZURE_TENANT_ID"],
+    AZURE_CLIENT_ID: setting("workload_identity.client_id") || env["AZURE_CLIENT_ID"],
     AZURE_FEDERATED_TOKEN_FILE:
-      text("workload_identity.token_file_path") ||
+      setting("workload_identity.token_file_path") ||
       env["AZURE_FEDERATED_TOKEN_FILE"] ||
       AZURE_TOKEN_FILE,
   };

@@ -20,32 +20,32 @@ test("without rule storage other roles start without the ruler, and the ruler al
 });
 
 test("Loki 3's ruler_storage block selects the bucket and the key prefix", async () => {
-  const service = await startS3rver();
+  const s3Server = await startS3rver();
   try {
-    await service.makeBucket("newer");
+    await s3Server.makeBucket("newer");
     const keys = {
       access_key_id: TEST_KEYS.accessKeyId,
       secret_access_key: TEST_KEYS.secretAccessKey,
     };
     const s3 = {
       ...keys,
-      endpoint: new URL(service.endpoint).host,
+      endpoint: new URL(s3Server.endpoint).host,
       insecure: true,
       region: "us-east-1",
       bucket_name: "newer",
     };
     const ruler_storage = { backend: "s3", storage_prefix: "loki", s3 };
-    const storage = await ruleStorageOpener(
-      createConfig({ "storage_config.use_thanos_objstore": true, ruler_storage }),
-    )!({});
+    const config = createConfig({ "storage_config.use_thanos_objstore": true, ruler_storage });
+    const openStorage = ruleStorageOpener(config)!;
+    const storage = await openStorage({});
     const { signal } = new AbortController();
     assert.ok("objects" in storage && !(await hasRules(storage, signal)));
     // The key is `rules/<tenant>/<namespace>/<group>`, with the last two in base64. The content is
     // never read.
     await storage.objects.put("rules/t/YQ==/YQ==", Uint8Array.of(1));
     assert.ok(await hasRules(storage, signal));
-    assert.match(await (await fetch(`${service.endpoint}/newer`)).text(), /<Key>loki\/rules\/t\//);
+    assert.match(await (await fetch(`${s3Server.endpoint}/newer`)).text(), /<Key>loki\/rules\/t\//);
   } finally {
-    await service.close();
+    await s3Server.close();
   }
 });

@@ -1,4 +1,8 @@
-/** Opens the configured rule storage: a folder or a bucket. */
+/**
+ * Finds where the configuration keeps alerting and recording rules: in a folder of YAML files or in
+ * a bucket. Opening the storage is a separate step, so that startup checks can ask whether any is
+ * configured without connecting to it.
+ */
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { diskRuleFiles } from "../../../adapters/disk/rule-files.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -16,7 +20,7 @@ export type RuleStorage =
   | { readonly files: RuleFiles; readonly isWritable: boolean }
   | { readonly objects: ObjectStore };
 
-interface Opener {
+interface RuleStorageOpener {
   (telemetry: StoreTelemetry): Promise<RuleStorage>;
   /** Set for a folder that the API may not change. */
   readonly isReadOnly?: boolean;
@@ -28,12 +32,12 @@ const BUCKET_TYPES = ["s3", "gcs", "azure"];
  * Returns a function that opens the rule storage, or undefined if no supported storage is
  * configured.
  */
-export function ruleStorageOpener(config: Config): Opener | undefined {
-  const thanosStorage = config.bool("storage_config.use_thanos_objstore")
-    ? thanosOpener(config)
+export function ruleStorageOpener(config: Config): RuleStorageOpener | undefined {
+  const loki3Opener = config.bool("storage_config.use_thanos_objstore")
+    ? loki3StorageOpener(config)
     : undefined;
   const type = config.text("ruler.storage.type");
-  if (thanosStorage !== undefined) return thanosStorage;
+  if (loki3Opener !== undefined) return loki3Opener;
   if (type === "local") return folderOpener(config, config.text("ruler.storage.local.directory"));
   return bucketOpener(config, type);
 }
@@ -53,7 +57,7 @@ export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promi
  * Returns the opener for Loki 3.x's `ruler_storage` block, which has the same keys as
  * `storage_config.object_store`.
  */
-function thanosOpener(config: Config): Opener | undefined {
+function loki3StorageOpener(config: Config): RuleStorageOpener | undefined {
   // `ruler_storage` is held as one raw value, so each key takes its type and default from its
   // counterpart in `storage_config.object_store`.
   const read = (path: string) => {
@@ -77,7 +81,7 @@ function thanosOpener(config: Config): Opener | undefined {
   });
 }
 
-function folderOpener(config: Config, directory: string): Opener | undefined {
+function folderOpener(config: Config, directory: string): RuleStorageOpener | undefined {
   if (directory === "") return undefined;
   const isWritable = config.bool("ruler.storage.local.writable");
   const open = async () => ({ files: diskRuleFiles(directory), isWritable });
@@ -88,7 +92,7 @@ function bucketOpener(
   config: Config,
   type: string,
   { prefix = "", keys = {} as Item } = {},
-): Opener | undefined {
+): RuleStorageOpener | undefined {
   if (!BUCKET_TYPES.includes(type)) return undefined;
   return async (telemetry) => {
     const opener = await STORE_PROVIDERS.find(({ names }) => names.includes(type))!.load();

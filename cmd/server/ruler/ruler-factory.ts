@@ -1,4 +1,8 @@
-/** Builds the ruler with its stores, senders and query runner. This file is loaded lazily. */
+/**
+ * Assembles the ruler, which evaluates alerting and recording rules, from the configuration: where
+ * its rules are stored, how it runs their queries and how it shares them with other rulers.
+ * ruler.ts imports this file only once there is a rule or a request about rules.
+ */
 
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
@@ -42,7 +46,9 @@ export interface RulerWiringDeps {
 
 export interface RunningRuler {
   readonly ruler: Ruler;
+  /** Implements the HTTP routes for listing and editing rules. */
   readonly api: RuleApi;
+  /** Responds to another ruler's gRPC request for the rules that this one evaluates. */
   listRules(
     tenant: Tenant,
     request: Parameters<typeof buildRulesResponse>[2],
@@ -120,19 +126,19 @@ async function createQueryRunner(
   const { logger } = deps;
   const execute = await createQueryExecutor(config, getTenantSettings, deps);
   const logsStats = config.bool("ruler.query_stats_enabled");
-  return async (user, request) => {
+  return async (tenant, request) => {
     const { query } = request;
-    const { result, warnings, stats } = await execute(user, request);
+    const { result, warnings, stats } = await execute(tenant, request);
     if (warnings.length > 0)
       logger.log("warn", "a rule's query result is incomplete", {
-        user,
+        user: tenant,
         query,
         warning: warnings[0],
       });
     if (logsStats)
       logger.log("info", "query stats", {
         component: "ruler",
-        user,
+        user: tenant,
         query,
         seconds: stats.execMs / 1000,
       });

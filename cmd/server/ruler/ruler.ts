@@ -1,6 +1,7 @@
 /**
- * The ruler module. Most servers have no rules, so the evaluator (ruler-factory.ts) is loaded only
- * with the first rule or rule request.
+ * Runs the ruler, which evaluates alerting and recording rules, as part of the server. Most servers
+ * have no rules, so at first this only registers the routes and polls the rule storage. The
+ * evaluator (ruler-factory.ts) is loaded with the first rule or the first request about rules.
  */
 
 import { handleUnary } from "../../../core/cluster/rpc/call.ts";
@@ -18,7 +19,7 @@ import type { AppSettings } from "../config.ts";
 import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
 import type { RulerWiringDeps, RunningRuler } from "./ruler-factory.ts";
 
-export interface ServedRuler {
+export interface RulerService {
   readonly routes: readonly Route[];
   readonly handlers: RpcHandlers;
   /** Starts the ruler. Rules are loaded in the background. */
@@ -46,7 +47,10 @@ export function dropRulerWithoutStorage(roles: readonly Role[], config: Config):
   );
 }
 
-/** Tells clients what the ruler offers. `routes` are those of this process's modules. */
+/**
+ * Reports to the web UI whether rules can be edited and notifications are sent, and if not, which
+ * setting to change. `routes` are the HTTP routes that this process serves.
+ */
 export function listRulerFeatures(config: Config, routes: readonly Route[]): Feature[] {
   return [describeRuleEditing(config, routes), describeNotifications(config)];
 }
@@ -81,7 +85,7 @@ export function evaluatesLocally(config: Config): boolean {
 export function openRuler(
   settings: AppSettings,
   deps: Omit<RulerWiringDeps, "signal">,
-): ServedRuler {
+): RulerService {
   const { config } = settings.loaded;
   const { clock } = runtime;
   const { logger, rings } = deps;

@@ -25,6 +25,7 @@ const MAX_EXPIRATION_SECONDS = 30 * 86_400;
 const LOOKUP_RETRY_MS = 5000;
 
 const MAX_DEFAULT_BUDGET_BYTES = 512 << 20;
+/** The keys under `storage_config` that set the size of one part of the in-process cache. */
 const CACHE_SIZE_KEYS = [
   "chunk_cache_bytes",
   "index_segment_cache_bytes",
@@ -87,13 +88,13 @@ export function withMemcached(
   const openIfMemcached = (block: string) =>
     readMemcachedAddresses(config, block) === "" ? undefined : openCache(config, block, deps);
   const chunks = openIfMemcached("chunk_store_config.chunk_cache_config");
-  const written = openIfMemcached("chunk_store_config.write_dedupe_cache_config");
+  const writeDeduplication = openIfMemcached("chunk_store_config.write_dedupe_cache_config");
   // A compactor does not cache index files, because it must notice when they are deleted.
   const index = deps.compacts
     ? undefined
     : openIfMemcached("storage_config.index_queries_cache_config");
-  if (!chunks && !written && !index) return storage;
-  const caches = { chunks, written, index, meter: deps.meter };
+  if (!chunks && !writeDeduplication && !index) return storage;
+  const caches = { chunks, written: writeDeduplication, index, meter: deps.meter };
   return wrapStores(storage, { wrap: (objects) => cachedObjects(objects, caches) });
 }
 
@@ -116,9 +117,9 @@ export function openCache(config: Config, block: string, deps: CacheDeps): Cache
 }
 
 function createCache(config: Config, block: string, { logger, meter, signal }: CacheDeps): Cache {
-  const client = `${block}.memcached_client`;
-  const number = (key: string) => config.number(`${client}.${key}`);
-  const ms = (key: string) => config.ms(`${client}.${key}`);
+  const clientBlock = `${block}.memcached_client`;
+  const clientNumber = (key: string) => config.number(`${clientBlock}.${key}`);
+  const clientDurationMs = (key: string) => config.ms(`${clientBlock}.${key}`);
   const names = readMemcachedAddresses(config, block);
   if (names === "") {
     const megabytes = config.number(`${block}.embedded_cache.max_size_mb`);
@@ -143,7 +144,10 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
       } catch (err) {
         if (failures++ === 0) logger.log("warn", "memcached not found", { names, err });
       }
-      await runtime.clock.sleep(failures > 0 ? LOOKUP_RETRY_MS : ms("update_interval"), signal);
+      await runtime.clock.sleep(
+        failures > 0 ? LOOKUP_RETRY_MS : clientDurationMs("update_interval"),
+        signal,
+      );
     }
   };
   void refreshServers();
@@ -153,11 +157,11 @@ function createCache(config: Config, block: string, { logger, meter, signal }: C
     servers: () => servers,
     tls,
     expirationSeconds: Math.min(MAX_EXPIRATION_SECONDS, Math.ceil(expirationMs / 1000)),
-    timeoutMs: ms("timeout"),
-    maxItemBytes: number("max_item_size"),
+    timeoutMs: clientDurationMs("timeout"),
+    maxItemBytes: clientNumber("max_item_size"),
     maxKeysPerRequest: Math.max(1, config.number(`${block}.memcached.batch_size`)),
-    maxFailures: Math.max(1, number("circuit_breaker_consecutive_failures")),
-    pauseMs: ms("circuit_breaker_timeout"),
+    maxFailures: Math.max(1, clientNumber("circuit_breaker_consecutive_failures")),
+    pauseMs: clientDurationMs("circuit_breaker_timeout"),
     maxSendBufferBytes: MAX_SEND_BUFFER_BYTES,
   });
   signal.addEventListener("abort", () => cache.close(), { once: true });
@@ -177,17 +181,17 @@ export function readMemcachedAddresses(config: Config, block: string): string {
  * certificate or key file cannot be read.
  */
 export function memcachedTls(config: Config, block: string): ConnectionOptions | undefined {
-  const client = `${block}.memcached_client`;
-  if (!config.bool(`${client}.tls_enabled`)) return undefined;
+  const clientBlock = `${block}.memcached_client`;
+  if (!config.bool(`${clientBlock}.tls_enabled`)) return undefined;
   const read = (key: string) => {
-    const path = config.text(`${client}.${key}`);
+    const path = config.text(`${clientBlock}.${key}`);
     return path === "" ? undefined : readFileSync(path);
   };
   return {
     ca: read("tls_ca_path"),
     cert: read("tls_cert_path"),
     key: read("tls_key_path"),
-    servername: config.text(`${client}.tls_server_name`) || undefined,
-    rejectUnauthorized: !config.bool(`${client}.tls_insecure_skip_verify`),
+    servername: config.text(`${clientBlock}.tls_server_name`) || undefined,
+    rejectUnauthorized: !config.bool(`${clientBlock}.tls_insecure_skip_verify`),
   };
 }

@@ -47,23 +47,23 @@ export function openMetrics(config: Config): Metrics {
 }
 
 interface GaugeSources {
-  readonly local:
+  readonly localIngester:
     | { readonly ingester: Ingester; readonly lifecycle: IngesterLifecycle }
     | undefined;
   readonly connections: () => number;
   /** A shared ring reports its own metrics. */
-  readonly isShared: boolean;
+  readonly hasSharedRing: boolean;
 }
 
 /** Registers the gauges that need running modules. */
 export function registerServerGauges(
   metrics: Metrics,
-  { local, connections, isShared }: GaugeSources,
+  { localIngester, connections, hasSharedRing }: GaugeSources,
 ): void {
   metrics.onPrint((meter) => {
-    if (local !== undefined) {
-      gaugeMemory(meter, local.ingester.instances());
-      if (!isShared) reportStandaloneRing(meter, local.lifecycle);
+    if (localIngester !== undefined) {
+      gaugeMemory(meter, localIngester.ingester.instances());
+      if (!hasSharedRing) reportStandaloneRing(meter, localIngester.lifecycle);
     }
     meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });
   });
@@ -141,13 +141,13 @@ function observePush(meter: Meter, { status, seconds }: { status: number; second
 
 const STARTED_SECONDS = Date.now() / 1000 - process.uptime();
 // The CPU time reported so far. The counter is advanced by the difference.
-let cpuSeconds = 0;
+let reportedCpuSeconds = 0;
 
 export function reportProcessMetrics(meter: Meter): void {
   const { user, system } = process.cpuUsage();
   const seconds = (user + system) / 1e6;
-  meter.count("process_cpu_seconds_total", seconds - cpuSeconds);
-  cpuSeconds = seconds;
+  meter.count("process_cpu_seconds_total", seconds - reportedCpuSeconds);
+  reportedCpuSeconds = seconds;
   const { rss, heapUsed, heapTotal } = process.memoryUsage();
   meter.gauge("process_resident_memory_bytes", rss);
   meter.gauge("process_start_time_seconds", STARTED_SECONDS);

@@ -11,6 +11,7 @@ export function openLogger(settings: AppSettings, meter: Meter): LineLogger {
   const write = (line: string) => process.stderr.write(`${line}\n`);
   const logger = createLogger({ clock, level, format, write, meter, callers: true });
   for (const warning of warnings) logger.log("warn", warning);
+  // Tell the operator if settings that Grafana's Logs Drilldown app needs are turned off.
   const drilldownHint = describeMissingDrilldownFeatures(loaded.config, loaded.isSet);
   if (drilldownHint !== undefined) logger.log("info", drilldownHint);
   return logger;

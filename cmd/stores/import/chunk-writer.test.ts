@@ -12,8 +12,8 @@ import { msToNs } from "../../../core/model/time.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { NEW_SCHEMA } from "../../../core/storage/store/index/discover-schema.ts";
 import { openTestBucket, queryAllLines } from "../../../fixtures/repair/small-bucket.ts";
+import { entriesToBlock } from "./blocks.ts";
 import { ChunkWriter } from "./chunk-writer.ts";
-import { entriesToBlock } from "./rows.ts";
 
 /** Writes one stream, injects faults so that writing a second fails, and then calls `salvage`. */
 async function failAndSalvage(injectFaults: (objects: MemoryObjectStore) => void) {

@@ -1,6 +1,7 @@
 /**
- * Writes sorted rows as chunks of the ingester's target size. A chunk never spans two index tables,
- * so queries for other days do not read it.
+ * The last step of importing logs directly into a bucket: packs each stream's sorted rows into
+ * chunks, uploads them, and then uploads the index that lists them. The index has one table per
+ * day. A chunk never spans two tables, so queries for other days do not read it.
  */
 
 import { DEFAULT_INGESTER } from "../../../core/ingest/ingester/settings.ts";
@@ -58,16 +59,16 @@ export class ChunkWriter {
   /** Appends rows, which must not be older than the stream's previous rows. */
   async write(stream: StreamId, block: Block): Promise<void> {
     for (let row = 0; row < block.rows; ) {
-      const open = this.#getOrOpenChunk(stream, block.times[row]!);
-      const { builder } = open;
-      const end = rowsWithin(block, block.times[row]!, open.end).end;
-      const before = builder.memoryBytes;
+      const openChunk = this.#getOrOpenChunk(stream, block.times[row]!);
+      const { builder } = openChunk;
+      const end = rowsWithin(block, block.times[row]!, openChunk.end).end;
+      const bytesBefore = builder.memoryBytes;
       // An oversized line gets its own chunk.
       if (builder.rows === 0) builder.append(block, row++);
       while (row < end && builder.hasSpaceFor(block, row)) builder.append(block, row++);
-      this.#openBytes += builder.memoryBytes - before;
+      this.#openBytes += builder.memoryBytes - bytesBefore;
       // Rows are left over if the chunk is full or has reached the end of its index table.
-      if (row < block.rows) await this.#finish(open);
+      if (row < block.rows) await this.#startUpload(openChunk);
     }
     if (this.#openBytes > MAX_OPEN_BYTES) await this.#flushLargest();
   }
@@ -77,7 +78,7 @@ export class ChunkWriter {
    * written.
    */
   async flush(): Promise<void> {
-    for (const open of [...this.#openChunks.values()]) await this.#finish(open);
+    for (const openChunk of [...this.#openChunks.values()]) await this.#startUpload(openChunk);
     await Promise.all(this.#uploads);
     this.#throwIfFailed();
   }
@@ -131,30 +132,30 @@ export class ChunkWriter {
       codecs,
     });
     const end = msToNs((Math.floor(nsToMs(time) / tableMs) + 1) * tableMs);
-    const open = { stream, builder, end };
-    this.#openChunks.set(stream, open);
-    return open;
+    const openChunk = { stream, builder, end };
+    this.#openChunks.set(stream, openChunk);
+    return openChunk;
   }
 
   async #flushLargest(): Promise<void> {
-    const sizes = Array.from(this.#openChunks.values(), (open) => ({
-      open,
-      bytes: open.builder.memoryBytes,
+    const sizes = Array.from(this.#openChunks.values(), (openChunk) => ({
+      open: openChunk,
+      bytes: openChunk.builder.memoryBytes,
     }));
     this.#openBytes = sizes.reduce((sum, { bytes }) => sum + bytes, 0);
-    for (const { open } of sizes.sort((a, b) => b.bytes - a.bytes)) {
+    for (const { open: openChunk } of sizes.sort((a, b) => b.bytes - a.bytes)) {
       if (this.#openBytes <= MAX_OPEN_BYTES / 2) return;
-      await this.#finish(open);
+      await this.#startUpload(openChunk);
     }
   }
 
-  async #finish(open: OpenChunk): Promise<void> {
-    this.#openChunks.delete(open.stream);
-    this.#openBytes -= open.builder.memoryBytes;
-    if (open.builder.rows === 0) return;
+  async #startUpload(openChunk: OpenChunk): Promise<void> {
+    this.#openChunks.delete(openChunk.stream);
+    this.#openBytes -= openChunk.builder.memoryBytes;
+    if (openChunk.builder.rows === 0) return;
     while (this.#uploads.size >= MAX_CONCURRENT_UPLOADS) await Promise.race(this.#uploads);
     this.#throwIfFailed();
-    const put: Promise<void> = this.#put(open)
+    const put: Promise<void> = this.#upload(openChunk)
       .catch((error) => {
         this.#failure ??= error;
       })
@@ -166,7 +167,7 @@ export class ChunkWriter {
     await this.#uploadIndex();
   }
 
-  async #put({ stream, builder }: OpenChunk): Promise<void> {
+  async #upload({ stream, builder }: OpenChunk): Promise<void> {
     const { sink, tenant } = this.#deps;
     const { labels, fingerprint } = stream;
     const chunk = await builder.close();

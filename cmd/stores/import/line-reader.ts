@@ -23,6 +23,7 @@ import { msToNs } from "../../../core/model/time.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
 import type { TimestampParser } from "./timestamps.ts";
 
+/** Log entries that are ready to be stored, grouped by stream. */
 export interface Batch {
   readonly streams: readonly { readonly labels: Labels; readonly entries: readonly Entry[] }[];
 }
@@ -68,6 +69,7 @@ interface JsonLine {
   readonly ts?: string | number;
 }
 
+/** Converts the lines of one input to entries, and counts those without a readable timestamp. */
 export class LineReader {
   readonly #options: LineReaderOptions;
   readonly #duplicates = new DuplicateSeparator();
@@ -105,16 +107,16 @@ export class LineReader {
     line: string,
     time: bigint,
     hasTimestamp: boolean,
-    found: Labels,
+    detectedLabels: Labels,
   ): { labels: Labels; entry: Entry } {
     this.#previousTime = this.#resolveTimestamp(line, time, hasTimestamp);
     this.#isFirst = false;
     const { labels } = this.#options;
-    // `found` holds the labels detected in the line. Those that the stream lacks become metadata.
+    // Detected labels that the stream lacks become metadata.
     const metadata =
-      found.length === 0
-        ? found
-        : createLabels(found.filter(([name]) => labelValue(labels, name) === ""));
+      detectedLabels.length === 0
+        ? detectedLabels
+        : createLabels(detectedLabels.filter(([name]) => labelValue(labels, name) === ""));
     return { labels, entry: { time: this.#previousTime, line, metadata } };
   }
 
@@ -135,10 +137,10 @@ export class LineReader {
     // log.
     const text =
       readLineField(line, timeField.field) ?? readLineField(unwrap(line).message, timeField.field);
-    const found = text === undefined ? undefined : timeField.read(text);
-    if (found !== undefined) {
+    const parsedTime = text === undefined ? undefined : timeField.read(text);
+    if (parsedTime !== undefined) {
       this.hasSeenTimestamp = true;
-      return found;
+      return parsedTime;
     }
     // Blank lines are not counted as untimed.
     if (line.trim() === "") return this.#previousTime + 1n;
@@ -171,12 +173,12 @@ export class LineReader {
         `an object with "line" and "${timeField}" is required, not ${text.slice(0, EXCERPT_LENGTH)}`,
       );
     }
-    const found =
+    const parsedTime =
       time === undefined
         ? parseTime("timestamp", String(timestamp), PARSE_CONTEXT)
         : time.read(String(timestamp));
-    if (found !== undefined) this.hasSeenTimestamp = true;
-    this.#previousTime = found ?? this.#placeUntimedLine(text, this.#previousTime);
+    if (parsedTime !== undefined) this.hasSeenTimestamp = true;
+    this.#previousTime = parsedTime ?? this.#placeUntimedLine(text, this.#previousTime);
     const { labels: overrides, defaultLabels = overrides } = this.#options;
     const stream = labelMap(json.labels, text);
     const metadata = labelMap(json.structuredMetadata, text);

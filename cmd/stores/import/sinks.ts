@@ -11,11 +11,14 @@ import { literalTenant, SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { openWritableBuckets } from "../bucket.ts";
+import { openWritableBuckets } from "../open-buckets.ts";
 import { ChunkWriter, type ChunkWriterDeps } from "./chunk-writer.ts";
-import type { DistinctEntries } from "./distinct.ts";
+import type { DistinctEntries } from "./distinct-entries.ts";
 import type { Batch } from "./line-reader.ts";
-import { LineSorter } from "./sort.ts";
+import { LineSorter } from "./line-sorter.ts";
+
+/** Older chunk formats cannot store structured metadata. */
+const FIRST_FORMAT_WITH_METADATA = 4;
 
 export interface Sink {
   /** Resolves when the entries are acknowledged or buffered; `close` writes the buffer. */
@@ -43,6 +46,7 @@ export class MetadataFallback {
     this.#keepsAsLabels = isExport;
   }
 
+  /** Returns the batch without metadata on the entries that `isNeeded` selects. */
   apply({ streams }: Batch, isNeeded: (entry: Entry) => boolean = () => true): Batch {
     const needsFallback = (entry: Entry) => entry.metadata.length > 0 && isNeeded(entry);
     if (!streams.some(({ entries }) => entries.some(needsFallback))) return { streams };
@@ -69,15 +73,12 @@ export class MetadataFallback {
   }
 }
 
-/**
- * Sorts entries and writes them to a bucket as chunks. Chunk formats before version 4 cannot store
- * structured metadata.
- */
+/** Sorts entries and writes them to a bucket as chunks. */
 export class StoreSink implements Sink {
   readonly #sorter: LineSorter;
-  readonly #chunks: ChunkWriter;
+  readonly #chunkWriter: ChunkWriter;
   readonly #deps: ChunkWriterDeps;
-  readonly #store: string;
+  readonly #storeAddress: string;
   readonly #fallback: MetadataFallback;
 
   static async open(options: {
@@ -107,14 +108,14 @@ export class StoreSink implements Sink {
   ) {
     this.#fallback = new MetadataFallback({ isExport });
     this.#deps = deps;
-    this.#chunks = new ChunkWriter(deps);
-    this.#sorter = new LineSorter(this.#chunks, { distinct });
-    this.#store = store;
+    this.#chunkWriter = new ChunkWriter(deps);
+    this.#sorter = new LineSorter(this.#chunkWriter, { distinct });
+    this.#storeAddress = store;
   }
 
   /** Returns a sink for another tenant of the same bucket. */
   forTenant(tenant: string): StoreSink {
-    return new StoreSink({ ...this.#deps, tenant: literalTenant(tenant) }, this.#store);
+    return new StoreSink({ ...this.#deps, tenant: literalTenant(tenant) }, this.#storeAddress);
   }
 
   /** Adds rows to a stream. The caller must not modify them afterwards. */
@@ -124,7 +125,7 @@ export class StoreSink implements Sink {
 
   send(batch: Batch): Promise<void> {
     const cannotStoreMetadata = ({ time }: Entry) =>
-      getChunkFormat(periodAt(this.#deps.schema, nsToMs(time))) < 4;
+      getChunkFormat(periodAt(this.#deps.schema, nsToMs(time))) < FIRST_FORMAT_WITH_METADATA;
     return this.#sorter.send(this.#fallback.apply(batch, cannotStoreMetadata));
   }
 
@@ -133,9 +134,9 @@ export class StoreSink implements Sink {
   }
 
   async abandon(): Promise<string> {
-    const { chunks, isIndexed } = await this.#chunks.salvage();
+    const { chunks, isIndexed } = await this.#chunkWriter.salvage();
     if (chunks === 0) return "no chunk is left without an index";
     if (isIndexed) return `the ${chunks} chunks that were stored before are in the index`;
-    return `${chunks} chunks are stored but not indexed: lokits compact rebuild --replace --store ${this.#store} indexes them`;
+    return `${chunks} chunks are stored but not indexed: lokits compact rebuild --replace --store ${this.#storeAddress} indexes them`;
   }
 }

@@ -1,10 +1,8 @@
 /**
- * The temporary file of an external merge sort, for rows that arrive out of order. It holds sorted
- * runs. A run has a list of pages for each stream, and merging reads one page of each run at a
- * time.
- *
- * A page starts with each row's timestamp (i64) and line length (u32), little-endian. The lines
- * follow, and then any structured metadata as JSON.
+ * Lets an import sort more log rows than fit in memory, by an external merge sort. The sorter
+ * writes each sorted batch of rows (a run) to a temporary file, and at the end reads all runs back,
+ * merged in time order. Runs are stored in small pages, so the merge needs only one page of each in
+ * memory.
  */
 import { type FileHandle, mkdtemp, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,13 +10,17 @@ import { join } from "node:path";
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
 import type { Block } from "../../../core/model/block.ts";
 import { rowsWithin } from "../../../core/storage/chunk/merge.ts";
-import { copyRowRange, sortRows } from "./rows.ts";
+import { copyRowRange, sortRows } from "./blocks.ts";
 
 /** The maximum total size of the lines in a page. A longer line gets its own page. */
 const PAGE_BYTES = 128 << 10;
 const TIMESTAMP_BYTES = 8;
 const ROW_HEADER_BYTES = TIMESTAMP_BYTES + 4;
 
+/**
+ * The location of some rows of one stream. A page starts with each row's timestamp (i64) and line
+ * length (u32), little-endian. The lines follow, and then any structured metadata as JSON.
+ */
 interface Page {
   /** The page's byte offset in the file. */
   readonly offset: number;
@@ -29,18 +31,18 @@ interface Page {
 /** Maps a stream number to its pages, in time order. */
 type Run = ReadonlyMap<number, readonly Page[]>;
 
-export class RunFile {
+export class SortedRunsFile {
   readonly #folder: string;
   readonly #file: FileHandle;
   readonly #runs: Run[] = [];
   #size = 0;
 
-  static async open(): Promise<RunFile> {
+  static async open(): Promise<SortedRunsFile> {
     const folder = await mkdtemp(join(tmpdir(), "lokits-ingest-"));
     const file = await open(join(folder, "runs"), "w+");
     // Unlink the open file if the system allows it, so that a killed process leaves nothing behind.
     await rm(folder, { recursive: true }).catch(() => undefined);
-    return new RunFile(folder, file);
+    return new SortedRunsFile(folder, file);
   }
 
   private constructor(folder: string, file: FileHandle) {

@@ -1,9 +1,12 @@
-/** Tests timestamp formats, Go layouts and field extraction. */
+/**
+ * Tests how `lokits ingest` finds the timestamp field of a line and parses it. A format is a name
+ * or a Go layout, which shows how the reference time 2006-01-02 15:04:05 would be written.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
-import { timeFormat } from "./timestamps.ts";
+import { createTimestampParser } from "./timestamps.ts";
 
 /** The file's modification time: 10 January 2024. */
 const MODIFIED_MS = Date.UTC(2024, 0, 10);
@@ -12,13 +15,13 @@ const MODIFIED_MS = Date.UTC(2024, 0, 10);
  * Returns the time in ISO format, followed by " + N" for any nanoseconds beyond the millisecond.
  */
 function parseToIso(format: string | undefined, text: string): string | undefined {
-  const ns = timeFormat(format, MODIFIED_MS)(text);
+  const ns = createTimestampParser(format, MODIFIED_MS)(text);
   if (ns === undefined) return undefined;
   const ms = new Date(Number(ns / 1_000_000n)).toISOString();
   return ns % 1_000_000n === 0n ? ms : `${ms} + ${ns % 1_000_000n}`;
 }
 
-test("timeFormat() reads the formats by name", () => {
+test("createTimestampParser() reads the formats by name", () => {
   const referenceTime = "2006-01-02T15:04:05.000Z";
   const check = (format: string, text: string, expected: string) =>
     assert.equal(parseToIso(format, text), expected, format);
@@ -41,7 +44,7 @@ test("timeFormat() reads the formats by name", () => {
   check("02/Jan/2006:15:04:05 -0700", "02/Jan/2006:17:04:05 +0200", referenceTime);
 });
 
-test("timeFormat() returns undefined for text that does not match", () => {
+test("createTimestampParser() returns undefined for text that does not match", () => {
   const check = (format: string | undefined, text: string) =>
     assert.equal(parseToIso(format, text), undefined, `${format} ${text}`);
   check("Unix", "soon");

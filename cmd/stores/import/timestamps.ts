@@ -1,7 +1,6 @@
 /**
- * Reads a line's time from one of its fields: `--timestamp-field` and `--timestamp-format`. Lines are
- * JSON objects or logfmt; formats have the names that promtail gives them, or are Go
- * layouts such as `2006-01-02 15:04:05.000`.
+ * Parses timestamps for `lokits ingest --timestamp-format`. A format is one of Promtail's names,
+ * such as `RFC3339` or `UnixMs`, or a Go time layout, such as `2006-01-02 15:04:05.000`.
  */
 
 import {
@@ -21,7 +20,7 @@ export type TimestampParser = (text: string) => bigint | undefined;
  * Returns the parser for a format name or Go layout. The default accepts RFC 3339, or a Unix time
  * whose unit is inferred from its number of digits. `referenceMs` is used to infer a missing year.
  */
-export function timeFormat(
+export function createTimestampParser(
   name: string | undefined,
   referenceMs: number,
   zone = UTC,

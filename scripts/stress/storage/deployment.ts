@@ -8,7 +8,7 @@ import {
   findRequestsMatchingWal,
   flushDelayMs,
 } from "../../../cmd/server/compactor/flush-barrier.ts";
-import { startAndRepeatDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
+import { startAndResubmitDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
 import { DEFAULT_RING, StoredRing } from "../../../core/cluster/ring/ring.ts";
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
@@ -307,7 +307,7 @@ export class Deployment {
     await recallCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
-    await startAndRepeatDeletes({
+    await startAndResubmitDeletes({
       lifecycle,
       ingester,
       openRequests: async () => requests,

@@ -1,6 +1,7 @@
 /**
- * Tests where a server without a configuration file keeps chunks and rules. In the cases below,
- * "old" is the default data directory and "new" is the directory set with `-common.path-prefix`.
+ * Tests that an upgraded server still finds its chunks and rules. Earlier releases left them in the
+ * default data directory ("old" below) even if `-common.path-prefix` named another one ("new").
+ * Each case creates some directories, and checks which of the two the server then uses.
  */
 import assert from "node:assert/strict";
 import { mkdir } from "node:fs/promises";
@@ -8,7 +9,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder } from "../testing/process.ts";
 import { loadSettings } from "./config.ts";
-import { locateData } from "./data-location.ts";
+import { chooseStorageDirectory } from "./legacy-data-location.ts";
 
 test("-common.path-prefix moves everything that a default server stores", async () => {
   await inFolder(async (folder) => {
@@ -21,52 +22,53 @@ test("-common.path-prefix moves everything that a default server stores", async 
 
 const OLD_DATA = ["old/chunks/index", "old/rules/fake"];
 const CASES = [
-  { title: "a new installation", directories: [], expected: "new", warning: /^$/ },
+  { title: "a new installation", existingDirectories: [], expectedLocation: "new", warning: /^$/ },
   {
     title: "only the WAL was moved",
-    directories: [...OLD_DATA, "new/wal"],
-    expected: "old",
+    existingDirectories: [...OLD_DATA, "new/wal"],
+    expectedLocation: "old",
     warning: /still kept/,
   },
   {
     title: "the WAL was moved after a first start",
-    directories: [...OLD_DATA, "old/wal", "new/wal"],
-    expected: "old",
+    existingDirectories: [...OLD_DATA, "old/wal", "new/wal"],
+    expectedLocation: "old",
     warning: /still kept/,
   },
   {
     title: "the WAL's volume was replaced",
-    directories: OLD_DATA,
-    expected: "old",
+    existingDirectories: OLD_DATA,
+    expectedLocation: "old",
     warning: /still kept/,
   },
   {
     title: "a second server beside a default one",
-    directories: [...OLD_DATA, "old/wal"],
-    expected: "new",
+    existingDirectories: [...OLD_DATA, "old/wal"],
+    expectedLocation: "new",
     warning: /not read/,
   },
   {
     title: "a restart of the second server",
-    directories: [...OLD_DATA, "old/wal", "new/wal", "new/chunks"],
-    expected: "new",
+    existingDirectories: [...OLD_DATA, "old/wal", "new/wal", "new/chunks"],
+    expectedLocation: "new",
     warning: /not read/,
   },
   {
     title: "the data was copied",
-    directories: [...OLD_DATA, "new/chunks/index", "new/rules/fake"],
-    expected: "new",
+    existingDirectories: [...OLD_DATA, "new/chunks/index", "new/rules/fake"],
+    expectedLocation: "new",
     warning: /not read/,
   },
 ];
 
-for (const { title, directories, expected, warning } of CASES) {
+for (const { title, existingDirectories, expectedLocation, warning } of CASES) {
   test(`location of chunks and rules: ${title}`, async () => {
     await inFolder(async (root) => {
-      for (const directory of directories) await mkdir(join(root, directory), { recursive: true });
+      for (const directory of existingDirectories)
+        await mkdir(join(root, directory), { recursive: true });
       for (const name of ["chunks", "rules"] as const) {
-        const found = await locateData(`${root}/new`, name, `${root}/old`);
-        assert.equal(found.path, `${root}/${expected}/${name}`);
+        const found = await chooseStorageDirectory(`${root}/new`, name, `${root}/old`);
+        assert.equal(found.path, `${root}/${expectedLocation}/${name}`);
         assert.match(found.warning ?? "", warning);
       }
     });

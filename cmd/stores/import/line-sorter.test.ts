@@ -14,10 +14,10 @@ import { readBlock, readSymbols, readTable } from "../../../core/storage/chunk/d
 import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 import { openObject } from "../../../core/storage/chunk/object.ts";
 import type { StoredChunk } from "../../../core/storage/store/sink.ts";
+import { entriesToBlock } from "./blocks.ts";
 import { ChunkWriter } from "./chunk-writer.ts";
-import { entriesToBlock } from "./rows.ts";
-import { LineSorter } from "./sort.ts";
-import { RunFile } from "./sorted-runs.ts";
+import { LineSorter } from "./line-sorter.ts";
+import { SortedRunsFile } from "./sorted-runs.ts";
 
 const SCHEMA: Schema = [
   {
@@ -177,7 +177,7 @@ test("rows that are spilled to disk keep their structured metadata", async () =>
     firsts: Uint32Array.of(0, 1, 1, 2),
     pairs: Uint32Array.of(0, 1, 0, 2),
   };
-  const file = await RunFile.open();
+  const file = await SortedRunsFile.open();
   const found = [] as string[];
   // The rows are stored under stream number 0.
   await file.add([[0, { ...rows, metadata }]]);

@@ -13,7 +13,7 @@ import { runtime } from "../platform/runtime.ts";
 
 const MAX_DEFAULT_CACHE_BYTES = 64 << 20;
 
-export function commandSegments(enabled = true): SegmentSettings {
+export function createCliSegmentSettings(enabled = true): SegmentSettings {
   return { enabled, startBuild: startSegmentBuild };
 }
 
@@ -21,7 +21,7 @@ export function commandSegments(enabled = true): SegmentSettings {
  * Returns the settings for one of a server's stores. The cache budget is divided evenly among the
  * stores.
  */
-export function serverSegments(
+export function createServerSegmentSettings(
   config: Config,
   storeCount: number,
   buildMemory: MemoryHolder,

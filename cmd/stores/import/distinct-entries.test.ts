@@ -6,20 +6,23 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { Entry } from "../../../core/model/block.ts";
-import { DistinctEntries } from "./distinct.ts";
-import { entriesToBlock, entryAt } from "./rows.ts";
-import { LineSorter, type SortedWriter } from "./sort.ts";
+import { entriesToBlock, entryAt } from "./blocks.ts";
+import { DistinctEntries } from "./distinct-entries.ts";
+import { LineSorter, type SortedWriter } from "./line-sorter.ts";
 
 const START = 1_700_000_000_000_000_000n;
 
-const inputs = fc.record({
-  // Each row is [stream, tick, line]. The small ranges force many repeats.
-  rows: fc.array(fc.tuple(fc.nat(1), fc.nat(20), fc.constantFrom("a", "b", "")), {
-    minLength: 200,
-    maxLength: 400,
-  }),
-  // The length of a tick, in nanoseconds.
-  precision: fc.constantFrom(1n, 1_000_000_000n),
+const importScenarios = fc.record({
+  // The small ranges force many repeats.
+  rows: fc.array(
+    fc.record({ stream: fc.nat(1), tick: fc.nat(20), line: fc.constantFrom("a", "b", "") }),
+    {
+      minLength: 200,
+      maxLength: 400,
+    },
+  ),
+  tickNs: fc.constantFrom(1n, 1_000_000_000n),
+  // The small sizes make the sorter and the record of earlier lines overflow to disk.
   maxBufferBytes: fc.constantFrom(600, 1 << 20),
   pageKeys: fc.constantFrom(1, 5, 1000),
   isStrict: fc.boolean(),
@@ -32,7 +35,7 @@ const inputs = fc.record({
 
 test("no line is lost as a duplicate, whatever the input order and memory limit", () =>
   fc.assert(
-    fc.asyncProperty(inputs, async ({ rows, precision, pageKeys, partRows, ...options }) => {
+    fc.asyncProperty(importScenarios, async ({ rows, tickNs, pageKeys, partRows, ...options }) => {
       // Like real storage, this map keeps one entry per stream, timestamp and line.
       const stored = new Map<string, string>();
       // Times are compared in whole microseconds, which hides the nanoseconds added to repeats.
@@ -53,8 +56,8 @@ test("no line is lost as a duplicate, whatever the input order and memory limit"
       const expected: string[] = [];
       for (let first = 0; first < rows.length; first += partRows) {
         const sorter = new LineSorter(writer, { ...options, distinct });
-        for (const [stream, tick, line] of rows.slice(first, first + partRows)) {
-          const entry = { time: START + BigInt(tick) * precision, line, metadata: [] };
+        for (const { stream, tick, line } of rows.slice(first, first + partRows)) {
+          const entry = { time: START + BigInt(tick) * tickNs, line, metadata: [] };
           expected.push(describe(stream, entry));
           await sorter.add([["app", String(stream)]], entriesToBlock([entry]));
         }
@@ -73,9 +76,9 @@ test("entries keep their timestamp unless they repeat", () => {
     { time: 5n, line: "b", metadata: [["pod", "1"]] },
     { time: 9n, line: "b", metadata: [] },
   ]);
-  const times = (comparesMetadata: boolean) => [
-    ...new DistinctEntries({ comparesMetadata }).separate([["app", "a"]], rows).times,
+  const assignTimes = (options: { comparesMetadata: boolean }) => [
+    ...new DistinctEntries(options).separate([["app", "a"]], rows).times,
   ];
-  assert.deepEqual(times(true), [5n, 5n, 5n, 9n]);
-  assert.deepEqual(times(false), [5n, 5n, 6n, 9n]);
+  assert.deepEqual(assignTimes({ comparesMetadata: true }), [5n, 5n, 5n, 9n]);
+  assert.deepEqual(assignTimes({ comparesMetadata: false }), [5n, 5n, 6n, 9n]);
 });

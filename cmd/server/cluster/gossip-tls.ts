@@ -1,4 +1,4 @@
-/** Reads the mutual TLS settings for memberlist connections. */
+/** Reads the `memberlist.tls_*` settings, which encrypt the gossip between cluster members. */
 
 import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/cluster/memberlist/tcp.ts";
@@ -6,7 +6,11 @@ import type { Config } from "../../../core/config/config.ts";
 import { tlsCiphers, toOpenSslVersion } from "../../../core/config/tls.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 
-export async function readMemberTls(config: Config): Promise<TcpTransportOptions["tls"]> {
+/**
+ * Returns the TLS options for accepting connections (`server`) and for opening them (`client`), or
+ * undefined if TLS is off. With a CA, connecting members must present a certificate.
+ */
+export async function readGossipTls(config: Config): Promise<TcpTransportOptions["tls"]> {
   if (!config.bool("memberlist.tls_enabled")) return undefined;
   const text = (key: string) => config.text(`memberlist.${key}`);
   const readPem = async (key: string) => {

@@ -1,7 +1,9 @@
 /**
- * Sorts lines by time in bounded memory. When the buffer is full, its older half is written. A line
- * that is older than those already written is "late". Late lines are held back, in a temporary file
- * if there are many, and become separate chunks at the end. An ordered log needs no disk.
+ * Sorts the lines that `lokits ingest` imports by time, in bounded memory. Most logs are nearly in
+ * order, so lines are buffered, and the older half is written whenever the buffer is full.
+ *
+ * A line that is older than those already written is late. Late lines are held back, in a temporary
+ * file if there are many, and become separate chunks at the end.
  */
 import { firstRowAt, toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
@@ -10,11 +12,11 @@ import type { Block, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { withoutDuplicates } from "../../../core/storage/chunk/deduplicate.ts";
 import { pickRows } from "../../../core/storage/chunk/sort.ts";
+import { copyRowRange, entriesToBlock, sortRows } from "./blocks.ts";
 import type { ChunkWriter } from "./chunk-writer.ts";
-import type { DistinctEntries } from "./distinct.ts";
+import type { DistinctEntries } from "./distinct-entries.ts";
 import type { Batch } from "./line-reader.ts";
-import { copyRowRange, entriesToBlock, sortRows } from "./rows.ts";
-import { RunFile } from "./sorted-runs.ts";
+import { SortedRunsFile } from "./sorted-runs.ts";
 
 /** The size limit of the main buffer, and separately of the buffer of late lines. */
 const BUFFER_BYTES = 16 << 20;
@@ -24,7 +26,7 @@ const ROW_OVERHEAD_BYTES = 16;
 interface StreamBuffer {
   readonly id: StreamId;
   /** The stream's position in `#streams`, which identifies it in the spill file. */
-  readonly number: number;
+  readonly streamNumber: number;
   blocks: Block[];
   /**
    * Rows held back until `close`: those older than what was already written, or all rows in strict
@@ -35,6 +37,7 @@ interface StreamBuffer {
   lastWrittenTime: bigint | undefined;
 }
 
+/** The destination of the sorted rows. */
 export type SortedWriter = Pick<ChunkWriter, "write" | "flush" | "close">;
 
 export interface SorterOptions {
@@ -58,7 +61,7 @@ export class LineSorter {
   readonly #isStrict: boolean;
   readonly #maxBufferBytes: number;
   readonly #streams = new Map<string, StreamBuffer>();
-  #spillFile: RunFile | undefined;
+  #spillFile: SortedRunsFile | undefined;
   #bufferedBytes = 0;
   #lateBytes = 0;
 
@@ -79,8 +82,8 @@ export class LineSorter {
     let buffer = this.#streams.get(key);
     if (buffer === undefined) {
       const id = { labels, fingerprint: fingerprint(labels) };
-      const number = this.#streams.size;
-      buffer = { id, number, blocks: [], late: [], lastWrittenTime: undefined };
+      const streamNumber = this.#streams.size;
+      buffer = { id, streamNumber, blocks: [], late: [], lastWrittenTime: undefined };
       this.#streams.set(key, buffer);
     }
     buffer.blocks.push(rows);
@@ -140,7 +143,7 @@ export class LineSorter {
   }
 
   async #spill(): Promise<void> {
-    this.#spillFile ??= await RunFile.open();
+    this.#spillFile ??= await SortedRunsFile.open();
     await this.#spillFile.add(this.#takeLate());
     this.#lateBytes = 0;
   }
@@ -150,23 +153,23 @@ export class LineSorter {
       if (buffer.late.length === 0) continue;
       const block = sortRows(buffer.late);
       buffer.late = [];
-      yield [buffer.number, block];
+      yield [buffer.streamNumber, block];
     }
   }
 
   async #writeLate(): Promise<void> {
     const byNumber = [...this.#streams.values()];
-    for (const [number, block] of this.#takeLate()) {
-      await this.#write(byNumber[number]!.id, block);
+    for (const [streamNumber, block] of this.#takeLate()) {
+      await this.#write(byNumber[streamNumber]!.id, block);
     }
   }
 
-  async #writeRuns(runs: RunFile): Promise<void> {
+  async #writeRuns(runs: SortedRunsFile): Promise<void> {
     await this.#spill();
     const byNumber = [...this.#streams.values()];
-    for (const number of runs.streams()) {
-      for await (const block of runs.readMerged(number)) {
-        await this.#write(byNumber[number]!.id, block);
+    for (const streamNumber of runs.streams()) {
+      for await (const block of runs.readMerged(streamNumber)) {
+        await this.#write(byNumber[streamNumber]!.id, block);
       }
     }
   }

@@ -1,4 +1,7 @@
-/** Wires the retention forecast route to a server's buckets. */
+/**
+ * Creates the HTTP route that forecasts how much stored data retention will delete, without
+ * deleting anything. The web UI shows the forecast on its storage screen.
+ */
 import { statfs } from "node:fs/promises";
 import type { Route } from "../../../core/server/http/route.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
@@ -9,10 +12,11 @@ import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
 import { listIndexLocations } from "./compactor.ts";
 
-export function wireRetentionRoutes(
+export function createRetentionForecastRoutes(
   { loaded: { config }, schema, limits, http }: AppSettings,
   buckets: Buckets,
 ): Route[] {
+  // The forecast uses the compactor's settings, except those for delete requests.
   const { deletes: _, ...compactionSettings } = compactorSettings(config);
   const forecast = createRetentionForecast({
     ...runtime,
@@ -21,7 +25,7 @@ export function wireRetentionRoutes(
     schema,
     tenantLimits: limits,
   });
-  const freeBytes = async () => {
+  const readFreeDiskBytes = async () => {
     if (schema.at(-1)?.objectStore !== "filesystem") return undefined;
     // The directory does not exist until the first chunk is stored.
     const disk = await statfs(config.text("storage_config.filesystem.directory")).catch(
@@ -29,5 +33,5 @@ export function wireRetentionRoutes(
     );
     return disk && disk.bavail * disk.bsize;
   };
-  return retentionRoutes({ forecast, freeBytes, limits, settings: http });
+  return retentionRoutes({ forecast, freeBytes: readFreeDiskBytes, limits, settings: http });
 }

@@ -19,7 +19,7 @@ import { runtime } from "../platform/runtime.ts";
 import { UsageError } from "../terminal/flags.ts";
 import { assertBucketExists, assertCanBeWritten } from "./bucket-exists.ts";
 import { COMMAND_LIMITS } from "./command-limits.ts";
-import { commandSegments } from "./segments.ts";
+import { createCliSegmentSettings } from "./segment-settings.ts";
 import { openStore } from "./store.ts";
 import {
   type ConfiguredStore,
@@ -97,7 +97,7 @@ export interface ServerBucketDeps {
 }
 
 /** Creates a server's buckets from stores that are already open. */
-export function createBuckets(
+export function createServerBuckets(
   { stores, schema, unsupportedPeriods }: ConfiguredStore,
   { indexCaches = [], ...deps }: ServerBucketDeps,
 ): Buckets {
@@ -151,7 +151,7 @@ function createCommandBucket(
     limits: COMMAND_LIMITS,
     logger,
     uploader,
-    segments: commandSegments(usesSegments),
+    segments: createCliSegmentSettings(usesSegments),
   });
 }
 
@@ -159,7 +159,7 @@ function makeBucket(
   { objects, form, periods, indexPrefix, indexObjects }: PeriodStore,
   schema: Schema | undefined,
   deps: Omit<ServerBucketDeps, "indexCaches">,
-  keeping: IndexCacheSettings = {},
+  indexCache: IndexCacheSettings = {},
 ): Bucket {
   const { clock, codecs } = runtime;
   return new Bucket({
@@ -172,6 +172,6 @@ function makeBucket(
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
     ...deps,
-    keeping,
+    keeping: indexCache,
   });
 }

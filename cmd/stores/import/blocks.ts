@@ -1,7 +1,7 @@
 /**
- * Builds, slices and sorts blocks, the columnar form of log entries. Row `i` has the timestamp
- * `times[i]` and the line `text[starts[i]..ends[i]]`. Its metadata is the pairs from `firsts[i]` up
- * to `firsts[i + 1]`, each stored in `pairs` as a name index and a value index into `symbols`.
+ * Helpers with which `lokits ingest` builds, slices and sorts blocks. A block holds many log
+ * entries in a few typed arrays, which takes far less memory than one object per entry. Row `i` has
+ * the timestamp `times[i]`, and its line is the bytes of `text` from `starts[i]` to `ends[i]`.
  */
 
 import { fromUtf8, utf8 } from "../../../core/lib/bytes/text.ts";
@@ -33,9 +33,11 @@ export function entriesToBlock(entries: readonly Entry[]): Block {
   return { ...block, metadata: column.build() };
 }
 
+/** Decodes one row of a block to an entry object. */
 export function entryAt({ times, text, starts, ends, metadata }: Block, row: number): Entry {
   const labels: Label[] = [];
   if (metadata !== undefined) {
+    // Each label is a pair of indexes into the string table `symbols`: its name and its value.
     const { symbols, firsts, pairs } = metadata;
     for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
       labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);

@@ -1,11 +1,10 @@
 /**
- * Records in a marker file which default settings a data directory was created with. A server
- * without a configuration file normally uses the Loki 3 defaults that Grafana's Logs Drilldown app
- * needs. Those defaults change stream labels, so a directory created by an older lokits release
- * keeps the defaults of Loki 2.9.1.
+ * Keeps an upgrade from changing the stream labels of a server that has no configuration file.
  *
- * The marker, `begun.json`, holds `{"version":1,"defaults":"3","crc32c":"…"}`. A non-empty
- * directory without it comes from an older release.
+ * New installations use Loki 3's default settings, which add labels such as `service_name`. Older
+ * lokits releases used Loki 2.9.1's, and their installations must keep doing so. To tell the two
+ * apart, a new data directory gets the marker file `begun.json`, which contains
+ * `{"version":1,"defaults":"3","crc32c":"…"}`. A non-empty directory without it is an older one.
  */
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -16,7 +15,7 @@ import { Corrupt } from "../../core/model/errors.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 
 const MARKER_FILE = "begun.json";
-/** The Loki 3 defaults that Logs Drilldown needs. */
+/** The major version of Loki whose defaults new installations use. */
 const CURRENT_DEFAULTS = "3";
 
 /**
@@ -43,7 +42,7 @@ export async function usesCurrentDefaults(folder: string): Promise<boolean> {
  * Writes the marker. Call this before any other write, so that a crash cannot change the
  * directory's defaults.
  */
-export async function initDataFolder(folder: string): Promise<void> {
+export async function writeDefaultsMarker(folder: string): Promise<void> {
   await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const store = new DiskObjectStore(folder);
     await store.put(MARKER_FILE, encodeVersionedJson({ defaults: CURRENT_DEFAULTS }), {

@@ -24,7 +24,7 @@ const TENANT = literalTenant("t");
  * Reads a file that Loki wrote. The BoltDB file has the pending request cbb858bf, and the SQLite
  * file has bf5d6f99.
  */
-function fixture(name: string): Promise<Uint8Array> {
+function readLokiFixture(name: string): Promise<Uint8Array> {
   return readFile(join(import.meta.dirname, "../../../fixtures/loki-compactor", name));
 }
 
@@ -51,7 +51,7 @@ async function runServerOnce(folder: string, { config = "", cancel = "" } = {}) 
 
 test("a pending request in Loki's BoltDB file applies at startup, and is not imported again after it is cancelled", async () => {
   await inFolder(async (folder) => {
-    await new DiskObjectStore(folder).put(BOLT_KEY, await fixture("delete_requests.gz"));
+    await new DiskObjectStore(folder).put(BOLT_KEY, await readLokiFixture("delete_requests.gz"));
     assert.deepEqual(
       (await runServerOnce(folder)).applied.map(({ id, query, startMs, endMs, status }) => [
         id,
@@ -71,9 +71,9 @@ test("a pending request in Loki's BoltDB file applies at startup, and is not imp
 test("the bucket's SQLite store is read, and a request that Loki no longer has is cancelled", async () => {
   await inFolder(async (folder) => {
     const disk = new DiskObjectStore(folder);
-    await disk.put(BOLT_KEY, await fixture("delete_requests.gz"));
+    await disk.put(BOLT_KEY, await readLokiFixture("delete_requests.gz"));
     await runServerOnce(folder);
-    await disk.put(SQLITE_KEY, await fixture("delete_requests.sqlite.gz"));
+    await disk.put(SQLITE_KEY, await readLokiFixture("delete_requests.sqlite.gz"));
     assert.deepEqual(
       (await runServerOnce(folder, { config: "delete_request_store_db_type: sqlite" })).ids,
       ["bf5d6f99"],
@@ -86,7 +86,7 @@ test("marker files are imported with their timestamps, and damaged files are log
     const disk = new DiskObjectStore(folder);
     const keys = (prefix: string) => Array.fromAsync(disk.list(prefix), ({ key }) => key);
     const markers = "compactor/retention/filesystem/markers/";
-    const file = gunzipSync(await fixture("marker-1798514650858145714.gz"));
+    const file = gunzipSync(await readLokiFixture("marker-1798514650858145714.gz"));
     await disk.put(`${markers}1798514650858145714`, file);
     // Add a truncated marker file and an invalid file of delete requests.
     await disk.put(`${markers}1798514650000000000`, file.subarray(0, 100));

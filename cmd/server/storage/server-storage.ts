@@ -1,8 +1,7 @@
 /**
- * Sets up a server's access to its buckets, with chunk and index caches and request metrics. Index
- * files of a remote bucket are cached on local disk and kept current by a background sync. The
- * index tables of the last `query_ready_num_days` days, called query-ready, are downloaded at
- * startup. "Shipper" is Loki's name for the configuration block of an index type (TSDB or BoltDB).
+ * Gives a running server its access to stored logs. It adds chunk and index caches and request
+ * metrics to the configured buckets. Index files of a remote bucket are cached on the local disk,
+ * and a background task keeps them current.
  */
 
 import { resolve } from "node:path";
@@ -25,14 +24,14 @@ import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { createBuckets } from "../../stores/bucket.ts";
-import { serverSegments } from "../../stores/segments.ts";
+import { createServerBuckets } from "../../stores/open-buckets.ts";
+import { createServerSegmentSettings } from "../../stores/segment-settings.ts";
 import type { ConfiguredStore, PeriodStore } from "../../stores/store-config.ts";
 import { sharesRings } from "../cluster/rings.ts";
-import { ActiveIndex } from "./active-index.ts";
 import { getMemoryCache, withMemcached } from "./caches.ts";
+import { LocalIndexFiles } from "./local-index-files.ts";
 
-export interface ServedStoreDeps {
+export interface ServerStorageDeps {
   readonly config: Config;
   readonly storage: ConfiguredStore;
   readonly limits: TenantLimits;
@@ -57,24 +56,25 @@ const SEGMENT_DRAIN_MS = 5000;
  * The buckets of a running server, together with the background work that keeps their index caches
  * current.
  */
-export class ServedStore {
+export class ServerStorage {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];
-  readonly #deps: ServedStoreDeps;
-  readonly #activeIndex: ActiveIndex;
-  readonly #queryReadyDays: PrefetchDays;
+  readonly #deps: ServerStorageDeps;
+  readonly #localIndexFiles: LocalIndexFiles;
+  /** How many recent days of each tenant's index are downloaded before any query needs them. */
+  readonly #prefetchDays: PrefetchDays;
   readonly #shutdown = new AbortController();
-  #running: Promise<unknown> = Promise.resolve();
+  #backgroundTasks: Promise<unknown> = Promise.resolve();
 
-  constructor(deps: ServedStoreDeps) {
+  constructor(deps: ServerStorageDeps) {
     const { config, storage, limits, logger, meter, uploader } = deps;
     this.#deps = deps;
-    this.#activeIndex = new ActiveIndex(config, logger);
+    this.#localIndexFiles = new LocalIndexFiles(config, logger);
 
-    const newestShipperBlock = getShipperBlock(storage.stores.at(-1)!);
-    const resyncMs = config.ms(`${newestShipperBlock}.resync_interval`);
-    const days = config.number(`${newestShipperBlock}.query_ready_num_days`);
-    this.#queryReadyDays = {
+    const indexConfigBlock = getIndexConfigBlock(storage.stores.at(-1)!);
+    const resyncMs = config.ms(`${indexConfigBlock}.resync_interval`);
+    const days = config.number(`${indexConfigBlock}.query_ready_num_days`);
+    this.#prefetchDays = {
       of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
       max: () => Math.max(days, limits.maxQueryReadyIndexDays),
     };
@@ -89,22 +89,29 @@ export class ServedStore {
       compacts: deps.roles.includes("compactor"),
     };
     const isCached = deps.roles.some((role) => CACHING_ROLES.includes(role));
-    this.buckets = createBuckets(isCached ? withMemcached(config, storage, cacheDeps) : storage, {
-      limits,
-      logger,
-      meter,
-      uploader,
-      indexCaches: indexCacheSettings,
-      segments: serverSegments(config, storage.stores.length, deps.memory.holder("segment_builds")),
-      memory: getMemoryCache(config),
-      cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
-      failFast: true,
-    });
+    this.buckets = createServerBuckets(
+      isCached ? withMemcached(config, storage, cacheDeps) : storage,
+      {
+        limits,
+        logger,
+        meter,
+        uploader,
+        indexCaches: indexCacheSettings,
+        segments: createServerSegmentSettings(
+          config,
+          storage.stores.length,
+          deps.memory.holder("segment_builds"),
+        ),
+        memory: getMemoryCache(config),
+        cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
+        failFast: true,
+      },
+    );
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
       const { cache } = indexCacheSettings[index]!;
       if (cache === undefined) return [];
       const deps = { files, cache, clock: runtime.clock, logger, meter };
-      return [new IndexSync({ ...deps, resyncMs, ready: this.#queryReadyDays })];
+      return [new IndexSync({ ...deps, resyncMs, ready: this.#prefetchDays })];
     });
   }
 
@@ -113,11 +120,13 @@ export class ServedStore {
     // A clustered ingester keeps local copies of its index uploads, so that it still knows its
     // recently flushed chunks after a restart.
     const keepsCopies = roles.includes("ingester") && sharesRings(config);
-    const location = config.text(`${getShipperBlock(store)}.cache_location`);
+    const location = config.text(`${getIndexConfigBlock(store)}.cache_location`);
     const folder = openIndexCacheFolder(location, store, storage);
-    const ttlMs = config.ms(`${getShipperBlock(store)}.cache_ttl`);
+    const ttlMs = config.ms(`${getIndexConfigBlock(store)}.cache_ttl`);
     return {
-      ...(keepsCopies && { onUpload: this.#activeIndex.saveLocalCopy.bind(this.#activeIndex) }),
+      ...(keepsCopies && {
+        onUpload: this.#localIndexFiles.saveLocalCopy.bind(this.#localIndexFiles),
+      }),
       listingMs: Math.min(LISTING_MS, resyncMs),
       readersBytes:
         config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
@@ -127,14 +136,15 @@ export class ServedStore {
     };
   }
 
-  /** Waits for the query-ready index tables, then keeps syncing in the background. */
+  /** Downloads the index of the recent days, then keeps syncing in the background. */
   async start(): Promise<void> {
-    await this.#activeIndex.uploadLeftovers(this.buckets);
-    if (this.#queryReadyDays.max() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
+    await this.#localIndexFiles.uploadLeftovers(this.buckets);
+    if (this.#prefetchDays.max() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#shutdown;
     const loops = this.#syncs.map((sync) => sync.run(signal));
-    if (this.#deps.roles.includes("ingester")) loops.push(this.#activeIndex.runExpiryLoop(signal));
-    this.#running = Promise.all(loops);
+    if (this.#deps.roles.includes("ingester"))
+      loops.push(this.#localIndexFiles.runExpiryLoop(signal));
+    this.#backgroundTasks = Promise.all(loops);
   }
 
   async close(): Promise<void> {
@@ -143,7 +153,7 @@ export class ServedStore {
     const drainMs = Math.min(SEGMENT_DRAIN_MS, stopMs / 6);
     await Promise.all(this.buckets.all.map(({ segmentWriter }) => segmentWriter?.close(drainMs)));
     this.#shutdown.abort();
-    await this.#running;
+    await this.#backgroundTasks;
   }
 }
 
@@ -192,7 +202,7 @@ function chunkCacheBytes(config: Config, { stores }: ConfiguredStore): number {
 }
 
 /** Returns the path of the configuration block for the index type of a store. */
-function getShipperBlock(store: PeriodStore): string {
+function getIndexConfigBlock(store: PeriodStore): string {
   const periods = [...(store.periods ?? [])];
   const isBoltOnly = periods.length > 0 && periods.every(isBolt);
   return `storage_config.${isBoltOnly ? "boltdb_shipper" : "tsdb_shipper"}`;

@@ -1,8 +1,10 @@
 /**
- * Manages the `active_index_directory` of the TSDB and BoltDB shippers. At startup, index files
- * that a Loki ingester left there are uploaded. Temporary copies of our own uploads are kept there
- * in Loki's layout, so that a restarted ingester, lokits or Loki, knows the recently flushed
- * chunks.
+ * Manages an ingester's local index files, in what Loki's configuration calls the
+ * `active_index_directory`. There is one such directory for each index format, TSDB and BoltDB. It
+ * has two uses:
+ *
+ * 1. After a migration, it may hold index files that Loki had not uploaded yet.
+ * 2. It keeps copies of recent uploads, from which a restarted ingester learns what it flushed.
  */
 import { resolve } from "node:path";
 import { promisify } from "node:util";
@@ -29,9 +31,9 @@ import { runtime } from "../../platform/runtime.ts";
 /** The interval between checks for expired local copies. */
 const EXPIRY_PERIOD_MS = 60_000;
 
-export class ActiveIndex {
-  readonly #tsdb: ObjectStore | undefined;
-  readonly #bolt: ObjectStore | undefined;
+export class LocalIndexFiles {
+  readonly #tsdbFolder: ObjectStore | undefined;
+  readonly #boltFolder: ObjectStore | undefined;
   readonly #logger: Logger;
 
   constructor(config: Config, logger: Logger) {
@@ -39,8 +41,8 @@ export class ActiveIndex {
       const path = config.text(`storage_config.${shipper}.active_index_directory`);
       return path === "" ? undefined : new DiskObjectStore(resolve(path));
     };
-    this.#tsdb = open("tsdb_shipper");
-    this.#bolt = open("boltdb_shipper");
+    this.#tsdbFolder = open("tsdb_shipper");
+    this.#boltFolder = open("boltdb_shipper");
     this.#logger = logger;
   }
 
@@ -51,9 +53,9 @@ export class ActiveIndex {
   async uploadLeftovers(buckets: Buckets): Promise<void> {
     const logger = this.#logger;
     try {
-      if (this.#tsdb) await takeOverTsdbIndex({ folder: this.#tsdb, buckets, logger });
-      if (this.#bolt)
-        await takeOverBoltIndex({ folder: this.#bolt, buckets, logger }, runtime.codecs);
+      if (this.#tsdbFolder) await takeOverTsdbIndex({ folder: this.#tsdbFolder, buckets, logger });
+      if (this.#boltFolder)
+        await takeOverBoltIndex({ folder: this.#boltFolder, buckets, logger }, runtime.codecs);
     } catch (error) {
       if (!(error instanceof Unavailable)) throw error;
       logger.log("error", "failed to upload the local index left by Loki", { err: error });
@@ -64,7 +66,7 @@ export class ActiveIndex {
   async saveLocalCopy(table: string, name: string, gzipped: Uint8Array): Promise<void> {
     const file = parseFileName(name);
     const isTsdb = name.endsWith(".tsdb");
-    const folder = isTsdb ? this.#tsdb : this.#bolt;
+    const folder = isTsdb ? this.#tsdbFolder : this.#boltFolder;
     if (folder === undefined || file === undefined || file.kind === "compacted") return;
     const key = isTsdb
       ? `multitenant/${table}/${name}`
@@ -79,8 +81,8 @@ export class ActiveIndex {
   /** Adds the chunks listed in the local copies to `uploaded`. */
   async loadLocalCopies(uploaded: UploadedChunks): Promise<void> {
     try {
-      if (this.#tsdb) await recallCopies(this.#tsdb, uploaded, runtime.codecs);
-      if (this.#bolt) await recallCopies(this.#bolt, uploaded, runtime.codecs);
+      if (this.#tsdbFolder) await recallCopies(this.#tsdbFolder, uploaded, runtime.codecs);
+      if (this.#boltFolder) await recallCopies(this.#boltFolder, uploaded, runtime.codecs);
     } catch (err) {
       this.#logger.log("warn", "failed to read local copies of index files", { err });
     }
@@ -90,8 +92,8 @@ export class ActiveIndex {
   async runExpiryLoop(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       try {
-        if (this.#tsdb) await expireCopies(this.#tsdb, runtime.clock);
-        if (this.#bolt) await expireCopies(this.#bolt, runtime.clock);
+        if (this.#tsdbFolder) await expireCopies(this.#tsdbFolder, runtime.clock);
+        if (this.#boltFolder) await expireCopies(this.#boltFolder, runtime.clock);
       } catch (err) {
         this.#logger.log("warn", "failed to remove local copies of index files", { err });
       }

@@ -1,14 +1,9 @@
 /**
- * Keeps repeated lines from being lost on import. Storage deduplicates entries with equal timestamp
- * and text, so each repeat is moved to the next free nanosecond. The result depends only on the
- * input, so importing the same files again adds nothing. For example, the lines a, b, a, c, all at
- * time 5, get the times 5, 5, 6, 6: `c` moves too, so that the order is preserved.
+ * Keeps repeated lines from being lost on import. Storage drops an entry whose timestamp and text
+ * equal those of another, so each repeat is moved to the next free nanosecond. For example, the
+ * lines a, b, a, c, all at time 5, get the times 5, 5, 6, 6: `c` moves too, to preserve the order.
  *
- * A stream arrives as one or more "passes", each sorted by time, and a later pass may repeat any
- * earlier entry. Every entry is therefore remembered as a 53-bit key of its timestamp and text. New
- * keys collect in an "open" set, which is "sealed" into a page when full: a sorted array with a
- * time range. A lookup searches only the pages that cover its timestamp. A key collision moves a
- * line needlessly, but never loses one.
+ * The result depends only on the input, so importing the same files again adds nothing.
  */
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -23,7 +18,7 @@ import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/dedupli
 
 const PAGE_KEYS = 8192;
 // The following limits are multiples of the number of keys in a page.
-/** The limit on keys, across all streams, that have not been sealed into a page yet. */
+/** The limit on keys, across all streams, that have not been packed into a page yet. */
 const MAX_OPEN_PAGES = 32;
 /** The limit on pages in memory. Further pages are written to a temporary file. */
 const MAX_MEMORY_PAGES = 128;
@@ -43,12 +38,18 @@ export interface DistinctOptions {
   readonly pageKeys?: number;
 }
 
+/**
+ * Makes the entries of an import unique. A repeat can come at any time, for example in a later
+ * file, so every entry is remembered as a numeric key, a hash of its timestamp and text. A hash
+ * collision moves a line needlessly, but never loses one. To bound memory, the keys are packed into
+ * pages, which overflow to a temporary file. Call `close` to release that file.
+ */
 export class DistinctEntries {
   readonly #comparesMetadata: boolean;
   readonly #pageKeys: number;
   readonly #store: KeyStore;
   readonly #streams = new Map<string, StreamHistory>();
-  #openKeys = 0;
+  #unpagedKeyCount = 0;
 
   constructor({ comparesMetadata, pageKeys = PAGE_KEYS }: DistinctOptions) {
     this.#comparesMetadata = comparesMetadata;
@@ -64,15 +65,15 @@ export class DistinctEntries {
     const name = labelsKey(labels);
     const history = this.#streams.get(name) ?? new StreamHistory(this.#store, this.#pageKeys);
     this.#streams.set(name, history);
-    this.#openKeys -= history.openKeys;
+    this.#unpagedKeyCount -= history.unpagedKeyCount;
     const times = new BigInt64Array(block.rows);
     for (let row = 0; row < block.rows; row++)
       times[row] = history.assignTimestamp(block.times[row]!, this.#hash(block, row));
     history.dropCachedKeys();
-    this.#openKeys += history.openKeys;
-    if (this.#openKeys > MAX_OPEN_PAGES * this.#pageKeys) {
-      for (const stream of this.#streams.values()) stream.seal();
-      this.#openKeys = 0;
+    this.#unpagedKeyCount += history.unpagedKeyCount;
+    if (this.#unpagedKeyCount > MAX_OPEN_PAGES * this.#pageKeys) {
+      for (const stream of this.#streams.values()) stream.packPage();
+      this.#unpagedKeyCount = 0;
     }
     return { ...block, times };
   }
@@ -90,6 +91,7 @@ export class DistinctEntries {
   }
 }
 
+/** A batch of keys, with the time range of their entries. A lookup skips pages outside its time. */
 interface Page {
   readonly minTime: bigint;
   readonly maxTime: bigint;
@@ -98,7 +100,10 @@ interface Page {
   cachedKeys?: Float64Array | undefined;
 }
 
-/** The keys of all entries seen so far in one stream. A pass is a run of entries in time order. */
+/**
+ * The keys of all entries seen so far in one stream. Entries arrive in time order, but may start
+ * over at an earlier time, which begins a new pass through the pages.
+ */
 class StreamHistory {
   readonly #store: KeyStore;
   readonly #pageKeys: number;
@@ -107,7 +112,7 @@ class StreamHistory {
   #currentPages: Page[] = [];
   /** Pages that this pass has not reached, the earliest last. */
   #upcomingPages: Page[] = [];
-  #open: { keys: Set<number>; minTime: bigint; maxTime: bigint } | undefined;
+  #unpaged: { keys: Set<number>; minTime: bigint; maxTime: bigint } | undefined;
   #lastOriginalTime: bigint | undefined;
   #lastAssignedTime = 0n;
   #sameTimeCount = 0;
@@ -117,8 +122,8 @@ class StreamHistory {
     this.#pageKeys = pageKeys;
   }
 
-  get openKeys(): number {
-    return this.#open?.keys.size ?? 0;
+  get unpagedKeyCount(): number {
+    return this.#unpaged?.keys.size ?? 0;
   }
 
   /**
@@ -138,21 +143,22 @@ class StreamHistory {
     this.#sameTimeCount = time === this.#lastAssignedTime ? this.#sameTimeCount + 1 : 1;
     this.#lastOriginalTime = originalTime;
     this.#lastAssignedTime = time;
-    const open = (this.#open ??= { keys: new Set(), minTime: time, maxTime: time });
-    open.keys.add(key);
-    if (time < open.minTime) open.minTime = time;
-    if (time > open.maxTime) open.maxTime = time;
-    if (open.keys.size >= this.#pageKeys) this.seal();
+    const unpaged = (this.#unpaged ??= { keys: new Set(), minTime: time, maxTime: time });
+    unpaged.keys.add(key);
+    if (time < unpaged.minTime) unpaged.minTime = time;
+    if (time > unpaged.maxTime) unpaged.maxTime = time;
+    if (unpaged.keys.size >= this.#pageKeys) this.packPage();
     return time;
   }
 
-  seal(): void {
-    if (this.#open === undefined) return;
-    const { keys, minTime, maxTime } = this.#open;
+  /** Packs the keys collected since the last page into a new page. */
+  packPage(): void {
+    if (this.#unpaged === undefined) return;
+    const { keys, minTime, maxTime } = this.#unpaged;
     const page = { minTime, maxTime, read: this.#store.add(Float64Array.from(keys).sort()) };
     this.#pages.push(page);
     this.#currentPages.push(page);
-    this.#open = undefined;
+    this.#unpaged = undefined;
   }
 
   dropCachedKeys(): void {
@@ -171,7 +177,7 @@ class StreamHistory {
    * search, since `time` never decreases within a pass.
    */
   #has(time: bigint, key: number): boolean {
-    if (this.#open?.keys.has(key)) return true;
+    if (this.#unpaged?.keys.has(key)) return true;
     const upcomingPages = this.#upcomingPages;
     while (upcomingPages.length > 0 && upcomingPages.at(-1)!.minTime <= time)
       this.#currentPages.push(upcomingPages.pop()!);

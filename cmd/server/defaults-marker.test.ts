@@ -1,18 +1,19 @@
 /**
- * Tests the `begun.json` marker, which records the defaults that a data directory was created with.
+ * Tests how the server tells a new data directory, which gets the current default settings, from
+ * one that an older release created. Only new directories have the marker file `begun.json`.
  */
 import assert from "node:assert/strict";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder } from "../testing/process.ts";
-import { initDataFolder, usesCurrentDefaults } from "./data-folder.ts";
+import { usesCurrentDefaults, writeDefaultsMarker } from "./defaults-marker.ts";
 
 test("a data directory keeps the defaults it was created with", async () => {
   await inFolder(async (root) => {
     const folder = join(root, "data");
     assert.equal(await usesCurrentDefaults(folder), true);
-    await initDataFolder(folder);
+    await writeDefaultsMarker(folder);
     await mkdir(join(folder, "wal"));
     assert.equal(await usesCurrentDefaults(folder), true);
     assert.match(
@@ -23,8 +24,8 @@ test("a data directory keeps the defaults it was created with", async () => {
 });
 
 test("data directories of all earlier releases are recognized", async () => {
-  const first = join(import.meta.dirname, "../../fixtures/stored/format-1/folder");
-  assert.equal(await usesCurrentDefaults(first), false);
+  const firstReleaseFolder = join(import.meta.dirname, "../../fixtures/stored/format-1/folder");
+  assert.equal(await usesCurrentDefaults(firstReleaseFolder), false);
   await inFolder(async (folder) => {
     // The file as written by the release that introduced it.
     await writeFile(
