@@ -4,7 +4,6 @@
  * sections. See FORMAT.md.
  */
 
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
@@ -97,13 +96,12 @@ export class GroupBuilder {
       await this.#pause();
     }
     for (const block of blocks) {
-      const view = toDataView(block.text);
       const size = lineBytes(block);
       this.#lineBytes += size;
       // Parse only those rows of the block that were not copied above.
       this.#lines.parseRows(block, Math.max(0, copiedEnd - this.rows), block.rows);
       this.#addLengths(block);
-      this.#metadata.addBlock(block, this.#idIndex.addBlock(block, view, size));
+      this.#metadata.addBlock(block, this.#idIndex.addBlock(block, size));
       await this.#pause();
     }
     const digests = encodeDigests(computeDigests(blocks, timestamps)!);

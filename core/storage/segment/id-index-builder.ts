@@ -13,9 +13,9 @@
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import { chooseOrder, GolombWriter } from "./golomb.ts";
-import { hashGram } from "./hash.ts";
-import { findTokens, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
+import { findRowKeys, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
+import { LIST_ITEMS } from "./line-kernel.ts";
 import type { Pause } from "./line-parser.ts";
 
 /**
@@ -33,6 +33,8 @@ const KEY_ALLOWANCE = 8;
  * rows it may have used 50% of the budget.
  */
 const BUDGET_SLACK = 0.2;
+/** The rows that are hashed at once. Their work is wasted if the block exceeds its budget. */
+const BATCH_ROWS = 64;
 const RECENT_CACHE_BITS = 13;
 
 export class IdIndexBuilder {
@@ -41,7 +43,6 @@ export class IdIndexBuilder {
   readonly coverage = new IntList();
   readonly #keys = new IntList();
   readonly #blocks = new IntList();
-  readonly #tokens = new IntList();
   /** A direct-mapped cache of a key and its position in `#keys`, which removes most duplicates early. */
   readonly #recentKeys = new Int32Array(2 << RECENT_CACHE_BITS);
 
@@ -65,12 +66,12 @@ export class IdIndexBuilder {
   }
 
   /** Indexes the lines of a block and returns its number. */
-  addBlock(block: Block, view: DataView, lineBytes: number): number {
+  addBlock(block: Block, lineBytes: number): number {
     let coverage = 0;
     for (const scheme of SCHEMES) {
       const before = this.entries;
       const budget = lineBytes / scheme.bytesPerKey;
-      if (this.#tryAddLines(scheme, block, view, budget)) coverage |= scheme.flag;
+      if (this.#tryAddLines(scheme, block, budget)) coverage |= scheme.flag;
       else {
         this.#keys.length = before;
         this.#blocks.length = before;
@@ -81,28 +82,26 @@ export class IdIndexBuilder {
     return this.blockRows.length - 1;
   }
 
-  #tryAddLines(
-    scheme: Scheme,
-    { rows, text, starts, ends }: Block,
-    view: DataView,
-    budget: number,
-  ): boolean {
-    const { gram, stride } = scheme;
-    const tokens = this.#tokens;
+  #tryAddLines(scheme: Scheme, block: Block, budget: number): boolean {
     const baseline = this.entries + KEY_ALLOWANCE;
-    for (let row = 0; row < rows; row++) {
-      tokens.length = 0;
-      findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
-      for (let token = 0; token < tokens.length; token += 2) {
-        const last = tokens.values[token + 1]! - gram;
-        for (let at = tokens.values[token]! + stride - 1; at <= last; at += stride) {
-          // The current block is not yet in `blockRows`, so that list's length is its number.
-          this.add(hashGram(view, at, gram), this.blockRows.length);
-        }
+    // The current block is not yet in `blockRows`, so that list's length is its number.
+    const blockNumber = this.blockRows.length;
+    let row = 0;
+    while (row < block.rows) {
+      const { rows, words, firstList } = findRowKeys(
+        scheme,
+        block,
+        row,
+        Math.min(block.rows, row + BATCH_ROWS),
+      );
+      const batchEnd = row + rows;
+      for (let list = firstList; row < batchEnd; row++, list = words[list]!) {
+        for (let position = list + LIST_ITEMS; position < words[list]!; position++)
+          this.add(words[position]!, blockNumber);
+        // Give up early on a block that is on course to exceed its budget.
+        const allowedShare = Math.min(1, BUDGET_SLACK + (row + 1) / block.rows);
+        if (this.entries - baseline > budget * allowedShare) return false;
       }
-      // Give up early on a block that is on course to exceed its budget.
-      if (this.entries - baseline > budget * Math.min(1, BUDGET_SLACK + (row + 1) / rows))
-        return false;
     }
     return true;
   }

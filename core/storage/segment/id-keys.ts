@@ -3,9 +3,11 @@
  * is the hash of a metadata pair, or of a fixed-length substring (a "gram") of an identifier.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
+import type { Block } from "../../model/block.ts";
 import { ALPHANUMERIC, CLASSES, CONNECTOR, DIGIT } from "./byte-classes.ts";
 import { hashGram, mix } from "./hash.ts";
 import { IntList } from "./int-list.ts";
+import { getLineKernel, LIST_ITEMS } from "./line-kernel.ts";
 
 /**
  * A rule for recognizing and sampling identifiers. A token is a maximal run of bytes in the
@@ -39,8 +41,61 @@ export function pairKey(nameHash: number, valueHash: number): number {
   return mix(mix(nameHash, valueHash), 0);
 }
 
+/** The keys of consecutive rows, as one list for each row in the layout of line-kernel.ts. */
+interface KeyLists {
+  readonly rows: number;
+  readonly words: Int32Array;
+  readonly firstList: number;
+}
+
+/**
+ * Finds the keys of one or more of the rows [first, end), starting with the first. The result must
+ * be read before any further lines are tokenized.
+ */
+export function findRowKeys(
+  scheme: Scheme,
+  block: Block,
+  first: number,
+  end: number,
+  kernel = getLineKernel(),
+): KeyLists {
+  const rows = kernel?.loadRows(block, first, end) ?? 0;
+  if (kernel === null || rows === 0) return findRowKeysPortably(scheme, block, first, end);
+  const firstList = kernel.hashIds(scheme.alphabet, scheme.gram, scheme.stride);
+  return { rows, words: kernel.words, firstList };
+}
+
+/** Without the kernel, no further row is started once the lists have this many words. */
+const PORTABLE_BATCH_WORDS = 512;
+
+function findRowKeysPortably(
+  scheme: Scheme,
+  { text, starts, ends }: Block,
+  first: number,
+  end: number,
+): KeyLists {
+  const { gram, stride } = scheme;
+  const view = toDataView(text);
+  const tokens = new IntList();
+  const words = new IntList();
+  let row = first;
+  for (; row < end && words.length < PORTABLE_BATCH_WORDS; row++) {
+    const list = words.length;
+    while (words.length < list + LIST_ITEMS) words.push(0);
+    tokens.length = 0;
+    findTokens(scheme, text, starts[row]!, ends[row]!, tokens);
+    for (let token = 0; token < tokens.length; token += 2) {
+      const lastOffset = tokens.values[token + 1]! - gram;
+      for (let offset = tokens.values[token]! + stride - 1; offset <= lastOffset; offset += stride)
+        words.push(hashGram(view, offset, gram));
+    }
+    words.values[list] = words.length;
+  }
+  return { rows: row - first, words: words.values, firstList: 0 };
+}
+
 /** Appends the start and end of each token that is long enough to have a key. */
-export function findTokens(
+function findTokens(
   { alphabet, gram, stride }: Scheme,
   text: Uint8Array,
   start: number,

@@ -7,8 +7,8 @@ import { toDataView } from "../../lib/bytes/copy.ts";
 import type { Block } from "../../model/block.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { JsonShape, LogfmtShape } from "../../ports/chunk-index.ts";
-import { EQUALS } from "./byte-classes.ts";
 import { JsonShapes } from "./json-shapes.ts";
+import { getLineKernel, type LineKernel } from "./line-kernel.ts";
 import { LogfmtShapes } from "./logfmt-shapes.ts";
 import { type RowCopier, rowListsBytes } from "./row-lists.ts";
 import { FieldColumns, type ParsedFields, parsedFieldsBytes } from "./shapes.ts";
@@ -39,6 +39,13 @@ export class LineParser {
   readonly logfmt = new LogfmtShapes(this.fields);
   readonly terms = new TermIndexBuilder();
   readonly #copiers = new Map<ParsedLines, RowCopier[]>();
+  readonly #kernel: LineKernel | null;
+  readonly #cacheOwner = Symbol("line parser");
+
+  /** Without a kernel, every line is parsed in TypeScript. */
+  constructor(kernel = getLineKernel()) {
+    this.#kernel = kernel;
+  }
 
   /** Whether a limit on keys is reached, so that lines with further keys get no shape. */
   get isSaturated(): boolean {
@@ -46,14 +53,41 @@ export class LineParser {
   }
 
   /** Appends the rows [first, end) of a block. */
-  parseRows({ text, starts, ends }: Block, first: number, end: number): void {
-    const view = toDataView(text);
+  parseRows(block: Block, first: number, end: number): void {
+    const view = toDataView(block.text);
+    let row = first;
+    while (row < end) {
+      const loadedRows = this.#kernel?.loadRows(block, row, end) ?? 0;
+      if (loadedRows > 0) this.#parseWindow(block, view, row, row + loadedRows);
+      else this.#parseLine(block.text, view, block.starts[row]!, block.ends[row]!);
+      row += Math.max(1, loadedRows);
+    }
+  }
+
+  #parseLine(text: Uint8Array, view: DataView, start: number, end: number): void {
+    this.terms.addLine(text, view, start, end);
+    this.json.addLine(text, view, start, end);
+    this.logfmt.addLine(text, view, start, end);
+  }
+
+  /** Appends the rows that are loaded into the kernel. */
+  #parseWindow({ text, starts, ends }: Block, view: DataView, first: number, end: number): void {
+    const kernel = this.#kernel!;
+    const { terms, json, logfmt } = this;
+    let termList = kernel.tokenize(this.#cacheOwner);
     for (let row = first; row < end; row++) {
-      const lineStart = starts[row]!;
-      const lineEnd = ends[row]!;
-      const classes = this.terms.addLine(text, view, lineStart, lineEnd);
-      this.json.addLine(text, view, lineStart, lineEnd);
-      this.logfmt.addLine(text, view, lineStart, lineEnd, (classes & EQUALS) !== 0);
+      const jsonList = kernel.words[termList]!;
+      const logfmtList = kernel.words[jsonList]!;
+      terms.addTokenizedLine(kernel, termList, text, starts[row]!, ends[row]!);
+      if (!json.shapes.tryAddTokenizedRow(kernel, jsonList)) {
+        json.addLine(text, view, starts[row]!, ends[row]!);
+        json.shapes.resolveSkeleton(kernel, jsonList);
+      }
+      if (!logfmt.shapes.tryAddTokenizedRow(kernel, logfmtList)) {
+        logfmt.addLine(text, view, starts[row]!, ends[row]!);
+        logfmt.shapes.resolveSkeleton(kernel, logfmtList);
+      }
+      termList = kernel.words[logfmtList]!;
     }
   }
 

@@ -28,6 +28,7 @@ const VARIANTS = [{ isLoose: false }, { isLoose: true }];
 const STRICT = 0;
 const LOOSE = 1;
 
+const EQUALS_SIGN = 0x3d;
 const UNDERSCORE = 0x5f;
 /** Maps each ASCII byte to itself if it is valid in a label name, and to `_` otherwise. */
 const SANITIZED = Uint8Array.from({ length: 128 }, (_, byte) =>
@@ -66,7 +67,8 @@ export class LogfmtShapes {
    * Records `text[start, end)` as the next row. `view` must be a view of the same bytes as `text`.
    * A line without `=` has no fields and is not scanned.
    */
-  addLine(text: Uint8Array, view: DataView, start: number, end: number, hasEquals: boolean): void {
+  addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
+    const hasEquals = hasEqualsSign(text, start, end);
     this.shapes.endRow(hasEquals ? this.#scanLine(text, start, end) : LOOSE, view);
   }
 
@@ -138,6 +140,11 @@ export class LogfmtShapes {
     this.#fieldsByHash.set(hash, this.#names.push(name) - 1);
     return this.shapes.defineField({ name, column: this.#columns.create(name) });
   }
+}
+
+function hasEqualsSign(text: Uint8Array, start: number, end: number): boolean {
+  for (let offset = start; offset < end; offset++) if (text[offset] === EQUALS_SIGN) return true;
+  return false;
 }
 
 /** Hashes an ASCII key as the label name that it becomes: `a.b` as `a_b`, and `1a` as `_1a`. */

@@ -2,15 +2,15 @@
  * Builds an in-memory row group (see memory-group.ts), either from the text of log lines or by
  * copying rows of other such groups.
  */
-import { toDataView } from "../../lib/bytes/copy.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import { MAX_SHORT_VALUE_BYTES, VERBATIM } from "./column-builder.ts";
-import { hashBytes, hashGram, hashString } from "./hash.ts";
-import { findTokens, pairKey } from "./id-keys.ts";
+import { hashBytes, hashString } from "./hash.ts";
+import { findRowKeys, pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
+import { LIST_ITEMS } from "./line-kernel.ts";
 import { LineParser, type Pause } from "./line-parser.ts";
 import { ID_SCHEME, MemoryGroup, type MetadataShape, TOO_MANY_IDS } from "./memory-group.ts";
 import { MAX_NAME_LENGTH, MAX_NAMES } from "./metadata-builder.ts";
@@ -43,7 +43,6 @@ export class MemoryGroupBuilder {
   readonly #keyEnds = new IntList();
   readonly #metadata = new MetadataShapes(this.#keys);
   readonly #metadataCopiers = new Map<MemoryGroup, RowCopier>();
-  readonly #tokens = new IntList();
   #lineBytes = 0;
 
   constructor(pause: Pause) {
@@ -70,17 +69,14 @@ export class MemoryGroupBuilder {
   async addBlock(block: Block): Promise<number> {
     if (!this.hasRoomFor(1, block.times[0]!, block.times[block.rows - 1]!)) return 0;
     const { baseMs, offsets } = blockTimestamps([block])!;
-    const view = toDataView(block.text);
     let row = 0;
     while (row < block.rows && !this.#isFull && !this.#lines.terms.isFull) {
       const first = row;
       const stepEndBytes = this.#lineBytes + PARSE_STEP_BYTES;
       for (; row < block.rows && this.#lineBytes < stepEndBytes && !this.#isFull; row++) {
         this.#addRow(baseMs + offsets[row]!, block.ends[row]! - block.starts[row]!);
-        this.#addIdKeys(block.text, view, block.starts[row]!, block.ends[row]!);
-        this.#metadata.addRow(block.metadata, row);
-        this.#keyEnds.push(this.#keys.length);
       }
+      this.#addKeysAndMetadata(block, first, row);
       this.#lines.parseRows(block, first, row);
       await this.#pause();
     }
@@ -138,21 +134,27 @@ export class MemoryGroupBuilder {
     }
   }
 
-  #addIdKeys(text: Uint8Array, view: DataView, start: number, end: number): void {
-    const { gram, stride, bytesPerKey } = ID_SCHEME;
-    const keys = this.#keys;
-    const tokens = this.#tokens;
-    const firstKey = keys.length;
-    tokens.length = 0;
-    findTokens(ID_SCHEME, text, start, end, tokens);
-    for (let token = 0; token < tokens.length; token += 2) {
-      const lastOffset = tokens.values[token + 1]! - gram;
-      for (let offset = tokens.values[token]! + stride - 1; offset <= lastOffset; offset += stride)
-        keys.push(hashGram(view, offset, gram));
+  #addKeysAndMetadata(block: Block, first: number, end: number): void {
+    let row = first;
+    while (row < end) {
+      const { rows, words, firstList } = findRowKeys(ID_SCHEME, block, row, end);
+      const batchEnd = row + rows;
+      for (let list = firstList; row < batchEnd; row++, list = words[list]!) {
+        this.#addLineKeys(words, list, block.ends[row]! - block.starts[row]!);
+        this.#metadata.addRow(block.metadata, row);
+        this.#keyEnds.push(this.#keys.length);
+      }
     }
-    if (keys.length - firstKey <= KEY_ALLOWANCE + (end - start) / bytesPerKey) return;
-    keys.length = firstKey;
-    keys.push(TOO_MANY_IDS);
+  }
+
+  #addLineKeys(words: Int32Array, list: number, lineBytes: number): void {
+    const start = list + LIST_ITEMS;
+    const end = words[list]!;
+    if (end - start > KEY_ALLOWANCE + lineBytes / ID_SCHEME.bytesPerKey) {
+      this.#keys.push(TOO_MANY_IDS);
+      return;
+    }
+    for (let position = start; position < end; position++) this.#keys.push(words[position]!);
   }
 }
 

@@ -15,6 +15,7 @@ import { joinPlanes, splitPlanes } from "./byte-planes.ts";
 import { ColumnBuilder, ValueCopier, type ValueDictionary } from "./column-builder.ts";
 import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
+import { LIST_ITEMS, LIST_TAG, type LineKernel, UNDECIDED, UNRESOLVED } from "./line-kernel.ts";
 import {
   listStart,
   packRowLists,
@@ -144,18 +145,38 @@ export class ShapesBuilder<Shape extends AnyShape> {
 
   /** Finishes the current line and stores its values. */
   endRow(variant: number, text: DataView): void {
-    const { row } = this;
     const code = variant === NO_SHAPE ? NO_SHAPE_CODE : this.#internShape(variant);
-    const values = this.#values;
-    for (let slot = 1; code !== NO_SHAPE_CODE && slot < this.#currentShapeLength; slot++) {
-      const column = this.#fieldColumns[this.#currentShape[slot]!];
-      column?.add(
-        row,
-        column.intern(text, values[3 * slot]!, values[3 * slot + 1]!, values[3 * slot + 2]!),
-      );
-    }
-    this.#codes.push(code);
+    this.#addRow(code, text, this.#values, 3);
     this.#currentShapeLength = 1;
+  }
+
+  /**
+   * Adds a row from the kernel's list of its values. Returns false if its shape is not known. The
+   * caller must then parse the line, and call `resolveSkeleton`.
+   */
+  tryAddTokenizedRow({ words, view }: LineKernel, list: number): boolean {
+    const entry = words[list + LIST_TAG]!;
+    if (entry === UNDECIDED || words[entry] === UNRESOLVED) return false;
+    this.#addRow(words[entry]!, view, words, list + LIST_ITEMS);
+    return true;
+  }
+
+  /** Records that lines with the skeleton of this list have the shape of the last row. */
+  resolveSkeleton({ words }: LineKernel, list: number): void {
+    const entry = words[list + LIST_TAG]!;
+    if (entry !== UNDECIDED) words[entry] = this.#codes.values[this.row - 1]!;
+  }
+
+  /** From index `first` on, `values` has the start, end and form of each field's value. */
+  #addRow(code: number, text: DataView, values: Int32Array, first: number): void {
+    const { row } = this;
+    this.#codes.push(code);
+    if (code === NO_SHAPE_CODE) return;
+    const shape = this.#shapes[code - 1]!;
+    for (let slot = 1, index = first; slot < shape.length; slot++, index += 3) {
+      const column = this.#fieldColumns[shape[slot]!];
+      column?.add(row, column.intern(text, values[index]!, values[index + 1]!, values[index + 2]!));
+    }
   }
 
   #internShape(variant: number): number {

@@ -26,6 +26,14 @@ import { splitPlanes } from "./byte-planes.ts";
 import { mix } from "./hash.ts";
 import { IntList } from "./int-list.ts";
 import { Interner } from "./interner.ts";
+import {
+  ENTRY_SIZE,
+  ENTRY_TEXT,
+  LIST_ITEMS,
+  LIST_TAG,
+  type LineKernel,
+  UNRESOLVED,
+} from "./line-kernel.ts";
 import { PostingsEncoder } from "./postings.ts";
 import { listStart, packRowLists, type RowCopier, type RowLists, toCodes } from "./row-lists.ts";
 import {
@@ -104,10 +112,8 @@ export class TermIndexBuilder implements TermSink {
     }
   }
 
-  /**
-   * Indexes `text[start, end)` as the next row, and returns the union of its bytes' class flags.
-   */
-  addLine(text: Uint8Array, view: DataView, start: number, end: number): number {
+  /** Indexes `text[start, end)` as the next row. */
+  addLine(text: Uint8Array, view: DataView, start: number, end: number): void {
     this.#text = text;
     this.#view = view;
     this.#lineStart = start;
@@ -115,7 +121,32 @@ export class TermIndexBuilder implements TermSink {
     const seen = findTerms(text, start, end, this);
     if ((seen & SPECIAL) !== 0) this.#markFoldingAndEscapes(text, start, end);
     this.#rowEnds.push(this.#occurrences.length);
-    return seen;
+  }
+
+  /** Like `addLine`, given the kernel's list of the line's terms. */
+  addTokenizedLine(
+    { words, view }: LineKernel,
+    list: number,
+    text: Uint8Array,
+    start: number,
+    end: number,
+  ): void {
+    const listEnd = words[list]!;
+    for (let position = list + LIST_ITEMS; position < listEnd; position++) {
+      const entry = words[position]!;
+      if (words[entry] === UNRESOLVED) {
+        const termStart = 4 * (entry + ENTRY_TEXT);
+        words[entry] = this.#terms.intern(
+          view,
+          termStart,
+          termStart + words[entry + ENTRY_SIZE]!,
+          0,
+        );
+      }
+      this.#addOccurrence(words[entry]!);
+    }
+    if (words[list + LIST_TAG] === 1) this.#markFoldingAndEscapes(text, start, end);
+    this.#rowEnds.push(this.#occurrences.length);
   }
 
   /**

@@ -1,0 +1,536 @@
+// Kernels that tokenize log lines for index segments. core/storage/segment/line-kernel.ts calls them
+// and describes their output. It copies a window of text to TEXT, and the addresses at which its
+// lines (rows) start and end to BOUNDS.
+//
+// Bytes are first classified into bitmaps, with one bit for each address, so that the end of a run
+// of letters or digits is found without a loop over its bytes. A function that finds an address
+// returns `end` if there is none.
+
+export const MAX_ROWS = 1024;
+export const MAX_TEXT_BYTES = 1 << 16;
+export const TEXT = 1024;
+/** Loads may run a little past the text. */
+const TEXT_END = TEXT + MAX_TEXT_BYTES + 128;
+export const BOUNDS = TEXT_END;
+
+/** The bitmaps. The caller fills those that a kernel needs with `classify`. */
+const BITMAP_BYTES = TEXT_END / 8;
+export const TOKEN_BITS = BOUNDS + 8 * MAX_ROWS;
+export const LETTER_BITS = TOKEN_BITS + BITMAP_BYTES;
+export const NON_HEX_BITS = LETTER_BITS + BITMAP_BYTES;
+export const DIGIT_BITS = NON_HEX_BITS + BITMAP_BYTES;
+export const EQUALS_BITS = DIGIT_BITS + BITMAP_BYTES;
+export const SPECIAL_BITS = EQUALS_BITS + BITMAP_BYTES;
+/** A 64-bit load from a bitmap has at least this many valid bits once it is shifted. */
+const BITS_PER_LOAD = 56;
+
+/** The skeleton of the current line, which is never longer than the line. */
+const SKELETON = SPECIAL_BITS + BITMAP_BYTES;
+/** A window produces less than four 32-bit words for each of its bytes. */
+export const OUTPUT = SKELETON + MAX_TEXT_BYTES + 16;
+
+/** The string cache: a table with the latest entry for each hash, and the entries. */
+const SLOT_BITS = 14;
+const SLOTS = OUTPUT + 16 * MAX_TEXT_BYTES;
+/** The permanent entry that stands for the hex marker. */
+export const HEX_ENTRY = SLOTS + (4 << SLOT_BITS);
+const ENTRIES = HEX_ENTRY + 4;
+/** Past this size the cache is cleared. The memory has room for the entries of one more window. */
+const MAX_ENTRIES_BYTES = 256 << 10;
+/** An entry starts with the caller's ID. These are the offsets of its other members. */
+const ENTRY_SIZE = 4;
+const ENTRY_KIND = 8;
+const ENTRY_TEXT = 12;
+const UNRESOLVED = -1;
+const UNDECIDED = 0;
+
+const TERM_KIND = 0;
+const JSON_KIND = 1;
+const LOGFMT_KIND = 2;
+
+/** The forms of a value, as in column-builder.ts. */
+const UNESCAPED = 1;
+const JSON_ESCAPES = 2;
+const LOGFMT_ESCAPES = 3;
+
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const PLUS = 0x2b;
+const COMMA = 0x2c;
+const DASH = 0x2d;
+const DOT = 0x2e;
+const ZERO = 0x30;
+const COLON = 0x3a;
+const EQUALS = 0x3d;
+const OPEN_ARRAY = 0x5b;
+const BACKSLASH = 0x5c;
+const CLOSE_ARRAY = 0x5d;
+const LETTER_E = 0x65;
+const LETTER_N = 0x6e;
+const LETTER_T = 0x74;
+const OPEN_OBJECT = 0x7b;
+const CLOSE_OBJECT = 0x7d;
+/** `null`, `true` and `fals` as little-endian words. */
+const NULL_WORD = 0x6c6c756e;
+const TRUE_WORD = 0x65757274;
+const FALSE_WORD = 0x736c6166;
+
+let outputEnd = OUTPUT;
+let skeletonEnd = SKELETON;
+let entriesEnd = ENTRIES;
+
+/**
+ * Marks the bytes of a set in a bitmap. The set is 17 bytes at `byteSet`. Bit h of its byte l stands
+ * for the ASCII code `16 * h + l`, and its last byte is 0xff if all other bytes belong to it too.
+ */
+export function classify(byteSet: i32, bitmap: i32, end: i32): void {
+  const rowsByLowNibble = v128.load(byteSet);
+  const nonAscii = v128.load8_splat(byteSet + 16);
+  const bitByHighNibble = i8x16(1, 2, 4, 8, 16, 32, 64, -128, 0, 0, 0, 0, 0, 0, 0, 0);
+  const nibble = i8x16.splat(15);
+  for (let address = TEXT; address < end; address += 16) {
+    const bytes = v128.load(address);
+    const rows = i8x16.swizzle(rowsByLowNibble, v128.and(bytes, nibble));
+    const bit = i8x16.swizzle(bitByHighNibble, v128.and(i16x8.shr_u(bytes, 4), nibble));
+    const isAsciiMember = i8x16.eq(v128.and(rows, bit), bit);
+    // Only the top bit of each lane counts, and that of `bytes` is set for non-ASCII bytes.
+    const isMember = v128.bitselect(nonAscii, isAsciiMember, bytes);
+    store<u16>(bitmap + (address >> 3), i8x16.bitmask(isMember));
+  }
+}
+
+/** Outputs three lists for each row: its terms, its JSON fields and its logfmt fields. */
+export function tokenizeRows(rows: i32): void {
+  if (entriesEnd - ENTRIES > MAX_ENTRIES_BYTES) clearCache();
+  outputEnd = OUTPUT;
+  for (let row = 0; row < rows; row++) {
+    const start = load<i32>(8 * row, BOUNDS);
+    const end = load<i32>(8 * row, BOUNDS + 4);
+    const terms = beginList();
+    outputTerms(start, end);
+    endList(terms, i32(nextSet(SPECIAL_BITS, start, end) < end));
+    const json = beginList();
+    endFields(json, JSON_KIND, scanJson(start, end));
+    const logfmt = beginList();
+    endFields(logfmt, LOGFMT_KIND, scanLogfmt(start, end));
+  }
+}
+
+/** Outputs the list of each row's ID keys, like `findRowKeysPortably` in id-keys.ts. */
+export function hashIds(rows: i32, gram: i32, stride: i32): void {
+  outputEnd = OUTPUT;
+  for (let row = 0; row < rows; row++) {
+    const end = load<i32>(8 * row, BOUNDS + 4);
+    const keys = beginList();
+    let start = nextLongToken(load<i32>(8 * row, BOUNDS), end);
+    while (start < end) {
+      const tokenEnd = nextClear(TOKEN_BITS, start, end);
+      if (nextSet(DIGIT_BITS, start, tokenEnd) < tokenEnd) {
+        for (let address = start + stride - 1; address + gram <= tokenEnd; address += stride)
+          output(hashGram(address, gram));
+      }
+      start = nextLongToken(tokenEnd, end);
+    }
+    endList(keys, 0);
+  }
+}
+
+/** Finds the next run of eight token bytes. Shorter tokens have no key in any scheme. */
+@inline
+function nextLongToken(start: i32, end: i32): i32 {
+  for (let address = start; address < end; address += BITS_PER_LOAD - 8) {
+    let bits = load<u64>(address >> 3, TOKEN_BITS) >> (address & 7);
+    bits &= bits >> 1;
+    bits &= bits >> 2;
+    bits &= bits >> 4;
+    if (bits != 0) return min(address + <i32>ctz(bits), end);
+  }
+  return end;
+}
+
+/** This and `mix` are the stored hash functions of hash.ts. */
+@inline
+function hashGram(start: i32, size: i32): i32 {
+  const first = load<i32>(start) | 0x20202020;
+  const last = load<i32>(start + size - 4) | 0x20202020;
+  return mix(mix(mix(mix(size, first), 0), last), 0);
+}
+
+@inline
+function mix(hash: i32, word: i32): i32 {
+  const product = (hash ^ word) * <i32>0x9e3779b1;
+  return product ^ (product >>> 15);
+}
+
+// Terms, by the rules of `findTerms` in terms.ts and `addTerm` in term-index-builder.ts.
+
+function outputTerms(lineStart: i32, lineEnd: i32): void {
+  let position = lineStart;
+  while (position < lineEnd) {
+    // Runs without a non-hex letter are skipped together, since they yield only the hex marker.
+    const letter = nextSet(NON_HEX_BITS, position, lineEnd);
+    let start = letter < lineEnd ? tokenStart(position, letter) : lineEnd;
+    outputHexMarkerIfAnyLetter(position, start);
+    if (start == lineEnd) return;
+    position = nextClear(TOKEN_BITS, letter, lineEnd);
+    let equals = nextSet(EQUALS_BITS, start, position);
+    while (equals < position) {
+      let key = equals;
+      while (key > start && byteAt(key - 1) != SPACE && byteAt(key - 1) != EQUALS) key--;
+      if (key > start && byteAt(key - 1) == SPACE) {
+        outputTerm(start, equals, lineStart, lineEnd);
+        start = key;
+      }
+      equals = nextSet(EQUALS_BITS, equals + 1, position);
+    }
+    outputTerm(start, position, lineStart, lineEnd);
+  }
+}
+
+function outputTerm(start: i32, end: i32, lineStart: i32, lineEnd: i32): void {
+  if (nextSet(NON_HEX_BITS, start, end) == end) {
+    outputHexMarkerIfAnyLetter(start, end);
+    return;
+  }
+  const keptStart = start > lineStart ? skipHexWord(start, 1) : start;
+  const keptEnd = end < lineEnd ? skipHexWord(end - 1, -1) + 1 : end;
+  if (keptEnd - keptStart < end - start) output(HEX_ENTRY >> 2);
+  output(findEntry(TERM_KIND, keptStart, keptEnd - keptStart) >> 2);
+}
+
+@inline
+function outputHexMarkerIfAnyLetter(start: i32, end: i32): void {
+  if (nextSet(LETTER_BITS, start, end) < end) output(HEX_ENTRY >> 2);
+}
+
+@inline
+function skipHexWord(edge: i32, step: i32): i32 {
+  let address = edge;
+  while (isHexLetter(byteAt(address))) address += step;
+  if (address == edge || isSet(LETTER_BITS, address)) return edge;
+  const neighbor = byteAt(edge - step);
+  return isDigit(neighbor) || neighbor == DASH ? address : edge;
+}
+
+// JSON and logfmt. Each scanner writes the line's skeleton and outputs its values. It returns false
+// for anything unusual, which leaves the line to the TypeScript parser.
+
+function scanJson(start: i32, end: i32): bool {
+  if (start == end || byteAt(start) <= SPACE) return false;
+  // The first byte decides the shape of a line that is not an object.
+  appendSkeletonByte(byteAt(start));
+  if (byteAt(start) != OPEN_OBJECT) return true;
+  let depth = 1;
+  let position = skipSpaces(start + 1, end);
+  while (position < end) {
+    if (byteAt(position) == CLOSE_OBJECT) {
+      appendSkeletonByte(CLOSE_OBJECT);
+      if (--depth == 0) return true;
+      position = skipSeparator(position + 1, end);
+      continue;
+    }
+    const value = scanJsonKey(position, end);
+    if (value == end) return false;
+    if (byteAt(value) == OPEN_OBJECT) {
+      addMemberWithoutValue(OPEN_OBJECT);
+      depth++;
+      position = skipSpaces(value + 1, end);
+    } else position = skipSeparator(scanJsonValue(value, end), end);
+  }
+  return false;
+}
+
+/** Adds a key with its quotes to the skeleton, and finds the start of its value. */
+@inline
+function scanJsonKey(start: i32, end: i32): i32 {
+  const closing = nextQuoteOrBackslash(start + 1, end);
+  if (closing + 2 >= end || byteAt(start) != QUOTE) return end;
+  if (byteAt(closing) != QUOTE || byteAt(closing + 1) != COLON) return end;
+  appendSkeleton(start, closing + 1);
+  return skipSpaces(closing + 2, end);
+}
+
+/** Finds the next key or closing brace after a value. */
+@inline
+function skipSeparator(start: i32, end: i32): i32 {
+  if (start >= end) return end;
+  if (byteAt(start) == COMMA) return skipSpaces(start + 1, end);
+  return byteAt(start) == CLOSE_OBJECT ? start : end;
+}
+
+/** Outputs any value but an object. Returns its end, or at least `end` if it is unusual. */
+@inline
+function scanJsonValue(start: i32, end: i32): i32 {
+  const first = byteAt(start);
+  if (first == QUOTE) return scanString(start + 1, end, JSON_ESCAPES) + 1;
+  if (first == OPEN_ARRAY) {
+    addMemberWithoutValue(OPEN_ARRAY);
+    return arrayEnd(start, end);
+  }
+  const word = load<i32>(start);
+  if (word == NULL_WORD) {
+    addMemberWithoutValue(LETTER_N);
+    return start + 4;
+  }
+  let valueEnd = start;
+  if (isDigit(first) || first == DASH) {
+    while (valueEnd < end && isNumberByte(byteAt(valueEnd))) valueEnd++;
+  } else if (word == TRUE_WORD) valueEnd += 4;
+  else if (word == FALSE_WORD && byteAt(start + 4) == LETTER_E) valueEnd += 5;
+  else return end;
+  outputValue(start, valueEnd, UNESCAPED);
+  return valueEnd;
+}
+
+/** Objects, arrays and nulls have no column, so only their type matters. */
+@inline
+function addMemberWithoutValue(typeByte: i32): void {
+  appendSkeletonByte(typeByte);
+  outputValue(0, 0, 0);
+}
+
+/** An array with unbalanced braces is unusual, because they move the end of the enclosing object. */
+function arrayEnd(start: i32, end: i32): i32 {
+  let arrays = 0;
+  let objects = 0;
+  for (let address = start; address < end && objects >= 0; address++) {
+    const byte = byteAt(address);
+    if (byte == QUOTE) address = closingQuote(address + 1, end);
+    else if (byte == OPEN_OBJECT) objects++;
+    else if (byte == CLOSE_OBJECT) objects--;
+    else if (byte == OPEN_ARRAY) arrays++;
+    else if (byte == CLOSE_ARRAY && --arrays == 0) return objects == 0 ? address + 1 : end;
+  }
+  return end;
+}
+
+function scanLogfmt(start: i32, end: i32): bool {
+  // All lines without an equals sign share the empty skeleton.
+  if (nextSet(EQUALS_BITS, start, end) == end) return true;
+  let position = start;
+  while (position < end) {
+    if (byteAt(position) <= SPACE) {
+      position++;
+      continue;
+    }
+    const equals = logfmtTokenEnd(position, end);
+    if (equals == position || equals == end || byteAt(equals) != EQUALS) return false;
+    const value = equals + 1;
+    appendSkeleton(position, value);
+    if (value < end && byteAt(value) == QUOTE) {
+      position = scanString(value + 1, end, LOGFMT_ESCAPES) + 1;
+      if (position > end) return false;
+    } else {
+      position = logfmtTokenEnd(value, end);
+      if (position < end && byteAt(position) > SPACE) return false;
+      outputValue(value, position, UNESCAPED);
+    }
+  }
+  return true;
+}
+
+/** Outputs the content of a string, and returns its `closingQuote`. */
+@inline
+function scanString(start: i32, end: i32, escapedForm: i32): i32 {
+  const plainEnd = nextQuoteOrBackslash(start, end);
+  const isPlain = byteAt(plainEnd) == QUOTE;
+  const closing = isPlain ? plainEnd : closingQuote(plainEnd, end);
+  outputValue(start, closing, isPlain ? UNESCAPED : escapedForm);
+  return closing;
+}
+
+/** Finds the quote that ends a string. It gives up at an escape that might be invalid. */
+function closingQuote(start: i32, end: i32): i32 {
+  let address = nextQuoteOrBackslash(start, end);
+  while (address < end && byteAt(address) == BACKSLASH) {
+    const next = byteAt(address + 1);
+    if (next != QUOTE && next != BACKSLASH && next != LETTER_N && next != LETTER_T) return end;
+    address = nextQuoteOrBackslash(address + 2, end);
+  }
+  return address;
+}
+
+@inline
+function nextQuoteOrBackslash(start: i32, end: i32): i32 {
+  for (let address = start; address < end; address += 16) {
+    const bytes = v128.load(address);
+    const mask = i8x16.bitmask(v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, BACKSLASH)));
+    if (mask != 0) return min(address + ctz(mask), end);
+  }
+  return end;
+}
+
+/** Finds the next whitespace, quote or equals sign. */
+@inline
+function logfmtTokenEnd(start: i32, end: i32): i32 {
+  for (let address = start; address < end; address += 16) {
+    const bytes = v128.load(address);
+    const isSyntax = v128.or(equalBytes(bytes, QUOTE), equalBytes(bytes, EQUALS));
+    const mask = i8x16.bitmask(v128.or(isSyntax, i8x16.le_u(bytes, i8x16.splat(<i8>SPACE))));
+    if (mask != 0) return min(address + ctz(mask), end);
+  }
+  return end;
+}
+
+@inline
+function skipSpaces(start: i32, end: i32): i32 {
+  let address = start;
+  while (address < end && byteAt(address) == SPACE) address++;
+  return address;
+}
+
+@inline
+function appendSkeleton(start: i32, end: i32): void {
+  copyVectors(skeletonEnd, start, end - start);
+  skeletonEnd += end - start;
+}
+
+@inline
+function appendSkeletonByte(byte: i32): void {
+  store<u8>(skeletonEnd++, byte);
+}
+
+// The string cache.
+
+export function clearCache(): void {
+  memory.fill(SLOTS, 0, 4 << SLOT_BITS);
+  entriesEnd = ENTRIES;
+}
+
+/** Returns the address of an entry for the text. After a collision, a text gets another entry. */
+function findEntry(kind: i32, start: i32, size: i32): i32 {
+  const slot = SLOTS + 4 * <i32>(hashText(start, size) >> (64 - SLOT_BITS));
+  const cached = load<i32>(slot);
+  const isCandidate =
+    cached != 0 && load<i32>(cached, ENTRY_SIZE) == size && load<i32>(cached, ENTRY_KIND) == kind;
+  if (isCandidate && isSameText(cached + ENTRY_TEXT, start, size)) return cached;
+  const entry = entriesEnd;
+  store<i32>(entry, UNRESOLVED);
+  store<i32>(entry, size, ENTRY_SIZE);
+  store<i32>(entry, kind, ENTRY_KIND);
+  copyVectors(entry + ENTRY_TEXT, start, size);
+  entriesEnd += ENTRY_TEXT + ((size + 3) & ~3);
+  store<i32>(slot, entry);
+  return entry;
+}
+
+@inline
+function hashText(start: i32, size: i32): u64 {
+  const multiplier: u64 = 0x9e3779b97f4a7c15;
+  const tail = start + (size & ~7);
+  let hash: u64 = 0;
+  for (let address = start; address < tail; address += 8)
+    hash = rotl<u64>((hash ^ load<u64>(address)) * multiplier, 29);
+  const tailMask = (<u64>1 << (8 * (size & 7))) - 1;
+  return (hash ^ (load<u64>(tail) & tailMask)) * multiplier;
+}
+
+@inline
+function isSameText(left: i32, right: i32, size: i32): bool {
+  for (let offset = 0; offset < size; offset += 16) {
+    const mask = i8x16.bitmask(i8x16.ne(v128.load(left + offset), v128.load(right + offset)));
+    if (mask != 0) return offset + ctz(mask) >= size;
+  }
+  return true;
+}
+
+/** May write up to 15 bytes too many. */
+@inline
+function copyVectors(target: i32, source: i32, size: i32): void {
+  for (let offset = 0; offset < size; offset += 16)
+    v128.store(target + offset, v128.load(source + offset));
+}
+
+// The output. Addresses of lists and entries are written as indexes of 32-bit words.
+
+@inline
+function output(word: i32): void {
+  store<i32>(outputEnd, word);
+  outputEnd += 4;
+}
+
+@inline
+function outputValue(start: i32, end: i32, form: i32): void {
+  output(start);
+  output(end);
+  output(form);
+}
+
+/** Leaves room for the header of a list, and returns its address. */
+@inline
+function beginList(): i32 {
+  outputEnd += 8;
+  return outputEnd - 8;
+}
+
+@inline
+function endList(list: i32, tag: i32): void {
+  store<i32>(list, outputEnd >> 2);
+  store<i32>(list, tag, 4);
+}
+
+function endFields(list: i32, kind: i32, isDecided: bool): void {
+  endList(list, isDecided ? findEntry(kind, SKELETON, skeletonEnd - SKELETON) >> 2 : UNDECIDED);
+  skeletonEnd = SKELETON;
+}
+
+// Bitmaps and bytes.
+
+@inline
+function nextSet(bitmap: i32, start: i32, end: i32): i32 {
+  for (let address = start; address < end; address += BITS_PER_LOAD) {
+    const bits = load<u64>(bitmap + (address >> 3)) >> (address & 7);
+    if (bits != 0) return min(address + <i32>ctz(bits), end);
+  }
+  return end;
+}
+
+@inline
+function nextClear(bitmap: i32, start: i32, end: i32): i32 {
+  for (let address = start; address < end; address += BITS_PER_LOAD) {
+    const bits = ~load<u64>(bitmap + (address >> 3)) >> (address & 7);
+    if (bits != 0) return min(address + <i32>ctz(bits), end);
+  }
+  return end;
+}
+
+/** Returns the start of the run of token bytes that contains `inside`, but at least `limit`. */
+@inline
+function tokenStart(limit: i32, inside: i32): i32 {
+  for (let address = inside; address >= limit; address -= BITS_PER_LOAD) {
+    // The shift makes the bit of `address` the highest.
+    const bits = ~load<u64>((address >> 3) - 7, TOKEN_BITS) << (7 - (address & 7));
+    if (bits != 0) return max(address - <i32>clz(bits) + 1, limit);
+  }
+  return limit;
+}
+
+@inline
+function isSet(bitmap: i32, address: i32): bool {
+  return ((byteAt(bitmap + (address >> 3)) >> (address & 7)) & 1) != 0;
+}
+
+@inline
+function equalBytes(bytes: v128, byte: i32): v128 {
+  return i8x16.eq(bytes, i8x16.splat(<i8>byte));
+}
+
+@inline
+function byteAt(address: i32): i32 {
+  return <i32>load<u8>(address);
+}
+
+@inline
+function isDigit(byte: i32): bool {
+  return <u32>(byte - ZERO) < 10;
+}
+
+@inline
+function isHexLetter(byte: i32): bool {
+  return <u32>((byte | 0x20) - 0x61) < 6;
+}
+
+@inline
+function isNumberByte(byte: i32): bool {
+  return isDigit(byte) || byte == DOT || byte == DASH || byte == PLUS || (byte | 0x20) == LETTER_E;
+}
