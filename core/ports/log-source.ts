@@ -12,7 +12,7 @@ import type { Matcher } from "../model/matcher.ts";
 import type { ReadLease } from "../model/read-lease.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { ChunkIndex, ChunkKey, IndexedRows, RowGroup } from "./chunk-index.ts";
+import type { ChunkIndex, ChunkKey, IndexedRows, RowGroup, RowSet } from "./chunk-index.ts";
 import type { Encoding } from "./codecs.ts";
 
 /** A request to a source: which streams and time range to read, plus optional hints. */
@@ -43,7 +43,7 @@ export interface Select {
    * drop.
    */
   readonly encodedPipeline?: (() => Uint8Array) | undefined;
-  /** A filter hint. A source may omit the chunks of the row groups in which it finds no match. */
+  /** A filter hint. A source may omit the chunks in whose indexed rows it finds no match. */
   readonly groupFilter?: GroupFilter | undefined;
   /**
    * A stream filter. A source may omit the streams for which it returns false, and must not count
@@ -67,12 +67,12 @@ export interface Select {
 }
 
 /**
- * Creates a test for the row groups of an index. It needs the label names of all selected streams,
- * because the index cannot decide a filter on a stream label.
+ * Creates a search that returns the rows of a row group that may match. It needs the label names of
+ * all selected streams, because the index cannot decide a filter on a stream label.
  */
 export type GroupFilter = (
   streamLabelNames: ReadonlySet<string>,
-) => (group: RowGroup) => Promise<"may match" | "no match" | "unreadable">;
+) => (group: RowGroup) => Promise<RowSet | "unreadable">;
 
 export interface LogSource {
   /** The matching streams that may have entries in the range, with their spans, in any order. */

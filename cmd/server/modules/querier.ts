@@ -9,7 +9,7 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
-import { runWarmUpQueries } from "../../../core/server/lifecycle/warm-up.ts";
+import { runWarmUpQueries } from "../../../core/server/routes/warm-up.ts";
 import { querierSources } from "../../../core/server/settings/querier-sources.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";

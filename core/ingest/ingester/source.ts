@@ -17,6 +17,7 @@ import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
+import { SegmentMatches } from "./segment-matches.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 import { type InnerRange, indexedSize, summaryIfWithin, toInnerRange } from "./stream-summary.ts";
 
@@ -40,14 +41,18 @@ export class IngesterSource implements LogSource {
     const { clock, codecs } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
     const streams = [...instance.index.select(select.matchers)];
+    const searchGroup = select.groupFilter?.(new Set(instance.index.names()));
+    const matches = searchGroup && new SegmentMatches(searchGroup, select);
     const found: StreamSpans[] = [];
     // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
     // in the store, which is queried afterwards.
     for (let first = 0; first < streams.length; first += STREAMS_PER_STEP) {
       await pacer.step();
-      addSpans(found, streams.slice(first, first + STREAMS_PER_STEP), select, codecs);
+      const batch = streams.slice(first, first + STREAMS_PER_STEP);
+      await matches?.search(batch, pacer);
+      addSpans(found, batch, { select, codecs, matches });
     }
-    if (found.length > 0) this.#ingester.liveIndex?.noteQuery(instance);
+    if (found.length > 0 || matches?.hasSearched) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
   }
 
@@ -144,17 +149,23 @@ export class IngesterSource implements LogSource {
   }
 }
 
+interface Listing {
+  readonly select: Select;
+  readonly codecs: Codecs;
+  readonly matches: SegmentMatches | undefined;
+}
+
 /** Appends to `found` the streams that have chunks in the query's range. */
 function addSpans(
   found: StreamSpans[],
   streams: readonly Stream[],
-  select: Select,
-  codecs: Codecs,
+  { select, codecs, matches }: Listing,
 ): void {
   for (const stream of streams) {
     if (select.wants?.(stream) === false) continue;
     let spans: Span[] | undefined;
     for (const chunk of stream.chunks) {
+      if (matches?.rulesOut(chunk)) continue;
       const span = ChunkSpan.create(chunk, select, codecs);
       if (span === undefined) continue;
       // Most streams have one span, and an array literal allocates no spare room.

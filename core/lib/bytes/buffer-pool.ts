@@ -16,8 +16,8 @@ const MIN_SHARED_SIZE = 8 << 10;
 const MAX_SIZE = 2 << 20;
 const MAX_POOL_BYTES = 6 << 20;
 /**
- * The higher limit that applies after a lease has freed buffers. It frees many at once, and the
- * next one will need as many.
+ * A lease may free many buffers at once, and the next one will need as many. The pool then keeps
+ * that much more, up to this size.
  */
 const MAX_POOL_BYTES_AFTER_LEASE = 32 << 20;
 /** After this many returns without a lease, the normal limit applies again. */
@@ -25,12 +25,13 @@ const LEASE_EXPIRY_RETURNS = 1024;
 /** Enough for the buffers that a flush returns at once. */
 const MAX_SHARED_BYTES = 32 << 20;
 
-let returnsSinceLease = LEASE_EXPIRY_RETURNS;
+let returnsSinceLease = 0;
+/** The most that one recent lease has freed. */
+let leaseFreedBytes = 0;
 
 const plainPool = new FreeList({
   allocate: (size) => new ArrayBuffer(size),
-  getMaxBytes: () =>
-    returnsSinceLease < LEASE_EXPIRY_RETURNS ? MAX_POOL_BYTES_AFTER_LEASE : MAX_POOL_BYTES,
+  getMaxBytes: () => Math.min(MAX_POOL_BYTES + leaseFreedBytes, MAX_POOL_BYTES_AFTER_LEASE),
 });
 const sharedPool = new FreeList({
   allocate: (size) => new SharedArrayBuffer(size),
@@ -75,6 +76,7 @@ export function isPooled({ buffer }: Uint8Array): boolean {
 export function returnBuffer(bytes: Uint8Array): void {
   if (isPooled(bytes)) {
     if (poolFor(bytes.buffer) === plainPool) returnsSinceLease++;
+    if (returnsSinceLease >= LEASE_EXPIRY_RETURNS) leaseFreedBytes = 0;
     unref(bytes.buffer);
   } else if (!plainPool.has(bytes.buffer)) release(bytes);
 }
@@ -113,9 +115,14 @@ export class BufferLease implements ReadLease {
    * because its result and errors are discarded.
    */
   end(): void {
+    let freedBytes = 0;
     for (const buffer of this.#buffers ?? []) {
       const isLastReference = refCounts.get(buffer) === 1;
-      if (isLastReference) returnsSinceLease = 0;
+      if (isLastReference) {
+        returnsSinceLease = 0;
+        freedBytes += buffer.byteLength;
+        leaseFreedBytes = Math.max(leaseFreedBytes, freedBytes);
+      }
       unref(buffer);
     }
     this.#buffers = undefined;

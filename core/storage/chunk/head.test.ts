@@ -60,6 +60,17 @@ for (const format of [3, 4] as const) {
   });
 }
 
+test("a handle that is read after further appends has only the earlier rows", async () => {
+  const someRows = fc.array(row, { minLength: 1, maxLength: 40 });
+  const property = fc.asyncProperty(someRows, someRows, async (earlier, later) => {
+    const { head } = createHead(4, earlier);
+    const handle = head.handle();
+    for (const laterRow of later) head.append(rowsToBlock([laterRow]), 0);
+    assert.deepEqual(blockToRows(await handle.read()), referenceRows(4, earlier));
+  });
+  await fc.assert(property, { seed: 42, numRuns: 100 });
+});
+
 test("append() detects duplicates by timestamp, line and, in format 4, metadata", () => {
   const check = (format: WrittenFormat, rows: TestRow[], expected: string[]) => {
     const block = rowsToBlock(rows);

@@ -6,7 +6,21 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { Random } from "../../sim/random.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
-import { decodeSymbols } from "./symbols.ts";
+import { decodeSymbols, SymbolTable } from "./symbols.ts";
+
+test("a symbol keeps the index of its first occurrence, in tables of any size", () => {
+  const random = new Random(1);
+  const drawSymbol = () => `id-${random.int(0, 1500)}`;
+  // A restored table may have repeated symbols.
+  const expected = ["a", "a", ...Array.from({ length: 300 }, drawSymbol)];
+  const table = new SymbolTable(expected);
+  for (let step = 0; step < 3000; step++) {
+    const symbol = drawSymbol();
+    if (!expected.includes(symbol)) expected.push(symbol);
+    assert.equal(table.intern(symbol), expected.indexOf(symbol));
+  }
+  assert.deepEqual(table.list, expected);
+});
 
 test("batch decoding of symbols matches decoding each one, for any bytes", () => {
   const fragments = [

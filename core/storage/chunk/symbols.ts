@@ -91,22 +91,27 @@ function startTranslation(source: readonly string[], target: readonly string[]):
   translation.slots = new Int32Array(4 * source.length);
 }
 
-/** The memory of a symbol besides its text: a string header, a list slot and a map entry. */
-const SYMBOL_OVERHEAD_BYTES = 100;
+/** The memory of a symbol besides its text: a string header, a list slot and a hash slot. */
+const SYMBOL_OVERHEAD_BYTES = 80;
+/**
+ * The first symbols, which usually include the frequent ones, are found through a Map. That is
+ * fast, but its 90 bytes per entry would be too much for the many IDs that may follow.
+ */
+const MAPPED_SYMBOLS = 64;
 
 /** A table that grows while rows are appended. */
 export class SymbolTable {
   readonly #list: string[] = [];
   readonly #indexes = new Map<string, number>();
+  #laterIndexes: CompactIndexes | undefined;
   #size = 0;
 
   constructor(symbols: readonly string[] = []) {
     for (const symbol of symbols) {
       // A repeated symbol keeps its place in the list, so that indexes do not shift. Lookups find
       // its first occurrence.
-      const first = this.#indexes.get(symbol);
-      this.#add(symbol);
-      if (first !== undefined) this.#indexes.set(symbol, first);
+      const position = this.#list.length;
+      if (this.intern(symbol) < position) this.#append(symbol);
     }
   }
 
@@ -125,7 +130,7 @@ export class SymbolTable {
   }
 
   intern(symbol: string): number {
-    return this.#indexes.get(symbol) ?? this.#add(symbol);
+    return this.#indexes.get(symbol) ?? this.#internUnmapped(symbol);
   }
 
   /**
@@ -158,11 +163,71 @@ export class SymbolTable {
     return out.take();
   }
 
-  #add(symbol: string): number {
-    const index = this.#list.length;
-    this.#list.push(symbol);
-    this.#indexes.set(symbol, index);
-    this.#size += utf8Size(symbol);
-    return index;
+  #internUnmapped(symbol: string): number {
+    const nextIndex = this.#list.length;
+    if (nextIndex < MAPPED_SYMBOLS) {
+      this.#indexes.set(symbol, nextIndex);
+    } else {
+      this.#laterIndexes ??= new CompactIndexes();
+      const index = this.#laterIndexes.findOrReserve(symbol, this.#list);
+      if (index < nextIndex) return index;
+    }
+    this.#append(symbol);
+    return nextIndex;
   }
+
+  #append(symbol: string): void {
+    this.#list.push(symbol);
+    this.#size += utf8Size(symbol);
+  }
+}
+
+const INITIAL_SLOTS = 128;
+const MAX_LOAD = 3 / 4;
+/** A random seed keeps clients from choosing symbols that collide. No result depends on it. */
+const HASH_SEED = (Math.random() * 2 ** 32) | 0;
+
+/** An open-addressing hash table from symbols to their positive indexes in a list. */
+class CompactIndexes {
+  /** Each slot has two elements: an index, or 0 if the slot is free, and the symbol's hash. */
+  #slots = new Int32Array(2 * INITIAL_SLOTS);
+  #count = 0;
+
+  /** Returns the symbol's index. If that is `list.length`, the caller must append the symbol. */
+  findOrReserve(symbol: string, list: readonly string[]): number {
+    const slots = this.#slots;
+    const hash = hashSymbol(symbol);
+    const mask = slots.length - 1;
+    let slot = (hash << 1) & mask;
+    for (; slots[slot] !== 0; slot = (slot + 2) & mask)
+      if (slots[slot + 1] === hash && list[slots[slot]!] === symbol) return slots[slot]!;
+    slots[slot] = list.length;
+    slots[slot + 1] = hash;
+    this.#count++;
+    if (2 * this.#count > MAX_LOAD * slots.length) this.#grow();
+    return list.length;
+  }
+
+  #grow(): void {
+    const oldSlots = this.#slots;
+    const slots = new Int32Array(2 * oldSlots.length);
+    const mask = slots.length - 1;
+    for (let oldSlot = 0; oldSlot < oldSlots.length; oldSlot += 2) {
+      if (oldSlots[oldSlot] === 0) continue;
+      let slot = (oldSlots[oldSlot + 1]! << 1) & mask;
+      while (slots[slot] !== 0) slot = (slot + 2) & mask;
+      slots[slot] = oldSlots[oldSlot]!;
+      slots[slot + 1] = oldSlots[oldSlot + 1]!;
+    }
+    this.#slots = slots;
+  }
+}
+
+function hashSymbol(symbol: string): number {
+  let hash = HASH_SEED;
+  for (let position = 0; position < symbol.length; position++) {
+    hash = Math.imul(hash ^ symbol.charCodeAt(position), 0x2c1b3c6d);
+    hash ^= hash >>> 15;
+  }
+  return hash;
 }

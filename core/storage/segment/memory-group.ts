@@ -24,7 +24,7 @@ import { MAX_SHORT_VALUE_BYTES } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
 import { literalKeys, pairKey, SCHEMES } from "./id-keys.ts";
 import { type ParsedLines, parsedLinesBytes } from "./line-parser.ts";
-import { type RowLists, rowListsBytes, rowsWithAnyItem, rowsWithItem } from "./row-lists.ts";
+import { type RowLists, rowListsBytes, rowsWithItem, seekList, ZoneIndex } from "./row-lists.ts";
 import { addRange, intersect, newBitmap, union } from "./row-set.ts";
 import {
   type AnyShape,
@@ -89,7 +89,14 @@ export class MemoryGroup implements RowGroup {
   get memoryBytes(): number {
     const { timestamps, lengths, lines, metadata, idKeys } = this.data;
     const rowBytes = timestamps.offsets.byteLength + lengths.byteLength + rowListsBytes(idKeys);
-    return GROUP_OVERHEAD_BYTES + rowBytes + parsedLinesBytes(lines) + parsedFieldsBytes(metadata);
+    const zoneBytes = Int32Array.BYTES_PER_ELEMENT * lines.terms.ends.length;
+    return (
+      GROUP_OVERHEAD_BYTES +
+      rowBytes +
+      zoneBytes +
+      parsedLinesBytes(lines) +
+      parsedFieldsBytes(metadata)
+    );
   }
 
   async timestamps(): Promise<Timestamps> {
@@ -105,12 +112,16 @@ export class MemoryGroup implements RowGroup {
     return this.data.metadata.fields.map(({ name }) => name);
   }
 
-  async metadata(name: string): Promise<Column | undefined> {
+  async metadata(
+    name: string,
+    _access?: IndexAccess,
+    rows?: Uint32Array,
+  ): Promise<Column | undefined> {
     const { metadata } = this.data;
     const field = metadata.fields.findIndex((candidate) => candidate.name === name);
     const isRegular = this.#irregularRows === "none";
     if (field < 0 && isRegular) return undefined;
-    return { ...gatherColumn(metadata, field), hasExactPresence: isRegular };
+    return { ...gatherColumn(metadata, field, rows), hasExactPresence: isRegular };
   }
 
   async jsonShapes(): Promise<Shapes<JsonShape>> {
@@ -125,11 +136,11 @@ export class MemoryGroup implements RowGroup {
     return this.#logfmtShapes;
   }
 
-  async field(column: number): Promise<Column> {
+  async field(column: number, _access?: IndexAccess, rows?: Uint32Array): Promise<Column> {
     const { json, logfmt } = this.data.lines;
     for (const parsed of [json, logfmt]) {
       const field = parsed.fields.findIndex((candidate) => candidate.column === column);
-      if (field >= 0) return { ...gatherColumn(parsed, field), hasExactPresence: true };
+      if (field >= 0) return { ...gatherColumn(parsed, field, rows), hasExactPresence: true };
     }
     return unknownColumn(this.rows);
   }
@@ -169,15 +180,17 @@ export class MemoryGroup implements RowGroup {
   }
 }
 
-/** Finds the rows of terms by scanning every row's list of terms. */
+/** Finds the rows of terms by scanning the rows' lists of terms. */
 class MemoryPostings implements TermPostings {
   readonly markers: number;
   readonly #rowTerms: RowLists;
+  readonly #zones: ZoneIndex;
   readonly #dictionary: TermDictionary;
 
   constructor({ text, ends, rowTerms, markers }: ParsedTerms) {
     this.markers = markers;
     this.#rowTerms = rowTerms;
+    this.#zones = new ZoneIndex(rowTerms, ends.length);
     this.#dictionary = { text, ends };
   }
 
@@ -187,10 +200,7 @@ class MemoryPostings implements TermPostings {
 
   async rowsContaining(needle: Uint8Array, ignoreCase: boolean): Promise<RowSet> {
     const terms = findTermsContaining(this.#dictionary, needle, ignoreCase);
-    if (terms.length === 0) return "none";
-    const isWanted = new Uint8Array(this.#dictionary.ends.length);
-    for (const term of terms) isWanted[term] = 1;
-    return rowsWithAnyItem(this.#rowTerms, isWanted);
+    return terms.length === 0 ? "none" : this.#zones.rowsWithAnyItem(terms);
   }
 
   rowsWithDroppedWord(): Promise<RowSet> {
@@ -198,8 +208,11 @@ class MemoryPostings implements TermPostings {
   }
 }
 
-/** Collects the value of one field from every row. A `field` of -1 is one that no shape has. */
-function gatherColumn(parsed: ParsedFields<AnyShape>, field: number): Column {
+/**
+ * Collects the value of one field from the given rows, or from all. A `field` of -1 is one that no
+ * shape has.
+ */
+function gatherColumn(parsed: ParsedFields<AnyShape>, field: number, rows?: Uint32Array): Column {
   const { shapes, codes: shapeCodes, values, dictionaries } = parsed;
   // A shape starts with its variant, so the field in slot s has the row's value s - 1. The leading
   // -1 is the entry for NO_SHAPE_CODE.
@@ -207,7 +220,12 @@ function gatherColumn(parsed: ParsedFields<AnyShape>, field: number): Column {
   const { items, counts } = values;
   const codes = new Uint16Array(shapeCodes.length);
   let start = 0;
-  for (let row = 0; row < codes.length; row++) {
+  let nextRow = 0;
+  const count = rows?.length ?? codes.length;
+  for (let position = 0; position < count; position++) {
+    const row = rows === undefined ? position : rows[position]!;
+    if (row !== nextRow) start = seekList(values, nextRow, start, row);
+    nextRow = row + 1;
     const shape = shapeCodes[row]!;
     const slot = slotByShape[shape]!;
     if (slot > 0) codes[row] = items[start + slot - 1]!;

@@ -5,12 +5,14 @@
  * For example, the lists [7, 3], [] and [5] have the items [7, 3, 5] and the counts [2, 0, 1].
  */
 
+import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import type { Codes, RowSet } from "../../ports/chunk-index.ts";
 import { usedBits } from "./byte-planes.ts";
 import { newBitmap } from "./row-set.ts";
 
 /** Only every so many rows have a stored offset, which would otherwise take four bytes a row. */
 const ROWS_PER_OFFSET = 32;
+const ZONES = 32;
 
 export interface RowLists {
   /** The lists of all rows, concatenated. */
@@ -56,28 +58,90 @@ export function listStart({ counts, offsets }: RowLists, row: number): number {
   return start;
 }
 
+/** Like `listStart`, but faster if the row is shortly after one whose start is known. */
+export function seekList(
+  lists: RowLists,
+  knownRow: number,
+  knownStart: number,
+  row: number,
+): number {
+  if (row < knownRow || row - knownRow >= ROWS_PER_OFFSET) return listStart(lists, row);
+  let start = knownStart;
+  for (let earlier = knownRow; earlier < row; earlier++) start += lists.counts[earlier]!;
+  return start;
+}
+
 export function rowsWithItem(lists: RowLists, item: number): RowSet {
   return collectRows(lists, (from) => lists.items.indexOf(item, from));
 }
 
-/** Returns the rows that have an item for which `isWanted[item]` is 1. */
-export function rowsWithAnyItem(lists: RowLists, isWanted: Uint8Array): RowSet {
-  return collectRows(lists, (from) => findWanted(lists.items, isWanted, from));
+/**
+ * Speeds up searches in lists of small numbers. The items are divided into 32 equal zones, and each
+ * number has a bit mask of the zones in which it occurs. Similar rows are neighbors, so a search
+ * can usually skip most zones.
+ */
+export class ZoneIndex {
+  readonly #lists: RowLists;
+  readonly #zoneSize: number;
+  readonly #zonesByItem: Int32Array;
+
+  /** All items are below `distinctItems`. */
+  constructor(lists: RowLists, distinctItems: number) {
+    this.#lists = lists;
+    this.#zoneSize = Math.ceil(lists.items.length / ZONES);
+    this.#zonesByItem = new Int32Array(distinctItems);
+    for (let zone = 0; zone < ZONES; zone++) this.#addZone(zone);
+  }
+
+  rowsWithAnyItem(wantedItems: Iterable<number>): RowSet {
+    const { items } = this.#lists;
+    const zoneSize = this.#zoneSize;
+    const isWanted = new Uint8Array(this.#zonesByItem.length);
+    let zones = 0;
+    for (const item of wantedItems) {
+      isWanted[item] = 1;
+      zones |= this.#zonesByItem[item]!;
+    }
+    if (zones === 0) return "none";
+    return collectRows(this.#lists, (from) => {
+      for (let zone = Math.floor(from / zoneSize); zone < ZONES; zone++) {
+        if ((zones & (1 << zone)) === 0) continue;
+        const start = Math.max(from, zone * zoneSize);
+        const position = findWanted(items, isWanted, start, this.#getZoneEnd(zone));
+        if (position >= 0) return position;
+      }
+      return -1;
+    });
+  }
+
+  #addZone(zone: number): void {
+    const { items } = this.#lists;
+    const zonesByItem = this.#zonesByItem;
+    const end = this.#getZoneEnd(zone);
+    for (let position = zone * this.#zoneSize; position < end; position++)
+      zonesByItem[items[position]!]! |= 1 << zone;
+  }
+
+  #getZoneEnd(zone: number): number {
+    return Math.min((zone + 1) * this.#zoneSize, this.#lists.items.length);
+  }
 }
 
-function findWanted(items: Codes, isWanted: Uint8Array, from: number): number {
-  for (let position = from; position < items.length; position++)
+function findWanted(items: Codes, isWanted: Uint8Array, from: number, end: number): number {
+  for (let position = from; position < end; position++)
     if (isWanted[items[position]!] === 1) return position;
   return -1;
 }
 
 /** `findNext` returns the position of the next matching item, or -1. */
-function collectRows({ counts }: RowLists, findNext: (from: number) => number): RowSet {
+function collectRows({ counts, offsets }: RowLists, findNext: (from: number) => number): RowSet {
   let position = findNext(0);
   if (position < 0) return "none";
   const bitmap = newBitmap(counts.length);
-  let row = -1;
-  let rowEnd = 0;
+  // The stored offsets skip the rows before the first match, which is often the only one.
+  const firstOffset = lowerBound(offsets, position + 1, 0, offsets.length) - 1;
+  let row = firstOffset * ROWS_PER_OFFSET - 1;
+  let rowEnd = offsets[firstOffset]!;
   while (position >= 0) {
     while (rowEnd <= position) rowEnd += counts[++row]!;
     // The shift count wraps modulo 32, which selects the row's bit within its word.

@@ -29,7 +29,7 @@ export function createIdFilter(consumer: Consumer, access: IndexAccess): GroupFi
     return async (group) => {
       try {
         const { possible } = await matchRows(required, group, access);
-        return possible === "none" ? "no match" : "may match";
+        return possible;
       } catch (error) {
         if (!isIndexFailure(error)) throw error;
         return "unreadable";

@@ -68,7 +68,7 @@ test("a chunk is located once, and again only if it is uncovered or its group wa
     },
   });
   // Returns how many chunks were looked up in the segments, and the chunks that survived pruning.
-  const search = async (verdict: "no match" | "unreadable") => {
+  const search = async (verdict: "none" | "unreadable") => {
     const groupFilter: GroupFilter = () => async () => verdict;
     const series = await pruner.prune([selection], {
       tenant: "t",
@@ -78,10 +78,10 @@ test("a chunk is located once, and again only if it is uncovered or its group wa
     });
     return { located, listed: series.flatMap(({ chunks }) => chunks) };
   };
-  assert.deepEqual(await search("no match"), { located: 2, listed: [uncovered] });
-  assert.deepEqual(await search("no match"), { located: 1, listed: [uncovered] });
+  assert.deepEqual(await search("none"), { located: 2, listed: [uncovered] });
+  assert.deepEqual(await search("none"), { located: 1, listed: [uncovered] });
   assert.deepEqual(await search("unreadable"), { located: 1, listed: [covered, uncovered] });
-  assert.deepEqual(await search("no match"), { located: 2, listed: [uncovered] });
+  assert.deepEqual(await search("none"), { located: 2, listed: [uncovered] });
 });
 
 test("the statistics do not count the pruned chunks of hidden streams", async () => {
@@ -96,7 +96,7 @@ test("the statistics do not count the pruned chunks of hidden streams", async ()
   await pruner.prune([selection], {
     tenant: "t",
     window: ref,
-    groupFilter: () => async () => "no match",
+    groupFilter: () => async () => "none",
     wants: ({ fingerprint }) => fingerprint === 1n,
     stats,
   });

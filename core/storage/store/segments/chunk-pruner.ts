@@ -77,7 +77,7 @@ export class ChunkPruner {
     const ruledOut = new Set<RowGroup>();
     await mapConcurrent([...groups], CONCURRENT_GROUPS, async (group) => {
       const verdict = await testGroup(group);
-      if (verdict === "no match") ruledOut.add(group);
+      if (verdict === "none") ruledOut.add(group);
       // A merge may have replaced the segment, so the next search must locate its chunks again.
       if (verdict === "unreadable") for (const table of tables) table.forget(group);
     });

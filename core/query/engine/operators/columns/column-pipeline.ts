@@ -272,7 +272,7 @@ export class ColumnPipeline implements FieldReader {
         ? await group.metadataNames(this.#context)
         : [...new Set([...required, ERROR, DETAILS])];
     if (names === undefined || names.length > MAX_COLUMNS) return undefined;
-    const found = await Promise.all(names.map((name) => group.metadata(name, this.#context)));
+    const found = await Promise.all(names.map((name) => group.metadata(name, this.#context, rows)));
     const columns = [];
     for (const [index, name] of names.entries()) {
       const column = found[index];
@@ -311,7 +311,7 @@ export class ColumnPipeline implements FieldReader {
     if (labelsByColumn.size > MAX_COLUMNS) return undefined;
     const requested = [...labelsByColumn];
     const found = await Promise.all(
-      requested.map(([column]) => group.field(column, this.#context)),
+      requested.map(([column]) => group.field(column, this.#context, rows)),
     );
     const fields = new Map<number, ClassifiedColumn>();
     for (const [index, [column, labels]] of requested.entries()) {

@@ -3,15 +3,42 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
+import type { QueryOutput } from "../../ports/query-service.ts";
+import { Querier } from "../../query/engine/querier.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { countResultEntries } from "../http/encode-json.ts";
-import { EPOCH } from "../routes/testing/storage-layouts.ts";
+import { EPOCH } from "./testing/storage-layouts.ts";
 import { runWarmUpQueries } from "./warm-up.ts";
+
+/** Returns the output of each query that `work` runs, which has more statistics than its response. */
+async function recordOutputs(work: () => Promise<void>): Promise<QueryOutput[]> {
+  const outputs: QueryOutput[] = [];
+  const { prepare } = Querier.prototype;
+  Querier.prototype.prepare = function (...args) {
+    const prepared = prepare.apply(this, args);
+    const run = async (signal: AbortSignal) => {
+      const output = await prepared.run(signal);
+      outputs.push(output);
+      return output;
+    };
+    return { ...prepared, run };
+  };
+  try {
+    await work();
+  } finally {
+    Querier.prototype.prepare = prepare;
+  }
+  return outputs;
+}
 
 test("every warm-up query has results, from stored and in-memory segments", async () => {
   const deps = { clock: new SimClock(EPOCH, 0), codecs: portableCodecs, search: portableSearch };
+  const outputs = await recordOutputs(async () => {
+    for await (const body of runWarmUpQueries(deps))
+      assert.equal(JSON.parse(body).status, "success");
+  });
   let indexedLines = 0;
-  for await (const { result, stats } of runWarmUpQueries(deps)) {
+  for (const { result, stats } of outputs) {
     assert.ok(countResultEntries(result) > 0);
     assert.ok(stats.scan.chunksRef > 0 && stats.scan.ingesterChunks > 0);
     // `textReasons` tells why lines were read as text. A missing index segment must not be a

@@ -17,7 +17,6 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
-import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import { inlineExchange, type TaskDeps } from "../../query/engine/exchange/run-task.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
@@ -27,15 +26,24 @@ import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../storage/store/segments/build.ts";
-import { encodeQueryResponse } from "../http/encode-json.ts";
+import { createQueryLog } from "../http/query-log.ts";
+import { QueryTracker } from "../http/query-tracker.ts";
+import { mountRoutes } from "../http/router.ts";
+import { RunningQueries } from "../http/running-queries.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../http/services.ts";
+import { Metrics } from "../telemetry/metrics.ts";
+import { createRequestObserver } from "../telemetry/request-observer.ts";
+import { queryRoutes } from "./query-routes.ts";
 
 const STREAMS = 48;
 /** Each stream has one stored chunk and one in memory. */
 const LINES_PER_CHUNK = 30;
 const CHUNK_MS = 600_000;
-const STEP_MS = 10_000;
+const STEP_SECONDS = 10;
 const LINE_LIMIT = 200;
 const ROUNDS = 3;
+const TENANT_LIMITS = { ...DEFAULT_LIMITS, allowStructuredMetadata: true };
+const LIMITS = { of: () => TENANT_LIMITS };
 
 const FORMATS = ["json", "logfmt", "text"] as const;
 const LEVELS = ["info", "info", "debug", "warn", "error"];
@@ -59,40 +67,57 @@ const RANGE_QUERIES = [
 ];
 const INSTANT_QUERY = 'topk(5, sum by (user) (count_over_time({format="json"} | json [15m])))';
 
-/** Yields the output of each query. The caller ends the warm-up early by ending the iteration. */
-export async function* runWarmUpQueries(deps: TaskDeps): AsyncGenerator<QueryOutput> {
-  const { signal } = new AbortController();
-  const pacer = new Pacer(deps.clock, signal, "background");
+/** Yields the body of each response. The caller ends the warm-up early by ending the iteration. */
+export async function* runWarmUpQueries(deps: TaskDeps): AsyncGenerator<string> {
+  const pacer = new Pacer(deps.clock, undefined, "background");
   const startMs = Math.floor(deps.clock.nowMs()) - 2 * CHUNK_MS;
-  const querier = await createQuerier(deps, startMs, pacer);
+  const app = createApp(await createQuerier(deps, startMs, pacer), deps);
   for (let round = 0; round < ROUNDS; round++) {
-    // Each round shifts the time range by a millisecond, so that it is not answered from the cache.
-    for (const request of listRequests(startMs - round)) {
+    // Responses have two formats. Grafana asks for the second.
+    const headers = {
+      "X-Loki-Response-Encoding-Flags": round % 2 === 1 ? "categorize-labels" : "",
+    };
+    for (const path of listPaths(startMs, round)) {
       await pacer.step();
-      const output = await querier.prepare([SINGLE_TENANT], request).run(signal);
-      // The text is discarded. This only warms up the encoder, in both of its formats.
-      Array.from(encodeQueryResponse(output, { categorize: round % 2 === 1 }));
-      yield output;
+      const response = await app.request(path, { headers });
+      yield await response.text();
     }
   }
 }
 
-function listRequests(startMs: number): QueryRequest[] {
-  const start = msToNs(startMs);
-  const end = msToNs(startMs + 2 * CHUNK_MS);
-  const common = { limit: LINE_LIMIT, direction: "backward" } as const;
-  const range = { ...common, kind: "range", start, end, stepMs: STEP_MS, interval: 0n } as const;
+/** Each round changes the time range and the query texts a little, so that no cache answers. */
+function listPaths(startMs: number, round: number): string[] {
+  const start = `${msToNs(startMs - round)}`;
+  const end = `${msToNs(startMs - round + 2 * CHUNK_MS)}`;
+  const range = { start, end, step: `${STEP_SECONDS}`, limit: `${LINE_LIMIT}` };
+  const formatPath = (route: string, query: string, params: Record<string, string>) =>
+    `/loki/api/v1/${route}?${new URLSearchParams({ ...params, query: query + " ".repeat(round) })}`;
   return [
-    ...RANGE_QUERIES.map((query) => ({ ...range, query })),
-    { ...common, kind: "instant", time: end, query: INSTANT_QUERY },
+    ...RANGE_QUERIES.map((query) => formatPath("query_range", query, range)),
+    formatPath("query", INSTANT_QUERY, { time: end }),
   ];
+}
+
+/** Returns an HTTP app that has only the query routes. It listens on no port. */
+function createApp(querier: Querier, { clock }: TaskDeps) {
+  const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: false };
+  const telemetry = { clock, logger: NOOP_LOGGER, meter: new Metrics() };
+  const log = createQueryLog({ ...telemetry, slowMs: 0, explain: querier.explain.bind(querier) });
+  const tracker = new QueryTracker({ log, running: new RunningQueries(clock) });
+  const services = {
+    clock,
+    limits: LIMITS,
+    metrics: telemetry.meter,
+    responseMemory: new MemoryBudget().holder("queries"),
+  };
+  const routes = queryRoutes({ getQueryService: () => querier, services, settings }, tracker);
+  const observer = createRequestObserver({ ...telemetry, logAtInfo: false });
+  return mountRoutes(routes, { prefix: "", observer, tenantSettings: settings });
 }
 
 async function createQuerier(deps: TaskDeps, startMs: number, pacer: Pacer): Promise<Querier> {
   const { clock, codecs, search } = deps;
-  const tenantLimits = { ...DEFAULT_LIMITS, allowStructuredMetadata: true };
-  const limits = { of: () => tenantLimits };
-  const common = { clock, codecs, limits, schema: SIM_SCHEMA, logger: NOOP_LOGGER };
+  const common = { clock, codecs, limits: LIMITS, schema: SIM_SCHEMA, logger: NOOP_LOGGER };
   const bucket = new Bucket({
     ...common,
     objects: new MemoryObjectStore(),
@@ -104,7 +129,13 @@ async function createQuerier(deps: TaskDeps, startMs: number, pacer: Pacer): Pro
   const ingester = new Ingester({
     ...common,
     meter: NOOP_METER,
-    settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", chunkRetainPeriodMs: 0 },
+    // The small block size gives each chunk both compressed blocks and an open one.
+    settings: {
+      ...DEFAULT_INGESTER,
+      chunkBlockSize: 2048,
+      chunkEncoding: "snappy",
+      chunkRetainPeriodMs: 0,
+    },
     indexMemory: new MemoryBudget().holder("live_segments"),
   });
   await pushChunks(ingester, startMs, pacer);
@@ -113,7 +144,7 @@ async function createQuerier(deps: TaskDeps, startMs: number, pacer: Pacer): Pro
   await ingester.liveIndex?.update();
   return new Querier({
     sources: [new IngesterSource(ingester), bucket.source],
-    limits,
+    limits: LIMITS,
     clock,
     search,
     workers: inlineExchange(deps),

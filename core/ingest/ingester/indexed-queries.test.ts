@@ -1,0 +1,129 @@
+/** Compares queries on an ingester that indexes its lines with the same ones on plain text. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { rounds } from "../../../fixtures/rounds.ts";
+import { portableSearch } from "../../lib/bytes/search.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
+import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
+import { NOOP_METER } from "../../ports/meter.ts";
+import { Querier } from "../../query/engine/querier.ts";
+import { EPOCH, push, SECOND } from "../../server/routes/testing/storage-layouts.ts";
+import { SimClock } from "../../sim/clock.ts";
+import { Random } from "../../sim/random.ts";
+import { SIM_SCHEMA } from "../../sim/schema.ts";
+import { times } from "../../storage/segment/testing/random-text.ts";
+import { Ingester } from "./ingester.ts";
+import { DEFAULT_INGESTER } from "./settings.ts";
+import { IngesterSource } from "./source.ts";
+
+/** Longer than any wait of the index. */
+const LONG_WAIT_MS = 61_000;
+const IDS = ["5f2c91d07be34a68", "0a1b2c3d4e5f6071", "99e8d7c6b5a43210", "7c7c01fe23dc45ba"];
+/** These put timestamps on, next to and between the boundaries of windows. */
+const OFFSETS_NS = [0n, 0n, 1n, -1n, 501n, SECOND / 2n];
+const QUERIES = [
+  `{app="x"} |= "${IDS[0]}"`,
+  `{app="x"} | trace_id="${IDS[1]}"`,
+  `{app="x"} | logfmt | id="${IDS[2]}"`,
+  `{app="x"} | node="${IDS[3]}"`,
+  'sum by (node) (count_over_time({app="x"} [5s]))',
+  'sum by (pod, id) (bytes_over_time({app="x"} | logfmt [7s] offset 1s))',
+  'sum by (id) (count_over_time({app="x"} | pattern "id=<id>" [5s]))',
+  `count_over_time({app="x"} |= "${IDS[0]}" [30s])`,
+];
+
+class Testbed {
+  readonly #deps = {
+    clock: new SimClock(EPOCH + 600n * SECOND, 0),
+    codecs: portableCodecs,
+    search: portableSearch,
+    logger: NOOP_LOGGER,
+    meter: NOOP_METER,
+    schema: SIM_SCHEMA,
+    limits: { of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true }) },
+    settings: {
+      ...DEFAULT_INGESTER,
+      chunkEncoding: "snappy",
+      chunkBlockSize: 150,
+      chunkTargetSize: 500,
+    },
+  } as const;
+  readonly #plain = new Ingester(this.#deps);
+  readonly #indexing = new Ingester({
+    ...this.#deps,
+    indexMemory: new MemoryBudget().holder("live_segments"),
+  });
+
+  async push(entries: ReturnType<typeof createEntry>[]): Promise<void> {
+    for (const ingester of [this.#plain, this.#indexing]) await push(ingester, entries, {});
+  }
+
+  async index(): Promise<void> {
+    await this.#deps.clock.advance(LONG_WAIT_MS);
+    await this.#indexing.liveIndex!.update();
+  }
+
+  /** Asserts equal results, and returns the statistics of the ingester that indexes. */
+  async compare(query: string, start: bigint, end: bigint) {
+    const range = { kind: "range", start, end, stepMs: 5000, interval: 0n } as const;
+    const request = { ...range, query, limit: 1000, direction: "forward" } as const;
+    const run = (ingester: Ingester) =>
+      new Querier({ ...this.#deps, sources: [new IngesterSource(ingester)] })
+        .prepare([SINGLE_TENANT], request)
+        .run(new AbortController().signal);
+    const actual = await run(this.#indexing);
+    assert.deepEqual(actual.result, (await run(this.#plain)).result, query);
+    return actual.stats.scan;
+  }
+}
+
+function createEntry(pod: number, time: bigint, id: string) {
+  return {
+    labels: createLabels({ app: "x", pod: `${pod}`, node: IDS[pod % IDS.length]! }),
+    time,
+    line: `id=${id}`,
+    metadata: createLabels({ trace_id: id }),
+  };
+}
+
+test("a search for an ID lists only the chunks that have it, or have unindexed lines", async () => {
+  const testbed = new Testbed();
+  await testbed.push(times(300, (pod) => createEntry(pod, EPOCH, IDS[pod === 280 ? 0 : 1]!)));
+  await testbed.index();
+  await testbed.push([createEntry(7, EPOCH + SECOND, IDS[0]!)]);
+  for (const query of [`{app="x"} |= "${IDS[0]}"`, `{app="x"} | trace_id="${IDS[0]}"`]) {
+    assert.equal((await testbed.compare(query, EPOCH, EPOCH + SECOND / 2n)).ingesterChunks, 1);
+    assert.equal((await testbed.compare(query, EPOCH, EPOCH + 2n * SECOND)).ingesterChunks, 2);
+  }
+});
+
+test("results equal those from text, for streams of all sizes with late and new lines", async () => {
+  let indexedLines = 0;
+  for (let seed = 0; seed < rounds(2); seed++) {
+    const random = new Random(seed);
+    const testbed = new Testbed();
+    const drawTime = (firstSecond: number, lastSecond: number) =>
+      EPOCH + BigInt(random.int(firstSecond, lastSecond)) * SECOND + random.pick(OFFSETS_NS);
+    // Pods with low numbers get most of the lines.
+    const drawPod = () => random.int(0, random.pick([1, 30]));
+    for (let now = 10; now <= 60; now += 10) {
+      await testbed.push(
+        times(25, () => createEntry(drawPod(), drawTime(now - 12, now), random.pick(IDS))),
+      );
+      if (random.chance(0.7)) await testbed.index();
+      for (const query of QUERIES) {
+        const stats = await testbed.compare(
+          query,
+          drawTime(0, now - 8),
+          drawTime(now - 6, now + 6),
+        );
+        indexedLines += stats.indexedLines;
+      }
+    }
+  }
+  assert.ok(indexedLines > 500, `${indexedLines} lines came from the index`);
+});
