@@ -27,8 +27,10 @@ export interface Select {
   /** The query's statistics, which each source adds to. */
   readonly stats?: ScanStats;
   readonly signal?: AbortSignal;
-  /** Reserves memory for the list of spans as it grows. It throws if the query has no more. */
+  /** Reserves memory until the scan ends, as for the list of spans. Throws if the query has no more. */
   readonly reserve?: (bytes: number) => void;
+  /** Releases reserved memory before the scan ends. */
+  readonly release?: (bytes: number) => void;
   /** For volumes: a chunk that is partly out of range counts in whole KiB, as in Loki. */
   readonly wholeKb?: boolean;
   /** Only chunks in uploaded index files; ingesters count the rest. */
@@ -59,6 +61,8 @@ export interface Select {
   readonly allowsPushdown?: boolean;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
+  /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
+  readonly limitDirection?: "forward" | "backward" | undefined;
   /**
    * The returned blocks may use pooled buffers, and are valid only until this lease ends. Without a
    * lease, they stay valid.

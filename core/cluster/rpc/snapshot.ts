@@ -1,9 +1,9 @@
 /**
- * The messages of a lokits-only streaming call from a querier to an ingester for one metric query.
+ * The messages of a lokits-only streaming call from a querier to an ingester for one query.
  * The ingester holds a snapshot of its lines from the first request until the call ends, and serves
  * requests in order. The fields of a request select the operation:
  *
- * - `opening` lists the matching streams, with digests (hashes) for comparing replicas
+ * - `opening` lists the matching streams, by default with digests (hashes) for comparing replicas
  * - `windows` (time ranges of those streams) returns the lines in the ranges
  * - `windows` with `work` (an encoded query plan) returns the aggregate of those lines
  *
@@ -33,6 +33,10 @@ const OPENING = message({
   through: [4, int64],
   shards: [5, repeated(string)],
   // Field 6 is reserved: earlier releases send it.
+  /** Set if the querier will only fetch lines. The listed spans are then disjoint, without digests. */
+  linesOnly: [7, bool],
+  /** An encoded pipeline that replaces the selector's. Rows that it drops are not sent. */
+  log: [8, bytes],
 });
 
 /** A time range of one stream. `stream` is an index into the streams of the first response. */

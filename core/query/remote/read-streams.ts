@@ -3,9 +3,11 @@
  * spans: time ranges whose lines are obtained with `open()`. The strategy depends on the estimated
  * size.
  *
- * A small amount is fetched in one request. For more, a metric query opens snapshots if it can,
- * which keep the lines on the ingesters to be aggregated there. Otherwise the read is divided by
- * time or label value into slices of about `sliceBytes`, which are fetched on demand.
+ * - A small amount is fetched in one request.
+ * - A metric query leaves the lines on the ingesters, which aggregate them.
+ * - A query that may read one stream ahead of the others fetches windows of single streams.
+ * - Otherwise, and from Loki's ingesters, the read is divided by time or label value into slices of
+ *   about `sliceBytes`. A slice stays in memory until all its streams have been read.
  */
 
 import { singleMessage } from "../../cluster/rpc/call.ts";
@@ -21,22 +23,23 @@ import { printMatchers } from "../../lib/labels/matcher.ts";
 import { distinctStreams } from "../../lib/labels/stream-numbers.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
-import { TooLarge } from "../../model/errors.ts";
+import { ReaderLost, TooLarge } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { Select, Span, StreamSpans } from "../../ports/log-source.ts";
+import type { RemoteSpan, Select, Span, StreamSpans } from "../../ports/log-source.ts";
 import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
-import { planSlices, type Slice, type SliceBounds } from "./slice-planner.ts";
+import { planSlices, type SliceBounds } from "./slice-planner.ts";
 import type { SnapshotOptions } from "./snapshot.ts";
-import { openSnapshots } from "./snapshot.ts";
+import { listPushdownSpans, openSnapshots, REMOTE_SPAN_BYTES } from "./snapshot.ts";
 import type { StreamCache } from "./stream-cache.ts";
+import { clipWindow, splitOffScanStart } from "./windows.ts";
 
 /** A fetch smaller than this fraction of the slice size bypasses the concurrency limit. */
 const SMALL_FETCH_FRACTION = 1 / 8;
@@ -64,19 +67,28 @@ interface IngesterRead extends SnapshotOptions {
 
 /** The fetched lines of each stream, keyed by its printed labels. */
 type LinesByStream = Map<string, StreamBlock>;
+type FetchLines = (bounds: SliceBounds) => Promise<LinesByStream>;
 
 export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   const { select, sliceBytes, permits, release, clock } = read;
   const deadlineMs = clock.ticksMs() + RETAINED_MS;
-  const fetchAll = async (maxBytes?: number) =>
-    Array.from((await fetchLines(read, select, maxBytes)).values(), fetchedSpans);
+  const fetchAll = async (maxBytes?: number) => {
+    const lines = reserveLines(await fetchLines(read, select, maxBytes), select);
+    return Array.from(lines.values(), fetchedSpans);
+  };
+  const fetchLater: FetchLines = (bounds) =>
+    permits.run(() => {
+      if (select.stats && clock.ticksMs() > deadlineMs)
+        addWarning(select.stats, LATE_FETCH_WARNING);
+      return fetchLines(read, bounds);
+    }, select.signal);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
   // Prefer snapshots even if the lines fit in one slice. Snapshots have digests, without which
   // overlapping stored chunks must be read in full for deduplication.
-  const snapshots = await openSnapshots(read);
-  if (snapshots !== undefined) return snapshots;
+  const pushdown = select.allowsPushdown ? await listPushdownSpans(read) : undefined;
+  if (pushdown !== undefined) return pushdown;
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
     // A filter may match only a few lines, so try a single size-limited fetch first. The pipeline
@@ -86,7 +98,56 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   } catch (error) {
     if (error !== TOO_MANY_LINES) throw error;
   }
-  return await slicedSpans(read, bytes, deadlineMs);
+  const readsAhead = select.byStream || select.limitDirection !== undefined;
+  const windows = readsAhead ? await windowSpans(read, fetchLater) : undefined;
+  return windows ?? (await slicedSpans(read, bytes, fetchLater));
+}
+
+function reserveLines(lines: LinesByStream, { reserve }: Select): LinesByStream {
+  for (const { block } of lines.values()) reserve?.(block.text.length);
+  return lines;
+}
+
+/** Returns one lazy span per window and replica, or undefined if snapshots are unavailable. */
+async function windowSpans(
+  read: IngesterRead,
+  fetch: FetchLines,
+): Promise<StreamSpans[] | undefined> {
+  const { select, streamCache, sliceBytes } = read;
+  const listed = await openSnapshots(read, {
+    selector: buildLogQuery(select, select),
+    log: select.encodedPipeline?.() ?? new Uint8Array(),
+    linesOnly: true,
+  });
+  if (listed === undefined) return undefined;
+  const allWindows = listed.flatMap(({ spans }) => spans);
+  if (allWindows.length === 0) return [];
+  const periods = select.limitDirection
+    ? splitOffScanStart(allWindows, select.limitDirection, sliceBytes)
+    : [{ minTime: select.from, maxTime: select.through - 1n }];
+  return listed.map(({ labels, spans: windows, snapshot, index }) => {
+    const stream = streamCache.fromText(labels);
+    const spans = periods
+      .flatMap((period) => windows.flatMap((window) => clipWindow(window, period) ?? []))
+      .map((window) => snapshot.windowSpan({ ...window, stream: index }, window.lineBytes))
+      .map((span) => withFailover(span, stream, fetch));
+    return { stream, spans };
+  });
+}
+
+/**
+ * Makes a span fetch its lines from a new quorum if its ingester is lost. Restarting the query is no
+ * option, because a part of the result may have been sent.
+ */
+function withFailover(span: RemoteSpan, { labels }: StreamId, fetch: FetchLines): RemoteSpan {
+  const failOver = async (error: unknown) => {
+    if (!(error instanceof ReaderLost)) throw error;
+    const matchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
+    const lines = await fetch({ matchers, from: span.minTime, through: span.maxTime + 1n });
+    const block = lines.get(printLabels(labels))?.block;
+    return block === undefined ? [] : [toBlockHandle(block)];
+  };
+  return { ...span, open: () => span.open().catch(failOver) };
 }
 
 function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
@@ -102,10 +163,10 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
 async function slicedSpans(
   read: IngesterRead,
   bytes: number,
-  deadlineMs: number,
+  fetch: FetchLines,
 ): Promise<StreamSpans[]> {
-  const { select, quorum, streamCache, permits, clock } = read;
-  const { matchers, from, through, wants = () => true, byStream = false, stats } = select;
+  const { select, quorum, streamCache } = read;
+  const { matchers, from, through, wants = () => true, byStream = false } = select;
   const streams = distinctStreams(await listSeries(quorum, select, streamCache)).filter(wants);
   if (streams.length === 0) return [];
   const whole = { matchers, from, through, bytes, streams };
@@ -115,13 +176,9 @@ async function slicedSpans(
     fits: (bounds) => utf8Size(buildLogQuery(bounds, select)) < QUERY_SIZE_LIMIT,
     estimateBytes: (bounds) => estimateBytes(read, bounds),
   });
-  const fetch = (slice: Slice) =>
-    permits.run(() => {
-      if (stats && clock.ticksMs() > deadlineMs) addWarning(stats, LATE_FETCH_WARNING);
-      return fetchLines(read, slice);
-    }, select.signal);
   const spans = new Map(streams.map((stream) => [stream, [] as Span[]]));
   for (const [sliceIndex, slice] of slices.entries()) {
+    select.reserve?.(REMOTE_SPAN_BYTES * slice.streams.length);
     const bytes = Math.ceil(slice.bytes / slice.streams.length);
     const spanFields = {
       minTime: slice.from,
@@ -135,13 +192,14 @@ async function slicedSpans(
       // Spans live until the query ends, so they must not retain their lines. Opening a span a
       // second time fetches the slice again.
       const open = async () => {
-        sliceFetch ??= fetch(slice);
-        const fetching = wasOpened ? fetch(slice) : sliceFetch;
+        sliceFetch ??= fetch(slice).then((lines) => reserveLines(lines, select));
+        const isFirstOpen = !wasOpened;
         wasOpened = true;
-        const fetched = await fetching;
+        const fetched = await (isFirstOpen ? sliceFetch : fetch(slice));
         const key = printLabels(stream.labels);
         const block = fetched.get(key)?.block;
         fetched.delete(key);
+        if (isFirstOpen) select.release?.(block?.text.length ?? 0);
         return block === undefined ? [] : [toBlockHandle(block)];
       };
       spans.get(stream)!.push({ kind: "remote", ...spanFields, open });

@@ -1,8 +1,7 @@
 /**
  * The querier's client for ingester snapshots. A snapshot is a bidirectional RPC stream during
- * which an ingester retains the lines that a metric query selects. The ingester first describes its
- * data as spans (time ranges with digests). The querier then asks it either to aggregate a time
- * window or to send that window's lines.
+ * which an ingester retains the lines that a query selects. The ingester first lists the time ranges
+ * in which each stream has lines. The querier then asks it to aggregate or to send those lines.
  */
 
 import { callBidiStream } from "../../cluster/rpc/call.ts";
@@ -26,13 +25,18 @@ import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { Block } from "../../model/block.ts";
-import { BadRequest, Corrupt, ReaderLost, Unavailable } from "../../model/errors.ts";
+import {
+  BadRequest,
+  Corrupt,
+  MemoryExhausted,
+  ReaderLost,
+  Unavailable,
+} from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
   RemoteReader,
   RemoteSpan,
   Select,
-  Span,
   StreamSpans,
   StreamWindow,
 } from "../../ports/log-source.ts";
@@ -65,36 +69,65 @@ export interface SnapshotOptions {
 const MAX_MISSED_KEEPALIVES = 5;
 const WINDOWS_PER_MESSAGE = 8000;
 
+/** The estimated heap size of a listed span, without its digests. */
+export const REMOTE_SPAN_BYTES = 400;
+
+/** One ingester's copy of a stream. */
+interface ListedStream {
+  readonly labels: string;
+  readonly spans: readonly SpanMessage[];
+  readonly snapshot: Snapshot;
+  /** The number by which the snapshot knows the stream. */
+  readonly index: number;
+}
+
+/**
+ * Lists the spans of a metric query, which the ingesters can aggregate themselves. Returns undefined
+ * if snapshots are unavailable.
+ */
+export async function listPushdownSpans(
+  request: SnapshotOptions,
+): Promise<StreamSpans[] | undefined> {
+  const { select, streamCache } = request;
+  const listed = await openSnapshots(request, { selector: printMatchers(select.matchers) });
+  // Fast path: skip a replica's copy of a stream if its spans are identical to those of the first
+  // copy.
+  const seen = new Map<string, readonly SpanMessage[]>();
+  return listed?.flatMap(({ labels, spans: messages, snapshot, index }) => {
+    const first = seen.get(labels);
+    if (first === undefined) seen.set(labels, messages);
+    const isCopy =
+      first?.length === messages.length &&
+      first.every((message, position) => isSameSpan(message, messages[position]!));
+    if (isCopy) return [];
+    const spans = messages.map((message) => snapshot.pushdownSpan(index, message));
+    return [{ stream: streamCache.fromText(labels), spans }];
+  });
+}
+
 /**
  * Opens snapshots on a quorum of ingesters. Returns undefined if a required ingester runs Loki, has
  * a different plan version, or fails.
  */
-export async function openSnapshots(request: SnapshotOptions): Promise<StreamSpans[] | undefined> {
-  const { select, quorum, streamCache, clock, release } = request;
-  const { allowsPushdown, signal, from, through, shards = [] } = select;
-  if (release === undefined || !allowsPushdown || signal === undefined) return undefined;
-  const opening = { release, selector: printMatchers(select.matchers), from, through, shards };
+export async function openSnapshots(
+  { select, quorum, clock, release }: SnapshotOptions,
+  query: NonNullable<Request["opening"]>,
+): Promise<ListedStream[] | undefined> {
+  const { signal, from, through, shards = [] } = select;
+  if (release === undefined || signal === undefined) return undefined;
+  const opening = { ...query, release, from, through, shards };
   const failed = new AbortController();
   // The snapshots stay open until the query ends, or until opening them fails.
   const lease = deriveSignal(signal, failed.signal);
   try {
     const replicas = await quorum.call((peer, options) =>
-      new Snapshot(peer, options, lease, clock).open(opening, options.signal!),
+      new Snapshot(peer, options, lease, clock).open(opening, options.signal!, select),
     );
-    // Fast path: skip a replica's copy of a stream if its spans are identical to those of the first
-    // copy.
-    const seen = new Map<string, readonly SpanMessage[]>();
-    return replicas.flat().flatMap(({ labels, messages, spans }) => {
-      const first = seen.get(labels);
-      if (first === undefined) seen.set(labels, messages);
-      const isCopy =
-        first?.length === spans.length &&
-        first.every((message, index) => isSameSpan(message, messages[index]!));
-      return isCopy ? [] : [{ stream: streamCache.fromText(labels), spans }];
-    });
+    return replicas.flat();
   } catch (error) {
     failed.abort(error);
     signal.throwIfAborted();
+    if (error instanceof MemoryExhausted) throw error;
     return undefined;
   }
 }
@@ -140,16 +173,15 @@ class Snapshot implements RemoteReader {
    * Opens the snapshot and returns its streams. Keepalives are not checked, because the quorum
    * hedges slow calls. `signal` cancels only this step.
    */
-  async open(opening: Request["opening"], signal: AbortSignal) {
+  async open(opening: Request["opening"], signal: AbortSignal, { reserve }: Select) {
     const cancel = () => this.#closing.abort(signal.reason);
     signal.addEventListener("abort", cancel);
-    const streams: { labels: string; messages: readonly SpanMessage[]; spans: Span[] }[] = [];
+    const streams: ListedStream[] = [];
     try {
       await this.#exchange({ opening }, (response) => {
-        for (const { labels, spans: messages } of response.streams) {
-          // `streams.length` is the index that this stream gets on the next line.
-          const spans = messages.map((message) => this.#remoteSpan(streams.length, message));
-          streams.push({ labels, messages, spans });
+        for (const { labels, spans } of response.streams) {
+          for (const { digests } of spans) reserve?.(REMOTE_SPAN_BYTES + digests.length);
+          streams.push({ labels, spans, snapshot: this, index: streams.length });
         }
       });
       return streams;
@@ -187,7 +219,7 @@ class Snapshot implements RemoteReader {
     return { kind: "remote", minTime: window.minTime, maxTime: window.maxTime, bytes, open };
   }
 
-  #remoteSpan(stream: number, message: SpanMessage): RemoteSpan {
+  pushdownSpan(stream: number, message: SpanMessage): RemoteSpan {
     const { minTime, maxTime, lineBytes, storedAs: ref } = message;
     return {
       ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),

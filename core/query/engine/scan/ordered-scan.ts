@@ -218,13 +218,23 @@ class OrderedScan {
       if (block !== undefined) yield { stream: progress.stream, block };
       // Free the stream's memory only once it has moved past the scan's position. Until then, it is
       // about to be read again.
-      if (this.#reader.openBytes > this.#maxOpenBytes && nextPosition(progress) !== low) {
+      if (this.#shouldFree(progress) && nextPosition(progress) !== low) {
         if (this.#request.cutoff === undefined) this.#reader.unload(progress);
         else yield* this.#drain(progress, low);
         if (this.#awaitsNextWave(progress)) return;
       }
       schedule(progress);
     }
+  }
+
+  /**
+   * Whether to drain or unload the stream's open spans. Remote spans are always drained: many start
+   * at the same position, and the consumer learns only from a block that it needs no more of them.
+   */
+  #shouldFree({ pending }: StreamProgress): boolean {
+    if (this.#reader.openBytes > this.#maxOpenBytes) return true;
+    if (this.#request.cutoff === undefined || pending.length === 0) return false;
+    return pending.every(({ span }) => span.kind === "remote");
   }
 
   /**

@@ -128,6 +128,9 @@ export class Prefetcher {
       const isRequired =
         requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
       if (!isRequired && this.#pending.size >= window) return;
+      // Remote spans arrive in batches, so a large guess would delay the spans that are needed.
+      const isGuess = requiredBytes !== undefined && !isRequired;
+      if (isGuess && span.kind === "remote" && this.#pendingBytes > this.#takenBytes) return;
       if (span.bytes > 0 && this.#memory?.tryReserveOptional(worstCaseBytes(span)) === false)
         return;
       this.#open(span);

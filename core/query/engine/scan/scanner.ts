@@ -51,7 +51,8 @@ export class SourceScanner implements Scanner {
   }
 
   async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
-    const { consumer, ...select } = request;
+    const { consumer, ...range } = request;
+    const select = { ...range, limitDirection: request.cutoff && request.direction };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
     const { context, cancel } = cancellable(parentContext);
     try {
@@ -120,12 +121,17 @@ export class SourceScanner implements Scanner {
     let reservedBytes = 0;
     signal.addEventListener("abort", () => memory?.release(reservedBytes), { once: true });
     const reserve = (bytes: number) => {
+      signal.throwIfAborted();
       memory?.reserve(bytes);
       reservedBytes += bytes;
     };
+    const release = (bytes: number) => {
+      if (!signal.aborted) memory?.release(bytes);
+      reservedBytes -= bytes;
+    };
+    const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, reserve, release };
     const found = [];
-    for (const source of this.#sources)
-      found.push(await source.streams({ ...select, tenant: this.#tenant, stats, signal, reserve }));
+    for (const source of this.#sources) found.push(await source.streams(tenantSelect));
     return listSpans(found);
   }
 }

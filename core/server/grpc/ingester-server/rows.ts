@@ -16,17 +16,17 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
-import type { Block } from "../../../model/block.ts";
+import type { Block, StreamId } from "../../../model/block.ts";
+import { getOrInsert } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import { newScanStats } from "../../../model/stats.ts";
-import type { BlockHandle, Select, Span } from "../../../ports/log-source.ts";
+import type { BlockHandle, Select, Span, StreamSpans } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
-import type { ScanContext } from "../../../query/engine/runtime/context.ts";
 import { IndexScan } from "../../../query/engine/scan/index-scan.ts";
-import { listSpans, type ScanTarget } from "../../../query/engine/scan/scan-order.ts";
+import { listSpans } from "../../../query/engine/scan/scan-order.ts";
 import { AS_PUSHED } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
@@ -57,12 +57,9 @@ export async function* serveRows(
   const select = { tenant: getCallTenant(call), matchers: parsed.matchers, from, through, signal };
   const batch: PushStream[] = [];
   let batchBytes = 0;
-  const targets = listSpans([await source.streams(select)]);
-  await narrowByIndex(targets, expr, select, { ...deps, signal, stats: newScanStats() });
-  for (const { stream, span } of targets) {
-    // `narrowByIndex` removes the span of a target that cannot match.
-    if (span === undefined) continue;
-    for await (const { block, range } of readBlocks([span], select, pacer)) {
+  const streams = await narrowByIndex(await source.streams(select), expr, select, deps);
+  for (const { stream, spans } of streams) {
+    for await (const { block, range } of readBlocks(spans, select, pacer)) {
       const passed = await pipeline.run({ stream, block }, range);
       for (const { rows, bytes } of splitRowsByMessageSize(block, passed.rows.slice())) {
         if (batchBytes > 0 && batchBytes + bytes > MESSAGE_BYTES) {
@@ -78,16 +75,22 @@ export async function* serveRows(
   if (batch.length > 0) yield encodePush(batch);
 }
 
-/** Cuts the targets' spans down to the rows that the in-memory index cannot rule out. */
-async function narrowByIndex(
-  targets: readonly ScanTarget[],
+/** Cuts the streams down to the rows that the in-memory index cannot rule out. */
+export async function narrowByIndex(
+  streams: StreamSpans[],
   expr: LogExpr,
-  { from, through }: Select,
-  context: ScanContext,
-): Promise<void> {
+  { from, through, signal }: Select & { readonly signal: AbortSignal },
+  { clock, search }: IngesterQueryDeps,
+): Promise<StreamSpans[]> {
   const consumer = planLogScan(expr);
-  if (consumer.hasFilter)
-    await new IndexScan([consumer], [], context).run(targets, { low: from, high: through - 1n });
+  if (!consumer.hasFilter) return streams;
+  const targets = listSpans([streams]);
+  const index = new IndexScan([consumer], [], { clock, search, signal, stats: newScanStats() });
+  await index.run(targets, { low: from, high: through - 1n });
+  const narrowed = new Map<StreamId, Span[]>();
+  for (const { stream, span } of targets)
+    if (span !== undefined) getOrInsert(narrowed, stream, () => []).push(span);
+  return Array.from(narrowed, ([stream, spans]) => ({ stream, spans }));
 }
 
 /**
@@ -101,11 +104,12 @@ export async function* readBlocks(
 ) {
   const overlaps = (candidate: Span | BlockHandle) =>
     candidate.maxTime >= from && candidate.minTime < through;
-  const handles = await Promise.all(spans.filter(overlaps).map((span) => span.open()));
-  for (const handle of handles.flat().filter(overlaps)) {
-    await pacer.step();
-    const block = await handle.read();
-    yield { block, range: rowsWithin(block, from, through) };
+  for (const span of spans.filter(overlaps)) {
+    for (const handle of (await span.open()).filter(overlaps)) {
+      await pacer.step();
+      const block = await handle.read();
+      yield { block, range: rowsWithin(block, from, through) };
+    }
   }
 }
 

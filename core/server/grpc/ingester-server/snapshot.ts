@@ -6,6 +6,8 @@
  * hashes per fixed-width time cell. By comparing digests, the querier learns which lines other
  * replicas or stored chunks also have. It then requests windows (time ranges of single streams),
  * and the ingester returns either their partial aggregate or their rows.
+ *
+ * A querier that needs only lines gets a list of windows instead of the digests.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -15,12 +17,14 @@ import {
   MESSAGE_BYTES,
   type SNAPSHOT_REQUEST,
   type SNAPSHOT_RESPONSE,
+  type SNAPSHOT_SPAN,
 } from "../../../cluster/rpc/snapshot.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { type Digests, mergeDigests } from "../../../model/digests.ts";
@@ -33,19 +37,22 @@ import {
   aggregateWindows,
   type PushdownOptions,
 } from "../../../query/engine/exchange/pushdown-server.ts";
+import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { BlockDecoder } from "../../../query/engine/scan/block-decoder.ts";
 import type { PartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
 import { inWholeMs, type ScanBounds } from "../../../query/engine/scan/scan-order.ts";
+import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
-import { identityOrder } from "../../../storage/chunk/sort.ts";
 import { computeDigests, encodeDigests } from "../../../storage/segment/digests.ts";
 import { inShards } from "../../../storage/store/index/shard.ts";
 import { openSpan } from "../../../storage/store/open-span.ts";
-import { readBlocks, splitRowsByMessageSize } from "./rows.ts";
+import { narrowByIndex, readBlocks, splitRowsByMessageSize } from "./rows.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
 
 type Request = MessageOf<typeof SNAPSHOT_REQUEST>;
+type SpanMessage = MessageInit<typeof SNAPSHOT_SPAN>;
 type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
 
 export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memory"> {
@@ -62,6 +69,9 @@ interface Snapshot extends PushdownOptions {
   readonly bounds: ScanBounds;
   readonly pacer: Pacer;
   readonly decoder: BlockDecoder;
+  /** Selects the rows to send. */
+  readonly pipeline: LinePipeline;
+  readonly linesOnly: boolean;
 }
 
 /**
@@ -116,7 +126,10 @@ export async function* serveSnapshot(
     throw new BadRequest(`this ingester runs release ${deps.release}, not ${opening?.release}`);
   const { signal } = call;
   const tenant = getCallTenant(call);
-  const { matchers } = parseLogQuery(opening.selector);
+  const { linesOnly, log } = opening;
+  const parsed = parseLogQuery(opening.selector);
+  const expr = log.length > 0 ? decodeMessage<LogExpr>(log) : parsed;
+  const pipeline = new LinePipeline(expr, { ...deps, signal });
   const bounds = inWholeMs({ low: opening.from, high: opening.through - 1n });
   const maxMemoryBytes = deps.limits.of(tenant).maxQueryMemoryBytes;
   const pacer = new Pacer(deps.clock, signal);
@@ -125,16 +138,28 @@ export async function* serveSnapshot(
   try {
     const select = {
       tenant,
-      matchers,
+      matchers: parsed.matchers,
       from: bounds.low,
       through: bounds.high + 1n,
       signal,
       lease,
     };
-    const streams = await inShards(deps.source, opening.shards).streams(select);
+    let streams = await inShards(deps.source, opening.shards).streams(select);
+    if (linesOnly) streams = await narrowByIndex(streams, expr, select, deps);
     const scope = JSON.stringify(["pushdown", tenant, opening.shards]);
     const cache = deps.partialResults && { region: deps.partialResults, scope };
-    const snapshot = { ...deps, streams, cache, signal, maxMemoryBytes, bounds, pacer, decoder };
+    const snapshot = {
+      ...deps,
+      streams,
+      cache,
+      signal,
+      maxMemoryBytes,
+      bounds,
+      pacer,
+      decoder,
+      pipeline,
+      linesOnly,
+    };
     yield* describeStreams(snapshot);
     const windows: StreamWindow[] = [];
     for await (const request of requests) {
@@ -174,14 +199,14 @@ async function* respond(
       yield { result: result.subarray(offset, offset + MESSAGE_BYTES) };
     return;
   }
-  const { streams, pacer } = snapshot;
-  for (const [window, { stream, minTime, maxTime }] of windows.entries()) {
+  const { streams, pacer, pipeline } = snapshot;
+  for (const [window, { stream: streamIndex, minTime, maxTime }] of windows.entries()) {
+    const { stream, spans } = streams[streamIndex]!;
     const bounds = { from: minTime, through: maxTime + 1n };
-    for await (const { block, range } of readBlocks(streams[stream]!.spans, bounds, pacer)) {
-      // These are the row numbers from `range.first` up to, but excluding, `range.end`.
-      const rowsInWindow = identityOrder(range.end).subarray(range.first);
+    for await (const { block, range } of readBlocks(spans, bounds, pacer)) {
+      const passed = await pipeline.run({ stream, block }, range);
       // The labels are left empty, because the window's index already identifies the stream.
-      for (const { rows } of splitRowsByMessageSize(block, rowsInWindow))
+      for (const { rows } of splitRowsByMessageSize(block, passed.rows.slice()))
         yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
     }
   }
@@ -198,23 +223,35 @@ async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock
   }
 }
 
-/** Sends the first response: each stream's labels and the digests of its runs. */
+/** Sends the first response: each stream's labels, with its windows or the digests of its runs. */
 async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   const streams = [];
   let bytes = 0;
   for (const { stream, spans: chunks } of snapshot.streams) {
     const labels = printLabels(stream.labels);
-    const runs = await groupBlocksIntoRuns(chunks, snapshot);
-    const spans = runs.map(toSpanMessage);
+    const spans: SpanMessage[] = snapshot.linesOnly
+      ? await listWindows(chunks, snapshot.bounds)
+      : (await groupBlocksIntoRuns(chunks, snapshot)).map(toSpanMessage);
     streams.push({ labels, spans });
     bytes += labels.length;
-    for (const { digests } of spans) bytes += SPAN_OVERHEAD_BYTES + digests.length;
+    for (const { digests } of spans) bytes += SPAN_OVERHEAD_BYTES + (digests?.length ?? 0);
     await snapshot.pacer.step();
     if (bytes < MESSAGE_BYTES) continue;
     yield { streams: streams.splice(0) };
     bytes = 0;
   }
   yield { streams, isLast: true };
+}
+
+/** Returns disjoint windows that cover the chunks' lines within the bounds. */
+async function listWindows(chunks: readonly Span[], { low, high }: ScanBounds) {
+  const blocks: SizedWindow[] = [];
+  for (const chunk of chunks)
+    for (const { minTime, maxTime, bytes: lineBytes } of await chunk.open()) {
+      const part = clipWindow({ minTime, maxTime, lineBytes }, { minTime: low, maxTime: high });
+      if (part !== undefined) blocks.push(part);
+    }
+  return coverBlocks(blocks);
 }
 
 function toSpanMessage({ storedAs, digests, ...run }: BlockRun) {

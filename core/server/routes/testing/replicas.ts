@@ -58,6 +58,28 @@ export function replicaEntries(random: Random, count: number): TestEntry[] {
   });
 }
 
+/**
+ * Builds three replicas with missing, reordered and repeated entries. Each entry reaches at least
+ * two of them.
+ */
+export function randomReplicas(all: readonly TestEntry[], random: Random): Replica[] {
+  const missOneIn = random.pick([4, 300, 5000, 1e6]);
+  // For each entry, this is the replica that misses it. A number above 2 means that all have it.
+  const missingFromReplica = all.map(() => random.int(0, missOneIn));
+  const outageStart = random.int(0, all.length);
+  const outageLength = random.int(0, 400);
+  if (random.chance(0.3))
+    missingFromReplica.fill(random.int(0, 3), outageStart, outageStart + outageLength);
+  return [0, 1, 2].map((replica) => {
+    const entries = all.filter((_, index) => missingFromReplica[index] !== replica);
+    const late = entries.splice(random.int(0, entries.length), random.pick([0, 0, 40]));
+    const repeated = entries.slice(random.int(0, entries.length)).slice(0, random.pick([0, 0, 30]));
+    entries.splice(random.int(0, entries.length), 0, ...late, ...repeated);
+    const flushes = Array.from({ length: random.int(0, 3) }, () => random.int(1, entries.length));
+    return { entries, flushes: flushes.sort((a, b) => a - b) };
+  });
+}
+
 export async function createReplicaCluster(
   replicas: readonly Replica[],
   options: ReplicaOptions = {},
