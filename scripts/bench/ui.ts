@@ -40,7 +40,7 @@ const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser(
 const { page, violations } = await openPage(browser);
 const devTools = await page.context().newCDPSession(page);
 /** With `false`, the user works with the mouse instead of the keyboard. */
-const user = new User(page, false);
+const user = new User(page, { byKeyboard: false });
 let linesSent = 0;
 try {
   const baselineMs = Math.round(await page.evaluate(measureBaselineMs));

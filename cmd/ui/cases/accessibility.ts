@@ -1,8 +1,10 @@
 /** Accessibility tests of the search screen and its dialogs, in both themes and down to 320 px. */
+
 import assert from "node:assert/strict";
 import { mkdir, writeFile } from "node:fs/promises";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { SHOP, uiTest } from "../testing/fixture.ts";
+import { ALL_SHOP_LOGS, uiTest } from "../testing/fixture.ts";
+import { KEYS } from "../testing/user.ts";
 
 const SCREENSHOTS = new URL("../../../fixtures/page/", import.meta.url);
 
@@ -11,15 +13,14 @@ uiTest(
   async ({ page, user, open }) => {
     await open("namespace=shop -GET");
     await user.waitForText(/1,000 of 5,\d+ lines/);
-    // Arrange the screenshot: select the shop's payment outage, and expand an error line. The key
-    // "e" moves to the next error.
+    // Arrange the screenshot: select the demo shop's payment outage, and expand an error line.
     await user.selectMinutes(35, 45);
     await page.mouse.move(0, 0);
-    await user.pressKeys("e");
+    await user.pressKeys(KEYS.nextError);
     await user.waitForText("status=502", ".line.current");
     // Scroll down by 13 rows of 24 px.
     await page.locator("#lines").evaluate((list) => list.scrollBy(0, 13 * 24));
-    await user.pressKeys("e", "Enter");
+    await user.pressKeys(KEYS.nextError, "Enter");
     await user.waitForText("Show context");
     await page.locator("#lines").blur();
     for (const colorScheme of ["dark", "light"] as const) {
@@ -73,7 +74,7 @@ uiTest(
   "on a phone, the lines start in the upper half and the fields open as a sheet",
   async ({ page, user, open }) => {
     await page.setViewportSize({ width: 320, height: 640 });
-    await open(SHOP);
+    await open(ALL_SHOP_LOGS);
     await user.waitForText("error", ".legend");
     const { y } = (await page.locator("#line-0").boundingBox())!;
     assert.ok(y < 320, `the first line is at ${y} px`);

@@ -3,29 +3,38 @@ import assert from "node:assert/strict";
 import { readRuleFile } from "../../../core/ruler/rules/parse.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { type Fixture, formatHourMinute, MINUTE, taskTest, uiTest } from "../testing/fixture.ts";
+import {
+  type Fixture,
+  formatHourMinute,
+  MINUTE_MS,
+  mouseAndKeyboardTest,
+  uiTest,
+} from "../testing/fixture.ts";
 import { push, shopStreams } from "../testing/server.ts";
 
-taskTest("a range of a field's distribution filters the lines", async ({ page, user, open }) => {
-  // The demo shop's web service has 9,720 lines. The slowest are 102 failed checkouts of 3,005 ms
-  // each, which make up the last bar.
-  await open("app=web");
-  await user.activate(/^took_ms/);
-  await user.activate(/^Chart average/);
-  await user.waitForText("max 3,005", ".numeric");
-  const bars = page.locator(".bars");
-  if (user.byKeyboard) {
-    await user.tabTo(bars);
-    await user.pressKeys("End", "Enter");
-  } else {
-    await bars.click({ position: { x: (await bars.boundingBox())!.width - 3, y: 20 } });
-  }
-  await user.waitForText(/^102 lines/, ".result-bar");
-  assert.equal(await page.locator("#query").inputValue(), "app=web took_ms>=3000 took_ms<5000");
-  if (!user.byKeyboard) await checkAccessibility(page, "numeric");
-  await user.activate("All values");
-  await user.waitForText("of 9,720 lines");
-});
+mouseAndKeyboardTest(
+  "a range of a field's distribution filters the lines",
+  async ({ page, user, open }) => {
+    // The demo shop's web service has 9,720 lines. The slowest are 102 failed checkouts of 3,005 ms
+    // each, which make up the last bar.
+    await open("app=web");
+    await user.activate(/^took_ms/);
+    await user.activate(/^Chart average/);
+    await user.waitForText("max 3,005", ".numeric");
+    const bars = page.locator(".bars");
+    if (user.byKeyboard) {
+      await user.tabTo(bars);
+      await user.pressKeys("End", "Enter");
+    } else {
+      await bars.click({ position: { x: (await bars.boundingBox())!.width - 3, y: 20 } });
+    }
+    await user.waitForText(/^102 lines/, ".result-bar");
+    assert.equal(await page.locator("#query").inputValue(), "app=web took_ms>=3000 took_ms<5000");
+    if (!user.byKeyboard) await checkAccessibility(page, "numeric");
+    await user.activate("All values");
+    await user.waitForText("of 9,720 lines");
+  },
+);
 
 uiTest(
   "without writable rules, an alert is previewed and copied as YAML",
@@ -33,7 +42,9 @@ uiTest(
     await open("app=payments level=error");
     await user.activate("Create alert");
     // The errors last from 25 to 15 minutes before the end, and each counts for 5 minutes.
-    const period = [24, 10].map((minutes) => formatHourMinute(endMs - minutes * MINUTE)).join(".*");
+    const period = [24, 10]
+      .map((minutes) => formatHourMinute(endMs - minutes * MINUTE_MS))
+      .join(".*");
     await user.waitForText(new RegExp(`Would have fired once.*${period}`));
     await user.fill("Threshold", "1000");
     await user.waitForText("Would not have fired");

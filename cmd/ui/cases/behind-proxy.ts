@@ -11,10 +11,10 @@ import { freePort } from "../../../scripts/integration/free-port.ts";
 import { eventually, withBackgroundProcess } from "../../testing/external-programs.ts";
 import { inFolder } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { PLAIN_HOST } from "../testing/browser.ts";
+import { INSECURE_HOST } from "../testing/browser.ts";
 import { uiTest } from "../testing/fixture.ts";
 import { createStream, push, startUiServer } from "../testing/server.ts";
-import { User } from "../testing/user.ts";
+import { KEYS, User } from "../testing/user.ts";
 
 const PASSWORD = "open sésame";
 const TOKEN = "0123456789abcdef0123456789abcdef";
@@ -49,7 +49,7 @@ auth:
         ["-p", folder, "-c", "nginx.conf", "-e", "stderr"],
         async () => {
           await eventually(() => fetch(`http://127.0.0.1:${port}/logs/ready`));
-          await use(`http://${PLAIN_HOST}:${port}/logs/`, server.url);
+          await use(`http://${INSECURE_HOST}:${port}/logs/`, server.url);
         },
       );
     } finally {
@@ -96,7 +96,7 @@ uiTest(
       await user.waitForText("link copied");
       // The clipboard API is unavailable over plain HTTP, so read the link by pasting it into the
       // find box.
-      await user.pressKeys("Escape", "f", "Control+v");
+      await user.pressKeys("Escape", KEYS.find, "Control+v");
       const link = await page.locator("#find").inputValue();
       assert.ok(link.startsWith(`${proxyUrl}#tenant=shop&q=`), link);
       await user.visit(link);
@@ -119,7 +119,7 @@ uiTest(
       for (const name of ["ann · bank", "All tenants"]) await user.activate(name);
       await expectLines("cake sold", "loan paid", "loan given", "tea sold");
       // Select the first line and open its context, which comes from that line's tenant.
-      await user.pressKeys("j", "c");
+      await user.pressKeys(KEYS.nextLine, KEYS.showContext);
       await user.waitForText("tea sold", "dialog");
       await user.pressKeys("Escape");
 
@@ -147,8 +147,7 @@ uiTest(
       await page.reload();
       await user.waitForText("reader · shop");
 
-      // `false` makes this user work with the mouse.
-      const secondTab = new User(await page.context().newPage(), false);
+      const secondTab = new User(await page.context().newPage(), { byKeyboard: false });
       await secondTab.visit(server.url);
       for (const name of ["reader · shop", "Sign out"]) await secondTab.activate(name);
       await secondTab.waitForText("Sign in to");

@@ -1,8 +1,10 @@
 /** Browser test that markup and control characters in lines and labels render as inert text. */
+
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
+import { KEYS } from "../testing/user.ts";
 
 const COLOURED = [1, 2, 3, 4, 5, 6, 7].map((hue) => `\x1b[3${hue}mhue`).join(" ");
 
@@ -30,7 +32,7 @@ uiTest(
     const shown = SAMPLES.map(([sent, shown = sent]) => shown);
     await open('{app="odd"}');
     await user.waitForText("hue", ".text .ansi-red");
-    await user.pressKeys("j", "Enter");
+    await user.pressKeys(KEYS.nextLine, "Enter");
     await user.waitForText("a⟪U+D800⟫b", ".field");
     const links = await page
       .locator("#lines a")

@@ -1,8 +1,10 @@
 /** Browser tests of the line list: paging, wrapping, find, and folding. */
+
 import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
-import { SHOP, uiTest } from "../testing/fixture.ts";
+import { ALL_SHOP_LOGS, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
+import { KEYS } from "../testing/user.ts";
 
 async function waitForRowInView(page: Page, row: number): Promise<void> {
   await page.waitForFunction((id) => {
@@ -14,33 +16,32 @@ async function waitForRowInView(page: Page, row: number): Promise<void> {
 }
 
 uiTest("the list loads pages on scroll and keeps the DOM small", async ({ page, user, open }) => {
-  // The demo shop has 14,402 lines, which load in pages of 1,000. The key "j" selects the first.
-  await open(SHOP);
-  await user.pressKeys("j", "End");
+  // The demo shop has 14,402 lines, which load in pages of 1,000.
+  await open(ALL_SHOP_LOGS);
+  await user.pressKeys(KEYS.nextLine, "End");
   await user.waitForText("2,000 of 14,402 lines");
   await user.activate("Load all");
   await user.waitForText(/^14,402 lines/, ".result-bar");
-  await user.pressKeys("j", "End");
+  await user.pressKeys(KEYS.nextLine, "End");
   await waitForRowInView(page, 14_401);
   const elementCount = await page.locator("*").count();
   assert.ok(elementCount < 500, `${elementCount} elements`);
   await user.fill("Find in loaded lines", "CERTIFICATE", "Shift+Enter", "Escape");
   await user.waitForText("2 found");
   await user.waitForText("has expired", ".current");
-  // "N" moves to the previous match.
-  await user.pressKeys("N");
+  await user.pressKeys(KEYS.previousMatch);
   await user.waitForText("was renewed", ".current");
 });
 
 uiTest(
   "the list keeps the current row visible when rows are tall",
   async ({ page, user, open }) => {
-    // This pod has 500 lines of about 1 kB each. The keys "j" and "k" move down and up.
+    // This pod has 500 lines of about 1 kB each.
     await open('{pod="archive-1"}', { from: "now-7d", wrap: "1" });
-    await user.pressKeys("j");
+    await user.pressKeys(KEYS.nextLine);
     for (const [key, row] of [
       ["End", 499],
-      ["k", 498],
+      [KEYS.previousLine, 498],
       ["Home", 0],
     ] as const) {
       await user.pressKeys(key);
@@ -66,20 +67,20 @@ uiTest(
     // Rows are listed newest first: the JSON, the long line, the panic, the retries and the start.
     await user.waitForText("×30retry", "#line-3");
     await user.waitForText(/panic\+2 lines$/, "#line-2");
-    // "j" moves to the next row, Enter expands it, and "c" shows its context.
-    await user.pressKeys("Escape", "j", "Enter");
+    // Close the menu, and expand the first row.
+    await user.pressKeys("Escape", KEYS.nextLine, "Enter");
     await user.activate("JSON tree");
     await user.waitForText("0 tea", ".tree");
-    await user.pressKeys("j", "Enter");
+    await user.pressKeys(KEYS.nextLine, "Enter");
     await user.activate(/^Show all/);
     await user.waitForText(/xend$/, ".text");
-    await user.pressKeys("c");
+    await user.pressKeys(KEYS.showContext);
     await user.activate("Back to the last restart");
     await user.waitForText("server started", "dialog li:first-child");
-    // Turn single-key shortcuts off, after which "j" no longer moves the selection.
-    await user.pressKeys("Escape", "?");
+    // Turn single-key shortcuts off, after which they no longer move the selection.
+    await user.pressKeys("Escape", KEYS.help);
     await user.activate("Enable single-key shortcuts");
-    await user.pressKeys("Escape", "j");
+    await user.pressKeys("Escape", KEYS.nextLine);
     assert.equal(await page.locator(".current").getAttribute("id"), "line-1");
   },
 );
@@ -97,7 +98,7 @@ uiTest(
     await push(url, [createStream({ app: "readable" }, [line], endMs - 1)]);
     await open("app=readable");
     assert.equal(await page.locator(".text").textContent(), "declined+2 lines order=a/b&c");
-    await user.pressKeys("j", "Enter");
+    await user.pressKeys(KEYS.nextLine, "Enter");
     await user.waitForText("at pay", ".text details[open]");
     // The shared test server defines this link in `page.links`.
     assert.equal(

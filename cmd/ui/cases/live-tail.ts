@@ -1,25 +1,25 @@
-/**
- * Browser tests of live tail. A `taskTest` runs twice against the same server, by mouse and by
- * keyboard, so each run pushes to its own stream.
- */
+/** Browser tests of live tail, which shows new log lines as they arrive. */
+
 import assert from "node:assert/strict";
 import type { WebSocketRoute } from "playwright-core";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { taskTest, uiTest } from "../testing/fixture.ts";
+import { mouseAndKeyboardTest, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
+import { KEYS } from "../testing/user.ts";
 
-taskTest("live tail follows, pauses and resumes", async ({ page, user, open, url }) => {
+mouseAndKeyboardTest("live tail follows, pauses and resumes", async ({ page, user, open, url }) => {
+  // The mouse run and the keyboard run share a server, so each needs its own stream.
   const app = user.byKeyboard ? "deploy-b" : "deploy-a";
   const pushLines = (...lines: string[]) => push(url, [createStream({ app }, lines)]);
   await open(`{app="${app}"}`);
-  await user.activate("Live", "l");
+  await user.activate("Live", KEYS.live);
   await user.waitForText("Following");
   await pushLines(...Array.from({ length: 80 }, (_, pod) => `INFO rolling out v42 to pod ${pod}`));
   await user.waitForText("to pod 79", ".line");
   await user.activate("Mark");
   await user.waitForText("your mark", ".line");
   // Moving up in the list pauses the tail.
-  if (user.byKeyboard) await user.pressKeys("k");
+  if (user.byKeyboard) await user.pressKeys(KEYS.previousLine);
   else {
     await page.locator("#lines").hover();
     await page.mouse.wheel(0, -30);
@@ -44,8 +44,9 @@ uiTest(
     // reconnect.
     const sockets: WebSocketRoute[] = [];
     await page.routeWebSocket(/tail/, (socket) => {
-      // `push` returns the new length, so only the first connection reaches the server.
-      if (sockets.push(socket) > 1) return;
+      sockets.push(socket);
+      const isReconnect = sockets.length > 1;
+      if (isReconnect) return;
       socket.connectToServer().onMessage((frame) => {
         const [timestamp, line] = JSON.parse(String(frame)).streams[0].values[0];
         if (line === "dropped") socket.send(JSON.stringify({ dropped_entries: [{ timestamp }] }));

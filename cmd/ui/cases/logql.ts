@@ -1,7 +1,9 @@
 /** Browser tests that all of LogQL works in the web UI, including the additions of lokits. */
+
 import assert from "node:assert/strict";
 import { readdir, readFile } from "node:fs/promises";
-import { MINUTE, uiTest } from "../testing/fixture.ts";
+import { MINUTE_MS, uiTest } from "../testing/fixture.ts";
+import { KEYS } from "../testing/user.ts";
 
 const DOCS = new URL("../../../docs/", import.meta.url);
 const JSON_LINES = '{app="web"} | json';
@@ -27,8 +29,8 @@ uiTest(
     const examples = await readExamples();
     assert.ok(examples.length >= 30);
     // This minute has the first failed orders, and few enough lines for one page.
-    const start = `${endMs - 25 * MINUTE}000000`;
-    const end = `${endMs - 24 * MINUTE}000000`;
+    const start = `${endMs - 25 * MINUTE_MS}000000`;
+    const end = `${endMs - 24 * MINUTE_MS}000000`;
     await open("nothing", { from: start, to: end, step: "30" });
     for (const query of examples) {
       const form = new URLSearchParams({ query, start, end, step: "30", limit: "1000" });
@@ -56,7 +58,7 @@ uiTest(
     await open(`${JSON_LINES} | sort by took_ms desc`);
     await user.waitForText("1,000 of 9,720 lines · sorted");
     await user.waitForText("took_ms=3005", "#line-0");
-    await user.pressKeys("j", "End");
+    await user.pressKeys(KEYS.nextLine, "End");
     await user.waitForText("2,000 of 9,720 lines");
     await user.activate(/^status/);
     await user.activate(page.getByTitle("Only lines with status 502"));

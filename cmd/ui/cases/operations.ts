@@ -1,17 +1,17 @@
 /**
- * Browser tests of operator tasks: disk usage, deletes, rejected lines, and first use. A `taskTest`
- * runs twice, by mouse and by keyboard. `user.activate` operates the control with the given name.
+ * Browser tests of an operator's tasks: finding what uses the storage, deleting lines, finding out
+ * why lines were rejected, and setting up a new server.
  */
 import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { MINUTE, taskTest, uiTest } from "../testing/fixture.ts";
+import { MINUTE_MS, mouseAndKeyboardTest, uiTest } from "../testing/fixture.ts";
 import { createStream, push, startUiServer } from "../testing/server.ts";
 
 const SMALL_QUERY = '{app="payments"} |= "certificate"';
 
-taskTest("find the stream that uses the most storage", async ({ page, user, open }) => {
+mouseAndKeyboardTest("find the stream that uses the most storage", async ({ page, user, open }) => {
   await open(SMALL_QUERY);
   await user.activate("Storage");
   // The shared test server holds about 2.5 MB of three-day-old logs of the app "archive".
@@ -26,35 +26,38 @@ taskTest("find the stream that uses the most storage", async ({ page, user, open
   await user.waitForText(/^500 lines/, ".result-bar");
 });
 
-taskTest("create and cancel a delete request", async ({ page, user, open, url, endMs }) => {
-  const app = user.byKeyboard ? "cards-b" : "cards-a";
-  const query = `{app="${app}"} |= "card"`;
-  // The last line is exactly at the end of the range, which is exclusive.
-  await push(url, [createStream({ app }, ["card 1", "cash", "card 2", "card 3"], endMs)]);
-  const remainingLines = async () => {
-    const form = new URLSearchParams({
-      query: `{app="${app}"}`,
-      direction: "forward",
-      stream: "true",
-    });
-    return (await (await fetch(`${url}/loki/api/v1/query_range?${form}`)).text()).match(
-      /card \d|cash/g,
-    );
-  };
-  await open(query);
-  await user.activate("Deletes");
-  await user.activate("New delete");
-  await user.waitForText("card 2", "dialog li");
-  if (!user.byKeyboard) await checkAccessibility(page, "new-delete");
-  await user.activate("Delete 2 lines");
-  await user.waitForText("final at");
-  assert.deepEqual(await remainingLines(), ["cash", "card 3"]);
-  if (!user.byKeyboard) await checkAccessibility(page, "deletes");
-  await user.activate("Undo");
-  await user.waitForText("Nothing has been deleted");
-  await user.activate("Search");
-  await user.waitForText(/^2 lines/, ".result-bar");
-});
+mouseAndKeyboardTest(
+  "create and cancel a delete request",
+  async ({ page, user, open, url, endMs }) => {
+    const app = user.byKeyboard ? "cards-b" : "cards-a";
+    const query = `{app="${app}"} |= "card"`;
+    // The last line is exactly at the end of the range, which is exclusive.
+    await push(url, [createStream({ app }, ["card 1", "cash", "card 2", "card 3"], endMs)]);
+    const remainingLines = async () => {
+      const form = new URLSearchParams({
+        query: `{app="${app}"}`,
+        direction: "forward",
+        stream: "true",
+      });
+      return (await (await fetch(`${url}/loki/api/v1/query_range?${form}`)).text()).match(
+        /card \d|cash/g,
+      );
+    };
+    await open(query);
+    await user.activate("Deletes");
+    await user.activate("New delete");
+    await user.waitForText("card 2", "dialog li");
+    if (!user.byKeyboard) await checkAccessibility(page, "new-delete");
+    await user.activate("Delete 2 lines");
+    await user.waitForText("final at");
+    assert.deepEqual(await remainingLines(), ["cash", "card 3"]);
+    if (!user.byKeyboard) await checkAccessibility(page, "deletes");
+    await user.activate("Undo");
+    await user.waitForText("Nothing has been deleted");
+    await user.activate("Search");
+    await user.waitForText(/^2 lines/, ".result-bar");
+  },
+);
 
 uiTest(
   "a delete preview does not highlight the words of the last search",
@@ -67,20 +70,23 @@ uiTest(
   },
 );
 
-taskTest("find out why lines were rejected", async ({ page, user, open, url, endMs }) => {
-  // The lines are 20 days old.
-  await assert.rejects(
-    push(url, [createStream({ app: "late" }, ["a", "b", "c"], endMs - 20 * 1440 * MINUTE)]),
-  );
-  await open('{app="late"}');
-  await user.waitForText(/rejected \d lines: too old/);
-  await user.activate("Server");
-  await user.waitForText(/too old.*reject_old_samples_max_age/, "tr");
-  await user.waitForText("active", "tr");
-  if (!user.byKeyboard) await checkAccessibility(page, "server");
-  await user.activate("Send a test line");
-  await user.waitForText("it works", ".line");
-});
+mouseAndKeyboardTest(
+  "find out why lines were rejected",
+  async ({ page, user, open, url, endMs }) => {
+    // The lines are 20 days old.
+    await assert.rejects(
+      push(url, [createStream({ app: "late" }, ["a", "b", "c"], endMs - 20 * 1440 * MINUTE_MS)]),
+    );
+    await open('{app="late"}');
+    await user.waitForText(/rejected \d lines: too old/);
+    await user.activate("Server");
+    await user.waitForText(/too old.*reject_old_samples_max_age/, "tr");
+    await user.waitForText("active", "tr");
+    if (!user.byKeyboard) await checkAccessibility(page, "server");
+    await user.activate("Send a test line");
+    await user.waitForText("it works", ".line");
+  },
+);
 
 uiTest(
   "a new server without configuration shows how to send a line, and sends one",
@@ -140,7 +146,7 @@ uiTest("the sidebar shows the pattern ingester's patterns", async ({ user }) => 
       createStream(
         { app: "till" },
         Array.from({ length: 60 }, (_, index) => `paid by card ${index}`),
-        Date.now() - MINUTE,
+        Date.now() - MINUTE_MS,
       ),
     ]);
     await user.visit(server.url);

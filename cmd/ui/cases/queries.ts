@@ -1,36 +1,41 @@
 /**
  * Browser tests of writing queries: cost estimates, completion, metric queries and saved searches.
- * The expected counts come from the generated logs of an online shop. A `taskTest` runs twice, by
- * mouse and by keyboard.
+ * The expected counts come from the generated logs of an online shop with 720 orders, of which 102
+ * fail.
  */
+
 import assert from "node:assert/strict";
 import { run } from "../../testing/external-programs.ts";
 import { lokits } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { taskTest, uiTest } from "../testing/fixture.ts";
+import { mouseAndKeyboardTest, uiTest } from "../testing/fixture.ts";
+import { KEYS } from "../testing/user.ts";
 
-taskTest("an expensive query shows its cost before it runs", async ({ page, user, open }) => {
-  await open('{app="payments"}', { from: "now-30d", to: "now" });
-  // The archive's 2,500 lines exceed the test server's `page.ask_above` limit of 2 MB.
-  await user.fill("Query", '{app="archive"} |= "copied"');
-  await user.waitForText(/2 streams, 2\.\d MB/, "#query-hint");
-  await user.pressKeys("Enter");
-  await user.waitForText("may be expensive", "dialog");
-  assert.equal(await page.locator(".line").count(), 0);
-  if (!user.byKeyboard) await checkAccessibility(page, "cost");
-  await user.activate("Explain");
-  await user.waitForText("estimated: 2 streams");
-  await user.activate("Run and measure");
-  await user.waitForText("actual:");
-  if (!user.byKeyboard) await checkAccessibility(page, "explain");
-  await user.activate("Close", "Escape");
-  await user.activate("Run");
-  await user.activate("Run anyway");
-  // The chart shows bytes until the user asks for line counts.
-  await page.locator('path.bytes[d^="M"]').waitFor();
-  await user.activate(/^Count lines/);
-  await user.waitForText("1,000 of 2,500 lines");
-});
+mouseAndKeyboardTest(
+  "an expensive query shows its cost before it runs",
+  async ({ page, user, open }) => {
+    await open('{app="payments"}', { from: "now-30d", to: "now" });
+    // The archive's 2,500 lines exceed the test server's `page.ask_above` limit of 2 MB.
+    await user.fill("Query", '{app="archive"} |= "copied"');
+    await user.waitForText(/2 streams, 2\.\d MB/, "#query-hint");
+    await user.pressKeys("Enter");
+    await user.waitForText("may be expensive", "dialog");
+    assert.equal(await page.locator(".line").count(), 0);
+    if (!user.byKeyboard) await checkAccessibility(page, "cost");
+    await user.activate("Explain");
+    await user.waitForText("estimated: 2 streams");
+    await user.activate("Run and measure");
+    await user.waitForText("actual:");
+    if (!user.byKeyboard) await checkAccessibility(page, "explain");
+    await user.activate("Close", "Escape");
+    await user.activate("Run");
+    await user.activate("Run anyway");
+    // The chart shows bytes until the user asks for line counts.
+    await page.locator('path.bytes[d^="M"]').waitFor();
+    await user.activate(/^Count lines/);
+    await user.waitForText("1,000 of 2,500 lines");
+  },
+);
 
 uiTest(
   "the query box translates plain words to LogQL, completes and validates queries, and supports undo",
@@ -41,8 +46,8 @@ uiTest(
     await user.activate("Show LogQL");
     await user.activate("Edit as LogQL");
     assert.equal(await query.inputValue(), '{__all__=~".*"} |~ "(?i)certificate" !~ "(?i)renewed"');
-    // "/" focuses the query box. Replace its text with a query built from suggestions.
-    await user.pressKeys("/", "Control+a");
+    // Replace the query with one that is built from suggestions.
+    await user.pressKeys(KEYS.editQuery, "Control+a");
     for (const [typed, suggestion] of [
       ["{ap", "app"],
       ['="ch', '"checkout"'],
@@ -65,7 +70,7 @@ uiTest(
     await user.activate(/^items/);
     await user.activate(page.getByTitle("Only lines with items 1"));
     assert.equal(await query.inputValue(), `${written} | json | items="1"`);
-    await user.pressKeys("/", "Control+z");
+    await user.pressKeys(KEYS.editQuery, "Control+z");
     assert.equal(await query.inputValue(), written);
   },
 );

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";
-import { MINUTE, SHOP, uiTest } from "../testing/fixture.ts";
+import { ALL_SHOP_LOGS, MINUTE_MS, uiTest } from "../testing/fixture.ts";
 import { createStream, push } from "../testing/server.ts";
 
 uiTest(
@@ -24,7 +24,7 @@ uiTest(
 );
 
 uiTest("values and groups are counted over the whole range", async ({ page, user, open }) => {
-  await open(SHOP);
+  await open(ALL_SHOP_LOGS);
   await user.activate(/^order/);
   // The demo shop has 720 orders, of which the sidebar lists eight.
   await user.waitForText("712 more", ".side");
@@ -46,7 +46,7 @@ uiTest("values and groups are counted over the whole range", async ({ page, user
   await page.locator(".u-over").hover();
   await user.waitForText(/\d\d:\d\d/, ".tooltip");
   await user.activate("History");
-  await user.activate(SHOP);
+  await user.activate(ALL_SHOP_LOGS);
   await user.waitForText("of 14,402 lines");
 });
 
@@ -55,7 +55,7 @@ uiTest(
   async ({ page, user, url, open, endMs }) => {
     const id = "7c1e55aa90b3";
     // This time is well before the demo hour, so the range holds only this test's lines.
-    const ms = endMs - 300 * MINUTE;
+    const ms = endMs - 300 * MINUTE_MS;
     await push(url, [
       { stream: { otel: "orders" }, values: [[`${ms}000000`, "Order stored", { trace_id: id }]] },
       createStream(
@@ -64,7 +64,7 @@ uiTest(
         ms - 1,
       ),
     ]);
-    await open("order stored", { from: `${ms - MINUTE}000000`, to: `${ms + MINUTE}000000` });
+    await open("order stored", { from: `${ms - MINUTE_MS}000000`, to: `${ms + MINUTE_MS}000000` });
     await user.activate(page.locator("#line-0"));
     await user.activate(`Find ${id} in all streams`);
     await user.waitForText(/^4 lines/, ".result-bar");

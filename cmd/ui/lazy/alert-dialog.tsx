@@ -20,17 +20,17 @@ import {
 import { copyToClipboard } from "../state/clipboard.ts";
 import { type Cost, estimateCost, formatCost } from "../state/cost.ts";
 import { closeDialog } from "../state/dialog.ts";
-import { CHARTED_STATISTICS } from "../state/numeric-data.ts";
+import { CHARTED_STATISTICS } from "../state/numeric-chart-data.ts";
 import { formatNumericField, parseNumericField, splitValueRange } from "../state/numeric-field.ts";
 import { listGlobalStages } from "../state/query-edit.ts";
 import { isLogQuery } from "../state/query-syntax.ts";
 import { maskVariables } from "../state/query-variables.ts";
 import { createGroup, explainReadOnlyRules } from "../state/rules.ts";
 import { fetchSeries } from "../state/search.ts";
-import { joinInput } from "../state/search-edit.ts";
-import { buildSeriesTable, type SeriesTable } from "../state/series.ts";
-import { isWithinBudget, settingToEnable } from "../state/session.ts";
-import { type Bounds, nowNs, resolveRange, secondsToNs } from "../state/time-range.ts";
+import { joinInput } from "../state/search-terms.ts";
+import { buildSeriesTable, type SeriesTable } from "../state/series-table.ts";
+import { mayRunUnconfirmed, settingToEnable } from "../state/session.ts";
+import { nowNs, resolveRange, secondsToNs, type TimeBounds } from "../state/time-range.ts";
 import { updateView, view } from "../state/view.ts";
 import { resolveField } from "../state/volume.ts";
 import { abbreviate, escapeLines } from "../text/escape.ts";
@@ -80,7 +80,7 @@ function AlertForm() {
   const pendingMinutes = useSignal("0");
   // Undefined until the user types a threshold; the suggested one is used until then.
   const typedThreshold = useSignal<string | undefined>(undefined);
-  const problem = useSignal("");
+  const errorText = useSignal("");
 
   // A range that was selected in the field's distribution would distort the field's statistic.
   const { field, direction } = metric.value;
@@ -111,7 +111,7 @@ function AlertForm() {
   const save = async () => {
     if (!isComplete) return;
     const saving = createGroup({ namespace: NAMESPACE, name: rule.name }, formatRuleGroup(rule));
-    if (!(await reportOutcome(saving, "alert saved", problem))) return;
+    if (!(await reportOutcome(saving, "alert saved", errorText))) return;
     closeDialog();
     updateView({ screen: "alerts" });
   };
@@ -159,7 +159,7 @@ function AlertForm() {
           onChange={(value) => (severity.value = value)}
         />
       </div>
-      <ErrorMessage text={translated.problem ?? problem.value} />
+      <ErrorMessage text={translated.errorText ?? errorText.value} />
       <RuleActions yaml={isComplete ? formatRuleFile(rule) : ""} />
     </Form>
   );
@@ -253,11 +253,11 @@ function MetricFields({ metric }: { metric: Signal<AlertMetric> }) {
 
 interface MetricHistory {
   readonly period: Signal<PreviewPeriod>;
-  readonly bounds?: Bounds;
+  readonly bounds?: TimeBounds;
   readonly table?: SeriesTable;
   /** Set instead of `table` while the query awaits confirmation. */
   readonly cost?: Cost;
-  readonly problem: string | undefined;
+  readonly errorText: string | undefined;
   readonly confirm: () => void;
 }
 
@@ -270,7 +270,8 @@ function useMetricHistory(query: string): MetricHistory {
       if (query === "") return undefined;
       const bounds = resolvePreviewPeriod(period.value);
       const cost = await estimateCost(query, bounds, signal);
-      if (confirmedPeriod.value !== period.value && !isWithinBudget(cost)) return { bounds, cost };
+      if (confirmedPeriod.value !== period.value && !mayRunUnconfirmed(cost))
+        return { bounds, cost };
       const series = await fetchSeries(query, bounds, EVALUATION_SECONDS, signal);
       return { bounds, table: buildSeriesTable(series, bounds, EVALUATION_SECONDS) };
     },
@@ -280,13 +281,13 @@ function useMetricHistory(query: string): MetricHistory {
   const current = result.isFresh ? result : undefined;
   return {
     ...current?.value,
-    problem: current?.problem,
+    errorText: current?.errorText,
     period,
     confirm: () => (confirmedPeriod.value = period.value),
   };
 }
 
-function resolvePreviewPeriod(period: PreviewPeriod): Bounds {
+function resolvePreviewPeriod(period: PreviewPeriod): TimeBounds {
   const now = nowNs();
   const bounds = resolveRange(
     period === "search" ? view.value.range : { from: `now-${period}`, to: "now" },
@@ -302,7 +303,7 @@ function resolvePreviewPeriod(period: PreviewPeriod): Bounds {
 }
 
 function Preview({ history, condition }: { history: MetricHistory; condition: AlertCondition }) {
-  const { table, bounds, cost, problem, period, confirm } = history;
+  const { table, bounds, cost, errorText, period, confirm } = history;
   const { threshold, direction, pendingMinutes } = condition;
   const firings = useMemo(
     () => (table ? findFiringPeriods(table, condition) : []),
@@ -318,7 +319,7 @@ function Preview({ history, condition }: { history: MetricHistory; condition: Al
     <section class="alert-preview" aria-label="Preview">
       <div class="row">
         <p class="grow" role="status">
-          {!bounds && !problem && <span class="muted pending">Loading…</span>}
+          {!bounds && !errorText && <span class="muted pending">Loading…</span>}
           {table && bounds && firings.length === 0 && (
             <>
               <b>Would not have fired</b> in {displayRange(bounds)}
@@ -341,7 +342,7 @@ function Preview({ history, condition }: { history: MetricHistory; condition: Al
           onChange={(name) => (period.value = name)}
         />
       </div>
-      <ErrorMessage text={problem} />
+      <ErrorMessage text={errorText} />
       {cost && <Button onClick={confirm}>Preview {formatCost(cost)}</Button>}
       {table && (
         <TimeChart

@@ -17,7 +17,7 @@ import {
   type Rule,
   updateGroup,
 } from "../state/rules.ts";
-import { buildSourceQuery } from "../state/series.ts";
+import { buildLogQueryForPoint } from "../state/series-table.ts";
 import { secondsToNs, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -112,10 +112,10 @@ export function AlertsScreen() {
 
 function GroupEditor({ group, close }: { group: GroupId; close: () => void }) {
   const stored = useAsync(() => fetchGroup(group), []);
-  const problem = useSignal("");
+  const errorText = useSignal("");
   const isDeleting = useSignal(false);
   const apply = async (change: Promise<void>, successMessage: string) => {
-    if (await reportOutcome(change, successMessage, problem)) close();
+    if (await reportOutcome(change, successMessage, errorText)) close();
   };
   return (
     <Dialog title={`Edit ${abbreviate(group.name)}`} className="wide-dialog" close={close}>
@@ -131,7 +131,7 @@ function GroupEditor({ group, close }: { group: GroupId; close: () => void }) {
               autocapitalize="off"
               defaultValue={yaml}
             />
-            <ErrorMessage text={problem.value} />
+            <ErrorMessage text={errorText.value} />
             <div class="row">
               <button type="submit" class="main">
                 Save
@@ -193,7 +193,7 @@ function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
 function LinesLink({ rule, labels }: { rule: Rule; labels: LabelMap }) {
   const seriesLabels = Object.entries(labels).filter(([name]) => !Object.hasOwn(rule.labels, name));
   const evaluatedMs = Date.parse(rule.lastEvaluation);
-  const source = buildSourceQuery(
+  const source = buildLogQueryForPoint(
     rule.query,
     Object.fromEntries(seriesLabels),
     // A rule that has never been evaluated has no usable time, so the current time is used.

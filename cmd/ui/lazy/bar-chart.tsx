@@ -3,7 +3,7 @@
  * all bars form one slider, because a single bar is too small a target.
  */
 import { type Signal, useSignal } from "@preact/signals";
-import { sum } from "../state/health.ts";
+import { sum } from "../state/service-health.ts";
 import { axisMax, buildStackedPaths, type Layer } from "../view/bar-geometry.ts";
 
 /** The indexes of the bars at which a selection starts and ends, in either order. */

@@ -20,7 +20,7 @@ export function AsyncContent<T>({
   result: AsyncResult<T>;
   children: (value: T) => ComponentChildren;
 }) {
-  if (result.problem !== undefined) return <ErrorMessage text={result.problem} />;
+  if (result.errorText !== undefined) return <ErrorMessage text={result.errorText} />;
   // A loaded value may itself be undefined, so test for the key.
   if ("value" in result) return <>{children(result.value as T)}</>;
   return (
@@ -203,9 +203,9 @@ export function Form({
 export async function reportOutcome(
   work: Promise<unknown>,
   successMessage: string,
-  problem: { value: string },
+  errorText: { value: string },
 ): Promise<boolean> {
-  problem.value = await work.then(() => "", errorMessage);
-  if (problem.value === "") notify(successMessage);
-  return problem.value === "";
+  errorText.value = await work.then(() => "", errorMessage);
+  if (errorText.value === "") notify(successMessage);
+  return errorText.value === "";
 }

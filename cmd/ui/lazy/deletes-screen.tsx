@@ -58,10 +58,10 @@ export function DeletesScreen() {
 function Deletes() {
   const isAdding = useSignal(false);
   const refreshCount = useSignal(0);
-  const problem = useSignal("");
+  const errorText = useSignal("");
   const result = useAsync(listDeletes, [refreshCount.value]);
   const undo = async (request: DeleteRequest) => {
-    await reportOutcome(undoDelete(request), "delete cancelled; the lines are restored", problem);
+    await reportOutcome(undoDelete(request), "delete cancelled; the lines are restored", errorText);
     refreshCount.value++;
   };
   const close = () => {
@@ -88,7 +88,7 @@ function Deletes() {
           To delete or undo you need the permission <code>admin</code> for this tenant.
         </p>
       )}
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
       <AsyncContent result={result}>
         {(requests) =>
           requests.length === 0 ? (
@@ -150,27 +150,29 @@ function NewDelete({ close }: { close: () => void }) {
     if (!logql.includes(ALL_LABEL)) query.value ||= logql;
   }, []);
   // The range that the user typed. While it is undefined, the search's range applies.
-  const time = useSignal<string | undefined>(undefined);
-  const problem = useSignal("");
+  const typedRange = useSignal<string | undefined>(undefined);
+  const errorText = useSignal("");
   const isSending = useSignal(false);
   const preview = useAsync(
     async (signal) => {
       const range =
-        time.value === undefined ? view.value.range : parseRange(time.value, timeContext);
+        typedRange.value === undefined
+          ? view.value.range
+          : parseRange(typedRange.value, timeContext);
       if (range === undefined)
         throw new Error("Invalid time range. Try 3d, yesterday or 13:00 to 14:30.");
       return query.value.trim() === ""
         ? undefined
         : await previewDelete(query.value, resolveRange(range, nowNs()), signal);
     },
-    [query.value, time.value],
+    [query.value, typedRange.value],
     PREVIEW_DEBOUNCE_MS,
   );
   const send = async (previewed: DeletePreview) => {
     if (isSending.value) return;
     isSending.value = true;
     const successMessage = `${pluralize(previewed.count, "line")} deleted`;
-    if (await reportOutcome(requestDelete(previewed), successMessage, problem)) close();
+    if (await reportOutcome(requestDelete(previewed), successMessage, errorText)) close();
     isSending.value = false;
   };
   return (
@@ -189,8 +191,8 @@ function NewDelete({ close }: { close: () => void }) {
       <label>
         Time range ({zone.value.name}){" "}
         <input
-          value={time.value ?? formatRange(view.value.range, timeContext)}
-          onInput={({ currentTarget }) => (time.value = currentTarget.value)}
+          value={typedRange.value ?? formatRange(view.value.range, timeContext)}
+          onInput={({ currentTarget }) => (typedRange.value = currentTarget.value)}
         />
       </label>
       {/* Hide a stale preview, so that its count is not mistaken for this query's. */}
@@ -214,7 +216,7 @@ function NewDelete({ close }: { close: () => void }) {
           )
         }
       </AsyncContent>
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
     </Dialog>
   );
 }

@@ -1,4 +1,7 @@
-/** The entry point of the lazy chunk that holds the dialogs and the sign-in screen. */
+/**
+ * Lists the web UI's dialogs and its sign-in screen. They form a separate JavaScript bundle, which
+ * view/lazy.tsx downloads when one is first needed, to keep the first load small.
+ */
 import { AlertDialog } from "./alert-dialog.tsx";
 import { ContextDialog } from "./context-dialog.tsx";
 import { DownloadDialog } from "./download-dialog.tsx";

@@ -17,14 +17,14 @@ import { currentQueryRequest } from "./share-dialog.tsx";
 export function DownloadDialog() {
   const format = useSignal<FileFormat>("log");
   const gzip = useSignal(false);
-  // The number of clicks on "Save file". Each click starts a download.
-  const attempts = useSignal(0);
+  // Each click on "Save file" starts a download.
+  const saveClickCount = useSignal(0);
   const received = useSignal({ lines: 0, bytes: 0 });
   const { value: request } = activeSearch;
   // Once the file is saved, the value is the list of the server's warnings.
   const saved = useAsync(
     async (signal) => {
-      if (attempts.value === 0) return undefined;
+      if (saveClickCount.value === 0) return undefined;
       const columns = view.value.columns.map(({ name }) => name);
       const onProgress = (lines: number, bytes: number) => (received.value = { lines, bytes });
       return await download(request!, {
@@ -35,7 +35,7 @@ export function DownloadDialog() {
         signal,
       });
     },
-    [attempts.value],
+    [saveClickCount.value],
   );
   if (request === undefined) return null;
   // The size of a filtered result is known only after it has been received.
@@ -73,13 +73,13 @@ export function DownloadDialog() {
             <Switch state={gzip}>Compress with gzip</Switch>
           </div>
           <div class="row">
-            <Button className="main" icon="download" onClick={() => attempts.value++}>
+            <Button className="main" icon="download" onClick={() => saveClickCount.value++}>
               Save file
             </Button>
-            {attempts.value > 0 && !saved.isFresh && `${amount} …`}
+            {saveClickCount.value > 0 && !saved.isFresh && `${amount} …`}
             <span role="status">{saved.isFresh && saved.value && `Saved ${amount}`}</span>
           </div>
-          <ErrorMessage text={saved.problem ?? saved.value?.join("\n")} />
+          <ErrorMessage text={saved.errorText ?? saved.value?.join("\n")} />
         </>
       )}
     </Dialog>

@@ -2,11 +2,11 @@
 
 import { describeTextConditions } from "../../../core/logql/search/text-conditions.ts";
 import { setQuery, setRange } from "../state/actions.ts";
-import { diagnoseEmptyResult, type EmptyReason, MINUTE } from "../state/empty-result.ts";
+import { diagnoseEmptyResult, type EmptyReason, MINUTE_NS } from "../state/empty-result.ts";
 import { withoutStages } from "../state/query-edit.ts";
-import { activeSearch, phase } from "../state/search.ts";
+import { activeSearch, searchPhase } from "../state/search.ts";
 import { fetchServerMetrics } from "../state/server-metrics.ts";
-import { type Bounds, toTimeRange } from "../state/time-range.ts";
+import { type TimeBounds, toTimeRange } from "../state/time-range.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
 import { displayTime } from "../text/time-zone.ts";
@@ -17,16 +17,17 @@ import { FirstUse } from "./onboarding.tsx";
 
 export function EmptyState() {
   const { value: request } = activeSearch;
-  if (phase.value === "failed") return null;
-  if (phase.value === "ready" && request) return <NoLines query={request.query} bounds={request} />;
+  if (searchPhase.value === "failed") return null;
+  if (searchPhase.value === "ready" && request)
+    return <NoLines query={request.query} bounds={request} />;
   return (
     <section class="card empty" aria-live="polite">
-      <h2>{phase.value === "stopped" ? "Stopped" : "Not run"}</h2>
+      <h2>{searchPhase.value === "stopped" ? "Stopped" : "Not run"}</h2>
     </section>
   );
 }
 
-export function NoLines({ query, bounds }: { query: string; bounds: Bounds }) {
+export function NoLines({ query, bounds }: { query: string; bounds: TimeBounds }) {
   const reason = useAsync((signal) => diagnoseEmptyResult({ ...bounds, query }, signal), [bounds]);
   const rejected = useAsync(fetchServerMetrics, [bounds]).value?.rejected ?? [];
   return (
@@ -61,14 +62,14 @@ function Reason({ reason, query }: { reason: EmptyReason; query: string }) {
     case "outside-range": {
       const newest = BigInt(reason.newest);
       // The jump shows the hour that ends at the first whole minute after the newest line.
-      const end = (newest / MINUTE + 1n) * MINUTE;
+      const end = (newest / MINUTE_NS + 1n) * MINUTE_NS;
       return (
         <>
           <h2>No lines in this time range</h2>
           <p class="muted">The newest is from {displayTime(newest)}.</p>
           <Button
             className="main"
-            onClick={() => setRange(toTimeRange({ start: end - 60n * MINUTE, end }))}
+            onClick={() => setRange(toTimeRange({ start: end - 60n * MINUTE_NS, end }))}
           >
             Jump to newest
           </Button>

@@ -3,19 +3,19 @@
 import { useState } from "preact/hooks";
 import { runSearch, setQuery, setRange, toLogQl } from "../state/actions.ts";
 import { fetchData } from "../state/api.ts";
-import { formatCost, highCost } from "../state/cost.ts";
+import { costToConfirm, formatCost } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
 import { chartStep, resolveQuery } from "../state/search.ts";
 import { LAST_HOUR, nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
 import { Button } from "../view/controls.tsx";
-import { draftCheck } from "../view/query-box.tsx";
+import { parsedDraft } from "../view/query-box.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Snippet } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
 
 export function LogqlDialog() {
-  const result = useAsync((signal) => toLogQl(draftCheck.value, signal), []);
+  const result = useAsync((signal) => toLogQl(parsedDraft.value, signal), []);
   return (
     <Dialog title="LogQL of this search">
       <AsyncContent result={result}>
@@ -40,7 +40,7 @@ export function ExplainDialog() {
       const direction = view.value.oldestFirst ? "forward" : "backward";
       const request = {
         ...bounds,
-        query: resolveQuery(await toLogQl(draftCheck.value, signal), bounds),
+        query: resolveQuery(await toLogQl(parsedDraft.value, signal), bounds),
         step: chartStep(bounds),
         direction,
         limit: 1000,
@@ -75,8 +75,8 @@ export function CostDialog() {
   return (
     <Dialog title="This query may be expensive">
       <p>
-        Index estimate: <b>{formatCost(highCost.value!)}</b>. Add labels to the selector or shorten
-        the time range to read less.
+        Index estimate: <b>{formatCost(costToConfirm.value!)}</b>. Add labels to the selector or
+        shorten the time range to read less.
       </p>
       <div class="row">
         <Button className="main" onClick={() => runSearch({ ignoreCost: true, fromUrl: true })}>

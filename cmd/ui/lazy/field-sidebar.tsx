@@ -1,8 +1,7 @@
 /**
  * The search screen's sidebar. It lists the labels and fields of the matching lines, and each
- * expands to its most frequent values, which act as filters. The list starts from `sample`, a
- * subset of the loaded lines. If the sample does not cover the whole result, the server does the
- * counting.
+ * expands to its most frequent values, which act as filters. A small result is counted in the
+ * browser, and a larger one by the server.
  */
 
 import { computed, signal, useSignal } from "@preact/signals";
@@ -25,8 +24,8 @@ import {
   type NumericField,
 } from "../state/numeric-field.ts";
 import { buildCountQuery, withAnyValue, withParser } from "../state/query-edit.ts";
-import { activeSearch, isLive, isTruncated, lines, sample } from "../state/search.ts";
-import { isWithinBudget } from "../state/session.ts";
+import { activeSearch, isLive, isTruncated, lineSample, lines } from "../state/search.ts";
+import { mayRunUnconfirmed } from "../state/session.ts";
 import { updateView } from "../state/view.ts";
 import { MAX_AUTO_COUNT_BYTES, streamLabels } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -49,7 +48,7 @@ interface ListedField extends Omit<Field, "value"> {
   readonly count?: number;
 }
 
-export const fields = computed(() => summarizeFields(sample.value));
+export const fields = computed(() => summarizeFields(lineSample.value));
 /** The fields of the sample whose values are quantities. */
 export const numericFields = computed(() =>
   fields.value.flatMap(({ name, values }) => {
@@ -72,17 +71,17 @@ export const groupingFields = computed(() => {
  * sample contains every matching line, and during live tail.
  */
 const countsLocally = computed(
-  () => isLive.value || (!isTruncated.value && lines.value.length === sample.value.length),
+  () => isLive.value || (!isTruncated.value && lines.value.length === lineSample.value.length),
 );
 const activeTab = signal<"Fields" | "Patterns">("Fields");
 /** The fields that the user has expanded or collapsed. This persists across searches. */
 const expanded = signal<ReadonlyMap<string, boolean>>(new Map());
 
-export function Fields() {
+export function FieldSidebar() {
   return (
     <section class={`side ${activeTab.value}`} aria-label="Fields and patterns">
       <SegmentedControl name="Sidebar tabs" state={activeTab} options={["Fields", "Patterns"]} />
-      {activeTab.value === "Fields" ? sample.value.length > 0 && <FieldList /> : <Patterns />}
+      {activeTab.value === "Fields" ? lineSample.value.length > 0 && <FieldList /> : <Patterns />}
     </section>
   );
 }
@@ -93,9 +92,9 @@ function FieldList() {
   const nameFilter = useSignal("");
   const limit = useSignal(FIELDS_SHOWN);
   const listsAll = useSignal(
-    !countsLocally.value && isWithinBudget(request.cost, MAX_AUTO_LIST_BYTES),
+    !countsLocally.value && mayRunUnconfirmed(request.cost, MAX_AUTO_LIST_BYTES),
   );
-  const { value: counted, problem } = useAsync(
+  const { value: counted, errorText } = useAsync(
     async (signal) => {
       // The unnamed field only serves to add the JSON and logfmt parsers to the query.
       const { query } = withParser(request.query, { name: "", origin: "json-or-logfmt" });
@@ -122,7 +121,7 @@ function FieldList() {
   const shown = [...fieldsByName.values()].filter(({ name }) =>
     name.toLowerCase().includes(nameFilter.value),
   );
-  const defaultOpen = countsLocally.value || isWithinBudget(request.cost, MAX_AUTO_COUNT_BYTES);
+  const defaultOpen = countsLocally.value || mayRunUnconfirmed(request.cost, MAX_AUTO_COUNT_BYTES);
   return (
     <>
       <input
@@ -141,10 +140,10 @@ function FieldList() {
           {pluralize(shown.length - limit.value, "more field")}
         </Button>
       )}
-      <ErrorMessage text={problem} />
+      <ErrorMessage text={errorText} />
       <small>
         {countsLocally.value || counted
-          ? `Counted in ${isLive.value ? "the newest" : "all"} ${pluralize(counted?.lines ?? sample.value.length, "line")}.`
+          ? `Counted in ${isLive.value ? "the newest" : "all"} ${pluralize(counted?.lines ?? lineSample.value.length, "line")}.`
           : "Values are counted in all lines. Lines that are not loaded may have more fields."}
         {counted?.truncated && ` Only ${formatCount(counted.fields.length)} fields are listed.`}
       </small>
@@ -172,7 +171,7 @@ function FieldItem({ field, defaultOpen }: { field: ListedField; defaultOpen: bo
         <span>{abbreviate(name)}</span>
         {numericFields.value.some((numeric) => numeric.name === name) && <Icon name="chartLine" />}
       </button>
-      {isOpen && <Values field={field} />}
+      {isOpen && <FieldValues field={field} />}
     </>
   );
 }
@@ -205,16 +204,16 @@ function chartStatistics(field: NumericField): void {
   closeDialog();
 }
 
-function Values({ field }: { field: ListedField }) {
+function FieldValues({ field }: { field: ListedField }) {
   const { name, origin } = field;
   const limit = useSignal(VALUES_SHOWN);
   const checked = useSignal<readonly string[]>([]);
-  const { value: topValues, problem } = useAsync(
+  const { value: topValues, errorText } = useAsync(
     (signal) => fetchTopValues(field, limit.value, signal),
-    [limit.value, origin === "stream", sample.value],
+    [limit.value, origin === "stream", lineSample.value],
   );
   if (topValues === undefined)
-    return problem ? <ErrorMessage text={problem} /> : <small class="pending">Counting…</small>;
+    return errorText ? <ErrorMessage text={errorText} /> : <small class="pending">Counting…</small>;
   const hiddenCount = topValues.distinct - topValues.values.length;
   const formatEstimate = (count: number) => (topValues.approximate ? "~" : "") + formatCount(count);
   const numericField = isLive.value

@@ -11,11 +11,11 @@ import { view } from "../state/view.ts";
 import { abbreviate, truncate } from "../text/escape.ts";
 import { pluralize } from "../text/format-number.ts";
 import {
+  charactersPerRow,
   countLineBreaks,
+  INITIAL_CHARACTERS,
   LineText,
   renderHighlights,
-  rowLength,
-  SHOWN_LENGTH,
 } from "./line-text.tsx";
 
 const NEEDS_QUOTES = /^$|\s/;
@@ -59,7 +59,7 @@ export function LineContent({ line: { text, level }, extent }: LineContentProps)
       {fields.length > 0 && (
         <span class="pairs">
           {message && " "}
-          {renderFields(fields, isOpen ? SHOWN_LENGTH : rowLength.value)}
+          {renderFields(fields, isOpen ? INITIAL_CHARACTERS : charactersPerRow.value)}
         </span>
       )}
       {isOpen &&

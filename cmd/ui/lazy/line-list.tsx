@@ -1,27 +1,26 @@
 /**
- * The virtualized list of log lines: only the rows near the viewport are in the DOM. They sit in
- * one block, offset by the total height of the rows before them.
+ * The scrolling list of log lines. It may hold hundreds of thousands, so only the rows near the
+ * viewport are in the DOM. They sit in one block, offset by the total height of the rows before
+ * them.
  *
- * A row counts as `ROW_HEIGHT` until it has been rendered. After each render, a layout effect
- * measures the rows, adjusts the scroll position, and renders again until the heights are stable.
- * During live tail, the list sticks to the bottom until the user scrolls up. Other modules
- * increment `revealCount` to scroll the selected row into view; `viewport.handledRevealCount` is
- * the last count that was handled.
+ * Rows vary in height, which is known only once they are rendered. After each render, the list
+ * measures them, corrects its scroll position, and renders again until the heights are stable.
+ * During live tail, it sticks to the bottom until the user scrolls up.
  */
 import { useLayoutEffect, useMemo, useReducer, useRef } from "preact/hooks";
-import { gapBefore, showsDay, sourceColumn } from "../state/list-layout.ts";
+import { gapMsBefore, sourceColumn, timestampsNeedDate } from "../state/list-layout.ts";
 import { foldsRepeats } from "../state/preferences.ts";
 import { ROW_HEIGHT, RowHeights } from "../state/row-heights.ts";
 import {
+  collapsedLines,
   currentRow,
   expandedLines,
-  folded,
   goToRow,
-  markedLine,
-  revealCount,
+  linkedLine,
   rows,
+  scrollRequestCount,
 } from "../state/rows.ts";
-import { isLive, isPaused, loadMore, phase } from "../state/search.ts";
+import { isLive, isPaused, loadMore, searchPhase } from "../state/search.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { LineRow } from "./line-row.tsx";
@@ -35,18 +34,18 @@ const PREFETCH_ROWS = 200;
 
 export function LineList() {
   const container = useRef<HTMLDivElement>(null);
-  // `redraw` forces a render.
-  const [, redraw] = useReducer<number, void>((count) => count + 1, 0);
+  const [, forceRender] = useReducer<number, void>((count) => count + 1, 0);
   const viewport = useRef({
     scrollOffset: 0,
     // A guess in pixels, used until the list has been measured.
     height: 600,
-    handledRevealCount: revealCount.peek(),
+    handledScrollRequest: scrollRequestCount.peek(),
   }).current;
   const { isWrapped, columns } = view.value;
   const allRows = rows.value;
   const selectedRow = currentRow.value;
-  const revealRequest = revealCount.value;
+  // This counter changes whenever the selected row should be scrolled into view.
+  const scrollRequest = scrollRequestCount.value;
   const isFollowingTail = isLive.value && !isPaused.value;
   // Heights are stored by row index, so they are reset when the first row or the folding changes.
   const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [allRows[0]?.time, foldsRepeats.value]);
@@ -72,13 +71,13 @@ export function LineList() {
   if (selectedRow >= 0 && selectedRow < firstRow) renderedRows.unshift(selectedRow);
 
   useLayoutEffect(() => {
-    const observer = new ResizeObserver(() => requestAnimationFrame(() => redraw()));
+    const observer = new ResizeObserver(() => requestAnimationFrame(() => forceRender()));
     observer.observe(container.current!);
     observer.observe(container.current!.querySelector(".drawn")!);
     return () => observer.disconnect();
   }, []);
 
-  const needsMore = endRow >= allRows.length - PREFETCH_ROWS && phase.value === "ready";
+  const needsMore = endRow >= allRows.length - PREFETCH_ROWS && searchPhase.value === "ready";
   useLayoutEffect(() => {
     if (needsMore) void loadMore();
   }, [needsMore, allRows.length]);
@@ -93,7 +92,7 @@ export function LineList() {
     // Keep the visible rows in place when the heights above them change.
     let scrollDelta = heights.getRowTop(firstVisibleRow) - topBeforeMeasuring;
     if (isFollowingTail) scrollDelta = list.scrollHeight;
-    else if (viewport.handledRevealCount !== revealRequest && selectedRow >= 0)
+    else if (viewport.handledScrollRequest !== scrollRequest && selectedRow >= 0)
       scrollDelta = scrollDistance(
         heights.getRowTop(selectedRow) - viewportTop,
         heights.height(selectedRow),
@@ -106,15 +105,15 @@ export function LineList() {
     }
     // Render again if the sizes or the scroll position changed. Otherwise the layout is final, and
     // any request to reveal a row is complete.
-    if (!isSettled || (!isFollowingTail && list.scrollTop !== previousScrollTop)) redraw();
-    else viewport.handledRevealCount = revealRequest;
+    if (!isSettled || (!isFollowingTail && list.scrollTop !== previousScrollTop)) forceRender();
+    else viewport.handledScrollRequest = scrollRequest;
   });
 
   // Only a live tail can be paused.
   const pause = () => (isPaused.value = isLive.value);
   const widths = {
     "--source": `${sourceColumn.value.width}ch`,
-    "--time": showsDay.value ? "19ch" : "12ch",
+    "--time": timestampsNeedDate.value ? "19ch" : "12ch",
   };
   return (
     <>
@@ -151,7 +150,7 @@ export function LineList() {
           const isAtBottom = scrollHeight - scrollTop - viewport.height <= 2;
           if (isScrollingUp && !isAtBottom) pause();
           viewport.scrollOffset = scrollTop;
-          redraw();
+          forceRender();
         }}
       >
         <div class="scroll-content" role="presentation" style={{ height: `${contentHeight}px` }}>
@@ -171,12 +170,12 @@ export function LineList() {
                   line={line}
                   index={row}
                   isOffscreen={row < firstRow || row >= endRow}
-                  isMarked={line === markedLine.value}
+                  isLinked={line === linkedLine.value}
                   isCurrent={row === selectedRow}
                   isOpen={expandedLines.value.has(line)}
-                  source={sourceColumn.value.name}
-                  gapMs={gapBefore(row)}
-                  repeats={folded.value.repeats.get(line)}
+                  sourceLabel={sourceColumn.value.name}
+                  gapMs={gapMsBefore(row)}
+                  repeats={collapsedLines.value.repeats.get(line)}
                 />
               );
             })}

@@ -2,7 +2,7 @@
 
 import type { Line } from "../state/line.ts";
 import { extractFields } from "../state/line-fields.ts";
-import { showsDay } from "../state/list-layout.ts";
+import { timestampsNeedDate } from "../state/list-layout.ts";
 import { selectLine, toggleExpanded } from "../state/rows.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -19,11 +19,11 @@ interface RowProps {
   /** Set if the row is rendered only because it has the focus. */
   readonly isOffscreen: boolean;
   /** Whether the URL links to this line. */
-  readonly isMarked: boolean;
+  readonly isLinked: boolean;
   readonly isCurrent: boolean;
   readonly isOpen: boolean;
   /** The label by which streams differ; "" when there is one stream. */
-  readonly source: string;
+  readonly sourceLabel: string;
   /** Milliseconds without lines before this one; 0 if the gap is too short to show. */
   readonly gapMs: number;
   /** The number of repeated lines that are collapsed into this row. */
@@ -34,21 +34,20 @@ export function LineRow({
   line,
   index,
   isOffscreen,
-  isMarked,
+  isLinked,
   isCurrent,
   isOpen,
-  source,
+  sourceLabel,
   gapMs,
   repeats,
 }: RowProps) {
   const { columns } = view.value;
   const fields = columns.length > 0 ? extractFields(line) : [];
   const time = BigInt(line.time);
-  // `line.isMark` denotes a marker that the user inserted into a live tail. It is unrelated to
-  // `isMarked`.
+  // A mark is a separator that the user inserted into a live tail.
   let classes = `line ${line.isMark ? "flag" : line.level}`;
   if (isOffscreen) classes += " visually-hidden";
-  if (isMarked) classes += " marked";
+  if (isLinked) classes += " marked";
   if (isCurrent) classes += " current";
   if (isOpen) classes += " open";
   const onClick = (event: MouseEvent) => {
@@ -74,15 +73,15 @@ export function LineRow({
         </div>
       )}
       <time role="gridcell">
-        {(showsDay.value ? `${formatMonthDay(time, zone.value)} ` : "") +
+        {(timestampsNeedDate.value ? `${formatMonthDay(time, zone.value)} ` : "") +
           formatClock(time, zone.value)}
       </time>
       <b role="gridcell" aria-label={line.level === "none" ? undefined : line.level}>
         {LEVEL_LETTERS[line.level]}
       </b>
-      {source !== "" && (
+      {sourceLabel !== "" && (
         <span class="source" role="gridcell">
-          {abbreviate(line.labels.stream[source] ?? "")}
+          {abbreviate(line.labels.stream[sourceLabel] ?? "")}
         </span>
       )}
       {columns.map(({ name, width }) => (

@@ -11,9 +11,9 @@ import { formatBytes, pluralize } from "../text/format-number.ts";
 import { Button } from "../view/controls.tsx";
 
 /** The number of characters shown initially. Browsers take seconds to lay out very long lines. */
-export const SHOWN_LENGTH = 2000;
+export const INITIAL_CHARACTERS = 2000;
 /** The number of characters that each click adds; this much lays out quickly. */
-const MORE_LENGTH = 100_000;
+const CHARACTERS_PER_CLICK = 100_000;
 /** The approximate width of one character, used to estimate how much text fits into a row. */
 const LETTER_PIXELS = 7.5;
 const MIN_ROW_LENGTH = 160;
@@ -24,14 +24,14 @@ const LINK = /(https?:\/\/[\w.~:/?#@!$&*+,;=%-]*[\w/=])/;
 const PREVIEW_ROWS = 6;
 
 /** The number of characters that are enough to fill a row of the list. */
-export const rowLength = computed(() =>
+export const charactersPerRow = computed(() =>
   view.value.isWrapped
-    ? SHOWN_LENGTH
+    ? INITIAL_CHARACTERS
     : Math.max(MIN_ROW_LENGTH, Math.ceil(windowWidth.value / LETTER_PIXELS)),
 );
 
 export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
-  const [length, setLength] = useState(SHOWN_LENGTH);
+  const [length, setLength] = useState(INITIAL_CHARACTERS);
   const lineBreakCount = useMemo(() => countLineBreaks(text), [text]);
   const prefix = truncate(text, isOpen ? length : getPreviewLength(text));
   const shown = isOpen ? prefix : prefix.split("\n", 1)[0]!;
@@ -64,10 +64,10 @@ export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
           prefix.length < text.length && "…"
         ))}
       {isOpen && hiddenLength > 0 && (
-        <Button className="link" onClick={() => setLength(length + MORE_LENGTH)}>
+        <Button className="link" onClick={() => setLength(length + CHARACTERS_PER_CLICK)}>
           Show{" "}
-          {hiddenLength > MORE_LENGTH
-            ? `${formatBytes(MORE_LENGTH)} more of ${formatBytes(hiddenLength)}`
+          {hiddenLength > CHARACTERS_PER_CLICK
+            ? `${formatBytes(CHARACTERS_PER_CLICK)} more of ${formatBytes(hiddenLength)}`
             : `all (${formatBytes(hiddenLength)} more)`}
         </Button>
       )}
@@ -76,9 +76,9 @@ export function LineText({ text, isOpen }: { text: string; isOpen: boolean }) {
 }
 
 function getPreviewLength(text: string): number {
-  const fittingLength = Math.min(SHOWN_LENGTH, PREVIEW_ROWS * rowLength.value);
+  const fittingLength = Math.min(INITIAL_CHARACTERS, PREVIEW_ROWS * charactersPerRow.value);
   // ANSI codes take no room on the screen, so more characters are needed to fill the rows.
-  return text.slice(0, fittingLength).includes("\x1b") ? SHOWN_LENGTH : fittingLength;
+  return text.slice(0, fittingLength).includes("\x1b") ? INITIAL_CHARACTERS : fittingLength;
 }
 
 /** Escapes the text and marks what the user searched for. */

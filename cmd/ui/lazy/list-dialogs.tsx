@@ -14,7 +14,7 @@ import { zone } from "../text/time-zone.ts";
 import { Button, Switch } from "../view/controls.tsx";
 import { Form } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
-import { Fields, fields } from "./field-sidebar.tsx";
+import { FieldSidebar, fields } from "./field-sidebar.tsx";
 
 const MAX_PLAIN_TEXT_LINES = 5000;
 const MIN_COLUMN_WIDTH = 3;
@@ -135,7 +135,7 @@ export function PlainDialog() {
 export function FieldsDialog() {
   return (
     <Dialog title="In these lines" className="sheet">
-      <Fields />
+      <FieldSidebar />
     </Dialog>
   );
 }

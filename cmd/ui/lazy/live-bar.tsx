@@ -1,6 +1,6 @@
 /** The status bar of live tail. It owns the tail, which runs while the bar is mounted. */
 import { useLayoutEffect, useState } from "preact/hooks";
-import { Tail } from "../state/live-tail.ts";
+import { LiveTail } from "../state/live-tail.ts";
 import { activeSearch, isPaused } from "../state/search.ts";
 import { escapeText } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
@@ -8,9 +8,9 @@ import { displayRange } from "../text/time-zone.ts";
 import { Button } from "../view/controls.tsx";
 
 export function LiveBar() {
-  const [tail, setTail] = useState<Tail>();
+  const [tail, setTail] = useState<LiveTail>();
   useLayoutEffect(() => {
-    const started = activeSearch.value && new Tail(activeSearch.value.query);
+    const started = activeSearch.value && new LiveTail(activeSearch.value.query);
     setTail(started);
     return () => started?.end();
   }, [activeSearch.value]);

@@ -1,8 +1,7 @@
 /**
- * Shows the result of a metric query as a chart and a table. Each entry of `columns` is one series,
- * with a value for every timestamp in `times`. The user selects a timestamp with a click or the
- * slider. The table shows each series' value at that time, and links to the log lines behind the
- * value.
+ * Shows the result of a metric query as a chart and a table. The user selects a time with a click
+ * or the slider. The table shows each series' value at that time, and links to the log lines behind
+ * it.
  */
 
 import { signal, useSignal } from "@preact/signals";
@@ -10,13 +9,13 @@ import { useMemo } from "preact/hooks";
 import { runSearch, setQuery } from "../state/actions.ts";
 import { saveFile } from "../state/download.ts";
 import { notify } from "../state/notice.ts";
-import { activeSearch, metricResult, tookMs } from "../state/search.ts";
+import { activeSearch, metricResult, searchDurationMs } from "../state/search.ts";
 import {
+  buildLogQueryForPoint,
   buildSeriesTable,
-  buildSourceQuery,
   isSummable,
   type SeriesColumn,
-} from "../state/series.ts";
+} from "../state/series-table.ts";
 import { secondsToNs, toTimeRange } from "../state/time-range.ts";
 import { updateView } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -38,12 +37,12 @@ export function MetricResult() {
   const { series, step } = metricResult.peek()!;
   const request = activeSearch.peek()!;
   const table = useMemo(() => buildSeriesTable(series, request, step), [series]);
-  const { times, columns } = table;
+  const { times, columns: allSeries } = table;
   // Select the peak initially, since it is usually the point of interest.
-  const selectedIndex = useSignal(Math.max(0, columns[0]?.values.indexOf(columns[0].max) ?? 0));
+  const selectedIndex = useSignal(Math.max(0, allSeries[0]?.values.indexOf(allSeries[0].max) ?? 0));
   const order = useSignal<(typeof AGGREGATES)[number]>("max");
   const aggregates = AGGREGATES.filter((name) => name !== "sum" || isSummable(request.query, step));
-  if (columns.length === 0)
+  if (allSeries.length === 0)
     return (
       <section class="card empty">
         <h2>No series in this time range</h2>
@@ -52,7 +51,7 @@ export function MetricResult() {
 
   const selectedTime = displayTime(secondsToNs(times[selectedIndex.value]!));
   const showLines = ({ labels }: SeriesColumn) => {
-    const source = buildSourceQuery(request.query, labels, times[selectedIndex.value]!);
+    const source = buildLogQueryForPoint(request.query, labels, times[selectedIndex.value]!);
     if (source === undefined) return notify("this query has no log selector");
     updateView({ range: toTimeRange(source), query: source.query });
     setQuery(source.query);
@@ -60,22 +59,22 @@ export function MetricResult() {
   const saveCsv = () => {
     const rows = times.map((time, timeIndex) => [
       formatRfc3339(secondsToNs(time)),
-      ...columns.map(({ values }) => String(values[timeIndex] ?? "")),
+      ...allSeries.map(({ values }) => String(values[timeIndex] ?? "")),
     ]);
-    saveFile([["time", ...columns.map(({ name }) => name)], ...rows].map(csvRow).join(""), "csv");
+    saveFile([["time", ...allSeries.map(({ name }) => name)], ...rows].map(csvRow).join(""), "csv");
   };
-  // Each row keeps its index in `columns` as its rank, which determines its colour in the chart.
-  const tableRows = [...columns.entries()]
+  // Each row keeps its index in `allSeries` as its rank, which determines its colour in the chart.
+  const tableRows = [...allSeries.entries()]
     .sort(([, a], [, b]) => b[order.value] - a[order.value])
     .slice(0, MAX_TABLE_SERIES);
   return (
     <Card
-      title={pluralize(columns.length, "series", "series")}
+      title={pluralize(allSeries.length, "series", "series")}
       actions={
         <>
           <small>
-            {columns.length > MAX_CHART_SERIES && `showing the top ${MAX_CHART_SERIES} · `}
-            {formatDuration(tookMs.value)}
+            {allSeries.length > MAX_CHART_SERIES && `showing the top ${MAX_CHART_SERIES} · `}
+            {formatDuration(searchDurationMs.value)}
           </small>
           <StepSelect step={step} reload={() => runSearch({ fromUrl: true, ignoreCost: true })} />
           <SegmentedControl

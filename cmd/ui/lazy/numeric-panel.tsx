@@ -14,7 +14,7 @@ import {
   loadDistribution,
   loadTimeline,
   type NumericSource,
-} from "../state/numeric-data.ts";
+} from "../state/numeric-chart-data.ts";
 import {
   formatQuantity,
   type NumericField,
@@ -25,13 +25,13 @@ import {
 } from "../state/numeric-field.ts";
 import { listGlobalStages } from "../state/query-edit.ts";
 import { activeSearch } from "../state/search.ts";
-import { isWithinBudget } from "../state/session.ts";
+import { mayRunUnconfirmed } from "../state/session.ts";
 import { updateView, view } from "../state/view.ts";
 import { resolveField } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCompact, pluralize } from "../text/format-number.ts";
 import { COLOURS } from "../view/bar-geometry.ts";
-import { Button, ErrorMessage, OnlyButton, Select } from "../view/controls.tsx";
+import { Button, ErrorMessage, LegendFilterButton, Select } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { BarChart, type BarSelection } from "./bar-chart.tsx";
 import { AsyncContent } from "./components.tsx";
@@ -51,8 +51,8 @@ export function NumericPanel() {
   const request = lastSearch.current;
   // The expensive search that the user has agreed to chart.
   const confirmedRequest = useSignal<typeof request>(undefined);
-  const mayRun = request && (confirmedRequest.value === request || isWithinBudget(request.cost));
-  const { value: source, problem } = useAsync(
+  const mayRun = request && (confirmedRequest.value === request || mayRunUnconfirmed(request.cost));
+  const { value: source, errorText } = useAsync(
     async (signal) =>
       mayRun && { ...request, field, logQuery: await toLogQl({ logql, words }, signal) },
     [chart, request, mayRun],
@@ -65,7 +65,7 @@ export function NumericPanel() {
           Chart {field.name} ({formatCost(request.cost)})
         </Button>
       )}
-      <ErrorMessage text={problem} />
+      <ErrorMessage text={errorText} />
       {source && <Timeline key={`timeline ${source.field.name}`} source={source} />}
       {source && <DistributionSection key={source.field.name} source={source} />}
       {globalStage && <small>The charts include all lines before | {globalStage}.</small>}
@@ -131,7 +131,7 @@ function Timeline({ source }: { source: NumericSource }) {
               )}
             </span>
             {by && columns.length > 1 && (
-              <OnlyButton field={{ ...resolveField(by), value: labels[by] ?? "" }} />
+              <LegendFilterButton field={{ ...resolveField(by), value: labels[by] ?? "" }} />
             )}
           </span>
         ))}

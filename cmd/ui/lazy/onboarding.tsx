@@ -93,7 +93,7 @@ async function pollForLines(signal: AbortSignal): Promise<void> {
 function OlderLines() {
   // The month being searched, as YYYY-MM.
   const month = useSignal("");
-  const { isFresh, value, problem } = useAsync(async (signal) => {
+  const { isFresh, value, errorText } = useAsync(async (signal) => {
     const found = await findOlderLines(
       (time) => (month.value = formatRfc3339(time).slice(0, 7)),
       signal,
@@ -103,7 +103,7 @@ function OlderLines() {
   }, []);
   return (
     <p class="muted">
-      {problem ??
+      {errorText ??
         (isFresh && !value ? "No lines since the year 2000." : `Searching ${month.value}…`)}
     </p>
   );

@@ -2,14 +2,14 @@
 
 import { quote } from "../../../core/lib/go/quote.ts";
 import { toLogQl } from "../state/actions.ts";
-import { compareWindow } from "../state/comparison.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
 import type { Line } from "../state/line.ts";
 import { incidentBounds, type Overview, type Service } from "../state/overview.ts";
 import { loadRules } from "../state/rules.ts";
-import { withLevels } from "../state/search-edit.ts";
+import { withLevels } from "../state/search-terms.ts";
 import { hasMultipleTenants } from "../state/session.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
+import { compareWindow } from "../state/window-comparison.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
 import { useAsync } from "../view/use-async.ts";
@@ -88,7 +88,7 @@ function TopMessages({ service, overview }: Props) {
   );
   return (
     <AsyncContent result={result}>
-      {({ here: sampledLines, patterns }) => (
+      {({ linesInside: sampledLines, patterns }) => (
         <>
           {patterns
             .patterns()

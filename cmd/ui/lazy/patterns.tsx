@@ -1,9 +1,12 @@
-/** The sidebar list of log patterns, each with include and exclude filters. */
+/**
+ * The sidebar's list of log patterns: templates that similar lines share, such as `paid by card
+ * <_>`. Each shows its share of the lines, with buttons that keep only those lines or hide them.
+ */
 
 import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage } from "../state/actions.ts";
 import { loadPatterns } from "../state/patterns.ts";
-import { activeSearch, sample } from "../state/search.ts";
+import { activeSearch, lineSample } from "../state/search.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatPercent, pluralize } from "../text/format-number.ts";
 import { formatPattern } from "../text/format-pattern.ts";
@@ -16,8 +19,8 @@ const PATTERNS_SHOWN = 50;
 export function Patterns() {
   const { value: request } = activeSearch;
   const result = useAsync(
-    async (signal) => request && (await loadPatterns(request, sample.value, signal)),
-    [sample.value],
+    async (signal) => request && (await loadPatterns(request, lineSample.value, signal)),
+    [lineSample.value],
   );
   // The operator `|>` keeps the lines that match a pattern, and `!>` drops them.
   const filter = (operator: string, pattern: string) => addStage(`${operator} ${quote(pattern)}`);
@@ -45,7 +48,7 @@ export function Patterns() {
               {pluralize(found.patterns.length, "pattern")} in{" "}
               {found.fromServer
                 ? "recently ingested lines"
-                : pluralize(sample.value.length, "loaded line")}
+                : pluralize(lineSample.value.length, "loaded line")}
               .
             </small>
           </>

@@ -5,15 +5,15 @@ import { openDialog } from "../state/dialog.ts";
 import { findNext, findText, matchCount } from "../state/find.ts";
 import { ansiColours, foldsRepeats, largeText, showsRawLines } from "../state/preferences.ts";
 import {
-  hasMore,
+  canLoadMore,
   isLive,
   isSorted,
   isTruncated,
   lines,
   loadMore,
   MAX_LOADED_LINES,
-  phase,
-  tookMs,
+  searchDurationMs,
+  searchPhase,
 } from "../state/search.ts";
 import { updateView, view } from "../state/view.ts";
 import { totalLines } from "../state/volume.ts";
@@ -24,7 +24,8 @@ import { Menu } from "./menu.tsx";
 
 export function ResultBar() {
   const { isWrapped, oldestFirst } = view.value;
-  const isFinished = !isLive.value && (phase.value === "ready" || phase.value === "more");
+  const isFinished =
+    !isLive.value && (searchPhase.value === "ready" || searchPhase.value === "more");
   const setOrder = (oldestFirst: boolean) => {
     updateView({ oldestFirst });
     void runSearch();
@@ -36,11 +37,11 @@ export function ResultBar() {
         {isFinished && (
           <span class="secondary">
             {" "}
-            · {formatOrder()} · {formatDuration(tookMs.value)}
+            · {formatOrder()} · {formatDuration(searchDurationMs.value)}
           </span>
         )}
       </p>
-      {hasMore.value && phase.value === "ready" && (
+      {canLoadMore.value && searchPhase.value === "ready" && (
         <Button className="link secondary" onClick={() => loadMore(MAX_LOADED_LINES)}>
           Load{" "}
           {(totalLines.value ?? Infinity) > MAX_LOADED_LINES
@@ -110,8 +111,9 @@ function formatStatus(): string {
   const { length } = lines.value;
   const loaded = pluralize(length, "line");
   if (isLive.value) return length === 0 ? "Waiting for lines…" : loaded;
-  if (phase.value === "loading") return "Searching…";
-  if (phase.value === "stopped" || phase.value === "failed") return `Stopped after ${loaded}`;
+  if (searchPhase.value === "loading") return "Searching…";
+  if (searchPhase.value === "stopped" || searchPhase.value === "failed")
+    return `Stopped after ${loaded}`;
   if (!isTruncated.value) return loaded;
   const { value: total } = totalLines;
   return total ? `${formatCount(length)} of ${pluralize(total, "line")}` : `${loaded} and more`;

@@ -1,4 +1,8 @@
-/** The entry point of the lazy chunk with the search results and the details of the overview. */
+/**
+ * Lists the components that show search results and the overview's details. They form a separate
+ * JavaScript bundle, which view/lazy.tsx downloads when one is first needed, to keep the first load
+ * small.
+ */
 
 import { NoLines } from "./empty-state.tsx";
 import { OutageNotice } from "./outage-notice.tsx";

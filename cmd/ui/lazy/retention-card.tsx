@@ -43,7 +43,7 @@ export function RetentionCard() {
       }
     >
       <AsyncContent result={policy}>
-        {({ enabled, period_seconds, streams, retention_size, waiting }) => (
+        {({ enabled, period_seconds, streams, retention_size, waiting: pendingChanges }) => (
           <>
             <Stats
               values={{
@@ -75,7 +75,7 @@ export function RetentionCard() {
                   {formatPeriod(rule.period_seconds)}.
                 </p>
               ))}
-            {waiting.map((change) => (
+            {pendingChanges.map((change) => (
               <p class="warning" key={change}>
                 Pending until <code>compactor.retention_confirm</code> is set:{" "}
                 {abbreviate(change, 1000)}
@@ -92,11 +92,11 @@ export function RetentionCard() {
 function Preview() {
   return (
     <AsyncContent result={useRetention("preview=24h")}>
-      {({ would_go, if_confirmed }) => (
+      {({ would_go: expiring, if_confirmed: expiringIfConfirmed }) => (
         <>
-          <RemovalTable removal={would_go!} when="within 24 hours" />
-          {if_confirmed!.chunks > 0 && (
-            <RemovalTable removal={if_confirmed!} when="once the new rules are confirmed" />
+          <RemovalTable removal={expiring!} when="within 24 hours" />
+          {expiringIfConfirmed!.chunks > 0 && (
+            <RemovalTable removal={expiringIfConfirmed!} when="once the new rules are confirmed" />
           )}
         </>
       )}

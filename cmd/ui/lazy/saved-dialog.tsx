@@ -1,6 +1,6 @@
 /** Lists saved searches: the user's own, and shared ones from the configuration. */
 
-import { draft, editSearch, setQuery } from "../state/actions.ts";
+import { draftQuery, editSearch, setQuery } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
 import {
   extractFilters,
@@ -14,7 +14,7 @@ import type { View } from "../state/url-fragment.ts";
 import { updateView, view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { Button, Checkbox } from "../view/controls.tsx";
-import { draftCheck } from "../view/query-box.tsx";
+import { parsedDraft } from "../view/query-box.tsx";
 import { Form } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
 
@@ -25,7 +25,7 @@ export function SavedDialog() {
       <Form
         className="row"
         onSubmit={(field) =>
-          saveSearch(field("name").trim(), { ...view.value, query: draft.value, line: "" })
+          saveSearch(field("name").trim(), { ...view.value, query: draftQuery.value, line: "" })
         }
       >
         <input
@@ -68,7 +68,7 @@ function SavedSearchRow({
     setQuery(query);
   };
   const toggleFilter = () => {
-    editSearch(toggleFilters(draftCheck.value, filters!));
+    editSearch(toggleFilters(parsedDraft.value, filters!));
     // Running a search closes dialogs. Reopen this one so that more filters can be toggled.
     openDialog("SavedDialog");
   };
@@ -80,7 +80,7 @@ function SavedSearchRow({
         </Button>
         <div class="row end">
           {filters && (
-            <Checkbox checked={hasFilters(draftCheck.value, filters)} onChange={toggleFilter}>
+            <Checkbox checked={hasFilters(parsedDraft.value, filters)} onChange={toggleFilter}>
               Apply filters
             </Checkbox>
           )}

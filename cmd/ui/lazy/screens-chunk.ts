@@ -1,4 +1,8 @@
-/** The entry point of the lazy chunk that holds the screens for operators, by their URL names. */
+/**
+ * Lists the web UI's screens for operators, by their names in the URL. They form a separate
+ * JavaScript bundle, which view/lazy.tsx downloads when one is first opened, to keep the first load
+ * small.
+ */
 import { AlertsScreen } from "./alerts-screen.tsx";
 import { DeletesScreen } from "./deletes-screen.tsx";
 import { ServerScreen } from "./server-screen.tsx";

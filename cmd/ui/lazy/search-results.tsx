@@ -1,11 +1,11 @@
 /** The result of a search: metric series, lines below a chart, or why there are no lines. */
 
 import { computed } from "@preact/signals";
-import { isLive, lines, metricResult, phase } from "../state/search.ts";
+import { isLive, lines, metricResult, searchPhase } from "../state/search.ts";
 import { selectedText } from "../state/selected-text.ts";
 import { view } from "../state/view.ts";
 import { EmptyState } from "./empty-state.tsx";
-import { Fields } from "./field-sidebar.tsx";
+import { FieldSidebar } from "./field-sidebar.tsx";
 import { LineList } from "./line-list.tsx";
 import { LiveBar } from "./live-bar.tsx";
 import { MetricResult } from "./metric-result.tsx";
@@ -15,7 +15,7 @@ import { TextFilters } from "./text-filters.tsx";
 import { VolumeChart } from "./volume-chart.tsx";
 
 const isEmpty = computed(
-  () => lines.value.length === 0 && phase.value !== "loading" && !isLive.value,
+  () => lines.value.length === 0 && searchPhase.value !== "loading" && !isLive.value,
 );
 
 export function SearchResults() {
@@ -32,7 +32,7 @@ export function SearchResults() {
             <ResultBar />
             <LineList />
           </section>
-          <Fields />
+          <FieldSidebar />
         </div>
       )}
     </>
@@ -42,6 +42,6 @@ export function SearchResults() {
 function ResultHeader() {
   if (isLive.value) return <LiveBar />;
   // The numeric charts stay, so that the user can leave a range of values that has no lines.
-  if (view.value.chart && phase.value !== "failed") return <NumericPanel />;
+  if (view.value.chart && searchPhase.value !== "failed") return <NumericPanel />;
   return isEmpty.value ? null : <VolumeChart />;
 }

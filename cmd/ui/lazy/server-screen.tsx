@@ -171,7 +171,7 @@ function ModulesCard({ refreshCount }: { refreshCount: number }) {
 }
 
 function OperationsCard() {
-  const problem = useSignal("");
+  const errorText = useSignal("");
   const refreshCount = useSignal(0);
   // The current level is the last word of the response's message.
   const level = useAsync(
@@ -179,7 +179,7 @@ function OperationsCard() {
     [refreshCount.value],
   );
   const setLevel = async (log_level: string) => {
-    await reportOutcome(post("log_level", { log_level }), `log level is ${log_level}`, problem);
+    await reportOutcome(post("log_level", { log_level }), `log level is ${log_level}`, errorText);
     refreshCount.value++;
   };
   return (
@@ -199,7 +199,7 @@ function OperationsCard() {
           </label>
           <Button
             icon="hardDrive"
-            onClick={() => reportOutcome(post("flush", {}), "flush started", problem)}
+            onClick={() => reportOutcome(post("flush", {}), "flush started", errorText)}
           >
             Flush
           </Button>
@@ -209,7 +209,7 @@ function OperationsCard() {
           This requires the permission <code>admin</code> for all tenants.
         </p>
       )}
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
       <small>
         Available only from localhost, unless <code>server.admin_routes</code> allows remote access.
       </small>

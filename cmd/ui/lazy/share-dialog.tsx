@@ -51,7 +51,7 @@ export function ShareDialog() {
       {logql ? (
         <Snippet name="command" text={formatCommand(program.value, request)} />
       ) : (
-        <ErrorMessage text={translated.problem} />
+        <ErrorMessage text={translated.errorText} />
       )}
     </Dialog>
   );

@@ -70,19 +70,19 @@ function SingleSignOn() {
 function CredentialsForm() {
   const method = useSignal<"Password" | "Token">(acceptsPasswords.value ? "Password" : "Token");
   const staysSignedIn = useSignal(true);
-  const problem = useSignal("");
+  const errorText = useSignal("");
   const submit = async (field: (name: string) => string) => {
     const isToken = method.value === "Token";
     const header = isToken
       ? `Bearer ${field("token").trim()}`
       : basicAuthHeader(field("username"), field("password"));
-    problem.value = "";
+    errorText.value = "";
     try {
       await apiFetch("loki/api/v1/session", { headers: { Authorization: header } });
       storeCredentials(header, { staysSignedIn: staysSignedIn.value });
       await loadView();
     } catch (error) {
-      problem.value = describeSignInError(error, isToken ? "token" : "name or password");
+      errorText.value = describeSignInError(error, isToken ? "token" : "name or password");
     }
   };
   return (
@@ -104,7 +104,7 @@ function CredentialsForm() {
         </>
       )}
       <Switch state={staysSignedIn}>Stay signed in until all tabs are closed</Switch>
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
       <button type="submit" class="main">
         Sign in
       </button>
@@ -121,7 +121,7 @@ function describeSignInError(error: unknown, credentialName: string): string {
 
 export function TenantDialog() {
   const { name, kind, tenants, selectors } = session.value ?? {};
-  const problem = useSignal("");
+  const errorText = useSignal("");
   const signOut = async () => {
     try {
       // The kind "session" means single sign-on, which also needs a logout request to the server.
@@ -133,7 +133,7 @@ export function TenantDialog() {
       // Leave the page, so that no results stay in memory and no search stays in the URL.
       location.replace(logout?.url ?? location.pathname);
     } catch (error) {
-      problem.value = errorMessage(error);
+      errorText.value = errorMessage(error);
     }
   };
   return (
@@ -142,7 +142,7 @@ export function TenantDialog() {
       {selectors && (
         <p class="item">You can read the streams that match {selectors.join(" or ")}</p>
       )}
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
       {(credentials.value !== "" || kind === "session") && (
         <div class="item">
           <Button onClick={signOut}>Sign out</Button>
@@ -153,24 +153,24 @@ export function TenantDialog() {
 }
 
 function TenantForm() {
-  const problem = useSignal("");
-  // `read` lists the readable tenants, with "*" for any. `several` is whether a query may span
-  // several tenants.
-  const { read = ["*"], several = false } = session.value?.tenants ?? {};
-  const readable = read.filter((name) => name !== "*");
+  const errorText = useSignal("");
+  // The tenant "*" permits reading any tenant.
+  const { read: permittedTenants = ["*"], several: allowsMultiTenant = false } =
+    session.value?.tenants ?? {};
+  const readable = permittedTenants.filter((name) => name !== "*");
   const choose = (tenant: string) => {
-    problem.value = isTenant(tenant)
+    errorText.value = isTenant(tenant)
       ? ""
       : "A tenant ID may contain letters, digits and ! - _ . * ' ( )";
-    if (problem.value !== "") return;
+    if (errorText.value !== "") return;
     updateView({ tenant, line: "" });
     void loadView();
   };
   const choices = [...readable];
   // Add the "All tenants" choice. The server expands `*` only for an authenticated user, whose
   // session has a `kind`.
-  if (several && read.includes("*") && session.value?.kind) choices.push("*");
-  else if (several && readable.length > 1) choices.push(readable.join("|"));
+  if (allowsMultiTenant && permittedTenants.includes("*") && session.value?.kind) choices.push("*");
+  else if (allowsMultiTenant && readable.length > 1) choices.push(readable.join("|"));
   return (
     <Form onSubmit={(field) => choose(field("tenant").trim())}>
       {choices.length > 0 && (
@@ -183,10 +183,10 @@ function TenantForm() {
         </div>
       )}
       <label>
-        Tenant{several && ", or several as a|b"}{" "}
+        Tenant{allowsMultiTenant && ", or several as a|b"}{" "}
         <input name="tenant" defaultValue={view.value.tenant} autocapitalize="off" required />
       </label>
-      <ErrorMessage text={problem.value} />
+      <ErrorMessage text={errorText.value} />
       <button type="submit" class="main">
         Open
       </button>

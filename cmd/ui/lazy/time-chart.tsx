@@ -2,7 +2,7 @@
 import { useEffect, useRef } from "preact/hooks";
 import { zoom } from "../state/actions.ts";
 import { theme } from "../state/preferences.ts";
-import type { SeriesTable } from "../state/series.ts";
+import type { SeriesTable } from "../state/series-table.ts";
 import { secondsToNs } from "../state/time-range.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatNumber } from "../text/format-number.ts";
@@ -58,7 +58,7 @@ export function TimeChart({
   ]);
   return (
     <>
-      <ErrorMessage text={library.problem} />
+      <ErrorMessage text={library.errorText} />
       <div class="chart" ref={container} role="img" aria-label={label} />
     </>
   );

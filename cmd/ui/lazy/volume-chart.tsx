@@ -2,16 +2,16 @@
 
 import { editSearch, searchInput, zoom, zoomHistory, zoomOut } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
-import { sum } from "../state/health.ts";
 import { formatNumericField, parseNumericField } from "../state/numeric-field.ts";
 import { activeSearch } from "../state/search.ts";
-import { selectedLevels, withLevels } from "../state/search-edit.ts";
+import { selectedLevels, withLevels } from "../state/search-terms.ts";
+import { sum } from "../state/service-health.ts";
 import { updateView } from "../state/view.ts";
 import {
   loadVolume,
   resolveField,
+  selectedBars,
   selectedBounds,
-  selection,
   type Volume,
   volume,
 } from "../state/volume.ts";
@@ -20,7 +20,7 @@ import { formatBytes, formatCompact, formatCount, pluralize } from "../text/form
 import { type Level, SHOWN_LEVELS } from "../text/level.ts";
 import { displayRange, displayTime } from "../text/time-zone.ts";
 import { chartLayers, computeTicks, type Layer, levelName } from "../view/bar-geometry.ts";
-import { Button, Checkbox, OnlyButton, Select } from "../view/controls.tsx";
+import { Button, Checkbox, LegendFilterButton, Select } from "../view/controls.tsx";
 import { BarChart } from "./bar-chart.tsx";
 import { groupingFields, numericFields } from "./field-sidebar.tsx";
 import { StepSelect } from "./step-select.tsx";
@@ -52,7 +52,7 @@ export function VolumeChart() {
                 <Button
                   icon="x"
                   name="Clear selection"
-                  onClick={() => (selection.value = undefined)}
+                  onClick={() => (selectedBars.value = undefined)}
                 />
               </>
             ) : (
@@ -107,7 +107,7 @@ function Legend({ data, layers }: { data: Volume; layers: readonly Layer[] }) {
       <Button onClick={() => loadVolume({ ignoreCost: true })}>
         Count lines ({formatBytes(activeSearch.value!.cost.bytes)})
       </Button>
-      <small>{data.problem ?? "Bars show the total bytes of these streams"}</small>
+      <small>{data.errorText ?? "Bars show the total bytes of these streams"}</small>
     </>
   );
 }
@@ -165,7 +165,9 @@ function GroupLegend({ by, layers }: { by: string; layers: readonly Layer[] }) {
               <span>
                 {abbreviate(name, 24)} <b>{formatCount(sum(counts))}</b>
               </span>
-              {className !== "none" && <OnlyButton field={{ ...resolveField(by), value: name }} />}
+              {className !== "none" && (
+                <LegendFilterButton field={{ ...resolveField(by), value: name }} />
+              )}
             </div>
           ),
       )}
@@ -195,7 +197,7 @@ function Bars({ data: { bars, state, step }, layers }: { data: Volume; layers: r
       ticks={computeTicks(bars, step)}
       formatHeight={isCounted ? formatCompact : formatBytes}
       describeBar={describeBar}
-      selection={selection}
+      selection={selectedBars}
       onConfirm={() => zoom(selectedBounds.value!)}
     />
   );

@@ -1,17 +1,17 @@
 /**
- * The two dialogs of the volume chart (the histogram of lines over time). `DifferenceDialog` lists
- * the patterns and field values whose frequency differs between the bars that the user selected
- * (`here`) and the rest of the time range (`elsewhere`). `CountsDialog` shows the bars as a table.
+ * The two dialogs of the volume chart, the histogram of lines over time. `DifferenceDialog` lists
+ * the patterns and field values whose frequency differs between the bars that the user selected and
+ * the rest of the time range. `CountsDialog` shows the bars as a table.
  */
 
 import type { ComponentChildren } from "preact";
 import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage, zoom } from "../state/actions.ts";
-import { compareWindow } from "../state/comparison.ts";
 import { findDifferences } from "../state/field-differences.ts";
 import { extractLogQuery } from "../state/query-edit.ts";
 import { activeSearch } from "../state/search.ts";
 import { selectedBounds, volume } from "../state/volume.ts";
+import { compareWindow } from "../state/window-comparison.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatBytes, formatCount, formatPercent, pluralize } from "../text/format-number.ts";
 import { formatPattern } from "../text/format-pattern.ts";
@@ -36,9 +36,9 @@ interface Row {
   readonly prefix: string;
   readonly text: string;
   /** The fraction of sampled lines inside the selection that match this row. */
-  readonly here: number;
+  readonly shareInside: number;
   /** The same fraction for the lines outside the selection. */
-  readonly elsewhere: number;
+  readonly shareOutside: number;
   readonly filters: ComponentChildren;
 }
 
@@ -70,14 +70,16 @@ export function DifferenceDialog() {
 
 function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
   if (rows.length === 0) return <p>No {title.toLowerCase()} differs significantly.</p>;
-  const largest = Math.max(...rows.flatMap(({ here, elsewhere }) => [here, elsewhere]));
+  const largest = Math.max(
+    ...rows.flatMap(({ shareInside, shareOutside }) => [shareInside, shareOutside]),
+  );
   return (
     <Table
       name={`${title}s`}
       className="differences"
       headers={[title, "_Shares", "#Here", "#Elsewhere", "_Filters"]}
     >
-      {rows.map(({ prefix, text, here, elsewhere, filters }, index) => (
+      {rows.map(({ prefix, text, shareInside, shareOutside, filters }, index) => (
         <tr key={index}>
           <td>
             <code>
@@ -85,14 +87,14 @@ function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
             </code>
           </td>
           <td class="share">
-            <Meter share={here / largest} />
-            <Meter share={elsewhere / largest} className="other" />
+            <Meter share={shareInside / largest} />
+            <Meter share={shareOutside / largest} className="other" />
           </td>
           <td class="number" data-label="here">
-            <b>{formatPercent(here)}</b>
+            <b>{formatPercent(shareInside)}</b>
           </td>
           <td class="number muted" data-label="elsewhere">
-            {formatPercent(elsewhere)}
+            {formatPercent(shareOutside)}
           </td>
           <td class="number">{filters}</td>
         </tr>
@@ -104,14 +106,14 @@ function Differences({ title, rows }: { title: string; rows: readonly Row[] }) {
 async function compareSelectionWithRest(signal: AbortSignal) {
   const request = activeSearch.value!;
   const selected = selectedBounds.value!;
-  const { here, elsewhere, patterns } = await compareWindow(
+  const { linesInside, linesOutside, patterns } = await compareWindow(
     extractLogQuery(request.query)!,
     request,
     selected,
     signal,
   );
-  const getIncrease = (row: Row) => row.here - row.elsewhere;
-  const sampleSizeRatio = here.length / elsewhere.length;
+  const getIncrease = (row: Row) => row.shareInside - row.shareOutside;
+  const sampleSizeRatio = linesInside.length / linesOutside.length;
   const changes = patterns
     .changes(sampleSizeRatio)
     // A rare line in only one sample is noise, but a new error or warning is worth showing.
@@ -125,8 +127,8 @@ async function compareSelectionWithRest(signal: AbortSignal) {
       ({ change, pattern, count, baselineCount }): Row => ({
         prefix: change,
         text: formatPattern(pattern),
-        here: count / here.length,
-        elsewhere: baselineCount / elsewhere.length,
+        shareInside: count / linesInside.length,
+        shareOutside: baselineCount / linesOutside.length,
         filters: (
           <>
             <Button
@@ -145,10 +147,10 @@ async function compareSelectionWithRest(signal: AbortSignal) {
     );
   return {
     selected,
-    selectedLineCount: here.length,
-    otherLineCount: elsewhere.length,
+    selectedLineCount: linesInside.length,
+    otherLineCount: linesOutside.length,
     patterns: changes.sort((a, b) => getIncrease(b) - getIncrease(a)).slice(0, PATTERNS_SHOWN),
-    fields: findDifferences(here, elsewhere)
+    fields: findDifferences(linesInside, linesOutside)
       .slice(0, FIELDS_SHOWN)
       .map(
         (field): Row => ({

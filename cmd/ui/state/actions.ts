@@ -1,9 +1,14 @@
-/** The search actions that buttons and keyboard shortcuts trigger. */
+/**
+ * The actions of the search screen that buttons and keyboard shortcuts trigger: running the search,
+ * adding filters to it, and changing its time range. The search box takes LogQL, plain search terms
+ * such as `timeout status>=500`, or both. The terms are translated to LogQL before the query is
+ * sent.
+ */
 
 import { computed, signal } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
 import { errorMessage } from "./api.ts";
-import { estimateCost, highCost } from "./cost.ts";
+import { costToConfirm, estimateCost } from "./cost.ts";
 import { closeDialog, openDialog } from "./dialog.ts";
 import { addToHistory } from "./history.ts";
 import { fetchLabelNames } from "./label-names.ts";
@@ -14,19 +19,19 @@ import { isLogQuery } from "./query-syntax.ts";
 import {
   failSearch,
   isLive,
-  phase,
   resetSearch,
   resolveQuery,
   type SearchRequest,
   search,
+  searchPhase,
 } from "./search.ts";
-import { formatTerm, joinInput } from "./search-edit.ts";
-import { hasMultipleTenants, isWithinBudget } from "./session.ts";
+import { formatTerm, joinInput } from "./search-terms.ts";
+import { hasMultipleTenants, mayRunUnconfirmed } from "./session.ts";
 import {
-  type Bounds,
   LAST_HOUR,
   nowNs,
   resolveRange,
+  type TimeBounds,
   type TimeRange,
   toTimeRange,
 } from "./time-range.ts";
@@ -35,7 +40,7 @@ import { updateView, view } from "./view.ts";
 import { loadStreamLabels, loadVolume } from "./volume.ts";
 
 /** The text in the query box. It is copied to the URL only when the user runs the search. */
-export const draft = signal(view.value.query);
+export const draftQuery = signal(view.value.query);
 /** The LogQL and the search terms of the search that was last run. */
 export const searchInput = computed(() => splitInput(view.value.query));
 /** The stack of ranges from which the user has zoomed in. */
@@ -62,14 +67,14 @@ export async function runSearch({
   const signal = resetSearch();
   closeDialog();
   try {
-    const typed = fromUrl ? view.value.query : draft.value;
+    const typed = fromUrl ? view.value.query : draftQuery.value;
     const input = splitInput(typed, view.value.query);
     const logql = await toLogQl(input, signal);
     signal.throwIfAborted();
     // The text must mean the same in a link, where the previous query is not known.
     const text = splitInput(typed).words === input.words ? typed : (joinInput(input) ?? logql);
     // The user may be typing the next query by now.
-    if (draft.value === typed) draft.value = text;
+    if (draftQuery.value === typed) draftQuery.value = text;
     updateView(
       { screen: "search", query: text, ...(!fromUrl && { line: "" }) },
       { replace: fromUrl },
@@ -81,9 +86,9 @@ export async function runSearch({
     if (text !== "") addToHistory(text);
     // Without filters the first page is fast, however much data the range has.
     const isCheap = kind === "live" || query === extractSelector(query);
-    if (!ignoreCost && !isCheap && !isWithinBudget(cost)) {
-      highCost.value = cost;
-      phase.value = "idle";
+    if (!ignoreCost && !isCheap && !mayRunUnconfirmed(cost)) {
+      costToConfirm.value = cost;
+      searchPhase.value = "idle";
       return openDialog("CostDialog");
     }
     await search({ ...bounds, kind, query, cost, oldestFirst: view.value.oldestFirst });
@@ -141,8 +146,8 @@ export function editSearch(change: Partial<SearchInput>): void {
 }
 
 /**
- * The filter is LogQL, so that it selects exactly the lines that were counted for the value. The
- * term `name=value` would also match text.
+ * Narrows the search to the lines with a field's value, or excludes them. It adds a LogQL filter,
+ * because the search term `name=value` would also match that text anywhere in a line.
  */
 export function addFieldFilter(field: Field, options: { exclude?: boolean } = {}): void {
   editSearch({ logql: withFilter(searchInput.value.logql, field, options) });
@@ -168,7 +173,7 @@ export function setQuery(text: string): void {
     field.blur();
     focused?.focus({ preventScroll: true });
   }
-  draft.value = text;
+  draftQuery.value = text;
   void runSearch();
 }
 
@@ -193,7 +198,7 @@ export function setRange(range: TimeRange, zooms: readonly TimeRange[] = []): vo
   if (view.value.screen === "search") void runSearch({ live: false });
 }
 
-export function zoom(bounds: Bounds): void {
+export function zoom(bounds: TimeBounds): void {
   setRange(toTimeRange(bounds), [...zoomHistory.value, view.value.range]);
 }
 

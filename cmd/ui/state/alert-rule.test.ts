@@ -11,7 +11,7 @@ import {
   findFiringPeriods,
   formatRuleFile,
 } from "./alert-rule.ts";
-import { buildSeriesTable } from "./series.ts";
+import { buildSeriesTable } from "./series-table.ts";
 import { secondsToNs } from "./time-range.ts";
 
 /** Without a field, the metric counts lines and `statistic` is unused. */

@@ -13,7 +13,7 @@ import {
 import { buildCountQuery, extractLogQuery, withoutErrors } from "./query-edit.ts";
 import { isLogQuery } from "./query-syntax.ts";
 import { expandVariables } from "./query-variables.ts";
-import type { SeriesTable } from "./series.ts";
+import type { SeriesTable } from "./series-table.ts";
 
 /** The interval of the rule's group, which is also the step of the preview. */
 export const EVALUATION_SECONDS = 60;

@@ -1,4 +1,8 @@
-/** The HTTP client. Every path is relative to the page, so it works under any path prefix. */
+/**
+ * The web UI's client for the server's HTTP API. It adds the tenant and credentials to each
+ * request, and shows the sign-in screen if they are rejected. Every path is relative to the page,
+ * so the UI works under any path prefix.
+ */
 import {
   acceptsPasswords,
   credentials,
@@ -29,7 +33,9 @@ export interface RequestOptions {
   readonly keepsSignIn?: boolean;
 }
 
-export type Parameters = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
+export type ApiParameters = Readonly<
+  Record<string, string | number | bigint | boolean | undefined>
+>;
 
 /**
  * Sends a request with the current tenant and credentials. Throws an ApiError with the server's
@@ -70,7 +76,7 @@ export async function apiFetch(path: string, options: RequestOptions = {}): Prom
 /** Sends parameters in the body, which keeps searches out of access logs. */
 export async function post(
   path: string,
-  parameters: Parameters,
+  parameters: ApiParameters,
   options: RequestOptions = {},
 ): Promise<Response> {
   return await apiFetch(path, { ...options, method: "POST", body: encodeForm(parameters) });
@@ -78,7 +84,7 @@ export async function post(
 
 export async function postJson<T>(
   path: string,
-  parameters: Parameters,
+  parameters: ApiParameters,
   options: RequestOptions = {},
 ): Promise<T> {
   return (await (await post(path, parameters, options)).json()) as T;
@@ -93,7 +99,7 @@ export async function getJson<T>(path: string, signal?: AbortSignal): Promise<T>
 /** Returns the `data` member of a response from a route under `loki/api/v1/`. */
 export async function fetchData<T>(
   name: string,
-  parameters: Parameters,
+  parameters: ApiParameters,
   signal?: AbortSignal,
 ): Promise<T> {
   return (await postJson<{ data: T }>(`loki/api/v1/${name}`, parameters, { signal })).data;
@@ -103,7 +109,7 @@ export function errorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-export function encodeForm(parameters: Parameters): URLSearchParams {
+export function encodeForm(parameters: ApiParameters): URLSearchParams {
   const form = new URLSearchParams();
   for (const [name, value] of Object.entries(parameters)) {
     if (value !== undefined && value !== "") form.set(name, String(value));

@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import { formatBytes, pluralize } from "../text/format-number.ts";
 import { formatDuration } from "../text/format-time.ts";
 import { fetchData } from "./api.ts";
-import type { Bounds } from "./time-range.ts";
+import type { TimeBounds } from "./time-range.ts";
 
 export interface Cost {
   readonly streams: number;
@@ -11,7 +11,7 @@ export interface Cost {
 }
 
 /** The cost of the query that awaits confirmation. */
-export const highCost = signal<Cost | undefined>(undefined);
+export const costToConfirm = signal<Cost | undefined>(undefined);
 
 /** Smaller reads are dominated by latency and do not indicate throughput. */
 const MIN_THROUGHPUT_SAMPLE_BYTES = 20e6;
@@ -19,7 +19,7 @@ let bytesPerMs: number | undefined;
 
 export async function estimateCost(
   query: string,
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   signal: AbortSignal,
 ): Promise<Cost> {
   const { estimates = [] } = await fetchData<{ estimates?: Cost[] }>(

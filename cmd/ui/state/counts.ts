@@ -2,10 +2,11 @@
  * Fetches line, field and value counts from the server. They cover the whole time range, including
  * lines that the browser has not loaded.
  */
-import type { Parameters } from "./api.ts";
+import type { ApiParameters } from "./api.ts";
 import { fetchWithWarnings } from "./search.ts";
-import type { Bounds } from "./time-range.ts";
+import type { TimeBounds } from "./time-range.ts";
 
+/** The number of lines per time step, for each log level and each value of the grouping label. */
 export interface LineCounts {
   readonly series: readonly {
     readonly value: string;
@@ -14,6 +15,9 @@ export interface LineCounts {
   }[];
 }
 
+/**
+ * The most frequent values of a field, with the total numbers of its lines and of distinct values.
+ */
 export interface TopValues {
   readonly lines: number;
   readonly distinct: number;
@@ -22,7 +26,7 @@ export interface TopValues {
   readonly values: readonly { readonly value: string; readonly lines: number }[];
 }
 
-interface Responses {
+interface ResponseByRoute {
   line_counts: LineCounts;
   top_values: TopValues;
   field_counts: {
@@ -33,11 +37,11 @@ interface Responses {
 }
 
 /** Calls one of the counting routes. */
-export async function fetchCounts<Route extends keyof Responses>(
+export async function fetchCounts<Route extends keyof ResponseByRoute>(
   route: Route,
-  { start, end }: Bounds,
-  parameters: Parameters,
+  { start, end }: TimeBounds,
+  parameters: ApiParameters,
   signal: AbortSignal,
-): Promise<Responses[Route]> {
+): Promise<ResponseByRoute[Route]> {
   return await fetchWithWarnings(route, { start, end, ...parameters }, signal);
 }

@@ -6,7 +6,7 @@ import { formatRfc3339 } from "../text/format-time.ts";
 import { apiFetch, encodeForm, getJson } from "./api.ts";
 import { fetchLines, streamHistogram } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
-import { type Bounds, nowNs } from "./time-range.ts";
+import { nowNs, type TimeBounds } from "./time-range.ts";
 
 /** Times are Unix seconds. */
 export interface DeleteRequest {
@@ -24,7 +24,7 @@ export interface DeleteRequest {
   >;
 }
 
-export interface DeletePreview extends Bounds {
+export interface DeletePreview extends TimeBounds {
   readonly query: string;
   readonly count: number;
   readonly lines: readonly Line[];
@@ -40,7 +40,7 @@ export async function listDeletes(signal: AbortSignal): Promise<DeleteRequest[]>
 
 export async function previewDelete(
   query: string,
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   signal: AbortSignal,
 ): Promise<DeletePreview> {
   // Delete requests have millisecond precision and cannot end in the future.

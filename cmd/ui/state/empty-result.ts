@@ -3,9 +3,9 @@ import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { postJson } from "./api.ts";
 import { fetchLabelNames } from "./label-names.ts";
 import { extractSelector } from "./query-edit.ts";
-import { type Bounds, nowNs } from "./time-range.ts";
+import { nowNs, type TimeBounds } from "./time-range.ts";
 
-type LogQuery = Bounds & { readonly query: string };
+type LogQuery = TimeBounds & { readonly query: string };
 
 export type EmptyReason =
   /** The server has no lines from the last 30 days, which suggests that this is its first use. */
@@ -26,9 +26,8 @@ export interface StageLines {
 /** The range of one query; it is within Loki's default limit on query length. */
 const LOOKBACK_NS = 30n * 86_400_000_000_000n;
 
-export const MINUTE = 60_000_000_000n;
-/** The start of the year 2000. */
-const OLDEST = 946_684_800_000_000_000n;
+export const MINUTE_NS = 60_000_000_000n;
+const YEAR_2000_NS = 946_684_800_000_000_000n;
 
 export async function diagnoseEmptyResult(
   request: LogQuery,
@@ -83,7 +82,7 @@ async function fetchStageCounts(
 
 async function fetchNewestTimestamp(
   selector: string,
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { data } = await postJson<{
@@ -102,19 +101,19 @@ async function hasStreams(signal: AbortSignal): Promise<boolean> {
  * after that line, or undefined if there is no line.
  */
 export async function findOlderLines(
-  progress: (time: bigint) => void,
+  onProgress: (time: bigint) => void,
   signal: AbortSignal,
-): Promise<Bounds | undefined> {
-  for (let end = nowNs(); end > OLDEST; end -= LOOKBACK_NS) {
-    progress(end);
+): Promise<TimeBounds | undefined> {
+  for (let end = nowNs(); end > YEAR_2000_NS; end -= LOOKBACK_NS) {
+    onProgress(end);
     const newest = await fetchNewestTimestamp(
       ALL_STREAMS,
       { start: end - LOOKBACK_NS, end },
       signal,
     );
     if (newest === undefined) continue;
-    const after = (BigInt(newest) / MINUTE + 1n) * MINUTE;
-    return { start: after - 1440n * MINUTE, end: after };
+    const after = (BigInt(newest) / MINUTE_NS + 1n) * MINUTE_NS;
+    return { start: after - 1440n * MINUTE_NS, end: after };
   }
   return undefined;
 }

@@ -1,8 +1,8 @@
 /** Formats a search as a shell command or as a Grafana link. */
 import { formatRfc3339 } from "../text/format-time.ts";
-import type { Bounds } from "./time-range.ts";
+import type { TimeBounds } from "./time-range.ts";
 
-export interface QueryRequest extends Bounds {
+export interface QueryRequest extends TimeBounds {
   readonly server: string;
   readonly tenant: string;
   readonly query: string;

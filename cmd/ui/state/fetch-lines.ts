@@ -1,12 +1,19 @@
-/** Streams lines and histogram counts from the server. */
+/**
+ * Fetches log lines, and their counts over time, for the web UI. The server streams both as one
+ * JSON record per line, so results can be shown before the response is complete.
+ */
 
-import { type Parameters, post, readBodyLines } from "./api.ts";
+import { type ApiParameters, post, readBodyLines } from "./api.ts";
 import type { Line } from "./line.ts";
 import { LineReader, type Trailer } from "./line-reader.ts";
 
-/** Throws if the response ends with an error. `onEnd` receives the cursor and the warnings. */
+/**
+ * Runs a log query and yields its lines in batches as they arrive. `onEnd` receives the response's
+ * last record, with the cursor of the next page and any warnings. Throws if that record is an
+ * error.
+ */
 export async function* streamLines(
-  parameters: Parameters,
+  parameters: ApiParameters,
   signal: AbortSignal,
   onEnd?: (trailer: Trailer) => void,
 ): AsyncGenerator<Line[]> {
@@ -25,19 +32,20 @@ export async function* streamLines(
   onEnd?.(reader.trailer);
 }
 
-export async function fetchLines(parameters: Parameters, signal: AbortSignal): Promise<Line[]> {
+export async function fetchLines(parameters: ApiParameters, signal: AbortSignal): Promise<Line[]> {
   const batches: Line[][] = [];
   for await (const batch of streamLines(parameters, signal)) batches.push(batch);
   return batches.flat();
 }
 
+/** The number of lines of each log level in one time step. */
 export interface HistogramStep {
   readonly time: string;
   readonly levels: Readonly<Record<string, number>>;
 }
 
 export async function* streamHistogram(
-  parameters: Parameters,
+  parameters: ApiParameters,
   signal: AbortSignal,
 ): AsyncGenerator<HistogramStep[]> {
   for await (const texts of readBodyLines(

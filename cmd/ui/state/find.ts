@@ -1,4 +1,7 @@
-/** Finds text in the loaded lines, and determines what is highlighted in them. */
+/**
+ * Implements the "Find in loaded lines" box, which searches the lines in the browser without asking
+ * the server. It also decides which text is highlighted in those lines.
+ */
 
 import { computed, signal } from "@preact/signals";
 import { escapeRegex } from "../../../core/lib/text/escape-regex.ts";
@@ -8,7 +11,7 @@ import { STRING, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
 import { searchInput } from "./actions.ts";
 import { notify } from "./notice.ts";
 import { goToNext, rows } from "./rows.ts";
-import { checkTerms } from "./search-edit.ts";
+import { findTermsError } from "./search-terms.ts";
 import { screen } from "./view.ts";
 
 const METACHARACTER_OR_EMPTY_ALTERNATIVE = /[\\^$.*+?()[\]{}]|^\||\|\||\|$|^$/;
@@ -56,8 +59,7 @@ export const highlightPattern = computed(() => {
 
 /** Returns the phrases of a search, and the literal parts of its words. */
 function listSearchWords(words: string): string[] {
-  // `checkTerms` returns an error if the terms are invalid.
-  if (checkTerms(words)) return [];
+  if (findTermsError(words)) return [];
   return listTerms(parseSearch(words))
     .filter(({ kind }) => kind === "text")
     .flatMap(({ value, isQuoted }) => (isQuoted ? value : value.split("*")))

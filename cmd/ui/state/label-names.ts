@@ -1,14 +1,14 @@
 /** Fetches the names of stream labels from the server. */
 import { RESERVED } from "../../../core/logql/syntax/tokens.ts";
 import { fetchData } from "./api.ts";
-import type { Bounds } from "./time-range.ts";
+import type { TimeBounds } from "./time-range.ts";
 
 /** Labels that log shippers commonly attach, in ascending order of priority. */
 const COMMON_LABELS = ["host", "container", "namespace", "job", "app", "service_name"];
 
 /** Returns the names that a selector can use, common ones first. */
 export async function fetchLabelNames(
-  { start, end, query }: Bounds & { readonly query?: string },
+  { start, end, query }: TimeBounds & { readonly query?: string },
   signal?: AbortSignal,
 ): Promise<string[]> {
   const names =

@@ -1,6 +1,7 @@
 /**
- * Parses the log lines of a streamed response and detects their levels. Lines with equal labels
- * share one labels object.
+ * Parses a streamed query response, which has one JSON record for each log line. A search can load
+ * hundreds of thousands of lines, so records are cut apart as text rather than parsed whole: each
+ * distinct label set is then parsed once, and shared by its lines.
  */
 import { lineLevel } from "../../../core/lib/log-format/line-level.ts";
 import { LEVEL_LABELS } from "../../../core/model/line-level.ts";

@@ -1,4 +1,7 @@
-/** Tests of row offsets, the tail buffer, field differences and the line parser. */
+/**
+ * Tests the web UI's handling of log lines that needs no browser: the pixel positions of list rows,
+ * the buffer of a live tail, the comparison of two samples, and the parsing of streamed responses.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -29,15 +32,15 @@ test("RowHeights matches a plain array while it grows and shrinks", () => {
   fc.assert(
     fc.property(fc.array(step), (steps) => {
       const heights = new RowHeights(24);
-      let plain: number[] = [];
+      let expectedHeights: number[] = [];
       for (const [length, rowSeed, height] of steps) {
         const row = rowSeed % length;
-        plain = Array.from({ length }, (_, index) =>
-          index === row ? height : (plain[index] ?? 24),
+        expectedHeights = Array.from({ length }, (_, index) =>
+          index === row ? height : (expectedHeights[index] ?? 24),
         );
         heights.resize(length);
         heights.set(row, height);
-        const top = plain.slice(0, row).reduce((a, b) => a + b, 0);
+        const top = expectedHeights.slice(0, row).reduce((a, b) => a + b, 0);
         assert.deepEqual(
           [heights.getRowTop(row), heights.findRowAt(top), heights.findRowAt(top + height - 1)],
           [top, row, row],
@@ -64,19 +67,19 @@ test("TailBuffer deduplicates lines and evicts the oldest by count and by size",
 test("findDifferences() reports real differences and ignores ids and noise", () => {
   // `pod=a` really differs (90% against 50%). `zone` is noise (52% against 48%), and every `id` is
   // unique.
-  const here = createLines(
+  const linesInside = createLines(
     500,
     (index) => `pod=${index % 10 ? "a" : "b"} id=h${index} zone=${index % 50 < 26}`,
   );
-  const elsewhere = createLines(
+  const linesOutside = createLines(
     1000,
     (index) => `pod=${index % 2 ? "a" : "b"} id=e${index} zone=${index % 50 < 24}`,
   );
-  const found = findDifferences(here, elsewhere).map(
-    (item) => `${item.name}=${item.value} ${item.here} ${item.elsewhere}`,
+  const found = findDifferences(linesInside, linesOutside).map(
+    (item) => `${item.name}=${item.value} ${item.shareInside} ${item.shareOutside}`,
   );
   assert.deepEqual(found, ["pod=a 0.9 0.5", "pod=b 0.1 0.5"]);
-  assert.deepEqual(findDifferences(here, []), []);
+  assert.deepEqual(findDifferences(linesInside, []), []);
 });
 
 test("LineReader is not misled by lines and labels that look like its own JSON", () => {

@@ -6,7 +6,7 @@ import { computed } from "@preact/signals";
 import { formatDate } from "../text/format-time.ts";
 import { zone } from "../text/time-zone.ts";
 import { lineTimeMs } from "./line.ts";
-import { folded, rows } from "./rows.ts";
+import { collapsedLines, rows } from "./rows.ts";
 import { activeSearch, isSorted, lines, SAMPLE_LINES } from "./search.ts";
 
 const HALF_DAY_NS = 12n * 3_600_000_000_000n;
@@ -17,12 +17,16 @@ const MIN_GAP_FRACTION = 1 / 20;
 const MAX_SOURCE_WIDTH = 24;
 
 /** Returns the milliseconds without lines before a row, or 0 if the gap is too short to show. */
-export function gapBefore(row: number): number {
+export function gapMsBefore(row: number): number {
   if (isSorted.value) return 0;
   const request = activeSearch.value;
   const previousLine = rows.value[row - 1];
   // After a collapsed row, the interval contains the hidden repeats, so it is not a gap.
-  if (request === undefined || previousLine === undefined || folded.value.repeats.has(previousLine))
+  if (
+    request === undefined ||
+    previousLine === undefined ||
+    collapsedLines.value.repeats.has(previousLine)
+  )
     return 0;
   const ms = Math.abs(lineTimeMs(rows.value[row]!) - lineTimeMs(previousLine));
   const thresholdMs = Math.max(
@@ -33,7 +37,7 @@ export function gapBefore(row: number): number {
 }
 
 /** Whether the time of day alone would be ambiguous. */
-export const showsDay = computed(() => {
+export const timestampsNeedDate = computed(() => {
   const { start = 0n, end = 0n } = activeSearch.value ?? {};
   return (
     end - start > HALF_DAY_NS && formatDate(start, zone.value) !== formatDate(end - 1n, zone.value)

@@ -14,11 +14,11 @@ import { credentials } from "./credentials.ts";
 import { fetchLines } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
 import { notify } from "./notice.ts";
-import { isPaused, lines, RENDER_INTERVAL_MS, SAMPLE_LINES, sample } from "./search.ts";
+import { isPaused, lineSample, lines, RENDER_INTERVAL_MS, SAMPLE_LINES } from "./search.ts";
 import { loadSession } from "./session.ts";
 import { flattenStreams, type Stream } from "./streams.ts";
 import { MAX_LIVE_LINES, TailBuffer } from "./tail-buffer.ts";
-import { type Bounds, nowNs } from "./time-range.ts";
+import { nowNs, type TimeBounds } from "./time-range.ts";
 import { serverUrl, view } from "./view.ts";
 
 /**
@@ -38,14 +38,14 @@ const ANNOUNCE_TICKS = 100;
 /** A backfill extends this far past its gap, because agents batch lines and clocks differ. */
 const BACKFILL_MARGIN_NS = 30_000_000_000n;
 
-export class Tail {
+export class LiveTail {
   /** Why there is no connection; "" when there is one. */
   readonly connectionError = signal("connecting");
   /** Lines that the list does not show yet. */
   readonly unseenLineCount = signal(0);
   readonly linesPerSecond = signal(0);
   readonly announcement = signal("");
-  readonly dropped = signal<(Bounds & { count: number }) | undefined>(undefined);
+  readonly dropped = signal<(TimeBounds & { count: number }) | undefined>(undefined);
   readonly #query: string;
   readonly #controller = new AbortController();
   readonly #timer = setInterval(() => this.#render(), RENDER_INTERVAL_MS);
@@ -101,7 +101,7 @@ export class Tail {
   }
 
   /** Adds the lines of a time range to the buffer. Returns whether the query succeeded. */
-  async #backfill({ start, end }: Bounds): Promise<boolean> {
+  async #backfill({ start, end }: TimeBounds): Promise<boolean> {
     const { signal } = this.#controller;
     try {
       const found = await fetchLines(
@@ -187,7 +187,7 @@ export class Tail {
         this.#unrenderedLines = 0;
       }
       this.unseenLineCount.value = this.#unrenderedLines;
-      if (++this.#ticks % SAMPLE_TICKS === 0 || sample.value.length === 0)
+      if (++this.#ticks % SAMPLE_TICKS === 0 || lineSample.value.length === 0)
         this.#updateSampleAndRate();
       if (this.#ticks % ANNOUNCE_TICKS !== 0) return;
       const { lines: count, errors } = this.#unannounced;
@@ -198,7 +198,8 @@ export class Tail {
   }
 
   #updateSampleAndRate(): void {
-    if (sample.value.at(-1) !== lines.value.at(-1)) sample.value = lines.value.slice(-SAMPLE_LINES);
+    if (lineSample.value.at(-1) !== lines.value.at(-1))
+      lineSample.value = lines.value.slice(-SAMPLE_LINES);
     this.linesPerSecond.value = Math.round(
       this.#recent.lines / Math.max(1, (Date.now() - this.#recent.sinceMs) / 1000),
     );

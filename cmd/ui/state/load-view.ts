@@ -1,15 +1,16 @@
 /**
- * Loads the view that the URL describes: at startup, after history navigation, and after sign-in.
+ * Makes the web UI show what its URL describes: the screen, the search, and any linked log line.
+ * This runs at startup, after the browser's Back and Forward buttons, and after signing in.
  */
 
-import { draft, runSearch } from "./actions.ts";
+import { draftQuery, runSearch } from "./actions.ts";
 import { errorMessage } from "./api.ts";
 import { needsSignIn } from "./credentials.ts";
 import { closeDialog, showContextAt } from "./dialog.ts";
 import { parseLineRef } from "./line-ref.ts";
 import { extractSelector } from "./query-edit.ts";
-import { goToRow, markedLine, rows } from "./rows.ts";
-import { activeSearch, failSearch, phase, resetSearch } from "./search.ts";
+import { goToRow, linkedLine, rows } from "./rows.ts";
+import { activeSearch, failSearch, resetSearch, searchPhase } from "./search.ts";
 import { loadSession } from "./session.ts";
 import { view } from "./view.ts";
 
@@ -17,7 +18,7 @@ export async function loadView(): Promise<void> {
   const { query, line } = view.value;
   closeDialog();
   const signal = resetSearch();
-  draft.value = view.value.screen === "overview" ? "" : query;
+  draftQuery.value = view.value.screen === "overview" ? "" : query;
   try {
     await loadSession();
   } catch (error) {
@@ -28,8 +29,8 @@ export async function loadView(): Promise<void> {
   await runSearch({ fromUrl: true });
   // Reveal the line that the URL links to, unless the link changed or the search did not finish.
   const ref = parseLineRef(view.value.line);
-  if (ref === undefined || line !== view.value.line || phase.value !== "ready") return;
-  const row = markedLine.value === undefined ? -1 : rows.value.indexOf(markedLine.value);
+  if (ref === undefined || line !== view.value.line || searchPhase.value !== "ready") return;
+  const row = linkedLine.value === undefined ? -1 : rows.value.indexOf(linkedLine.value);
   if (row >= 0) goToRow(row);
   // The results no longer include the line, so show it in the context dialog.
   else showContextAt(ref, extractSelector(activeSearch.value!.query) ?? "");

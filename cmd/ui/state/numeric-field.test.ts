@@ -1,4 +1,7 @@
-/** Runs the queries of numeric fields on the real engine, and compares them with direct counts. */
+/**
+ * Tests the LogQL that the web UI generates to chart a numeric log field. The queries run on an
+ * in-memory server, and their average and histogram must match what the test computes directly.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

@@ -1,12 +1,14 @@
 /**
- * Builds the queries for a numeric field, whose values are numbers, durations or sizes: its
- * statistics, and its distribution. A distribution counts lines in buckets. Bucket `i` holds the
- * values from `edges[i]` up to, but not including, `edges[i + 1]`.
+ * Recognizes log fields that hold numbers, durations or sizes, such as `took_ms=250`, and builds
+ * the LogQL with which the web UI charts them: statistics such as the 95th percentile, and a
+ * histogram.
+ *
+ * Histogram bucket `i` holds the values from `edges[i]` up to, but not including, `edges[i + 1]`.
  */
 import { inferFieldType } from "../../../core/analysis/patterns/field-type.ts";
 import { formatBytes, formatNumber } from "../text/format-number.ts";
 import { extractLogQuery, withoutErrors, withParser } from "./query-edit.ts";
-import { addTerms, removeTerms } from "./search-edit.ts";
+import { addTerms, removeTerms } from "./search-terms.ts";
 
 export interface NumericField {
   readonly name: string;
@@ -101,7 +103,7 @@ export function buildStatisticQuery(
 /**
  * Combines statistics in one query, so that they share a scan. `STATISTIC_LABEL` tells them apart.
  */
-export function buildStatisticsQuery(
+export function buildCombinedStatisticsQuery(
   statistics: readonly Statistic[],
   request: StatisticRequest,
 ): string {

@@ -6,9 +6,9 @@ import { quote } from "../../../core/lib/go/quote.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { parseLevel } from "../text/level.ts";
 import { fetchCounts } from "./counts.ts";
-import { assessHealth, type Health, type StepCounts, sum } from "./health.ts";
 import { fetchLabelNames } from "./label-names.ts";
-import { type Bounds, secondsToNs, stepSeconds } from "./time-range.ts";
+import { assessHealth, type Health, type StepCounts, sum } from "./service-health.ts";
+import { chooseStepSeconds, secondsToNs, type TimeBounds } from "./time-range.ts";
 import { createBars } from "./volume.ts";
 
 export interface Service extends StepCounts, Health {
@@ -16,10 +16,10 @@ export interface Service extends StepCounts, Health {
   readonly selector: string;
 }
 
-export interface Overview extends Bounds {
+export interface Overview extends TimeBounds {
   readonly labels: readonly string[];
   /** The time range of each step. A service's count arrays have one entry per step. */
-  readonly steps: readonly Bounds[];
+  readonly steps: readonly TimeBounds[];
   /** The services, ordered by descending severity. */
   readonly services: readonly Service[];
 }
@@ -40,16 +40,16 @@ const MAX_STEPS = 72;
 
 /**
  * Runs one count query per service label, each excluding the streams that an earlier label covers,
- * and one for the remaining streams. A non-empty `by` groups by that label instead.
+ * and one for the remaining streams. A non-empty `groupLabel` groups by that label instead.
  */
 export async function loadOverview(
-  bounds: Bounds,
-  by: string,
+  bounds: TimeBounds,
+  groupLabel: string,
   signal: AbortSignal,
 ): Promise<Overview> {
   const labels = await fetchLabelNames(bounds, signal);
-  const names = by ? [by] : chooseServiceLabels(labels);
-  const step = stepSeconds(bounds, MAX_STEPS);
+  const names = groupLabel ? [groupLabel] : chooseServiceLabels(labels);
+  const step = chooseStepSeconds(bounds, MAX_STEPS);
   const steps = createBars(bounds, secondsToNs(step));
   // The number of the first step, counted from the Unix epoch.
   const firstStep = Number(bounds.start / secondsToNs(step));
@@ -113,6 +113,6 @@ function matchAbsent(label: string): string {
 export function incidentBounds(
   { steps }: Overview,
   { from, to }: { from: number; to: number },
-): Bounds {
+): TimeBounds {
   return { start: steps[Math.max(0, from)]!.start, end: steps[to - 1]!.end };
 }

@@ -1,6 +1,7 @@
 /**
- * Loads log patterns from the server if it detects them, or else runs the same algorithm on the
- * loaded lines.
+ * Loads the log patterns for the search screen's sidebar. A pattern is a template that similar
+ * lines share, such as `paid by card <_>`. They come from the server if it detects patterns, and
+ * are otherwise detected in the browser from the loaded lines.
  */
 import type { Cluster } from "../../../core/analysis/patterns/cluster.ts";
 import { Drain } from "../../../core/analysis/patterns/drain.ts";
@@ -14,6 +15,7 @@ import { settingToEnable } from "./session.ts";
 
 export interface Pattern {
   readonly pattern: string;
+  /** The fraction of all lines that match, from 0 to 1. */
   readonly share: number;
   /** The number of matching lines in each time step. */
   readonly counts: readonly number[];

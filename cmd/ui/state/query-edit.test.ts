@@ -1,4 +1,8 @@
-/** Runs edited queries on the real engine to check that they select the intended lines. */
+/**
+ * Tests the web UI's query editing: the filters that a click adds, the translation of plain search
+ * terms, and syntax checks and completion. Edited queries run on an in-memory server, to check that
+ * they select the intended lines.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -14,8 +18,14 @@ import { detectLevel } from "./line-reader.ts";
 import { buildCountQuery, withFilter } from "./query-edit.ts";
 import { checkQuery } from "./query-syntax.ts";
 import { expandVariables } from "./query-variables.ts";
-import { checkTerms, joinInput, removeTerms, selectedLevels, withLevels } from "./search-edit.ts";
-import { isSummable } from "./series.ts";
+import {
+  findTermsError,
+  joinInput,
+  removeTerms,
+  selectedLevels,
+  withLevels,
+} from "./search-terms.ts";
+import { isSummable } from "./series-table.ts";
 
 const SELECTOR = '{app="a"}';
 /**
@@ -197,7 +207,7 @@ test("arbitrary search terms keep their meaning when they are joined to LogQL", 
   for (const text of fc.sample(fc.string({ unit, maxLength: 10 }), { seed: 1, numRuns: 150 })) {
     const words = text.trim();
     // Skip terms that have a syntax error.
-    if (checkTerms(words)) continue;
+    if (findTermsError(words)) continue;
     assert.equal(parseQuery(await toLogql(words)).kind, "log", words);
     for (const logql of [`${SELECTOR} | json`, `${SELECTOR} | a="b"`]) {
       const joined = joinInput({ logql, words });
@@ -222,13 +232,13 @@ test("removeTerms() removes only what every line must match", () => {
 });
 
 test("typos get a suggestion, Grafana variables expand, and overlapping windows are not summable", () => {
-  assert.match(checkQuery(`${SELECTOR} | jsn`).problem, /did you mean json\?/);
+  assert.match(checkQuery(`${SELECTOR} | jsn`).errorText, /did you mean json\?/);
   assert.match(
-    checkQuery(`cont_over_time(${SELECTOR}[1m])`).problem,
+    checkQuery(`cont_over_time(${SELECTOR}[1m])`).errorText,
     /did you mean count_over_time/,
   );
   const pasted = `sum(count_over_time(${SELECTOR} |= "$__auto" [$__auto]))`;
-  assert.equal(checkQuery(pasted).problem, "");
+  assert.equal(checkQuery(pasted).errorText, "");
   const query = expandVariables(pasted, 60, 3600);
   assert.equal(query, `sum(count_over_time(${SELECTOR} |= "$__auto" [60s]))`);
   assert.deepEqual([isSummable(query, 60), isSummable(query, 30)], [true, false]);

@@ -31,9 +31,9 @@ export interface QueryCheck {
   readonly pieces: readonly HighlightSpan[];
   readonly tokens: readonly Token[];
   /** The syntax error with the expected tokens; "" if the query is valid. */
-  readonly problem: string;
+  readonly errorText: string;
   /** The character offset of the error. */
-  readonly problemOffset: number;
+  readonly errorOffset: number;
   /** The tokens that would be valid at the error. */
   readonly expected: readonly string[];
 }
@@ -41,11 +41,12 @@ export interface QueryCheck {
 export const parserTable = new MessageTable(OUR_TABLE);
 const NUMBERS = [NUMBER, DURATION, BYTES, RANGE];
 
+/** Splits a LogQL query into coloured pieces, and finds its first syntax error. */
 export function checkQuery(text: string): QueryCheck {
   const { tokens, error } = lex(maskVariables(text));
   const parseFailure = parserTable.findError(tokens);
   const badToken = parseFailure === undefined ? undefined : tokens[parseFailure.index];
-  const problemOffset = badToken?.offset ?? error?.offset ?? -1;
+  const errorOffset = badToken?.offset ?? error?.offset ?? -1;
   const expected =
     parseFailure === undefined
       ? []
@@ -53,14 +54,15 @@ export function checkQuery(text: string): QueryCheck {
           .listNextKinds(tokens.slice(0, parseFailure.index))
           .filter((kind) => kind !== END)
           .map(describeToken);
-  let problem = error?.reason ?? "";
+  let errorText = error?.reason ?? "";
   if (badToken !== undefined)
-    problem = suggestSpelling(tokens, parseFailure!.index) ?? formatSyntaxError(badToken, expected);
+    errorText =
+      suggestSpelling(tokens, parseFailure!.index) ?? formatSyntaxError(badToken, expected);
   return {
-    pieces: highlight(text, { tokens, problemOffset }),
+    pieces: highlight(text, { tokens, errorOffset }),
     tokens,
-    problem,
-    problemOffset,
+    errorText,
+    errorOffset,
     expected,
   };
 }
@@ -110,7 +112,7 @@ function describeToken(kind: number): string {
 /** Splits the text into highlighted tokens and the whitespace and comments between them. */
 function highlight(
   text: string,
-  { tokens, problemOffset }: { tokens: readonly Token[]; problemOffset: number },
+  { tokens, errorOffset }: { tokens: readonly Token[]; errorOffset: number },
 ): readonly HighlightSpan[] {
   const pieces: HighlightSpan[] = [];
   let position = 0;
@@ -124,9 +126,9 @@ function highlight(
     if (kind === END) break;
     const tokenText = TOKEN_TEXT.exec(text.slice(offset, next))![0];
     const end = offset + tokenText.trimEnd().length;
-    push(end, offset === problemOffset ? "invalid" : highlightKind(kind));
+    push(end, offset === errorOffset ? "invalid" : highlightKind(kind));
   }
-  push(text.length, problemOffset >= position && problemOffset < text.length ? "invalid" : "plain");
+  push(text.length, errorOffset >= position && errorOffset < text.length ? "invalid" : "plain");
   return pieces;
 }
 

@@ -1,16 +1,28 @@
-/** The state of the list's rows: folded repeats, the current row, and expanded rows. */
+/**
+ * The state of the list of log lines on the search screen: which rows it shows, which one is
+ * current (selected by a click or the keyboard), and which are expanded. It also moves between the
+ * rows.
+ */
 import { computed, signal } from "@preact/signals";
 import type { Line } from "./line.ts";
 import { matchesLineRef, parseLineRef } from "./line-ref.ts";
 import { foldsRepeats } from "./preferences.ts";
-import { activeSearch, hasMore, isLive, isPaused, lines, loadMore, phase } from "./search.ts";
+import {
+  activeSearch,
+  canLoadMore,
+  isLive,
+  isPaused,
+  lines,
+  loadMore,
+  searchPhase,
+} from "./search.ts";
 import { view } from "./view.ts";
 
 /**
  * Collapses consecutive identical lines, if the user enabled that. Holds the first line of each
  * run, and the length of each run of two or more.
  */
-export const folded = computed(() => {
+export const collapsedLines = computed(() => {
   const repeats = new Map<Line, number>();
   if (!foldsRepeats.value) return { firstLines: lines.value, repeats };
   const firstLines: Line[] = [];
@@ -25,7 +37,7 @@ export const folded = computed(() => {
   return { firstLines, repeats };
 });
 
-export const rows = computed(() => folded.value.firstLines);
+export const rows = computed(() => collapsedLines.value.firstLines);
 export const currentLine = signal<Line | undefined>(undefined);
 /** The index of the current row, or −1. */
 export const currentRow = computed(() =>
@@ -33,7 +45,7 @@ export const currentRow = computed(() =>
 );
 export const expandedLines = signal<ReadonlySet<Line>>(new Set());
 /** Incremented to scroll the current row into view. */
-export const revealCount = signal(0);
+export const scrollRequestCount = signal(0);
 
 activeSearch.subscribe(() => {
   currentLine.value = undefined;
@@ -41,7 +53,7 @@ activeSearch.subscribe(() => {
 });
 
 /** The line that the URL links to. */
-export const markedLine = computed(() => {
+export const linkedLine = computed(() => {
   const lineRef = parseLineRef(view.value.line);
   return lineRef && lines.value.find((line) => matchesLineRef(lineRef, line));
 });
@@ -49,7 +61,7 @@ export const markedLine = computed(() => {
 /**
  * Returns the row that navigation starts from; in a tail without a current row, that is the end.
  */
-export function startRow(): number {
+export function navigationStartRow(): number {
   return currentRow.value < 0 && isLive.value ? rows.value.length : currentRow.value;
 }
 
@@ -60,7 +72,7 @@ export function selectLine(line: Line | undefined): void {
 
 export function goToRow(to: number): void {
   selectLine(rows.value[Math.max(0, Math.min(to, rows.value.length - 1))]);
-  revealCount.value++;
+  scrollRequestCount.value++;
 }
 
 export function toggleExpanded(line: Line): void {
@@ -79,7 +91,7 @@ const LOOKAHEAD_LINES = 10_000;
 export async function goToNext(matches: (line: Line) => boolean, step: 1 | -1): Promise<boolean> {
   const scan = () => {
     const { value: all } = rows;
-    for (let row = startRow() + step; row >= 0 && row < all.length; row += step) {
+    for (let row = navigationStartRow() + step; row >= 0 && row < all.length; row += step) {
       if (!matches(all[row]!)) continue;
       goToRow(row);
       return true;
@@ -87,7 +99,7 @@ export async function goToNext(matches: (line: Line) => boolean, step: 1 | -1): 
     return false;
   };
   if (scan()) return true;
-  if (step < 0 || !hasMore.value || phase.value !== "ready") return false;
+  if (step < 0 || !canLoadMore.value || searchPhase.value !== "ready") return false;
   await loadMore(LOOKAHEAD_LINES);
   return scan();
 }

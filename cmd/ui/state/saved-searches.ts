@@ -1,10 +1,13 @@
-/** The searches saved in this browser, each as a URL fragment. */
+/**
+ * Keeps the user's saved searches in the browser's localStorage. A saved search can be opened as it
+ * is, or just its filters can be applied to the current search.
+ */
 
 import { computed } from "@preact/signals";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
 import { persistedString } from "./local-storage.ts";
 import { extractSelector, withStage } from "./query-edit.ts";
-import { addTerms, removeTerms } from "./search-edit.ts";
+import { addTerms, removeTerms } from "./search-terms.ts";
 import { formatFragment, parseFragment, type View } from "./url-fragment.ts";
 
 /**
@@ -35,6 +38,10 @@ interface Filters {
   readonly terms: string;
 }
 
+/**
+ * Returns what follows a search's stream selector. A metric query or a bare selector has no
+ * filters.
+ */
 export function extractFilters(text: string): Filters | undefined {
   const { logql, words } = splitInput(text);
   const selector = extractSelector(logql);

@@ -4,12 +4,12 @@
  */
 
 import { batch, computed, signal } from "@preact/signals";
-import { errorMessage, type Parameters, postJson } from "./api.ts";
+import { type ApiParameters, errorMessage, postJson } from "./api.ts";
 import { type Cost, recordThroughput } from "./cost.ts";
 import type { LabelMap, Line } from "./line.ts";
 import { listGlobalStages } from "./query-edit.ts";
 import { expandVariables } from "./query-variables.ts";
-import { allowedSteps, type Bounds, stepSeconds } from "./time-range.ts";
+import { allowedSteps, chooseStepSeconds, type TimeBounds } from "./time-range.ts";
 import { view } from "./view.ts";
 
 /** Lines per request, and the limits on lines and characters held in memory. */
@@ -21,7 +21,7 @@ export const RENDER_INTERVAL_MS = 100;
 /** The number of lines sampled for fields and patterns. */
 export const SAMPLE_LINES = 1000;
 
-export interface SearchRequest extends Bounds {
+export interface SearchRequest extends TimeBounds {
   readonly kind: "lines" | "metric" | "live";
   readonly query: string;
   readonly oldestFirst: boolean;
@@ -36,19 +36,23 @@ export interface Series {
 /** The search whose result is shown. A relative range was resolved when it started. */
 export const activeSearch = signal<SearchRequest | undefined>(undefined);
 /** The progress of the search. "more" means that a further page is loading. */
-export const phase = signal<"idle" | "loading" | "more" | "ready" | "stopped" | "failed">("idle");
+export const searchPhase = signal<"idle" | "loading" | "more" | "ready" | "stopped" | "failed">(
+  "idle",
+);
 export const lines = signal<readonly Line[]>([]);
 /** The subset of the loaded lines from which fields and patterns are derived. */
-export const sample = signal<readonly Line[]>([]);
+export const lineSample = signal<readonly Line[]>([]);
 export const metricResult = signal<{ step: number; series: readonly Series[] } | undefined>(
   undefined,
 );
 export const searchError = signal("");
 export const warnings = signal<readonly string[]>([]);
-export const tookMs = signal(0);
+export const searchDurationMs = signal(0);
 /** Whether the server has more matching lines than are loaded. */
 export const isTruncated = signal(false);
-export const hasMore = computed(() => isTruncated.value && lines.value.length < MAX_LOADED_LINES);
+export const canLoadMore = computed(
+  () => isTruncated.value && lines.value.length < MAX_LOADED_LINES,
+);
 /** Whether the lines are ordered by a field instead of by time. */
 export const isSorted = computed(() =>
   listGlobalStages(activeSearch.value?.query ?? "").includes("sort"),
@@ -58,8 +62,7 @@ export const isLive = computed(() => activeSearch.value?.kind === "live");
 export const isPaused = signal(false);
 
 let controller = new AbortController();
-// The total number of characters in the loaded lines.
-let loadedLength = 0;
+let loadedCharacters = 0;
 /** Where the next page begins. */
 let cursor: string | undefined;
 
@@ -67,14 +70,14 @@ let cursor: string | undefined;
 export function resetSearch(): AbortSignal {
   controller.abort();
   controller = new AbortController();
-  loadedLength = 0;
+  loadedCharacters = 0;
   cursor = undefined;
   batch(() => {
     activeSearch.value = metricResult.value = undefined;
-    lines.value = sample.value = warnings.value = [];
+    lines.value = lineSample.value = warnings.value = [];
     searchError.value = "";
     isPaused.value = isTruncated.value = false;
-    phase.value = "loading";
+    searchPhase.value = "loading";
   });
   return controller.signal;
 }
@@ -90,20 +93,21 @@ export async function search(request: SearchRequest): Promise<void> {
   activeSearch.value = request;
   if (request.kind === "lines") await loadLines(request, PAGE_LINES);
   if (request.kind === "metric") await loadMetrics(request);
-  tookMs.value = performance.now() - started;
+  searchDurationMs.value = performance.now() - started;
   // The estimated cost covers the whole range, so only a complete result gives a valid speed.
-  if (request.kind !== "live" && !isTruncated.value) recordThroughput(request.cost, tookMs.value);
-  sample.value = lines.value.slice(0, SAMPLE_LINES);
-  phase.value = "ready";
+  if (request.kind !== "live" && !isTruncated.value)
+    recordThroughput(request.cost, searchDurationMs.value);
+  lineSample.value = lines.value.slice(0, SAMPLE_LINES);
+  searchPhase.value = "ready";
 }
 
 export async function loadMore(count = PAGE_LINES): Promise<void> {
-  if (phase.value !== "ready" || !hasMore.value) return;
+  if (searchPhase.value !== "ready" || !canLoadMore.value) return;
   const { signal } = controller;
-  phase.value = "more";
+  searchPhase.value = "more";
   try {
     await loadLines(activeSearch.value!, Math.min(count, MAX_LOADED_LINES - lines.value.length));
-    phase.value = "ready";
+    searchPhase.value = "ready";
   } catch (error) {
     if (!signal.aborted) failSearch(errorMessage(error));
   }
@@ -113,16 +117,16 @@ export async function loadMore(count = PAGE_LINES): Promise<void> {
 export function stopSearch(): void {
   controller.abort();
   controller = new AbortController();
-  phase.value = "stopped";
+  searchPhase.value = "stopped";
 }
 
 export function failSearch(text: string): void {
   searchError.value = text;
-  phase.value = "failed";
+  searchPhase.value = "failed";
 }
 
 /** Requests lines of the current search, and yields them in batches. */
-type LineSource = (page: Parameters) => AsyncIterable<Line[]>;
+type LineSource = (page: ApiParameters) => AsyncIterable<Line[]>;
 
 async function loadLines(
   { query, start, end, oldestFirst }: SearchRequest,
@@ -155,20 +159,20 @@ async function reloadWithMoreLines(source: LineSource, count: number): Promise<v
   const loadedCount = lines.value.length;
   const limit = Math.min(MAX_LOADED_LINES, loadedCount + Math.max(count, loadedCount));
   const batches: Line[][] = [];
-  loadedLength = 0;
+  loadedCharacters = 0;
   // One extra line shows whether there are more.
   for await (const received of source({ limit: limit + 1 })) {
     batches.push(received);
-    addLoadedLength(received);
+    countLoadedCharacters(received);
   }
   const allLines = batches.flat();
   lines.value = allLines.slice(0, limit);
   isTruncated.value = allLines.length > limit;
 }
 
-function addLoadedLength(received: readonly Line[]): void {
-  for (const { text } of received) loadedLength += text.length;
-  if (loadedLength > MAX_LOADED_CHARACTERS)
+function countLoadedCharacters(received: readonly Line[]): void {
+  for (const { text } of received) loadedCharacters += text.length;
+  if (loadedCharacters > MAX_LOADED_CHARACTERS)
     throw new Error("line limit reached; narrow the search");
 }
 
@@ -188,7 +192,7 @@ async function appendLines(batches: AsyncIterable<Line[]>): Promise<void> {
       // The first lines are shown at once, and later ones at intervals.
       if (lines.value.length === 0) publishPending();
       else timer ??= setTimeout(publishPending, RENDER_INTERVAL_MS);
-      addLoadedLength(received);
+      countLoadedCharacters(received);
     }
   } finally {
     publishPending();
@@ -204,7 +208,7 @@ async function loadMetrics(request: SearchRequest): Promise<void> {
 /** Runs a metric query at every `step` seconds of a time range. */
 export async function fetchSeries(
   query: string,
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   step: number,
   signal: AbortSignal,
 ): Promise<Series[]> {
@@ -218,7 +222,7 @@ export async function fetchSeries(
  */
 export async function fetchWithWarnings<T>(
   route: string,
-  parameters: Parameters,
+  parameters: ApiParameters,
   signal: AbortSignal,
 ): Promise<T> {
   const response = await postJson<{ data: T; warnings?: string[] }>(
@@ -238,13 +242,13 @@ function addWarnings(texts: readonly string[] | undefined): void {
  * Returns the seconds between chart points: the step that the user chose if it is allowed for this
  * range, or else an automatic step.
  */
-export function chartStep(bounds: Bounds, maxSteps = 200): number {
+export function chartStep(bounds: TimeBounds, maxSteps = 200): number {
   const { step } = view.value;
-  return allowedSteps(bounds).includes(step) ? step : stepSeconds(bounds, maxSteps);
+  return allowedSteps(bounds).includes(step) ? step : chooseStepSeconds(bounds, maxSteps);
 }
 
 /** Expands variables, giving the query that is sent to the server. */
-export function resolveQuery(query: string, bounds: Bounds): string {
+export function resolveQuery(query: string, bounds: TimeBounds): string {
   return expandVariables(
     query,
     chartStep(bounds),

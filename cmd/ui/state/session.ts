@@ -1,6 +1,6 @@
 /**
- * The server's features and the user's permissions, so that the UI offers nothing that would be
- * rejected.
+ * Loads what the server reports about the current user and about itself: permissions, tenants and
+ * enabled features. The web UI uses this to offer only the actions that would succeed.
  */
 import { signal } from "@preact/signals";
 import { getJson } from "./api.ts";
@@ -76,7 +76,9 @@ export function hasMultipleTenants(): boolean {
   return view.value.tenant.includes("|") || view.value.tenant === "*";
 }
 
-/** Whether a query may run without the user's consent. */
-export function isWithinBudget({ bytes }: { bytes: number }, maxBytes = Infinity): boolean {
+/**
+ * Whether a query that would read this many bytes is cheap enough to run without asking the user.
+ */
+export function mayRunUnconfirmed({ bytes }: { bytes: number }, maxBytes = Infinity): boolean {
   return bytes <= Math.min(maxBytes, session.value?.ask_above_bytes ?? Infinity);
 }

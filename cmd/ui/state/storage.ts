@@ -6,7 +6,7 @@ import { fetchData } from "./api.ts";
 import type { LabelMap } from "./line.ts";
 import { formatSelector } from "./query-edit.ts";
 import type { Series } from "./search.ts";
-import { type Bounds, stepSeconds } from "./time-range.ts";
+import { chooseStepSeconds, type TimeBounds } from "./time-range.ts";
 
 export interface Usage {
   readonly value: string;
@@ -57,10 +57,10 @@ const VALUES_COMPARED = 500;
 export async function fetchUsageByLabel(
   label: string,
   parentLabels: LabelMap,
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   signal: AbortSignal,
 ): Promise<Usage[]> {
-  const step = stepSeconds({ start, end }, 30);
+  const step = chooseStepSeconds({ start, end }, 30);
   const fetchVolume = async (name: string, overrides: object) => {
     const request = {
       query: formatSelector(parentLabels),
@@ -100,7 +100,7 @@ export async function fetchUsageByLabel(
 }
 
 /** Approximates the total of all streams by the volume of the largest label. */
-export async function fetchTotalBytes(bounds: Bounds, signal: AbortSignal): Promise<number> {
+export async function fetchTotalBytes(bounds: TimeBounds, signal: AbortSignal): Promise<number> {
   const { result } = await fetchData<Volumes>(
     "index/volume",
     { ...bounds, query: "{}", aggregateBy: "labels", limit: 1 },

@@ -8,7 +8,7 @@ export interface Stream {
   readonly values: readonly (readonly [
     time: string,
     text: string,
-    more?: { parsed?: LabelMap; structuredMetadata?: LabelMap },
+    lineLabels?: { parsed?: LabelMap; structuredMetadata?: LabelMap },
   ])[];
 }
 
@@ -18,13 +18,13 @@ export function flattenStreams(streams: readonly Stream[]): Line[] {
   const interned = new Map<string, LineLabels>();
   const lines = streams.flatMap(({ stream, values }) => {
     const key = JSON.stringify(stream);
-    const plain = interned.get(key) ?? { stream, metadata: {}, parsed: {} };
-    interned.set(key, plain);
+    const sharedLabels = interned.get(key) ?? { stream, metadata: {}, parsed: {} };
+    interned.set(key, sharedLabels);
     return values.map(([time, text, { parsed, structuredMetadata: metadata } = {}]): Line => {
       const labels =
         parsed || metadata
-          ? { ...plain, ...(parsed && { parsed }), ...(metadata && { metadata }) }
-          : plain;
+          ? { ...sharedLabels, ...(parsed && { parsed }), ...(metadata && { metadata }) }
+          : sharedLabels;
       return new LazyLevelLine(time, text, labels);
     });
   });

@@ -10,8 +10,8 @@ import {
 } from "./completion.ts";
 import { summarizeFields } from "./loaded-fields.ts";
 import { extractSelector } from "./query-edit.ts";
-import { activeSearch, sample } from "./search.ts";
-import { formatTerm } from "./search-edit.ts";
+import { activeSearch, lineSample } from "./search.ts";
+import { formatTerm } from "./search-terms.ts";
 import { nowNs, resolveRange } from "./time-range.ts";
 import { view } from "./view.ts";
 
@@ -78,10 +78,10 @@ async function fetchCandidates(
     return (await fetchData<string[] | undefined>(path, { ...bounds, query: selector })) ?? [];
   }
   if (
-    sample.value.length > 0 &&
+    lineSample.value.length > 0 &&
     streamSelector === extractSelector(activeSearch.value?.query ?? "")
   ) {
-    const fields = summarizeFields(sample.value);
+    const fields = summarizeFields(lineSample.value);
     if (name === undefined) return fields.map((field) => field.name);
     return fields.find((field) => field.name === name)?.values.map(([value]) => value) ?? [];
   }

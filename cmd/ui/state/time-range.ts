@@ -1,4 +1,9 @@
-/** Converts time ranges between their URL form, typed text, and nanoseconds. */
+/**
+ * The time range of a search. It has three forms: the text that the user types and sees, a
+ * `TimeRange`, which is kept in the URL and may be relative to now, and absolute `TimeBounds`,
+ * which are sent to the server. This file converts between them, and divides a range into chart
+ * steps.
+ */
 
 import {
   parseTimeExpression,
@@ -21,7 +26,7 @@ export interface TimeRange {
 }
 
 /** An absolute time range in Unix nanoseconds. */
-export interface Bounds {
+export interface TimeBounds {
   readonly start: bigint;
   readonly end: bigint;
 }
@@ -147,16 +152,16 @@ function addCalendarDay(time: bigint, zone: Zone): bigint {
   return offsetAt(adjusted) === offsetAt(next) ? adjusted : next;
 }
 
-export function toTimeRange({ start, end }: Bounds): TimeRange {
+export function toTimeRange({ start, end }: TimeBounds): TimeRange {
   return { from: String(start), to: String(end) };
 }
 
-/** Throws for malformed bounds; those from the URL are validated beforehand with `isRange`. */
-export function resolveRange({ from, to }: TimeRange, now: bigint): Bounds {
+/** Throws for malformed bounds; those from the URL are validated beforehand with `isValidRange`. */
+export function resolveRange({ from, to }: TimeRange, now: bigint): TimeBounds {
   return { start: resolveBound(from, now), end: resolveBound(to, now) };
 }
 
-export function isRange({ from, to }: TimeRange, now = nowNs()): boolean {
+export function isValidRange({ from, to }: TimeRange, now = nowNs()): boolean {
   if (![from, to].every((bound) => /^(\d{1,19}$|now)/.test(bound))) return false;
   try {
     return resolveBound(from, now) < resolveBound(to, now);
@@ -218,7 +223,7 @@ const STEP_SECONDS = [
  * Returns the smallest round step, in seconds, that divides the range into at most the given number
  * of steps.
  */
-export function stepSeconds({ start, end }: Bounds, maxSteps: number): number {
+export function chooseStepSeconds({ start, end }: TimeBounds, maxSteps: number): number {
   const minimum = Number(end - start) / 1e9 / maxSteps;
   return STEP_SECONDS.find((step) => step >= minimum) ?? 86_400 * Math.ceil(minimum / 86_400);
 }
@@ -226,7 +231,7 @@ export function stepSeconds({ start, end }: Bounds, maxSteps: number): number {
 const MAX_CHOSEN_STEPS = 1500;
 
 /** The steps that the user can choose for a range, in seconds. */
-export function allowedSteps({ start, end }: Bounds): number[] {
+export function allowedSteps({ start, end }: TimeBounds): number[] {
   const seconds = Number(end - start) / 1e9;
   return [...STEP_SECONDS, 86_400].filter(
     (step) => step <= seconds && seconds / step <= MAX_CHOSEN_STEPS,

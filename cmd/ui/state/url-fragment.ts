@@ -2,7 +2,7 @@
  * Encodes the view state in the URL fragment, which proxies never see and a copied link reproduces:
  * `#q={app="shop"}&from=now-1h&to=now`
  */
-import { isRange, LAST_HOUR, type TimeRange } from "./time-range.ts";
+import { isValidRange, LAST_HOUR, type TimeRange } from "./time-range.ts";
 
 export const SCREENS = ["overview", "search", "alerts", "storage", "deletes", "server"] as const;
 export type Screen = (typeof SCREENS)[number];
@@ -51,7 +51,7 @@ export function parseFragment(hash: string): View {
     chart: /^(\w+|(duration|bytes)\(\w+\))$/.test(text("chart")) ? text("chart") : "",
     chartBy: labelName("chart_by"),
     query: text("q"),
-    range: isRange(range) ? range : LAST_HOUR,
+    range: isValidRange(range) ? range : LAST_HOUR,
     columns: text("cols")
       .split(",")
       .filter((name) => name !== "")

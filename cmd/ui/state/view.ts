@@ -1,4 +1,7 @@
-/** The current view state, kept in sync with the URL in both directions. */
+/**
+ * Holds what the web UI currently shows (the screen, query, time range and display options) and
+ * keeps it in sync with the URL, so that links and the browser's Back button work.
+ */
 import { computed, signal } from "@preact/signals";
 import { formatFragment, parseFragment, type View } from "./url-fragment.ts";
 

@@ -20,11 +20,11 @@ import {
   type Series,
   searchSignal,
 } from "./search.ts";
-import { isWithinBudget, settingToEnable } from "./session.ts";
-import { type Bounds, secondsToNs } from "./time-range.ts";
+import { mayRunUnconfirmed, settingToEnable } from "./session.ts";
+import { secondsToNs, type TimeBounds } from "./time-range.ts";
 import { view } from "./view.ts";
 
-export interface Bar extends Bounds {
+export interface Bar extends TimeBounds {
   bytes: number;
   lines: number;
   readonly levels: Record<Level, number>;
@@ -43,7 +43,7 @@ export interface Volume {
   readonly state: "bytes" | "counting" | "counted";
   /** The grouping label or field; "" groups by level. */
   readonly by: string;
-  readonly problem?: string;
+  readonly errorText?: string;
 }
 
 /** Lines are counted automatically up to this size. */
@@ -54,19 +54,19 @@ const BAR_PIXELS = 9;
 
 export const volume = signal<Volume | undefined>(undefined);
 /** The indexes of the bars where the selection starts and ends. */
-export const selection = signal<readonly [number, number] | undefined>(undefined);
+export const selectedBars = signal<readonly [number, number] | undefined>(undefined);
 
 /** Label names of all selected streams. */
 export const streamLabels = signal<readonly string[]>([]);
 
 activeSearch.subscribe(() => {
   streamLabels.value = [];
-  volume.value = selection.value = undefined;
+  volume.value = selectedBars.value = undefined;
 });
 
-export const selectedBounds = computed((): Bounds | undefined => {
+export const selectedBounds = computed((): TimeBounds | undefined => {
   const bars = volume.value?.bars;
-  const ends = selection.value;
+  const ends = selectedBars.value;
   return (
     bars && ends && { start: bars[Math.min(...ends)]!.start, end: bars[Math.max(...ends)]!.end }
   );
@@ -100,6 +100,10 @@ export async function loadStreamLabels(): Promise<void> {
 /** Aborts the count in progress when the user changes the step or the grouping. */
 let countController = new AbortController();
 
+/**
+ * Fills `volume` for the active search. With `ignoreCost`, lines are counted however many there
+ * are.
+ */
 export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
   const { query, start, end, cost } = activeSearch.value!;
   countController.abort();
@@ -110,9 +114,9 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
   const stepNs = secondsToNs(step);
   const bars = createBars({ start, end }, stepNs);
   const barAt = (time: bigint) => bars[Number(time / stepNs - start / stepNs)];
-  const publish = (state: Volume["state"], problem?: string) => {
-    if (volume.value?.step !== step) selection.value = undefined;
-    volume.value = { bars, step, state, by, ...(problem && { problem }) };
+  const publish = (state: Volume["state"], errorText?: string) => {
+    if (volume.value?.step !== step) selectedBars.value = undefined;
+    volume.value = { bars, step, state, by, ...(errorText && { errorText }) };
   };
   const addToBar = (time: bigint, level: Level, group: string, lines: number) => {
     const bar = barAt(time);
@@ -150,7 +154,7 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
         if (bar !== undefined) bar.bytes += Number(bytes);
       }
     }
-    if (!ignoreCost && !isWithinBudget(cost, MAX_AUTO_COUNT_BYTES)) return publish("bytes");
+    if (!ignoreCost && !mayRunUnconfirmed(cost, MAX_AUTO_COUNT_BYTES)) return publish("bytes");
     publish("counting");
     const parsingQuery = by ? withParser(query, resolveField(by)).query : query;
     const counted = await fetchCounts(
@@ -172,7 +176,7 @@ export async function loadVolume({ ignoreCost = false } = {}): Promise<void> {
 }
 
 /** Bars are aligned to multiples of `stepNs`, so the first and the last may be shorter. */
-export function createBars({ start, end }: Bounds, stepNs: bigint): Bar[] {
+export function createBars({ start, end }: TimeBounds, stepNs: bigint): Bar[] {
   const bars: Bar[] = [];
   for (let barStart = start - (start % stepNs); barStart < end; barStart += stepNs) {
     const levels = { error: 0, warn: 0, info: 0, debug: 0, none: 0 };

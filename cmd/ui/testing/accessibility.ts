@@ -1,6 +1,7 @@
 /**
- * Checks the page against WCAG 2.2 AA: light and dark, wide and at 320 px. LOKITS_SCREENS=FOLDER
- * saves a screenshot of each variant.
+ * Checks in browser tests that the current screen meets the WCAG 2.2 AA accessibility rules, in the
+ * light and the dark theme and on a phone. Set LOKITS_SCREENS to a folder to save a screenshot of
+ * each.
  */
 import assert from "node:assert/strict";
 // Automated accessibility rules: https://github.com/dequelabs/axe-core.
@@ -12,9 +13,9 @@ const WCAG = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
 export async function checkAccessibility(page: Page, name: string): Promise<void> {
   await page.waitForFunction(() => document.querySelector(".pending") === null);
   if (!(await page.evaluate(() => "axe" in window))) await page.evaluate(axe.source);
-  const found: string[] = [];
+  const problems: string[] = [];
   const check = async (variant: string, rules: string[]) => {
-    found.push(
+    problems.push(
       ...(await page.evaluate(findViolations, rules)).map((text) => `${name}, ${variant}: ${text}`),
     );
     const folder = process.env["LOKITS_SCREENS"];
@@ -29,7 +30,7 @@ export async function checkAccessibility(page: Page, name: string): Promise<void
   await page.setViewportSize({ width: 320, height: 640 });
   await check("narrow", ["target-size", "scrollable-region-focusable"]);
   await page.setViewportSize(size);
-  assert.deepEqual(found, []);
+  assert.deepEqual(problems, []);
 }
 
 /** Runs in the browser. */

@@ -6,7 +6,7 @@
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
 /** An alias of localhost that, unlike 127.0.0.1, is not a secure context. It tests plain HTTP. */
-export const PLAIN_HOST = "logs.test";
+export const INSECURE_HOST = "logs.test";
 
 export async function openBrowser(): Promise<Browser> {
   return await chromium.launch({
@@ -17,7 +17,7 @@ export async function openBrowser(): Promise<Browser> {
       "--disable-sync",
       "--disable-gpu",
       "--no-proxy-server",
-      `--host-resolver-rules=MAP ${PLAIN_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`,
+      `--host-resolver-rules=MAP ${INSECURE_HOST} 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1`,
     ],
   });
 }

@@ -10,9 +10,9 @@ import { openBrowser, openPage } from "./browser.ts";
 import { createStream, push, shopStreams, startUiServer } from "./server.ts";
 import { User } from "./user.ts";
 
-export const MINUTE = 60_000;
+export const MINUTE_MS = 60_000;
 /** The selector that matches all demo shop logs. */
-export const SHOP = '{namespace="shop"}';
+export const ALL_SHOP_LOGS = '{namespace="shop"}';
 
 const CONFIG = `
 auth_enabled: false
@@ -57,14 +57,14 @@ const TAB_OPTIONS = { timezoneId: "UTC", permissions: ["clipboard-read", "clipbo
 let shared: ReturnType<typeof setUp> | undefined;
 
 async function setUp() {
-  const endMs = Math.floor(Date.now() / MINUTE) * MINUTE;
+  const endMs = Math.floor(Date.now() / MINUTE_MS) * MINUTE_MS;
   const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser()]);
   // Each archive line has about 1 kB, so the 2,500 lines exceed the `ask_above` size of 2 MB.
   const archive = (pod: string, length: number) =>
     createStream(
       { app: "archive", pod },
       Array.from({ length }, (_, index) => `copied ${index} ${"block ".repeat(160)}`),
-      endMs - 3 * 1440 * MINUTE,
+      endMs - 3 * 1440 * MINUTE_MS,
     );
   await push(server.url, [archive("archive-0", 2000), archive("archive-1", 500)]);
   await fetch(`${server.url}/flush`, { method: "POST" });
@@ -77,7 +77,7 @@ after(
     const { browser, server } = (await shared) ?? {};
     await Promise.all([browser?.close(), server?.stop()]);
   },
-  { timeout: 2 * MINUTE },
+  { timeout: 2 * MINUTE_MS },
 );
 
 /** Defines a UI test, which also fails on unexpected console errors and policy violations. */
@@ -89,7 +89,7 @@ export function uiTest(
   const { byKeyboard = false, expectedErrors, requiredPrograms = [], usesNewTab = false } = options;
   test(name, {
     skip: skipIfMissing("chromium", ...requiredPrograms),
-    timeout: 10 * MINUTE,
+    timeout: 10 * MINUTE_MS,
   }, async () => {
     shared ??= setUp();
     const {
@@ -99,11 +99,11 @@ export function uiTest(
       tab,
     } = await shared;
     const { page, violations } = usesNewTab ? await openPage(browser, TAB_OPTIONS) : tab;
-    const user = new User(page, byKeyboard);
+    const user = new User(page, { byKeyboard });
     const open: Fixture["open"] = async (query, params) => {
       const fragment = new URLSearchParams({
         q: query,
-        from: `${endMs - 60 * MINUTE}000000`,
+        from: `${endMs - 60 * MINUTE_MS}000000`,
         to: `${endMs}000000`,
         ...params,
       });
@@ -130,7 +130,7 @@ export function uiTest(
 }
 
 /** Tests a user task twice: with the mouse, and with the keyboard alone. */
-export function taskTest(
+export function mouseAndKeyboardTest(
   name: string,
   run: (fixture: Fixture) => Promise<void>,
   options: TestOptions = {},

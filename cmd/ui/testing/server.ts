@@ -61,6 +61,7 @@ export async function push(
   if (response.status !== 204) throw new Error(`push: ${response.status} ${await response.text()}`);
 }
 
+/** Generates one hour of logs from the demo online shop, which include a short payment outage. */
 export function shopStreams(endMs: number): PushedStream[] {
   return generateShopLogs(endMs).map(({ labels, entries }) => ({
     stream: Object.fromEntries(labels),

@@ -1,17 +1,32 @@
 /**
- * A simulated user. In keyboard mode it reaches controls with Tab, and an unreachable control fails
- * the test.
+ * Drives the web UI in browser tests as a person would: by the visible names of its controls, with
+ * either the mouse or the keyboard. A control that the Tab key cannot reach fails a keyboard test.
  */
 import type { Locator, Page } from "playwright-core";
 
 const MAX_TAB_PRESSES = 80;
 let visits = 0;
 
+/** The UI's single-key shortcuts. */
+export const KEYS = {
+  editQuery: "/",
+  find: "f",
+  previousMatch: "N",
+  nextLine: "j",
+  previousLine: "k",
+  nextError: "e",
+  nextWarning: "w",
+  showContext: "c",
+  copyLink: "y",
+  live: "l",
+  help: "?",
+} as const;
+
 export class User {
   readonly byKeyboard: boolean;
   readonly #page: Page;
 
-  constructor(page: Page, byKeyboard: boolean) {
+  constructor(page: Page, { byKeyboard }: { readonly byKeyboard: boolean }) {
     this.#page = page;
     this.byKeyboard = byKeyboard;
   }
@@ -33,7 +48,7 @@ export class User {
     await this.pressKeys((await control.getAttribute("type")) === "checkbox" ? "Space" : "Enter");
   }
 
-  /** Replaces the text of a field. */
+  /** Replaces the text of the field with this label, and then presses the keys. */
   async fill(label: string, text: string, ...keys: string[]): Promise<void> {
     const field = this.#page.getByLabel(label, { exact: true });
     await (this.byKeyboard ? this.tabTo(field) : field.click());

@@ -25,6 +25,7 @@ const EXTENDED_TEXT_COLOUR = 38;
 const EXTENDED_BACKGROUND_COLOUR = 48;
 const EXTENDED_UNDERLINE_COLOUR = 58;
 
+/** Splits a log line at its terminal colour codes into runs of text, each with its CSS classes. */
 export function ansiSpans(text: string): Span[] {
   const style = { ...DEFAULT_STYLE };
   const spans: Span[] = [];
@@ -61,12 +62,15 @@ function isBasicTextColour(code: number): boolean {
  * or `5;n`, where n is a named colour (0-15), a position in a 6×6×6 colour cube (16-231) or a grey.
  */
 function readExtendedColour(codes: number[]): string {
-  if (codes.shift() === 2) return nearestHue(codes.splice(0, 3));
-  const number = codes.shift() ?? 0;
-  if (number < 16) return HUES[number % 8]!;
-  return number > 231
-    ? ""
-    : nearestHue([36, 6, 1].map((size) => Math.floor((number - 16) / size) % 6));
+  const isRgb = codes.shift() === 2;
+  if (isRgb) return nearestHue(codes.splice(0, 3));
+  const paletteIndex = codes.shift() ?? 0;
+  if (paletteIndex < 16) return HUES[paletteIndex % HUES.length]!;
+  const isGrey = paletteIndex > 231;
+  if (isGrey) return "";
+  // The position's three base-6 digits are red, green and blue.
+  const cubePosition = paletteIndex - 16;
+  return nearestHue([36, 6, 1].map((placeValue) => Math.floor(cubePosition / placeValue) % 6));
 }
 
 /**

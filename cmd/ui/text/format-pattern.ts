@@ -1,6 +1,8 @@
 /**
- * Formats a log pattern like a line: the message first, and without the timestamp. This is for
- * display only, because a pattern filter must match the whole line.
+ * Makes a log pattern (a template for similar lines, with `<_>` as the wildcard) easier to read by
+ * putting its message first and leaving out its timestamp. For example,
+ * `{"time":"<_>","took":<_>,"msg":"paid"}` becomes `paid took=<_>`. The result is for display only,
+ * because a pattern filter must match the whole line.
  */
 import { layoutLine, stripPatternTimestamp } from "../../../core/analysis/logfile/line-layout.ts";
 import { TIME_FIELDS } from "../../../core/analysis/logfile/time-fields.ts";

@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { UTC, type Zone } from "../../../core/lib/go/zone.ts";
 import { persistedString } from "../state/local-storage.ts";
-import { type Bounds, formatRange, nowNs, toTimeRange } from "../state/time-range.ts";
+import { formatRange, nowNs, type TimeBounds, toTimeRange } from "../state/time-range.ts";
 import { formatDateTime } from "./format-time.ts";
 
 export const BROWSER_ZONE: Zone = {
@@ -28,6 +28,6 @@ export function displayTime(ns: bigint): string {
   return formatDateTime(ns, { zone: zone.value, now: nowNs() });
 }
 
-export function displayRange(bounds: Bounds): string {
+export function displayRange(bounds: TimeBounds): string {
   return formatRange(toTimeRange(bounds), { zone: zone.value, now: nowNs() });
 }

@@ -11,7 +11,7 @@ import { screen, view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { Button, ErrorMessage, Notice } from "./controls.tsx";
 import { Icon } from "./icon.tsx";
-import { Lazy, LazyDialog, LazyScreen } from "./lazy.tsx";
+import { LazyDialog, LazyResult, LazyScreen } from "./lazy.tsx";
 import { OverviewScreen } from "./overview-screen.tsx";
 import { SearchScreen } from "./search-screen.tsx";
 
@@ -67,7 +67,7 @@ export function App() {
           )}
         </div>
       </header>
-      {isSignedIn && session.value && <Lazy component="OutageNotice" />}
+      {isSignedIn && session.value && <LazyResult component="OutageNotice" />}
       {isSignedIn ? <Screen /> : <LazyDialog component="SignIn" />}
       {isSignedIn && dialog.value && <LazyDialog component={dialog.value} />}
       {!dialog.value && <Notice />}

@@ -4,8 +4,8 @@
  * takes one unit of width and the chart is one unit high.
  */
 
-import { sum } from "../state/health.ts";
-import { secondsToNs, stepSeconds } from "../state/time-range.ts";
+import { sum } from "../state/service-health.ts";
+import { chooseStepSeconds, secondsToNs } from "../state/time-range.ts";
 import { windowWidth } from "../state/view.ts";
 import type { Bar, Volume } from "../state/volume.ts";
 import { formatTick } from "../text/format-time.ts";
@@ -95,7 +95,7 @@ export function buildStackedPaths(
 export function computeTicks(bars: readonly Bar[], step: number): [number, string][] {
   const start = bars[0]!.start;
   const end = bars.at(-1)!.end;
-  const interval = stepSeconds({ start, end }, windowWidth.value / TICK_PIXELS);
+  const interval = chooseStepSeconds({ start, end }, windowWidth.value / TICK_PIXELS);
   const firstBarSeconds = Math.floor(Number(start) / 1e9 / step) * step;
   const ticks: [number, string][] = [];
   // Round down to a multiple of the interval in local time.

@@ -48,7 +48,7 @@ export function FilterButton({ field, exclude = false }: { field: Field; exclude
 }
 
 /** The filter of a chart's legend, where an equals sign would look like a part of the value. */
-export function OnlyButton({ field }: { field: Field }) {
+export function LegendFilterButton({ field }: { field: Field }) {
   const name = `Only lines with ${field.name} ${abbreviate(field.value, 40)}`;
   return (
     <Button className="link" name={name} onClick={() => addFieldFilter(field)}>
@@ -78,6 +78,7 @@ export function Checkbox({
   );
 }
 
+/** A checkbox that is bound to a signal. */
 export function Switch({
   state,
   children,

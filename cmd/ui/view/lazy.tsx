@@ -7,7 +7,7 @@ import { type FunctionComponent, h } from "preact";
 import { useEffect } from "preact/hooks";
 import { reportLoadFailure } from "../state/notice.ts";
 
-export const Lazy = createLoader(() => import("../lazy/results-chunk.ts"));
+export const LazyResult = createLoader(() => import("../lazy/results-chunk.ts"));
 export const LazyDialog = createLoader(() => import("../lazy/dialogs-chunk.ts"));
 export const LazyScreen = createLoader(() => import("../lazy/screens-chunk.ts"));
 

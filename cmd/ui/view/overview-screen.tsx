@@ -6,21 +6,21 @@ import { useSignal } from "@preact/signals";
 import { useCallback, useRef } from "preact/hooks";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { estimateCost, formatCost } from "../state/cost.ts";
-import { type Incident, sum } from "../state/health.ts";
 import { incidentBounds, loadOverview, type Overview, type Service } from "../state/overview.ts";
 import { warnings } from "../state/search.ts";
-import { isWithinBudget } from "../state/session.ts";
+import { type Incident, sum } from "../state/service-health.ts";
+import { mayRunUnconfirmed } from "../state/session.ts";
 import { nowNs, resolveRange } from "../state/time-range.ts";
 import { searchUrl, updateView, view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, formatPercent, pluralize } from "../text/format-number.ts";
 import { displayRange, displayTime } from "../text/time-zone.ts";
+import { AutoRefresh } from "./auto-refresh.tsx";
 import { buildStackedPaths } from "./bar-geometry.ts";
 import { Button, ErrorMessage, Select, Warnings } from "./controls.tsx";
-import { Lazy } from "./lazy.tsx";
+import { LazyResult } from "./lazy.tsx";
 import { QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
-import { AutoRefresh } from "./refresh.tsx";
 import { useAsync } from "./use-async.ts";
 
 const PAGE_ROWS = 50;
@@ -31,11 +31,11 @@ export function OverviewScreen() {
   // The range that the user has agreed to count although it exceeds the query budget.
   const confirmedRange = useSignal<typeof range | undefined>(undefined);
   const rows = useSignal(PAGE_ROWS);
-  const { value, problem, isFresh } = useAsync(
+  const { value, errorText, isFresh } = useAsync(
     async (signal) => {
       const bounds = resolveRange(range, nowNs());
       const cost = await estimateCost(ALL_STREAMS, bounds, signal);
-      const mayRun = confirmedRange.value === range || isWithinBudget(cost);
+      const mayRun = confirmedRange.value === range || mayRunUnconfirmed(cost);
       warnings.value = [];
       return { cost, overview: mayRun ? await loadOverview(bounds, by, signal) : undefined };
     },
@@ -54,11 +54,13 @@ export function OverviewScreen() {
         <QueryBox />
         <RangePicker />
       </section>
-      <ErrorMessage text={problem} />
+      <ErrorMessage text={errorText} />
       <Warnings />
-      {overview && <Lazy component="FiringAlerts" props={{ refreshCount: refreshCount.value }} />}
+      {overview && (
+        <LazyResult component="FiringAlerts" props={{ refreshCount: refreshCount.value }} />
+      )}
       {overview && services.length === 0 ? (
-        <Lazy component="NoLines" props={{ query: ALL_STREAMS, bounds: overview }} />
+        <LazyResult component="NoLines" props={{ query: ALL_STREAMS, bounds: overview }} />
       ) : (
         <section class="card stack">
           <div class="row">
@@ -175,7 +177,7 @@ function ServiceRow({
         )}
         <small>{pluralize(sum(lines), "line")}</small>
       </div>
-      {isOpen && <Lazy component="ServiceMessages" props={{ service, overview }} />}
+      {isOpen && <LazyResult component="ServiceMessages" props={{ service, overview }} />}
     </li>
   );
 }

@@ -6,10 +6,10 @@ import { computed, useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import { splitInput } from "../../../core/logql/search/input.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
-import { draft, runSearch } from "../state/actions.ts";
+import { draftQuery, runSearch } from "../state/actions.ts";
 import { reportLoadFailure } from "../state/notice.ts";
 import { checkQuery, type HighlightSpan } from "../state/query-syntax.ts";
-import { checkTerms } from "../state/search-edit.ts";
+import { findTermsError } from "../state/search-terms.ts";
 import type { Suggestions } from "../state/suggestions.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -24,18 +24,18 @@ const TERM_SYNTAX =
   /("(?:[^"\\]|\\.)*"|(?<![^\s(])(?:OR|AND|NOT)(?=[\s(])|(?<=\w)(?:[!<>=]=|[=!]~|=|[<>](?=\d)))/;
 
 /** The syntax highlighting and the error of the text being typed. */
-export const draftCheck = computed(() => {
-  const { value: text } = draft;
+export const parsedDraft = computed(() => {
+  const { value: text } = draftQuery;
   const { logql, words } = splitInput(text, view.value.query);
   const wordsStart = text.lastIndexOf(words);
   const typedLogql = text.slice(0, wordsStart);
   // Stages can only be checked after a selector, which the user may have left out.
   const implied = typedLogql.trim() === logql.trim() ? "" : ALL_STREAMS;
-  const { pieces, problem } = checkQuery(implied + typedLogql);
+  const { pieces, errorText } = checkQuery(implied + typedLogql);
   return {
     words,
     logql,
-    problem: problem || checkTerms(words),
+    errorText: errorText || findTermsError(words),
     pieces: [
       // The implied selector is not in the text box, so its pieces are skipped.
       ...pieces.slice(checkQuery(implied).pieces.length),
@@ -91,7 +91,7 @@ export function QueryBox() {
       // The selection wraps around. With nothing selected, ArrowUp goes to the last item.
       selected.value = (Math.max(selected.value + step, -1) + items.length) % items.length;
       document.getElementById(`suggestion-${selected.value}`)?.scrollIntoView({ block: "nearest" });
-    } else if (step < 0 && draft.value === "") draft.value = view.value.query;
+    } else if (step < 0 && draftQuery.value === "") draftQuery.value = view.value.query;
     else if (key === " " && ctrlKey) void suggest();
     else if (key === "Escape" && items.length > 0) close();
     else if (key === "Enter" && !shiftKey) {
@@ -107,7 +107,7 @@ export function QueryBox() {
   return (
     <div class="query">
       <pre aria-hidden="true">
-        {draftCheck.value.pieces.map(({ text, kind }, index) => (
+        {parsedDraft.value.pieces.map(({ text, kind }, index) => (
           <span key={index} class={`syntax-${kind}`}>
             {text}
           </span>
@@ -126,14 +126,14 @@ export function QueryBox() {
         aria-autocomplete="list"
         aria-controls="suggestions"
         aria-describedby={view.value.screen === "search" ? "query-hint" : undefined}
-        aria-invalid={Boolean(draftCheck.value.problem)}
+        aria-invalid={Boolean(parsedDraft.value.errorText)}
         aria-activedescendant={selected.value < 0 ? undefined : `suggestion-${selected.value}`}
         placeholder="Words, field=value or LogQL"
-        value={draft.value}
+        value={draftQuery.value}
         onInput={({ currentTarget: { value }, data }) => {
-          draft.value = value;
+          draftQuery.value = value;
           const isPasted = (data?.length ?? 0) > 1;
-          const completesQuery = /["}\])]$/.test(data ?? "") && !draftCheck.value.problem;
+          const completesQuery = /["}\])]$/.test(data ?? "") && !parsedDraft.value.errorText;
           if (value === "" || isPasted || completesQuery) close();
           else void suggest();
         }}

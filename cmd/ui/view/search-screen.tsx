@@ -1,39 +1,39 @@
 /** The search screen: query controls and results. */
 
 import { useSignal } from "@preact/signals";
-import { draft, runSearch, toggleLive } from "../state/actions.ts";
+import { draftQuery, runSearch, toggleLive } from "../state/actions.ts";
 import { estimateCost, formatCost } from "../state/cost.ts";
 import { openDialog } from "../state/dialog.ts";
 import { expandedLines } from "../state/rows.ts";
 import {
   activeSearch,
   isLive,
-  phase,
   resolveQuery,
   searchError,
+  searchPhase,
   stopSearch,
 } from "../state/search.ts";
 import { selectedText } from "../state/selected-text.ts";
 import { nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
-import { selection, volume } from "../state/volume.ts";
+import { selectedBars, volume } from "../state/volume.ts";
 import { abbreviate } from "../text/escape.ts";
+import { AutoRefresh } from "./auto-refresh.tsx";
 import { Button, ErrorMessage, Warnings } from "./controls.tsx";
-import { Lazy } from "./lazy.tsx";
-import { draftCheck, QueryBox } from "./query-box.tsx";
+import { LazyResult } from "./lazy.tsx";
+import { parsedDraft, QueryBox } from "./query-box.tsx";
 import { RangePicker } from "./range-picker.tsx";
-import { AutoRefresh } from "./refresh.tsx";
 import { useAsync } from "./use-async.ts";
 
 const SYNTAX_HINT = 'word, "a phrase", pre*, -excluded, (this OR that), level=error, status>=500';
 const COST_DEBOUNCE_MS = 300;
 
 export function SearchScreen() {
-  const isRunning = phase.value === "loading" || phase.value === "more";
+  const isRunning = searchPhase.value === "loading" || searchPhase.value === "more";
   // A phone hides the elements of the class "secondary", to leave room for the lines.
   const showsAllTools = useSignal(false);
   return (
-    <main class={showsAllTools.value ? "search" : "search brief"} data-phase={phase.value}>
+    <main class={showsAllTools.value ? "search" : "search brief"} data-phase={searchPhase.value}>
       <section class="query-bar" aria-label="Search">
         <QueryBox />
         <RangePicker />
@@ -76,7 +76,7 @@ export function SearchScreen() {
       </section>
       <ErrorMessage text={searchError.value} />
       <Warnings />
-      <Lazy component="SearchResults" />
+      <LazyResult component="SearchResults" />
     </main>
   );
 }
@@ -88,20 +88,21 @@ export function SearchScreen() {
 function refresh(): void {
   const isReading =
     expandedLines.value.size > 0 ||
-    selection.value ||
+    selectedBars.value ||
     selectedText.value ||
     document.getElementById("lines")?.scrollTop;
-  const isDone = ["ready", "failed"].includes(phase.value) && volume.value?.state !== "counting";
-  if (isDone && !isReading && draft.value === view.value.query)
+  const isDone =
+    ["ready", "failed"].includes(searchPhase.value) && volume.value?.state !== "counting";
+  if (isDone && !isReading && draftQuery.value === view.value.query)
     // A search that has already started needs no second confirmation of its cost.
     void runSearch({ fromUrl: true, ignoreCost: activeSearch.value !== undefined });
 }
 
 /** The line below the query box, which shows a syntax error, the estimated cost, or syntax help. */
 function QueryHint() {
-  const { value: text } = draft;
+  const { value: text } = draftQuery;
   const { range, query } = view.value;
-  const { problem: syntaxError, logql, words } = draftCheck.value;
+  const { errorText: syntaxError, logql, words } = parsedDraft.value;
   const isEdited = text !== query;
   const needsEstimate = isEdited && !syntaxError && words === "";
   const bounds = resolveRange(range, nowNs());
@@ -111,7 +112,7 @@ function QueryHint() {
     [text, range],
     COST_DEBOUNCE_MS,
   );
-  const error = syntaxError || (needsEstimate && estimate.isFresh && estimate.problem);
+  const error = syntaxError || (needsEstimate && estimate.isFresh && estimate.errorText);
   // Once the search has run, its error has a banner of its own.
   if (error && error === searchError.value)
     return (

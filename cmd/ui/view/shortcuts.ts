@@ -10,13 +10,19 @@ import type { Line } from "../state/line.ts";
 import { notify } from "../state/notice.ts";
 import { letterShortcuts } from "../state/preferences.ts";
 import { ROW_HEIGHT } from "../state/row-heights.ts";
-import { currentLine, goToNext, goToRow, startRow, toggleExpanded } from "../state/rows.ts";
+import {
+  currentLine,
+  goToNext,
+  goToRow,
+  navigationStartRow,
+  toggleExpanded,
+} from "../state/rows.ts";
 import { isLive, isPaused } from "../state/search.ts";
 import { copyLineLink, copyLink } from "../state/share.ts";
 import type { Level } from "../text/level.ts";
 
 const element = (id: string) => document.getElementById(id);
-const move = (rows: number) => goToRow(startRow() + rows);
+const move = (rows: number) => goToRow(navigationStartRow() + rows);
 const pageRows = () => Math.max(1, Math.floor(element("lines")!.clientHeight / ROW_HEIGHT) - 1);
 
 type KeyMap = Readonly<Record<string, () => unknown>>;

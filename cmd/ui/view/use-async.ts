@@ -6,7 +6,7 @@ export interface AsyncResult<T> {
   /** The previous value stays until the next one arrives. */
   readonly value?: T;
   /** The error message, if the request failed. */
-  readonly problem?: string;
+  readonly errorText?: string;
   /** Whether the result belongs to the current inputs. It is false while a request is pending. */
   readonly isFresh: boolean;
 }
@@ -16,15 +16,17 @@ export function useAsync<T>(
   inputs: readonly unknown[],
   debounceMs = 0,
 ): AsyncResult<T> {
-  const [state, setState] = useState<{ value?: T; problem?: string; inputs?: readonly unknown[] }>(
-    {},
-  );
+  const [state, setState] = useState<{
+    value?: T;
+    errorText?: string;
+    inputs?: readonly unknown[];
+  }>({});
   useEffect(() => {
     const controller = new AbortController();
     const timer = setTimeout(async () => {
       const result = await load(controller.signal).then(
         (value) => ({ value }),
-        (error) => ({ problem: errorMessage(error) }),
+        (error) => ({ errorText: errorMessage(error) }),
       );
       if (!controller.signal.aborted) setState({ ...result, inputs });
     }, debounceMs);

@@ -42,11 +42,11 @@ const SMOOTHING_LINES = 20;
 
 export const sum = (counts: readonly number[]) => counts.reduce((a, b) => a + b, 0);
 
-/**
- * Returns a service's severity and incident, if any. Empty steps from index `to` onwards do not
- * count as silence.
- */
-export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines.length): Health {
+/** Returns a service's severity and incident, if any. Steps from `endStep` on do not count as silence. */
+export function assessHealth(
+  { lines, errors, warnings }: StepCounts,
+  endStep = lines.length,
+): Health {
   const errorSpike = findSpike(errors, lines);
   if (errorSpike)
     return {
@@ -66,8 +66,8 @@ export function assessHealth({ lines, errors, warnings }: StepCounts, to = lines
   // A job that runs only occasionally is not reported as silent.
   const wasSteady =
     from >= 2 * MIN_SILENT_STEPS && lines.filter(Boolean).length >= MIN_STEADY_SHARE * from;
-  return wasSteady && to - from >= MIN_SILENT_STEPS
-    ? { severity: share + INCIDENT_BONUS, incident: { from, to, kind: "silence" } }
+  return wasSteady && endStep - from >= MIN_SILENT_STEPS
+    ? { severity: share + INCIDENT_BONUS, incident: { from, to: endStep, kind: "silence" } }
     : { severity: share };
 }
 

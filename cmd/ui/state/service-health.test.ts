@@ -2,17 +2,21 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
-import { assessHealth, type Health, sum } from "./health.ts";
+import { assessHealth, type Health, sum } from "./service-health.ts";
 
-/**
- * Assesses a simulated service over 60 time steps. The callbacks give each step's number of lines
- * and the probability that a line is an error.
- */
-function simulateService(
-  seed: number,
-  linesPerStep: (step: number) => number,
-  errorProbability: (step: number) => number,
-): Health {
+interface Simulation {
+  readonly seed?: number;
+  readonly linesPerStep: (step: number) => number;
+  /** The probability that a line is an error. */
+  readonly errorProbability?: (step: number) => number;
+}
+
+/** Assesses a simulated service over 60 time steps. */
+function simulateService({
+  seed = 1,
+  linesPerStep,
+  errorProbability = () => 0,
+}: Simulation): Health {
   const random = new Random(seed);
   const lines = Array.from({ length: 60 }, (_, step) => linesPerStep(step));
   const errors = lines.map((length, step) =>
@@ -22,42 +26,28 @@ function simulateService(
 }
 
 test("a short outage ranks above a constant error rate, which is not reported as an incident", () => {
-  const outage = simulateService(
-    0,
-    () => 4,
-    (step) => (step >= 40 && step < 45 ? 1 : 0.03),
-  );
+  const outage = simulateService({
+    seed: 0,
+    linesPerStep: () => 4,
+    errorProbability: (step) => (step >= 40 && step < 45 ? 1 : 0.03),
+  });
   assert.deepEqual(outage.incident, { kind: "errors", from: 40, to: 45 });
   for (let seed = 1; seed <= 60; seed++) {
-    const steady = simulateService(
+    const steady = simulateService({
       seed,
-      // The volume varies with the seed and the step, while the error rate stays at 5%.
-      (step) => seed * (1 + (step % 7)),
-      () => 0.05,
-    );
+      linesPerStep: (step) => seed * (1 + (step % 7)),
+      errorProbability: () => 0.05,
+    });
     assert.equal(steady.incident, undefined);
     assert.ok(steady.severity < outage.severity);
   }
 });
 
 test("a steady service that stops is reported, an occasional job is not", () => {
-  assert.deepEqual(
-    simulateService(
-      1,
-      (step) => (step < 50 ? 9 : 0),
-      () => 0,
-    ).incident,
-    { kind: "silence", from: 50, to: 60 },
-  );
-  assert.equal(
-    simulateService(
-      1,
-      // The job logs in only one of every 20 steps.
-      (step) => (step % 20 ? 0 : 9),
-      () => 0,
-    ).incident,
-    undefined,
-  );
+  const stopped = simulateService({ linesPerStep: (step) => (step < 50 ? 9 : 0) });
+  assert.deepEqual(stopped.incident, { kind: "silence", from: 50, to: 60 });
+  const occasional = simulateService({ linesPerStep: (step) => (step % 20 === 0 ? 9 : 0) });
+  assert.equal(occasional.incident, undefined);
 });
 
 test("steps after the end of all logs do not count as silence", () => {

@@ -1,7 +1,7 @@
 /**
- * Edits the input of the search box, which is LogQL followed by search terms (`words`). Level
- * filters and value ranges are written as terms, because their LogQL is long. query-edit.ts edits
- * the LogQL part.
+ * Edits the plain search terms in the search box, such as `timeout level=error`, when the user
+ * clicks a filter. The box holds optional LogQL followed by these terms; query-edit.ts edits the
+ * LogQL part. Level filters are written as terms, because their LogQL would be long.
  */
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
 import { parseSearch, quotePhrase } from "../../../core/logql/search/parse.ts";
@@ -22,7 +22,7 @@ export function joinInput({ logql, words }: SearchInput): string | undefined {
 }
 
 /** Returns the syntax error of search terms, or "" if they are valid. */
-export function checkTerms(words: string): string {
+export function findTermsError(words: string): string {
   try {
     parseSearch(words);
     return "";
@@ -41,7 +41,7 @@ export function addTerms(words: string, terms: string): string {
  */
 export function removeTerms(words: string, terms: string): string {
   const remaining = ` ${words} `.replace(` ${terms} `, " ").trim();
-  if (remaining === words || checkTerms(words) || checkTerms(remaining)) return words;
+  if (remaining === words || findTermsError(words) || findTermsError(remaining)) return words;
   // The terms were required only if appending them again gives an equivalent search.
   return normalize(addTerms(remaining, terms)) === normalize(words) ? remaining : words;
 }

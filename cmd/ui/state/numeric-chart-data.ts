@@ -1,21 +1,26 @@
-/** Loads the statistics and the distribution of a numeric field, over all lines of a search. */
+/**
+ * Loads the data for the two charts of a numeric log field, such as `took_ms`: its average and
+ * percentiles over time, and a histogram of its values. The server computes both over all matching
+ * lines.
+ */
 import { fetchCounts } from "./counts.ts";
 import type { LabelMap } from "./line.ts";
 import {
   BUCKET_LABEL,
   buildBucketQuery,
+  buildCombinedStatisticsQuery,
   buildStatisticQuery,
-  buildStatisticsQuery,
   chooseEdges,
   type NumericField,
   STATISTIC_LABEL,
   type Statistic,
 } from "./numeric-field.ts";
 import { chartStep, fetchSeries, fetchWithWarnings } from "./search.ts";
-import { buildSeriesTable, type SeriesTable } from "./series.ts";
-import type { Bounds } from "./time-range.ts";
+import { buildSeriesTable, type SeriesTable } from "./series-table.ts";
+import type { TimeBounds } from "./time-range.ts";
 
-export interface NumericSource extends Bounds {
+/** The field to chart, and the lines to take it from. */
+export interface NumericSource extends TimeBounds {
   readonly logQuery: string;
   readonly field: NumericField;
 }
@@ -23,6 +28,7 @@ export interface NumericSource extends Bounds {
 export interface Distribution {
   /** The statistics of the whole time range. */
   readonly summary: Readonly<Record<Statistic, number>>;
+  /** Bucket `i` holds the values from `edges[i]` up to, but not including, `edges[i + 1]`. */
   readonly edges: readonly number[];
   /** The number of lines in each bucket. */
   readonly counts: readonly number[];
@@ -33,25 +39,25 @@ export const CHARTED_STATISTICS: readonly Statistic[] = ["average", "p50", "p95"
 const MAX_STEPS = 90;
 
 /**
- * Returns a series for each charted statistic or, with `by`, one statistic for each label value.
+ * Returns a series for each charted statistic or, with `groupLabel`, one statistic for each label value.
  */
 export async function loadTimeline(
   source: NumericSource,
-  { by, statistic }: { by: string; statistic: Statistic },
+  { by: groupLabel, statistic }: { by: string; statistic: Statistic },
   signal: AbortSignal,
 ): Promise<SeriesTable> {
   const step = chartStep(source, MAX_STEPS);
-  const request = { ...source, range: `[${step}s]`, by };
-  const query = by
+  const request = { ...source, range: `[${step}s]`, by: groupLabel };
+  const query = groupLabel
     ? buildStatisticQuery(statistic, request)
-    : buildStatisticsQuery(CHARTED_STATISTICS, request);
+    : buildCombinedStatisticsQuery(CHARTED_STATISTICS, request);
   const table = buildSeriesTable(await fetchSeries(query, source, step, signal), source, step);
   const columns = table.columns.map((column) => ({
     ...column,
-    name: column.labels[by || STATISTIC_LABEL] ?? "(none)",
+    name: column.labels[groupLabel || STATISTIC_LABEL] ?? "(none)",
   }));
   // A fixed order gives each statistic the same colour in every chart.
-  if (!by) columns.sort((a, b) => a.name.localeCompare(b.name));
+  if (!groupLabel) columns.sort((a, b) => a.name.localeCompare(b.name));
   return { ...table, columns };
 }
 
@@ -82,7 +88,7 @@ async function loadSummary(
 ): Promise<Distribution["summary"]> {
   // A metric range covers (start, end], whereas a search covers [start, end).
   const range = `[${Math.ceil(Number(source.end - source.start) / 1e6)}ms] offset 1ns`;
-  const query = buildStatisticsQuery(["min", "max", ...CHARTED_STATISTICS], {
+  const query = buildCombinedStatisticsQuery(["min", "max", ...CHARTED_STATISTICS], {
     ...source,
     range,
     by: "",

@@ -1,6 +1,7 @@
 /**
- * Aligns the series of a metric result on shared timestamps, and maps a point back to its log
- * lines.
+ * Prepares the result of a metric query for display. Charts need a table with one row per timestamp
+ * and one column per series, whereas the server omits missing points. This file builds that table,
+ * and the log query that shows the lines behind a point.
  */
 
 import { parsePromDuration } from "../../../core/lib/go/duration.ts";
@@ -10,7 +11,7 @@ import { RANGE, TOKEN_NAMES } from "../../../core/logql/syntax/tokens.ts";
 import type { LabelMap } from "./line.ts";
 import { extractLogQuery, formatSelector, withStage } from "./query-edit.ts";
 import type { Series } from "./search.ts";
-import { type Bounds, secondsToNs } from "./time-range.ts";
+import { secondsToNs, type TimeBounds } from "./time-range.ts";
 
 /** A count or sum over time, optionally inside `sum by (…) (`. */
 const ADDITIVE_QUERY = /^(sum\s*((by|without)\s*\([^)]*\))?\s*\(\s*)?(count|bytes|sum)_over_time\b/;
@@ -38,7 +39,7 @@ export interface SeriesTable {
 
 export function buildSeriesTable(
   series: readonly Series[],
-  { start, end }: Bounds,
+  { start, end }: TimeBounds,
   step: number,
 ): SeriesTable {
   // The server may align steps to round times, so derive the time grid from a returned point.
@@ -82,11 +83,11 @@ export function isSummable(query: string, step: number): boolean {
  * Builds the log query and time range that return the lines behind one point of a metric series.
  * Only the metric query's first selector is used.
  */
-export function buildSourceQuery(
+export function buildLogQueryForPoint(
   query: string,
   labels: LabelMap,
   seconds: number,
-): (Bounds & { query: string }) | undefined {
+): (TimeBounds & { query: string }) | undefined {
   const { tokens } = lex(query);
   const rangeIndex = tokens.findIndex(({ kind }) => kind === RANGE);
   const logQuery = extractLogQuery(query);
