@@ -22,13 +22,15 @@ async function captureLog(file: string, ...flags: string[]): Promise<string> {
 }
 
 /** Defines a test that starts a server with the fixture `file` and expects a matching log line. */
-function testStarts(file: string, expected: RegExp, ...flags: string[]): void {
+function testStartsAndLogs(file: string, expected: RegExp, ...flags: string[]): void {
   test(`${file} starts`, async () => assert.match(await captureLog(file, ...flags), expected));
 }
 
-testStarts("expand-env-default/comment.yaml", /lokits started/, "-config.expand-env");
-testStarts("utf16-config/config.yaml", /lokits started/);
-testStarts(
+// These files use `${...}` with environment expansion, are encoded in UTF-16, and set a retention
+// period without enabling retention.
+testStartsAndLogs("expand-env-default/comment.yaml", /lokits started/, "-config.expand-env");
+testStartsAndLogs("utf16-config/config.yaml", /lokits started/);
+testStartsAndLogs(
   "retention-silent/config.yaml",
   /msg="limits_config\.retention_period 720h deletes nothing: compactor\.retention_enabled is false"/,
 );
@@ -45,7 +47,7 @@ test("-verify-config accepts the keys that Loki supports but does not document",
     }),
   );
 });
-testStarts("hidden-config-keys/frontend.address.yaml", /lokits started/);
+testStartsAndLogs("hidden-config-keys/frontend.address.yaml", /lokits started/);
 
 test("the Logs Drilldown features are enabled only without a configuration file or with -compatibility=3", async () => {
   await inFolder(async (cwd) => {

@@ -27,7 +27,7 @@ const BOLT_CONFIG = MIXED_CONFIG.replace(/^.*from: 2024.*\n?/m, "").trimEnd();
 
 const NS_PER_MS = 1_000_000n;
 /** One minute before midnight, so that a short stream spans two daily index tables. */
-const OLD_MS = Date.UTC(2023, 5, 1, 23, 59);
+const BEFORE_MIDNIGHT_MS = Date.UTC(2023, 5, 1, 23, 59);
 
 /** Lists the stored index files, sorted, as paths relative to the index directory. */
 async function listIndexFiles(cwd: string): Promise<string[]> {
@@ -50,13 +50,13 @@ async function queryLines(url: string, start: string, end: string): Promise<stri
 
 test("an active boltdb-shipper index supports writes, restarts, compaction and retention, and logs a migration hint", async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
+    await writeFile(join(cwd, "boltdb.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
     const nowMs = Date.now();
     const start = `${nowMs - 3_600_000}000000`;
     const end = `${nowMs + 60_000}000000`;
     // Each run of the server uploads one index file when it stops.
     for (const line of ["first", "second"]) {
-      const server = await startServer(["-config.file=today.yaml"], { cwd });
+      const server = await startServer(["-config.file=boltdb.yaml"], { cwd });
       const migrationHintCount = server.log().split("to move on add this period").length - 1;
       assert.equal(migrationHintCount, 1);
       await pushLines(server.url, { app: line, team: 'a"b' }, [[BigInt(nowMs) * NS_PER_MS, line]]);
@@ -66,12 +66,12 @@ test("an active boltdb-shipper index supports writes, restarts, compaction and r
     assert.equal(files.length, 2);
     // The name of an uploaded file ends with two timestamps, in nanoseconds and in seconds.
     for (const file of files) assert.match(file, /^index_\d{5}\/.+-\d{19}-\d{10}\.gz$/);
-    const compacted = await lokits(["compact", "--config.file", "today.yaml"], { cwd });
+    const compacted = await lokits(["compact", "--config.file", "boltdb.yaml"], { cwd });
     assert.equal(compacted.code, 0, compacted.stderr);
     // Compaction merges both files into one for the default tenant, "fake".
     assert.match((await listIndexFiles(cwd)).join(), /^index_\d{5}\/fake\/compactor-\d{10}\.gz$/);
 
-    const server = await startServer(["-config.file=today.yaml"], { cwd });
+    const server = await startServer(["-config.file=boltdb.yaml"], { cwd });
     assert.deepEqual(await queryLines(server.url, start, end), ["first", "second"]);
     const values = await fetch(`${server.url}/loki/api/v1/label/team/values?start=${start}`);
     assert.deepEqual(((await values.json()) as { data: string[] }).data, ['a"b']);
@@ -83,8 +83,8 @@ test("an active boltdb-shipper index supports writes, restarts, compaction and r
 compactor: {retention_enabled: true, retention_confirm: true, delete_request_store: filesystem}
 limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, period: 24h}]}`;
     await pushOldLines(cwd);
-    await writeFile(join(cwd, "keep.yaml"), BOLT_CONFIG + retention);
-    const expired = await lokits(["compact", "--config.file", "keep.yaml"], { cwd });
+    await writeFile(join(cwd, "retention.yaml"), BOLT_CONFIG + retention);
+    const expired = await lokits(["compact", "--config.file", "retention.yaml"], { cwd });
     assert.equal(expired.code, 0, expired.stderr);
     assert.match(expired.stdout, /1 chunk removed/);
     const found = await lokits(
@@ -106,19 +106,21 @@ limits_config: {retention_stream: [{selector: '{app="first"}', priority: 1, peri
 
 /** Pushes old lines on both sides of midnight. */
 async function pushOldLines(cwd: string): Promise<void> {
-  const server = await startServer(["-config.file=today.yaml"], { cwd });
+  const server = await startServer(["-config.file=boltdb.yaml"], { cwd });
   await pushLines(server.url, { app: "first" }, [
-    [BigInt(OLD_MS) * NS_PER_MS, "old first"],
-    [BigInt(OLD_MS + 120_000) * NS_PER_MS, "after midnight"],
+    [BigInt(BEFORE_MIDNIGHT_MS) * NS_PER_MS, "old first"],
+    [BigInt(BEFORE_MIDNIGHT_MS + 120_000) * NS_PER_MS, "after midnight"],
   ]);
-  await pushLines(server.url, { app: "second" }, [[BigInt(OLD_MS) * NS_PER_MS, "old second"]]);
+  await pushLines(server.url, { app: "second" }, [
+    [BigInt(BEFORE_MIDNIGHT_MS) * NS_PER_MS, "old second"],
+  ]);
   await server.stop();
 }
 
 test("queries span boltdb-shipper and TSDB periods, with or without a configuration", async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "past.yaml"), MIXED_CONFIG + EXTRA_CONFIG);
-    const server = await startServer(["-config.file=past.yaml"], { cwd });
+    await writeFile(join(cwd, "mixed.yaml"), MIXED_CONFIG + EXTRA_CONFIG);
+    const server = await startServer(["-config.file=mixed.yaml"], { cwd });
     assert.ok(!/cannot be read|to move on/.test(server.log()));
     const periodBoundaryMs = Date.UTC(2024, 0, 1);
     await pushLines(server.url, { app: "a" }, [
@@ -130,7 +132,7 @@ test("queries span boltdb-shipper and TSDB periods, with or without a configurat
     // Tables are numbered by days since 1970: 19722 is 2023-12-31 (boltdb), and 19723 is 2024-01-01
     // (TSDB).
     assert.match(files.join(" "), /^index_19722\/\S+-\d{10}\.gz index_19723\/\S+\.tsdb\.gz$/);
-    const restarted = await startServer(["-config.file=past.yaml"], { cwd });
+    const restarted = await startServer(["-config.file=mixed.yaml"], { cwd });
     const time = ["2023-12-31T00:00:00Z", "2024-01-02T00:00:00Z"] as const;
     assert.deepEqual(await queryLines(restarted.url, ...time), ["after", "before"]);
     await restarted.stop();
@@ -144,7 +146,7 @@ test("the index files that the server writes pass `bbolt check`", {
   skip: WITHOUT_BBOLT,
 }, async () => {
   await inFolder(async (cwd) => {
-    await writeFile(join(cwd, "today.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
+    await writeFile(join(cwd, "boltdb.yaml"), BOLT_CONFIG + EXTRA_CONFIG);
     await pushOldLines(cwd);
     const files = await listIndexFiles(cwd);
     // There is one file for each side of midnight.

@@ -1,4 +1,8 @@
-/** End-to-end tests of delete requests for lines that are still in an ingester's memory or WAL. */
+/**
+ * Tests that a delete request also removes lines that have not reached the store yet. The compactor
+ * only rewrites stored chunks, so lines in an ingester's memory or write-ahead log (WAL), and
+ * cached results, could otherwise survive the deletion.
+ */
 import assert from "node:assert/strict";
 import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -68,7 +72,7 @@ compactor: {working_directory: "", retention_enabled: true, delete_request_store
 }
 
 /** Pushes 100 lines. The last 50 contain a password and match the delete requests of `setUp`. */
-function push(url: string, app: string): Promise<void> {
+function pushLinesWithPassword(url: string, app: string): Promise<void> {
   const line = (index: number) =>
     index < 50 ? "this one stays" : "login with the password swordfish failed";
   return pushLines(
@@ -90,7 +94,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
     const { args, requests, addDeleteRequest, settings } = await setUp(cwd);
     const first = await startServer(args, { cwd });
     // The kill leaves these lines only in the WAL.
-    await push(first.url, "wal").finally(() => first.stop("SIGKILL"));
+    await pushLinesWithPassword(first.url, "wal").finally(() => first.stop("SIGKILL"));
     await addDeleteRequest("00000001", "wal");
     await addDeleteRequest("00000002", "other");
     // The barrier holds back requests that match lines in the WAL.
@@ -114,7 +118,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
     try {
       const fetchPatterns = async (app: string) =>
         (await fetch(`${server.url}/loki/api/v1/patterns?query={app="${app}"}`)).text();
-      await push(server.url, "memory");
+      await pushLinesWithPassword(server.url, "memory");
       assert.match(await fetchPatterns("memory"), /swordfish/);
       await addDeleteRequest("00000003", "memory");
       await until("all delete requests are processed", async () =>
@@ -134,7 +138,7 @@ test("deleting unflushed lines removes them from chunks, WAL and patterns", asyn
       );
 
       // A request hides patterns at once, before it is processed.
-      await push(server.url, "pending");
+      await pushLinesWithPassword(server.url, "pending");
       await fetch(
         `${server.url}/loki/api/v1/delete?query={app="pending"}&start=${Math.floor(FIRST_LINE_MS / 1000)}`,
         { method: "POST" },

@@ -12,10 +12,10 @@ import { loadSettings } from "../server/config.ts";
 import { flush, inFolder, lokits, pushLines, startServer } from "../testing/process.ts";
 
 test("a single process serves with a dead Consul and a bad Alertmanager address; stats count a stream once", async (t) => {
-  const consul = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
-  t.after(() => void consul.close());
-  await once(consul, "listening");
-  const address = `127.0.0.1:${(consul.address() as AddressInfo).port}`;
+  const brokenConsul = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
+  t.after(() => void brokenConsul.close());
+  await once(brokenConsul, "listening");
+  const address = `127.0.0.1:${(brokenConsul.address() as AddressInfo).port}`;
   await inFolder(async (cwd) => {
     await writeFile(
       `${cwd}/loki.yaml`,

@@ -10,7 +10,10 @@ import { until } from "../../adapters/runtime/bun/testing/until.ts";
 import { withServer } from "../testing/auth-server.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
-async function runHealthCheck(flags: readonly string[], cwd: string): Promise<[number, string]> {
+async function runHealthCheck(
+  flags: readonly string[],
+  cwd: string,
+): Promise<[exitCode: number, output: string]> {
   const { code, stdout, stderr } = await lokits(["serve", "-health", ...flags], { cwd });
   return [code, (stdout + stderr).trim()];
 }
@@ -41,9 +44,9 @@ test("-health passes for a ready server and fails for a stopping or stopped one"
       "lokits is unhealthy: status code 503",
     ]);
     await server.stop("SIGKILL");
-    const afterStop = await runHealthCheck(serverFlags, cwd);
-    assert.equal(afterStop[0], 1);
-    assert.match(afterStop[1], /^lokits is unhealthy: /);
+    const [stoppedCode, stoppedOutput] = await runHealthCheck(serverFlags, cwd);
+    assert.equal(stoppedCode, 1);
+    assert.match(stoppedOutput, /^lokits is unhealthy: /);
   });
 });
 

@@ -1,9 +1,11 @@
 /**
- * Tests that a restricted credential gets what it would get if only its streams existed.
+ * Tests label-based access control, which restricts a user to the streams that match some
+ * selectors. Such a user must get exactly the responses that they would get if no other streams
+ * existed.
  *
- * The tenant "shared" has generated streams. Each restricted user also has a reference tenant, named
- * after the user, with a copy of only the streams that the user may see. Every read route in the
- * route table must give the user the response that the reference tenant gives.
+ * The tenant "shared" has all streams. Each restricted user also has a reference tenant, named
+ * after the user, with a copy of only the streams that the user may see. Every read route is called
+ * for both.
  */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -28,12 +30,12 @@ const RESTRICTED_USERS = [
   {
     name: "shop",
     selectors: ['{team="shop"}'],
-    sees: (labels: Labels) => labels["team"] === "shop",
+    maySee: (labels: Labels) => labels["team"] === "shop",
   },
   {
     name: "support",
     selectors: ['{team=~"shop|bank", secret!="true"}', '{app="web"}'],
-    sees: ({ team, secret, app }: Labels) => (team !== "ops" && !secret) || app === "web",
+    maySee: ({ team, secret, app }: Labels) => (team !== "ops" && !secret) || app === "web",
   },
 ];
 const ROOT: Caller = { name: "root", tenant: "shared" };
@@ -109,11 +111,11 @@ async function push(url: string, tenant: string, streams: readonly object[]): Pr
 async function pushAllTenants(url: string): Promise<void> {
   const streams = generateStreams();
   await eventually(() => push(url, "shared", streams));
-  for (const { name, sees } of RESTRICTED_USERS) {
+  for (const { name, maySee } of RESTRICTED_USERS) {
     await push(
       url,
       name,
-      streams.filter(({ stream }) => sees(stream)),
+      streams.filter(({ stream }) => maySee(stream)),
     );
   }
 }

@@ -32,8 +32,11 @@ test("a past boltdb period is logged once, and queries that reach it get a warni
       return response.headers.get("X-Lokits-Warnings") ?? "";
     };
     assert.equal(await queryWarnings(String(nowNs - 3_600_000_000_000n)), "");
-    const old = new URLSearchParams({ start: "2023-12-01T00:00:00Z", end: "2023-12-02T00:00:00Z" });
-    const labels = await fetch(`${server.url}/loki/api/v1/labels?${old}`);
+    const legacyRange = new URLSearchParams({
+      start: "2023-12-01T00:00:00Z",
+      end: "2023-12-02T00:00:00Z",
+    });
+    const labels = await fetch(`${server.url}/loki/api/v1/labels?${legacyRange}`);
     assert.match(labels.headers.get("X-Lokits-Warnings") ?? "", new RegExp(text));
     await server.stop();
   });
@@ -42,8 +45,8 @@ test("a past boltdb period is logged once, and queries that reach it get a warni
 test("an active boltdb period is rejected, and the suggested replacement starts", async () => {
   await inFolder(async (cwd) => {
     // Removing the TSDB period makes the boltdb period the active one.
-    const old = CONFIG_TEXT.replace(/^.*from: 2024.*\n?/m, "");
-    await writeFile(join(cwd, "old.yaml"), old);
+    const legacyOnlyConfig = CONFIG_TEXT.replace(/^.*from: 2024.*\n?/m, "");
+    await writeFile(join(cwd, "old.yaml"), legacyOnlyConfig);
     // Both a real start and a verification must fail with the suggestion.
     for (const flag of ["-server.http-listen-port=0", "-verify-config"]) {
       const rejected = await lokits(["serve", "-config.file=old.yaml", flag], { cwd });
@@ -51,7 +54,7 @@ test("an active boltdb period is rejected, and the suggested replacement starts"
       const [, period] = /add this period at the end of schema_config\.configs: (- \{.*\})"/.exec(
         rejected.stderr,
       )!;
-      await writeFile(join(cwd, "new.yaml"), `${old.trimEnd()}\n    ${period}\n`);
+      await writeFile(join(cwd, "new.yaml"), `${legacyOnlyConfig.trimEnd()}\n    ${period}\n`);
     }
     const server = await startServer(["-config.file=new.yaml"], { cwd });
     assert.equal(await server.stop(), 0);
@@ -60,19 +63,22 @@ test("an active boltdb period is rejected, and the suggested replacement starts"
 
 test("a rebuild from chunks recovers the lines of a legacy index", async () => {
   await inFolder(async (cwd) => {
-    const text = CONFIG_TEXT;
-    const old = "store: boltdb, object_store: filesystem, schema: v11, index: {prefix: index_,";
-    const rebuiltPeriod = old.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
-    assert.ok(text.includes(old));
+    const legacyPeriod =
+      "store: boltdb, object_store: filesystem, schema: v11, index: {prefix: index_,";
+    const rebuiltPeriod = legacyPeriod.replace("boltdb", "tsdb").replace("index_,", "index_late_,");
+    assert.ok(CONFIG_TEXT.includes(legacyPeriod));
     const extraConfig =
       "limits_config: {reject_old_samples: false}\ningester: {wal: {flush_on_shutdown: true}}\n";
     const writeConfig = async (name: string, schema: string) => {
-      await writeFile(join(cwd, name), `${text.replace(old, schema)}\n${extraConfig}`);
+      await writeFile(
+        join(cwd, name),
+        `${CONFIG_TEXT.replace(legacyPeriod, schema)}\n${extraConfig}`,
+      );
       return `-config.file=${name}`;
     };
     // lokits cannot write this legacy index, so the chunks are written under a TSDB period.
     const first = await startServer(
-      [await writeConfig("all.yaml", old.replace("boltdb", "tsdb"))],
+      [await writeConfig("all.yaml", legacyPeriod.replace("boltdb", "tsdb"))],
       {
         cwd,
       },
@@ -86,7 +92,7 @@ test("a rebuild from chunks recovers the lines of a legacy index", async () => {
     await mkdir(table);
     await writeFile(join(table, "ingester-0.db"), "bolt");
 
-    const boltdbConfigFlag = await writeConfig("old.yaml", old);
+    const boltdbConfigFlag = await writeConfig("old.yaml", legacyPeriod);
     const tsdbConfigFlag = await writeConfig("new.yaml", rebuiltPeriod);
     const rebuilt = await lokits(["compact", "rebuild", "--config.file", "old.yaml"], { cwd });
     assert.equal(rebuilt.code, 0, rebuilt.stderr);

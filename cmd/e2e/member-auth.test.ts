@@ -22,7 +22,7 @@ import { readFirstTailFrame, sendPush, sendQuery, sendRequest } from "../testing
 import { memberSettings, mergeSettings, type Settings } from "../testing/member-settings.ts";
 import { flush, lokits, type RunningServer, startServer } from "../testing/process.ts";
 
-const secret = "s".repeat(32);
+const CLUSTER_SECRET = "s".repeat(32);
 /** The permissions of each caller. A caller's name is also its bearer token. */
 const GRANTS = {
   ops: { read: ["*"], write: ["*"], admin: ["*"] },
@@ -39,12 +39,17 @@ const LABELS_PATH = "/loki/api/v1/labels";
 const PRIVILEGED_REQUESTS = ["GET /config", "POST /loki/api/v1/delete", "POST /ingester/shutdown"];
 
 let folder: string;
-let port: number;
+/** The ports of the first member. */
+let httpPort: number;
+let grpcPort: number;
+let gossipPort: number;
 const running: RunningServer[] = [];
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "lokits-members-"));
-  port = await freePorts(10);
+  httpPort = await freePorts(10);
+  grpcPort = httpPort + 1;
+  gossipPort = httpPort + 2;
 });
 afterEach(async () => {
   const alive = running.splice(0).filter(({ child }) => child.exitCode === null && !child.killed);
@@ -59,8 +64,8 @@ async function start(...args: string[]): Promise<RunningServer> {
 }
 
 /**
- * Starts the cluster member `name`. The first member in `roles` serves HTTP on `port`, gRPC on
- * `port + 1` and gossip on `port + 2`. Each further member's ports are 5 higher.
+ * Starts the cluster member `name`. Each member's ports are 5 higher than those of the previous
+ * one.
  */
 function startMember(
   name: string,
@@ -69,7 +74,7 @@ function startMember(
 ): Promise<RunningServer> {
   const getAddress = (role: string) => ({
     host: "127.0.0.1",
-    port: port + 5 * roles.indexOf(role),
+    port: httpPort + 5 * roles.indexOf(role),
   });
   const file = join(folder, `${name}.yaml`);
   mkdirSync(join(folder, "store"), { recursive: true });
@@ -92,7 +97,7 @@ async function requestOverGrpc(
 ): Promise<number> {
   const [method = "", url = ""] = request.split(" ");
   const peer = new GrpcDialer({ maxReceiveBytes: 1 << 20, maxSendBytes: 1 << 20 }).connect(
-    `${host}:${port + 1}`,
+    `${host}:${grpcPort}`,
   );
   const metadata =
     key === "" ? {} : { [MEMBER_HEADER]: new ClusterSecret(key, { nowMs: Date.now }).token() };
@@ -122,7 +127,7 @@ async function assertMemberPortsClosed(): Promise<void> {
   });
   const unencrypted = { envelope: new Envelope({ label: "" }), compress: true, clock: systemClock };
   await assert.rejects(
-    fetchMemberState(transport, `127.0.0.1:${port + 2}`, unencrypted),
+    fetchMemberState(transport, `127.0.0.1:${gossipPort}`, unencrypted),
     /is not responding/,
   );
 }
@@ -152,8 +157,8 @@ test("a single process rejects all callers on its member ports, over IPv4 and IP
 test("with a cluster secret, -target=all serves a separate frontend, and the secret does not grant admin access", async () => {
   const roles = ["all", "query-frontend"];
   const settings = {
-    cluster_auth: { secret },
-    frontend: { tail_proxy_url: `http://127.0.0.1:${port}` },
+    cluster_auth: { secret: CLUSTER_SECRET },
+    frontend: { tail_proxy_url: `http://127.0.0.1:${httpPort}` },
   };
   const [all, frontend] = await Promise.all(
     roles.map((name) => startMember(name, roles, AUTH, settings)),
@@ -162,15 +167,15 @@ test("with a cluster secret, -target=all serves a separate frontend, and the sec
   assert.match((await sendQuery(frontend!.url, credentials("reader"))).text, /queued/);
   assert.match(await readFirstTailFrame(frontend!.url, credentials("reader")), /queued/);
   await assertMemberPortsClosed();
-  assert.equal(await requestOverGrpc(`GET ${LABELS_PATH}`, { key: secret }), 200);
+  assert.equal(await requestOverGrpc(`GET ${LABELS_PATH}`, { key: CLUSTER_SECRET }), 200);
   for (const request of PRIVILEGED_REQUESTS)
-    assert.equal(await requestOverGrpc(request, { key: secret }), 401);
+    assert.equal(await requestOverGrpc(request, { key: CLUSTER_SECRET }), 401);
   assert.doesNotMatch(
     (await sendRequest(`${all!.url}/config`, credentials("ops"))).text,
-    new RegExp(secret),
+    new RegExp(CLUSTER_SECRET),
   );
-  const ring = await lokits(["ring", `--join=127.0.0.1:${port + 2}`], {
-    env: { LOKITS_CLUSTER_AUTH_SECRET: secret },
+  const ring = await lokits(["ring", `--join=127.0.0.1:${gossipPort}`], {
+    env: { LOKITS_CLUSTER_AUTH_SECRET: CLUSTER_SECRET },
   });
   assert.match(ring.stdout, /all +ACTIVE/);
 });
@@ -181,13 +186,13 @@ test("a cluster without a secret runs with a warning, and a member that restarts
     roles.map((name) =>
       startMember(name, roles, AUTH, {
         ruler: {
-          evaluation: { mode: "remote", query_frontend: { address: `127.0.0.1:${port + 1}` } },
+          evaluation: { mode: "remote", query_frontend: { address: `127.0.0.1:${grpcPort}` } },
         },
       }),
     ),
   );
   const { url, log } = members[0]!;
-  assert.match(log(), new RegExp(`gRPC 127.0.0.1:${port + 1}, gossip .* cluster_auth.secret`));
+  assert.match(log(), new RegExp(`gRPC 127.0.0.1:${grpcPort}, gossip .* cluster_auth.secret`));
   await until(
     "both are active",
     async () =>

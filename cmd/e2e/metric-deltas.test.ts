@@ -1,6 +1,8 @@
 /**
- * Tests how each operation changes `/metrics`. Every deterministic series is compared, so
- * unexpected changes fail too.
+ * Tests that the server's Prometheus metrics count correctly. It scrapes `/metrics` before and
+ * after each operation (a push, a query, a flush and so on) and compares the differences, or
+ * deltas, with the expected ones. A change in any other series fails too, unless that series
+ * depends on timing.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,6 +27,11 @@ const NONDETERMINISTIC =
   /_bucket\{|_bucket |_seconds_sum|per_seconds|^(process|go|lokits)_|rate_store|log_messages|oldest_|"metrics"|wal_logged_bytes|load_pending|tcp_connections|table|boltdb_shipper|objstore|message_bytes_sum|compression_ratio_sum|utilization_sum|size_bytes_sum|stored_bytes|chunk_bytes|age_seconds|bounds_hours_sum/;
 
 type SeriesDeltas = Readonly<Record<string, number>>;
+
+interface LogAmount {
+  readonly lines: number;
+  readonly bytes: number;
+}
 
 async function scrape({ url }: RunningServer): Promise<Map<string, number>> {
   const text = await (await fetch(`${url}/metrics`)).text();
@@ -67,7 +74,7 @@ const requestDeltas = (
   method: string,
   route: string,
   status: number,
-  ws = false,
+  { ws = false } = {},
 ): SeriesDeltas => ({
   [`loki_request_duration_seconds_count{method="${method}",route="${route}",status_code="${status}",ws="${ws}"}`]: 1,
   [`loki_response_message_bytes_count{method="${method}",route="${route}"}`]: 1,
@@ -75,7 +82,7 @@ const requestDeltas = (
     [`loki_request_message_bytes_count{method="${method}",route="${route}"}`]: 1,
   }),
 });
-const receivedDeltas = (lines: number, bytes: number): SeriesDeltas => ({
+const receivedDeltas = ({ lines, bytes }: LogAmount): SeriesDeltas => ({
   'loki_distributor_lines_received_total{tenant="fake"}': lines,
   'loki_distributor_bytes_received_total{tenant="fake",retention_hours="0"}': bytes,
   loki_bytes_per_line_count: lines,
@@ -89,7 +96,7 @@ const forwardedDeltas = (status: string): SeriesDeltas => ({
   [`loki_ingester_client_request_duration_seconds_count{operation="/logproto.Pusher/Push",status_code="${status === "success" ? "2xx" : `${status[0]}xx`}"}`]: 1,
   [`loki_request_duration_seconds_count{method="gRPC",route="/logproto.Pusher/Push",status_code="${status}",ws="false"}`]: 1,
 });
-const discardedDeltas = (reason: string, lines: number, bytes: number): SeriesDeltas => ({
+const discardedDeltas = (reason: string, { lines, bytes }: LogAmount): SeriesDeltas => ({
   [`loki_discarded_samples_total{reason="${reason}",tenant="fake"}`]: lines,
   [`loki_discarded_bytes_total{reason="${reason}",tenant="fake"}`]: bytes,
 });
@@ -145,7 +152,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       () => push({ app: "a" }, [String(now), "one", { k: "vv" }], [String(now + 1n), "two"]),
       {
         ...pushDeltas(204),
-        ...receivedDeltas(2, 6),
+        ...receivedDeltas({ lines: 2, bytes: 6 }),
         ...forwardedDeltas("success"),
         // The name "k" and the value "vv" have three bytes together.
         'loki_distributor_structured_metadata_bytes_received_total{tenant="fake",retention_hours="0"}': 3,
@@ -163,7 +170,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       () => push({ app: "a" }, [String(now + 2n), "three"]),
       {
         ...pushDeltas(204),
-        ...receivedDeltas(1, 5),
+        ...receivedDeltas({ lines: 1, bytes: 5 }),
         ...forwardedDeltas("success"),
         loki_ingester_wal_records_logged_total: 1,
       },
@@ -173,7 +180,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       () => push({ app: "a" }, [String(now + 3n), "x".repeat(150)]),
       {
         ...pushDeltas(204),
-        ...receivedDeltas(1, 150),
+        ...receivedDeltas({ lines: 1, bytes: 150 }),
         ...forwardedDeltas("success"),
         // Despite its name, the label `truncated` holds the tenant.
         'loki_mutated_samples_total{reason="line_too_long",truncated="fake"}': 1,
@@ -186,8 +193,8 @@ test("each operation changes exactly the expected metrics", async (t) => {
       () => push({ a: "1", b: "2", c: "3" }, [String(now), "refused"]),
       {
         ...pushDeltas(400),
-        ...receivedDeltas(1, 7),
-        ...discardedDeltas("max_label_names_per_series", 1, 7),
+        ...receivedDeltas({ lines: 1, bytes: 7 }),
+        ...discardedDeltas("max_label_names_per_series", { lines: 1, bytes: 7 }),
       },
     );
     await assertDeltas(
@@ -195,9 +202,9 @@ test("each operation changes exactly the expected metrics", async (t) => {
       () => push({ app: "a" }, ["1", "old"]),
       {
         ...pushDeltas(400),
-        ...receivedDeltas(1, 3),
+        ...receivedDeltas({ lines: 1, bytes: 3 }),
         ...forwardedDeltas("400"),
-        ...discardedDeltas("too_far_behind", 1, 3),
+        ...discardedDeltas("too_far_behind", { lines: 1, bytes: 3 }),
       },
     );
     await assertDeltas(
@@ -210,8 +217,8 @@ test("each operation changes exactly the expected metrics", async (t) => {
         ),
       {
         ...pushDeltas(429),
-        ...receivedDeltas(11_000, 1_100_000),
-        ...discardedDeltas("rate_limited", 11_000, 1_100_000),
+        ...receivedDeltas({ lines: 11_000, bytes: 1_100_000 }),
+        ...discardedDeltas("rate_limited", { lines: 11_000, bytes: 1_100_000 }),
       },
     );
     await assertDeltas(
@@ -273,7 +280,7 @@ test("each operation changes exactly the expected metrics", async (t) => {
       });
     };
     await assertDeltas("opening a tail", openTail, {
-      ...requestDeltas("GET", "loki_api_v1_tail", 200, true),
+      ...requestDeltas("GET", "loki_api_v1_tail", 200, { ws: true }),
       ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_chunks_per_query_count: 1,
       loki_querier_tail_active: 1,

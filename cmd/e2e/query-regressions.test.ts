@@ -1,4 +1,8 @@
-/** HTTP regression tests for queries on which a fast path once returned wrong results. */
+/**
+ * Regression tests for queries that an optimization once got wrong. The first group runs metric
+ * queries on flushed and indexed lines. The second checks that stages such as `sort` and `first`
+ * apply to the whole time range, although a query frontend normally splits that range into parts.
+ */
 import assert from "node:assert/strict";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -141,18 +145,23 @@ test("stored lines: structured metadata named __error__ is a pipeline error", as
   assert.match(await response.text(), /pipeline error: 'mine'/);
 });
 
-/** Each case expects these values of `took` from the streams of the app "slow". */
-const WHOLE_RANGE_CASES: [stages: string, limit: number, seconds: number, expected: number[]][] = [
-  ["sort by took desc", 2, 10_800, [90, 80]],
-  ["sort by took desc | first 2", 100, 10_800, [90, 80]],
-  ["sort by took desc", 100, 1700, [90, 10]],
-  ["distinct user", 100, 10_800, [10, 90]],
-  ["sort by took desc", 100, 20_000, [90, 85, 80, 70, 60, 50, 40, 30, 20, 10]],
-  ["first 1", 100, 10_800, [90]],
-  ["last 1", 100, 10_800, [50]],
+/** Each case queries the first `seconds` of the app "slow", and expects these values of `took`. */
+const WHOLE_RANGE_CASES = [
+  { stages: "sort by took desc", limit: 2, seconds: 10_800, expected: [90, 80] },
+  { stages: "sort by took desc | first 2", limit: 100, seconds: 10_800, expected: [90, 80] },
+  { stages: "sort by took desc", limit: 100, seconds: 1700, expected: [90, 10] },
+  { stages: "distinct user", limit: 100, seconds: 10_800, expected: [10, 90] },
+  {
+    stages: "sort by took desc",
+    limit: 100,
+    seconds: 20_000,
+    expected: [90, 85, 80, 70, 60, 50, 40, 30, 20, 10],
+  },
+  { stages: "first 1", limit: 100, seconds: 10_800, expected: [90] },
+  { stages: "last 1", limit: 100, seconds: 10_800, expected: [50] },
 ];
 
-for (const [stages, limit, seconds, expected] of WHOLE_RANGE_CASES) {
+for (const { stages, limit, seconds, expected } of WHOLE_RANGE_CASES) {
   test(`a frontend applies "${stages}" to the whole ${seconds} s range with limit ${limit}`, async () => {
     const params = new URLSearchParams({
       query: `{app="slow"} | logfmt | ${stages}`,

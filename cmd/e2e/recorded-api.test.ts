@@ -1,4 +1,8 @@
-/** Replays requests and commands recorded against real Loki (fixtures/api). */
+/**
+ * Checks compatibility with Loki by replaying HTTP requests and logcli commands that were recorded
+ * against the real programs (fixtures/api). lokits must give the recorded response or output,
+ * unless the case is on the list of known differences.
+ */
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,8 @@
-/** Replays OTLP pushes recorded against real Loki, each under its recorded limits. */
+/**
+ * Checks that lokits handles OpenTelemetry (OTLP) pushes as Loki does. Each recording has a push,
+ * the limits that Loki ran with, its response and the lines that it stored. Replaying the push must
+ * give the same outcome, unless it is listed in `PUSH_DIFFERENCES`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../core/config/load.ts";

@@ -1,4 +1,8 @@
-/** Tests that patterns outlive the process that detected them. */
+/**
+ * Tests that the patterns API still works after a restart. Patterns (templates that similar lines
+ * share) are detected in memory as lines arrive, so a restarted server must derive them from the
+ * lines it kept.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { inProcessCluster } from "../testing/in-process-cluster.ts";
@@ -17,16 +21,20 @@ interface Pattern {
 }
 
 /** Generates four lines a second, of which every fourth is an error. */
-function generateLines(first: number, count: number): [bigint, string][] {
+function generateLines(firstRow: number, count: number): [bigint, string][] {
   return Array.from({ length: count }, (_, index) => {
-    const row = first + index;
+    const row = firstRow + index;
     const text = row % 4 === 0 ? "level=error connection lost to" : "level=info served request";
     return [BigInt(START_SECONDS * 1000 + row * 250) * 1_000_000n, `${text} id=${row}`];
   });
 }
 
-async function getPatterns(url: string, app: string, step: string) {
-  const search = new URLSearchParams({ query: `{app="${app}"}`, start: `${START_SECONDS}`, step });
+async function getPatterns(url: string, app: string, stepSeconds: string) {
+  const search = new URLSearchParams({
+    query: `{app="${app}"}`,
+    start: `${START_SECONDS}`,
+    step: stepSeconds,
+  });
   const response = await fetch(`${url}/loki/api/v1/patterns?${search}`);
   return (await response.json()) as { data: Pattern[]; warnings?: string[] };
 }
@@ -39,6 +47,7 @@ test("patterns after a restart equal those before it, and new lines count once",
   await using cluster = await inProcessCluster(["all"], SETTINGS);
   const url = await cluster.start("all");
   await pushLines(url, { app: "small" }, generateLines(0, 300));
+  // This stream is so large that its patterns are derived from a sample of its lines.
   await pushLines(url, { app: "sampled" }, generateLines(0, 4000));
   const getAll = () =>
     Promise.all([

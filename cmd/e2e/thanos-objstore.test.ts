@@ -1,4 +1,7 @@
-/** Tests that Loki 3.x's `use_thanos_objstore` flushes to the configured bucket or folder. */
+/**
+ * Loki 3 has a second syntax for configuring storage, `storage_config.object_store`, which
+ * `use_thanos_objstore` enables. Tests that a server configured this way stores its lines there.
+ */
 import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";

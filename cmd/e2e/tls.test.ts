@@ -27,8 +27,8 @@ import {
 import type { RunningServer } from "../testing/process.ts";
 
 const PASSWORD = "correct horse";
-const buildTlsConfig = (mode: string, extraSettings = "") =>
-  `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${mode}}${extraSettings}`;
+const buildTlsConfig = (clientAuthType: string, extraSettings = "") =>
+  `http_listen_address: 127.0.0.1, http_tls_config: {cert_file: server.pem, key_file: server.key, client_ca_file: ca.pem, client_auth_type: ${clientAuthType}}${extraSettings}`;
 
 /**
  * Holds the certificates for all tests. Two of them claim to be anna but are invalid: "forged" is
@@ -55,19 +55,19 @@ interface Fixture {
 }
 
 /**
- * Runs a TLS server whose `client_auth_type` is `mode`. `serverYaml` extends the `server` block, and
- * `auth` is YAML to append to the configuration file.
+ * Runs a TLS server. `serverYaml` extends its `server` block, and `extraYaml` its whole
+ * configuration.
  */
 async function withTlsServer(
   {
-    mode = "RequireAndVerifyClientCert",
+    clientAuthType = "RequireAndVerifyClientCert",
     serverYaml = "",
-    auth,
-  }: { mode?: string; serverYaml?: string; auth: string },
+    extraYaml,
+  }: { clientAuthType?: string; serverYaml?: string; extraYaml: string },
   run: (fixture: Fixture) => Promise<void>,
 ): Promise<void> {
   await withServer(
-    { server: buildTlsConfig(mode, serverYaml), extraYaml: auth, prepare: copyCertificates },
+    { server: buildTlsConfig(clientAuthType, serverYaml), extraYaml, prepare: copyCertificates },
     async (server, cwd) => {
       const certificates = new TestCertificates(cwd);
       const clientTls = (name?: string) => ({
@@ -88,7 +88,7 @@ const hashPassword = (password: string) =>
 tlsTest(
   "each certificate can access only its own tenant, and an unknown one has no access",
   async () => {
-    const auth = `querier: {multi_tenant_queries_enabled: true}
+    const extraYaml = `querier: {multi_tenant_queries_enabled: true}
 auth:
   users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
   certificates:
@@ -96,100 +96,111 @@ auth:
     - {name: bert, alt_name: 'URI:spiffe://x/bert', read: [two, three], write: [two], default_tenant: two}
     - {name: root, common_name: root, admin: ['*']}
 `;
-    await withTlsServer({ auth }, async ({ server: { url, log }, clientTls, certificates }) => {
-      const anna = { tls: clientTls("anna") };
-      const bert = { tls: clientTls("bert") };
-      // The CA signed carl's certificate, but `auth.certificates` does not list it.
-      const carl = { tls: clientTls("carl") };
-      assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
-      assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
-      assert.match((await sendQuery(url, anna)).text, /line of anna/);
-      assert.match((await sendQuery(url, bert)).text, /line of bert/);
-      for (const [client, forbiddenTenant] of [
-        [anna, "two"],
-        [bert, "one"],
-        [anna, "one|two"],
-        [bert, "two|one"],
-      ] as const) {
-        const response = await sendQuery(url, { ...client, tenant: forbiddenTenant });
-        assert.equal(response.status, 403, forbiddenTenant);
-        assert.equal(response.text, "these credentials may not read the tenant of this request\n");
+    await withTlsServer(
+      { extraYaml },
+      async ({ server: { url, log }, clientTls, certificates }) => {
+        const anna = { tls: clientTls("anna") };
+        const bert = { tls: clientTls("bert") };
+        // The CA signed carl's certificate, but `auth.certificates` does not list it.
+        const carl = { tls: clientTls("carl") };
+        assert.equal((await sendPush(url, "line of anna", anna)).status, 204);
+        assert.equal((await sendPush(url, "line of bert", bert)).status, 204);
+        assert.match((await sendQuery(url, anna)).text, /line of anna/);
+        assert.match((await sendQuery(url, bert)).text, /line of bert/);
+        for (const [client, forbiddenTenant] of [
+          [anna, "two"],
+          [bert, "one"],
+          [anna, "one|two"],
+          [bert, "two|one"],
+        ] as const) {
+          const response = await sendQuery(url, { ...client, tenant: forbiddenTenant });
+          assert.equal(response.status, 403, forbiddenTenant);
+          assert.equal(
+            response.text,
+            "these credentials may not read the tenant of this request\n",
+          );
+          assert.equal(
+            (await sendPush(url, "x", { ...client, tenant: forbiddenTenant })).status,
+            403,
+          );
+        }
+        // bert may read "three" but not write to it.
+        assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
+        assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
+
+        for (const pending of [
+          sendQuery(url, carl),
+          sendPush(url, "x", carl),
+          sendQuery(url, { ...carl, tenant: "one" }),
+        ]) {
+          const { status, text } = await pending;
+          assert.equal(status, 403);
+          assert.equal(
+            text,
+            "the client certificate of this connection is none of those that auth.certificates lists\n",
+          );
+        }
+        await until("the rejection is logged", () =>
+          /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
+        );
+        // An invalid or missing certificate already fails the handshake.
+        for (const name of ["forged", "expired"]) {
+          await assert.rejects(
+            sendQuery(url, { tls: { ...clientTls(name), ca: certificates.text("ca.pem") } }),
+            name,
+          );
+        }
+        await assert.rejects(sendQuery(url, { tls: clientTls() }));
+        await until("the handshake failure is logged", () =>
+          log().includes("TLS handshake refused"),
+        );
+        assert.match(
+          log(),
+          /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
+        );
+        const { text: metrics } = await sendRequest(`${url}/metrics`, anna);
+        for (const code of ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "CERT_HAS_EXPIRED"]) {
+          assert.match(
+            metrics,
+            new RegExp(`lokits_tls_handshake_failures_total{code="${code}"} 1`),
+          );
+        }
+
+        // An Authorization header takes precedence over the certificate, even if its password is
+        // wrong.
+        const dora = basic("dora", PASSWORD);
+        assert.match((await sendQuery(url, { ...carl, authorization: dora })).text, /line of anna/);
         assert.equal(
-          (await sendPush(url, "x", { ...client, tenant: forbiddenTenant })).status,
-          403,
+          (await sendQuery(url, { ...anna, authorization: basic("dora", "x") })).status,
+          401,
         );
-      }
-      // bert may read "three" but not write to it.
-      assert.match((await sendQuery(url, { ...bert, tenant: "two|three" })).text, /line of bert/);
-      assert.equal((await sendPush(url, "x", { ...bert, tenant: "three" })).status, 403);
 
-      for (const pending of [
-        sendQuery(url, carl),
-        sendPush(url, "x", carl),
-        sendQuery(url, { ...carl, tenant: "one" }),
-      ]) {
-        const { status, text } = await pending;
-        assert.equal(status, 403);
+        // Tails follow the same rules. /metrics needs no permission, and /flush needs the admin one.
+        assert.match(await readFirstTailFrame(url, anna), /line of anna/);
+        assert.equal(await readFirstTailFrame(url, { ...anna, tenant: "two" }), "closed");
+        assert.equal(await readFirstTailFrame(url, carl), "closed");
+
+        assert.equal((await sendRequest(`${url}/metrics`, carl)).status, 200);
+        const flush = { method: "POST" };
+        assert.equal((await sendRequest(`${url}/flush`, { ...flush, ...anna })).status, 403);
         assert.equal(
-          text,
-          "the client certificate of this connection is none of those that auth.certificates lists\n",
+          (await sendRequest(`${url}/flush`, { ...flush, tls: clientTls("root") })).status,
+          204,
         );
-      }
-      await until("the rejection is logged", () =>
-        /sign-in refused.*kind=certificate common_name=carl sha256=[\da-f]{64}/.test(log()),
-      );
-      // An invalid or missing certificate already fails the handshake.
-      for (const name of ["forged", "expired"]) {
-        await assert.rejects(
-          sendQuery(url, { tls: { ...clientTls(name), ca: certificates.text("ca.pem") } }),
-          name,
-        );
-      }
-      await assert.rejects(sendQuery(url, { tls: clientTls() }));
-      await until("the handshake failure is logged", () => log().includes("TLS handshake refused"));
-      assert.match(
-        log(),
-        /level=warn .*msg="TLS handshake refused" peer=127.0.0.1 why="unable to verify the first/,
-      );
-      const { text: metrics } = await sendRequest(`${url}/metrics`, anna);
-      for (const code of ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", "CERT_HAS_EXPIRED"]) {
-        assert.match(metrics, new RegExp(`lokits_tls_handshake_failures_total{code="${code}"} 1`));
-      }
-
-      // An Authorization header takes precedence over the certificate, even if its password is
-      // wrong.
-      const dora = basic("dora", PASSWORD);
-      assert.match((await sendQuery(url, { ...carl, authorization: dora })).text, /line of anna/);
-      assert.equal(
-        (await sendQuery(url, { ...anna, authorization: basic("dora", "x") })).status,
-        401,
-      );
-
-      // Tails follow the same rules. /metrics needs no permission, and /flush needs the admin one.
-      assert.match(await readFirstTailFrame(url, anna), /line of anna/);
-      assert.equal(await readFirstTailFrame(url, { ...anna, tenant: "two" }), "closed");
-      assert.equal(await readFirstTailFrame(url, carl), "closed");
-
-      assert.equal((await sendRequest(`${url}/metrics`, carl)).status, 200);
-      const flush = { method: "POST" };
-      assert.equal((await sendRequest(`${url}/flush`, { ...flush, ...anna })).status, 403);
-      assert.equal(
-        (await sendRequest(`${url}/flush`, { ...flush, tls: clientTls("root") })).status,
-        204,
-      );
-    });
+      },
+    );
   },
 );
 
 tlsTest(
   "when certificates are optional, a client without one can use other credentials",
   async () => {
-    const auth = `auth:
+    const extraYaml = `auth:
   users: [{name: dora, password_hash: '${await hashPassword(PASSWORD)}', read: [one]}]
   certificates: [{common_name: anna, read: [one], write: [one]}]
 `;
     await withTlsServer(
-      { mode: "VerifyClientCertIfGiven", auth },
+      { clientAuthType: "VerifyClientCertIfGiven", extraYaml },
       async ({ server: { url }, clientTls }) => {
         assert.equal((await sendPush(url, "line of anna", { tls: clientTls("anna") })).status, 204);
         const authorization = basic("dora", PASSWORD);
@@ -207,11 +218,11 @@ tlsTest(
 tlsTest(
   "auth.client_certificate applies to any certificate signed by the CA, unless auth.certificates lists that certificate",
   async () => {
-    const auth = `auth:
+    const extraYaml = `auth:
   certificates: [{common_name: anna, read: [one]}]
   client_certificate: {read: [two]}
 `;
-    await withTlsServer({ auth }, async ({ server: { url }, clientTls }) => {
+    await withTlsServer({ extraYaml }, async ({ server: { url }, clientTls }) => {
       assert.equal((await sendQuery(url, { tls: clientTls("carl") })).status, 200);
       assert.equal((await sendQuery(url, { tls: clientTls("carl"), tenant: "one" })).status, 403);
       assert.equal((await sendQuery(url, { tls: clientTls("anna"), tenant: "one" })).status, 200);
@@ -225,7 +236,7 @@ tlsTest(
   async () => {
     const serverYaml = ", tls_min_version: VersionTLS13";
     await withTlsServer(
-      { mode: "NoClientCert", serverYaml, auth: "auth_enabled: false\n" },
+      { clientAuthType: "NoClientCert", serverYaml, extraYaml: "auth_enabled: false\n" },
       async ({ server: { url }, clientTls, certificates }) => {
         assert.match(url, /^https:/);
         assert.equal((await sendQuery(url, { tls: clientTls() })).status, 200);
@@ -254,7 +265,7 @@ tlsTest(
   "certificate and credential files are reloaded at runtime, and an invalid file leaves the previous values in effect",
   async () => {
     const token = (text: string) => text.repeat(20);
-    const auth = `auth:
+    const extraYaml = `auth:
   users: [{name: dora, password_hash_file: dora.hash, read: [one]}]
   tokens: [{token_file: agent.token, write: [one]}]
 `;
@@ -264,7 +275,7 @@ tlsTest(
       writeFileSync(join(cwd, "agent.token"), token("a"));
     };
     const server = `${buildTlsConfig("NoClientCert")}, files_reload_period: 50ms`;
-    await withServer({ server, extraYaml: auth, prepare }, async ({ url, log }, cwd) => {
+    await withServer({ server, extraYaml, prepare }, async ({ url, log }, cwd) => {
       const tls = { ca: new TestCertificates(cwd).text("ca.pem") };
       const copy = (from: string, to: string) => copyFileSync(join(cwd, from), join(cwd, to));
       const queryStatus = async (password: string) =>
@@ -333,8 +344,8 @@ tlsTest(
 
 tlsTest("internal_server answers probes over TLS without a client certificate", async () => {
   const port = await freePorts(1);
-  const auth = `internal_server: {enable: true, http_listen_port: ${port}, http_tls_config: {cert_file: server.pem, key_file: server.key}}\n`;
-  await withTlsServer({ auth }, async ({ server, clientTls }) => {
+  const extraYaml = `internal_server: {enable: true, http_listen_port: ${port}, http_tls_config: {cert_file: server.pem, key_file: server.key}}\n`;
+  await withTlsServer({ extraYaml }, async ({ server, clientTls }) => {
     const status = async (url: string) => (await fetch(url, { tls: clientTls() })).status;
     assert.equal(await status(`https://127.0.0.1:${port}/ready`), 200);
     assert.equal(await status(`https://127.0.0.1:${port}/loki/api/v1/labels`), 404);

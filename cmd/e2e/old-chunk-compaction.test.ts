@@ -1,4 +1,7 @@
-/** Tests that the default server joins and packs the chunks of finished days by itself. */
+/**
+ * Tests that a server with default settings shrinks old data in the background. Once a day is over,
+ * the compactor merges that day's small chunks and recompresses them at a higher level.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
@@ -7,13 +10,13 @@ import { inFolder, pushLines, startServer } from "../testing/process.ts";
 
 const LINES_PER_CHUNK = 300;
 
-test("the default server joins and packs a finished day, and keeps its lines", () =>
+test("the default server merges and recompresses a past day's chunks, and keeps their lines", () =>
   inFolder(async (cwd) => {
     const lines = Array.from({ length: 2 * LINES_PER_CHUNK }, (_, index): [bigint, string] => [
       msToNs(Date.UTC(2024, 4, 14, 12) + 1000 * index),
       `level=info msg="request served" user=${index % 37}`,
     ]);
-    // With snappy, packing is certain to save enough.
+    // Snappy compresses poorly, so recompressing its chunks is always worthwhile.
     const args = ["-compactor.compaction-interval=1s", "-ingester.chunk-encoding=snappy"];
     const server = await startServer(args, { cwd });
     try {
@@ -22,7 +25,7 @@ test("the default server joins and packs a finished day, and keeps its lines", (
         const logOffset = server.log().length;
         await pushLines(server.url, { app: "a" }, lines.slice(first, first + LINES_PER_CHUNK));
         await fetch(`${server.url}/flush`, { method: "POST" });
-        await until("the day is packed", () =>
+        await until("the day is recompressed", () =>
           server.log().includes("packed cold chunks", logOffset),
         );
       }

@@ -1,4 +1,8 @@
-/** Tests that acknowledged lines older than the first schema period stay queryable. */
+/**
+ * The storage schema is a list of periods, each with a start date, and new users often set the
+ * first one to today. Tests that lines older than that date, once accepted, can still be queried
+ * after a flush.
+ */
 import assert from "node:assert/strict";
 import { readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
