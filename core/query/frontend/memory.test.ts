@@ -8,6 +8,8 @@ import {
   queryResult,
   range,
   START,
+  signal,
+  TENANTS,
 } from "../../../fixtures/http/frontend.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
@@ -33,17 +35,13 @@ const LONG_LINE_QUERIERS: Queriers = {
 };
 
 /** Creates a frontend with 8 MB that divides a query into about thirty splits. */
-function setUp() {
+function setUp(queriers = LONG_LINE_QUERIERS) {
   const pool = new MemoryBudget(8 * MB).holder("frontend");
   const process = { limit: Infinity, used: () => 0, collect: () => {} };
   const clock = new SimClock(END);
   const memory = new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
-  const through = () => LONG_LINE_QUERIERS;
-  return {
-    pool,
-    frontend: createTestFrontend(60_000, { wrapQueriers: through, frontendOptions: { memory } })
-      .frontend,
-  };
+  const options = { wrapQueriers: () => queriers, frontendOptions: { memory } };
+  return { pool, frontend: createTestFrontend(60_000, options).frontend };
 }
 
 test("a query succeeds if its result fits, although all its splits together do not", async () => {
@@ -56,6 +54,21 @@ test("a query succeeds if its result fits, although all its splits together do n
 test("a result that does not fit is rejected with the name of the limit", async () => {
   const { frontend, pool } = setUp();
   await assert.rejects(queryResult(frontend, range(QUERY)), /the frontend's memory limit/);
+  assert.equal(pool.usedBytes, 0);
+});
+
+test("label, series and count responses that do not fit are rejected with the name of the limit", async () => {
+  const body = utf8(JSON.stringify({ data: [], padding: "x".repeat(3 * MB) }));
+  const { frontend, pool } = setUp({ sendRequest: async () => ({ code: 200, headers: [], body }) });
+  const request = { start: START, end: END, matchers: [], groups: [], query: QUERY };
+  const calls = [
+    () => frontend.labelNames(TENANTS, request, signal),
+    () => frontend.labelValues(TENANTS, "app", request, signal),
+    () => frontend.series(TENANTS, request, signal),
+    () =>
+      frontend.count(TENANTS, { ...request, kind: "field_counts" }, { signal, warn: assert.fail }),
+  ];
+  for (const call of calls) await assert.rejects(call, /the frontend's memory limit/);
   assert.equal(pool.usedBytes, 0);
 });
 

@@ -5,7 +5,7 @@
  * whole range.
  */
 
-import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
@@ -13,10 +13,16 @@ import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { Cache } from "../../ports/cache.ts";
-import type { QueryService, SelectorRequest, Warn } from "../../ports/query-service.ts";
+import type {
+  QueryService,
+  SelectorRequest,
+  VolumeRequest,
+  Warn,
+} from "../../ports/query-service.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { allowedRange } from "../engine/limits/admission.ts";
 import { computeVolume } from "../engine/metadata/volume.ts";
+import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { createQueryScope } from "../engine/scope.ts";
 import { Generation } from "./cache-generation.ts";
 import { buildMergedResponse } from "./merge.ts";
@@ -24,10 +30,12 @@ import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response
 import {
   API,
   type Params,
+  parseJsonBody,
   printDurationSeconds,
   type QuerierApi,
   queryString,
   type RequestContext,
+  runWithinMemory,
 } from "./querier-api.ts";
 import { type CacheOptions, policyKeyPrefix, type TimeRange } from "./results-cache.ts";
 import { splitRange } from "./time-splits.ts";
@@ -37,6 +45,8 @@ type CacheKind = "labels" | "series" | "stats" | "volume";
 export interface MetadataOptions extends CacheOptions {
   readonly api: QuerierApi;
   readonly limits: LimitsProvider;
+  /** Bounds the responses that all queries hold while they are merged. */
+  readonly memory?: QueryMemory | undefined;
   readonly indexCaches?: Readonly<Partial<Record<CacheKind, Cache | undefined>>>;
 }
 
@@ -64,23 +74,31 @@ const CACHE_KEY_PREFIX = "lokits-answer:2:";
 export function metadataService(
   options: MetadataOptions,
 ): Pick<QueryService, "labelNames" | "labelValues" | "series" | "indexStats" | "volume"> {
-  const { api, clock } = options;
+  const { api, clock, memory } = options;
   const keyPrefix = policyKeyPrefix(options) + CACHE_KEY_PREFIX;
   const tenantScope = (tenants: readonly Tenant[]) =>
-    createQueryScope(tenants, { ...options, sources: [] });
+    createQueryScope(tenants, { limits: options.limits, sources: [] });
   return {
-    labelNames: (tenants, request, signal) => fetchLabels("labels", request, { tenants, signal }),
+    labelNames: (tenants, request, signal) =>
+      runWithinMemory(memory, { tenants, signal }, (context) =>
+        fetchLabels("labels", request, context),
+      ),
 
     labelValues: (tenants, name, request, signal) =>
-      fetchLabels(`label/${encodeURIComponent(name)}/values`, request, { tenants, signal }),
+      runWithinMemory(memory, { tenants, signal }, (context) =>
+        fetchLabels(`label/${encodeURIComponent(name)}/values`, request, context),
+      ),
 
     async series(tenants, request, signal) {
       const params = { "match[]": request.groups.map(printMatchers), shards: request.shards };
       const endpoint = { kind: "series", path: "series", params } as const;
-      const found = await fetchList<Record<string, string>>(endpoint, request, { tenants, signal });
+      const found = await runWithinMemory(memory, { tenants, signal }, (context) =>
+        fetchList<Record<string, string>>(endpoint, request, context),
+      );
       return [...new Map(found.map(createLabels).map((set) => [printLabels(set), set])).values()];
     },
 
+    // The response is a few numbers. Running queries request it, so it must not wait for memory.
     indexStats(tenants, request, signal) {
       const params = { query: printMatchers(request.matchers) };
       return fetchCached({ kind: "stats", path: "index/stats", params }, request, {
@@ -89,41 +107,43 @@ export function metadataService(
       });
     },
 
-    async volume(tenants, request, signal) {
-      const context = { tenants, signal };
-      const { matchers, limit, aggregateBy, stepMs } = request;
-      const targetLabels = request.targetLabels.join(",") || undefined;
-      const params = { query: printMatchers(matchers), limit, aggregateBy, targetLabels };
-      const totalsEndpoint: Endpoint = { kind: "volume", path: "index/volume", params };
-      const requestedEndpoint: Endpoint =
-        stepMs === undefined
-          ? totalsEndpoint
-          : {
-              kind: "volume",
-              path: "index/volume_range",
-              params: { ...params, step: printDurationSeconds(stepMs) },
-            };
-      const found = await fetchCached<QuerierJsonResponse | NamedVolumes>(
-        requestedEndpoint,
-        request,
-        context,
-      );
-      // Only a lokits querier responds with `data`, which holds the finished result.
-      if ("data" in found) return parseQuerierResponse(found);
-      // Loki's queriers return only totals, so request each step separately and rank the results
-      // here, treating each returned name as a stream.
-      const limits = { ...tenantScope(tenants).limits, volumeMaxSeries: 0 };
-      const result = await computeVolume(request, limits, async (range) => {
-        const { volumes } = await fetchCached<NamedVolumes>(totalsEndpoint, range, context);
-        return (volumes ?? []).map(({ name, volume: bytes }) => {
-          const pairs = aggregateBy === "labels" ? [{ name, value: name }] : parseSelector(name);
-          const labels = pairs.map(({ name, value }) => [name, value] as const);
-          return { stream: { labels, fingerprint: 0n }, chunks: 0, entries: 0, bytes };
-        });
-      });
-      return buildMergedResponse(result);
-    },
+    volume: (tenants, request, signal) =>
+      runWithinMemory(memory, { tenants, signal }, (context) => fetchVolume(request, context)),
   };
+
+  async function fetchVolume(request: VolumeRequest, context: RequestContext) {
+    const { matchers, limit, aggregateBy, stepMs } = request;
+    const targetLabels = request.targetLabels.join(",") || undefined;
+    const params = { query: printMatchers(matchers), limit, aggregateBy, targetLabels };
+    const totalsEndpoint: Endpoint = { kind: "volume", path: "index/volume", params };
+    const requestedEndpoint: Endpoint =
+      stepMs === undefined
+        ? totalsEndpoint
+        : {
+            kind: "volume",
+            path: "index/volume_range",
+            params: { ...params, step: printDurationSeconds(stepMs) },
+          };
+    const found = await fetchCached<QuerierJsonResponse | NamedVolumes>(
+      requestedEndpoint,
+      request,
+      context,
+    );
+    // Only a lokits querier responds with `data`, which holds the finished result.
+    if ("data" in found) return parseQuerierResponse(found);
+    // Loki's queriers return only totals, so request each step separately and rank the results
+    // here, treating each returned name as a stream.
+    const limits = { ...tenantScope(context.tenants).limits, volumeMaxSeries: 0 };
+    const result = await computeVolume(request, limits, async (range) => {
+      const { volumes } = await fetchCached<NamedVolumes>(totalsEndpoint, range, context);
+      return (volumes ?? []).map(({ name, volume: bytes }) => {
+        const pairs = aggregateBy === "labels" ? [{ name, value: name }] : parseSelector(name);
+        const labels = pairs.map(({ name, value }) => [name, value] as const);
+        return { stream: { labels, fingerprint: 0n }, chunks: 0, entries: 0, bytes };
+      });
+    });
+    return buildMergedResponse(result);
+  }
 
   async function fetchLabels(path: string, request: SelectorRequest, context: RequestContext) {
     const query = request.matchers.length === 0 ? undefined : printMatchers(request.matchers);
@@ -190,9 +210,10 @@ export function metadataService(
     const key = `${keyPrefix}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
     const [cached] = (await cache?.get([key])) ?? [];
     try {
-      if (cached !== undefined) return JSON.parse(fromUtf8(cached));
-    } catch {
+      if (cached !== undefined) return parseJsonBody(cached, context);
+    } catch (error) {
       // An unreadable entry is a miss.
+      if (!(error instanceof SyntaxError)) throw error;
     }
     const body = await api.get<T & Partial<QuerierJsonResponse>>(path, params, {
       ...context,

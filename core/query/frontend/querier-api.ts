@@ -5,6 +5,7 @@
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -20,6 +21,7 @@ import { literalTenant, type Tenant } from "../../model/tenant.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
+import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import type { Generation } from "./cache-generation.ts";
 import { type HttpRequestInit, type HttpResponseMessage, headerMessages } from "./http-messages.ts";
 import { parseQuerierResponse } from "./parse-response.ts";
@@ -56,6 +58,34 @@ export function lookaheadFor({ memory }: RequestContext, parallelism: number): n
   return memory?.claim.hasPriority ? 0 : Math.max(0, parallelism - 1);
 }
 
+/**
+ * Serves a client's request with a memory reservation in its context. If other requests hold the
+ * memory that it needs, `work` runs again later.
+ */
+export function runWithinMemory<T>(
+  queryMemory: QueryMemory | undefined,
+  context: RequestContext,
+  work: (context: RequestContext) => Promise<T>,
+): Promise<T> {
+  const attempt = async (memory?: MemoryReservation) => {
+    const done = new AbortController();
+    const signal = deriveSignal(context.signal, done.signal);
+    try {
+      return await work({ ...context, signal, memory });
+    } finally {
+      // After a failure, responses that are still on their way would be held without being charged.
+      done.abort(new Error("the query has ended"));
+    }
+  };
+  return queryMemory?.run(attempt, context.signal) ?? attempt();
+}
+
+/** Parses a response body, which stays charged to the context's memory. */
+export function parseJsonBody<T>(body: Uint8Array, { memory }: RequestContext): T {
+  memory?.reserve(PARSING_FACTOR * body.length);
+  return JSON.parse(fromUtf8(body));
+}
+
 interface JsonPattern {
   readonly pattern: string;
   readonly level?: string;
@@ -84,21 +114,23 @@ export class QuerierApi implements PatternSource {
 
   /** Runs a query. Its result stays charged to `context.memory`. */
   async query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
-    const response = await this.#query(request, context);
+    const body = await this.#fetchQueryBody(request, context);
+    const time = request.kind === "instant" ? request.time : undefined;
+    const response = parseQuerierResponse(parseJsonBody(body, context), time);
+    context.memory?.release(PARSING_FACTOR * body.length);
     context.memory?.reserve(resultBytes(response.result));
     return response;
   }
 
-  async #query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
+  #fetchQueryBody(request: QueryRequest, context: RequestContext): Promise<Uint8Array> {
     const params = { ...queryParams(request), shards: request.shards };
-    if (request.kind === "instant")
-      return parseQuerierResponse(await this.get(`${API}/query`, params, context), request.time);
+    if (request.kind === "instant") return this.#fetchBody(`${API}/query`, params, context);
     const interval =
       request.interval > 0n ? printDurationSeconds(Number(request.interval) / 1e6) : undefined;
     // An empty cursor requests the first page, which the HTTP API spells `cursor=true`.
     const cursor = request.cursor === "" ? "true" : request.cursor;
     const range = { ...params, ...request.around, interval, cursor };
-    return parseQuerierResponse(await this.get(`${API}/query_range`, range, context));
+    return this.#fetchBody(`${API}/query_range`, range, context);
   }
 
   count(request: CountRequest, context: RequestContext) {
@@ -146,6 +178,10 @@ export class QuerierApi implements PatternSource {
    * Unavailable once the retries are exhausted.
    */
   async get<T>(path: string, params: Params, context: RequestContext): Promise<T> {
+    return parseJsonBody(await this.#fetchBody(path, params, context), context);
+  }
+
+  async #fetchBody(path: string, params: Params, context: RequestContext): Promise<Uint8Array> {
     const tenant = context.tenants.join("|");
     const headers = headerMessages({
       "X-Query-Tags": context.tags,
@@ -162,11 +198,7 @@ export class QuerierApi implements PatternSource {
       memory?.release(PENDING_REQUEST_BYTES),
     );
     context.generation?.observe(response);
-    const parsingBytes = PARSING_FACTOR * response.body.length;
-    memory?.reserve(parsingBytes);
-    const body = JSON.parse(fromUtf8(response.body));
-    memory?.release(parsingBytes);
-    return body;
+    return response.body;
   }
 
   async #sendWithRetries(tenant: string, request: HttpRequestInit, signal: AbortSignal) {

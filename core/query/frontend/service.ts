@@ -3,9 +3,7 @@
  * parts to queriers and merges the responses. To the HTTP API it looks like a querier.
  */
 
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { isExtensionStage } from "../../logql/stages/reorder.ts";
@@ -25,12 +23,11 @@ import { classifyQuery } from "../engine/limits/admission.ts";
 import { checkTotalBytes, listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/prepare-query.ts";
-import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { createQueryScope } from "../engine/scope.ts";
 import { buildMergedResponse, mergeLines, mergeSortedLines } from "./merge.ts";
 import { type MetadataOptions, metadataService } from "./metadata.ts";
 import { parseQuerierResponse } from "./parse-response.ts";
-import { API, queryParams, type RequestContext } from "./querier-api.ts";
+import { API, queryParams, type RequestContext, runWithinMemory } from "./querier-api.ts";
 import { type FrontendQuery, runSharded } from "./sharding.ts";
 import { runSplits } from "./time-splits.ts";
 
@@ -38,8 +35,6 @@ export interface FrontendOptions extends MetadataOptions {
   readonly schema?: Schema;
   /** Whether queries are sharded by stream. This is the `parallelise_shardable_queries` setting. */
   readonly isSharding?: boolean;
-  /** Bounds the responses that all queries hold while they are merged. */
-  readonly memory?: QueryMemory | undefined;
 }
 
 const PAGE_LINES = 5000;
@@ -51,7 +46,7 @@ const MAX_REQUEST_LIMIT = 2 ** 31 - 1;
  * `lines` paginates. A caller that has a local querier should override both.
  */
 export function createFrontend(options: FrontendOptions): QueryService {
-  const { api, clock, limits, schema = [], isSharding = false } = options;
+  const { api, clock, limits, memory, schema = [], isSharding = false } = options;
   const service: QueryService = {
     ...metadataService(options),
 
@@ -63,7 +58,10 @@ export function createFrontend(options: FrontendOptions): QueryService {
       const { tags, actor } = request;
       return {
         kind: classifyQuery(prepared.expr),
-        run: (signal) => runWithinMemory(prepared, request, { tenants, signal, tags, actor }),
+        run: (signal) =>
+          runWithinMemory(memory, { tenants, signal, tags, actor }, (context) =>
+            run(prepared, request, context),
+          ),
       };
     },
 
@@ -84,7 +82,11 @@ export function createFrontend(options: FrontendOptions): QueryService {
     },
 
     async count(tenants, request, { warn, signal }) {
-      const { data, warnings = [] } = await api.count(request, { tenants, signal });
+      const { data, warnings = [] } = await runWithinMemory(
+        memory,
+        { tenants, signal },
+        (context) => api.count(request, context),
+      );
       for (const text of warnings) warn(text);
       return data;
     },
@@ -100,7 +102,9 @@ export function createFrontend(options: FrontendOptions): QueryService {
     async context(tenants, { matchers, time, line, lineHash, before, after }, signal) {
       const query = printMatchers(matchers);
       const params = { query, time, line, line_hash: lineHash?.toString(16), before, after };
-      return parseQuerierResponse(await api.get(`${API}/context`, params, { tenants, signal }));
+      return await runWithinMemory(memory, { tenants, signal }, async (context) =>
+        parseQuerierResponse(await api.get(`${API}/context`, params, context)),
+      );
     },
 
     tail() {
@@ -108,24 +112,6 @@ export function createFrontend(options: FrontendOptions): QueryService {
     },
   };
   return service;
-
-  function runWithinMemory(
-    prepared: ValidatedQuery,
-    request: QueryRequest,
-    context: RequestContext,
-  ) {
-    const attempt = async (memory?: MemoryReservation) => {
-      const done = new AbortController();
-      const signal = deriveSignal(context.signal, done.signal);
-      try {
-        return await run(prepared, request, { ...context, signal, memory });
-      } finally {
-        // After a failure, responses that are still on their way would be held without being charged.
-        done.abort(new Error("the query has ended"));
-      }
-    };
-    return options.memory?.run(attempt, context.signal) ?? attempt();
-  }
 
   async function run(prepared: ValidatedQuery, request: QueryRequest, context: RequestContext) {
     const { expr, params, isBeyondLookback } = prepared;
