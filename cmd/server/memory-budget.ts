@@ -35,7 +35,8 @@ export function createMemoryBudget(
     index_listings: { guaranteedBytes: capacity / 64, maxBytes: capacity / 16 },
     label_cache: { maxBytes: capacity / 16 },
     segment_builds: { maxBytes: capacity / 3 },
-    compactor: { maxBytes: capacity / 2 },
+    // Even a dedicated compactor leaves room for its segment builds.
+    compactor: { maxBytes: roles.length === 1 ? (2 * capacity) / 3 : capacity / 2 },
     live_segments: { maxBytes: capacity / 3 },
     pushes: { guaranteedBytes: takesPushes ? capacity / 8 : 0 },
     chunks: { guaranteedBytes: isIngester ? capacity / 8 : 0, maxBytes: capacity / 2 },

@@ -15,10 +15,12 @@ import type { Random } from "../../ports/clock.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
+import type { IndexReader } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
-import { listTable } from "./index-io.ts";
+import { fetchIndex, listTable } from "./index-io.ts";
+import { maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
 
 export interface ColdJobOptions extends IndexDeps {
   readonly schema: Schema;
@@ -37,8 +39,13 @@ export interface ColdJobOptions extends IndexDeps {
   readonly isBusy?: (tenant: Tenant) => boolean;
 }
 
-/** A job holds decoded chunks, their merged copy, and the new chunks that wait for upload. */
-const JOB_MEMORY_BYTES = 48 << 20;
+/** A tenant's only index file in a cold table. */
+export interface ColdIndex {
+  readonly table: Table;
+  readonly tenant: Tenant;
+  readonly key: string;
+  readonly reader: IndexReader;
+}
 
 export interface ColdJob {
   /** The verb used in the log message "failed to <verb> table". */
@@ -51,7 +58,7 @@ export interface ColdJob {
    * Processes one index file. Returns the key of the tenant's index file afterwards, which may be a
    * new file, or undefined if work remains for a later pass.
    */
-  visit(table: Table, tenant: Tenant, file: string): Promise<string | undefined>;
+  visit(index: ColdIndex): Promise<string | undefined>;
 }
 
 export interface TableFailure {
@@ -122,8 +129,13 @@ async function visitTable(
     if (files.length !== 1 || completedFiles.get(tenant) === files[0] || clock.ticksMs() >= untilMs)
       continue;
     if (options.isBusy?.(tenant)) continue;
-    const releaseMemory = await options.memory?.reserveForBackground(JOB_MEMORY_BYTES, clock);
-    const file = await job.visit(table, tenant, files[0]!).finally(releaseMemory);
+    const key = files[0]!;
+    const file = await withTaskMemory(options, async (memory) => {
+      // One buffer of new chunks fills while the previous one is uploaded.
+      await memory.reserve(2 * maxPendingUploadBytes(options), "new chunks");
+      const reader = await fetchIndex(key, { purpose: "rewrite", memory }, options);
+      return await job.visit({ table, tenant, key, reader });
+    });
     if (dryRun || file === undefined) continue;
     completedFiles.set(tenant, file);
     await objects.put(

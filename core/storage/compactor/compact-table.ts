@@ -6,6 +6,8 @@
  * is uploaded before its old ones are deleted, and multi-tenant files are deleted last. Meanwhile
  * an old and a new file may reference the same chunk, which readers and the next run deduplicate.
  * This relies on uploaded files being immutable.
+ *
+ * A backlog of multi-tenant files that does not fit in memory is merged in several such rounds.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -31,6 +33,7 @@ import {
   withFileContext,
 } from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
+import { limitToShare, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 import { verifyIndexes } from "./verify-indexes.ts";
 
 /**
@@ -131,7 +134,7 @@ export async function listSchemaTables({
 
 /**
  * Compacts one table, unless it is outside the schema. If an input is corrupt, throws Corrupt with
- * its key and changes nothing.
+ * its key, and its round changes nothing.
  */
 export async function compactTable(
   options: CompactOptions & { readonly table: string },
@@ -144,42 +147,35 @@ export async function compactTable(
   const count = files.multiTenantFiles.length + [...files.tenantFiles.values()].flat().length;
   logger.log("info", "listed files", { "table-name": table.name, count });
 
-  const merger = new TableMerger(table, options);
-  const { jobs, reports } = await mergeTable(merger, files, options).finally(() =>
-    merger.releaseMemory(),
-  );
+  const { report, mergedTenants } = await mergeInRounds(table, files, options);
   // Verification runs last so that a corrupt file does not block the merges.
-  if (options.verifyAllIndexes) await verifyIndexes(unmergedFiles(files, jobs), options);
+  if (options.verifyAllIndexes) await verifyIndexes(unmergedFiles(files, mergedTenants), options);
 
   const spentMs = clock.ticksMs() - startMs;
   logger.log("info", "finished compacting table", {
     "table-name": table.name,
     "duration-ms": Math.round(spentMs),
   });
-  return reports.reduce(sumReports, {
-    ...EMPTY_REPORT,
-    tables: 1,
-    filesIn: files.multiTenantFiles.length,
-  });
+  return report;
 }
 
-/** Runs the steps of a merge in a crash-safe order. */
-async function mergeTable(
-  merger: TableMerger,
-  files: TableFiles,
-  options: CompactOptions & { readonly table: string },
-) {
-  await merger.addMultiTenant(files.multiTenantFiles);
-  const jobs = planTable(files, merger.tenants);
-  for (const job of jobs) await merger.addSingleTenant(job);
-
-  if (jobs.length > 0 && !options.dryRun)
-    options.logger.log("info", "uploading tables", { "table-name": options.table });
-  const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => merger.replace(job));
-  // The result is true if the input file must be kept.
-  if (!(await merger.preserveInvalidTenants(files.multiTenantFiles)))
-    await merger.remove(files.multiTenantFiles);
-  return { jobs, reports };
+/** Merges the listed files. Files that are uploaded meanwhile wait for the next compaction. */
+async function mergeInRounds(table: Table, listed: TableFiles, options: TableOptions) {
+  const backlog = new Set(listed.multiTenantFiles);
+  const mergedTenants = new Set<Tenant>();
+  let report = { ...EMPTY_REPORT, tables: 1, filesIn: backlog.size };
+  let files = listed;
+  for (;;) {
+    const round = await withTaskMemory(options, (memory) =>
+      new TableMerger(table, memory, options).run([...backlog], files),
+    );
+    report = round.reports.reduce(sumReports, report);
+    for (const { tenant } of round.jobs) mergedTenants.add(tenant);
+    for (const key of round.inputs) backlog.delete(key);
+    if (backlog.size === 0)
+      return { report: { ...report, tenants: mergedTenants.size }, mergedTenants };
+    files = await listTable(options.store, options.prefix, table.name, options.logger);
+  }
 }
 
 export function sumReports(a: CompactReport, b: CompactReport): CompactReport {
@@ -220,14 +216,12 @@ const EMPTY_REPORT: CompactReport = {
 
 const CONCURRENT_DOWNLOADS = 4;
 
-/** A merge holds the series of its input files, and then the file that it writes. */
-const MEMORY_PER_INPUT_BYTE = 3;
+/** A round takes no more multi-tenant files once they fill this share of the compactor's memory. */
+const ROUND_MEMORY_SHARE = 1 / 4;
 
 const MAX_LOGGED_TENANTS = 5;
 
-/**
- * Implements the steps of one table's compaction. `mergeTable` runs them.
- */
+/** One round of a table's compaction. */
 class TableMerger {
   readonly #table: Table;
   readonly #options: TableOptions;
@@ -236,32 +230,55 @@ class TableMerger {
   #hasOnlyInvalidTenants = false;
   /** The series and chunk counts of each tenant that has exactly one single-tenant file. */
   readonly #singleFiles = new Map<Tenant, AddedFile>();
-  #reservedBytes = 0;
+  readonly #memory: TaskMemory;
 
-  constructor(table: Table, options: TableOptions) {
+  constructor(table: Table, memory: TaskMemory, options: TableOptions) {
     this.#table = table;
+    this.#memory = memory;
     this.#options = options;
   }
 
-  /** The tenants found in the files added so far. */
-  get tenants(): Iterable<Tenant> {
-    return [...this.#merge.tenants.keys()];
+  /**
+   * Merges multi-tenant files from `backlog` into the tenants' files, in a crash-safe order.
+   * `inputs` in the result are those that it took.
+   */
+  async run(backlog: readonly string[], files: TableFiles) {
+    const { dryRun, logger } = this.#options;
+    const inputs = await this.#addMultiTenant(backlog);
+    const jobs = planTable(files, this.#merge.tenants.keys());
+    for (const job of jobs) await this.#addSingleTenant(job);
+
+    if (jobs.length > 0 && !dryRun)
+      logger.log("info", "uploading tables", { "table-name": this.#table.name });
+    const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => this.#replace(job));
+    const mustKeepInput = await this.#preserveInvalidTenants(inputs, files);
+    if (!mustKeepInput) await this.#remove(inputs);
+    return { inputs, jobs, reports };
   }
 
-  async addMultiTenant(keys: readonly string[]): Promise<void> {
-    await this.#download(keys, (bytes) => this.#merge.addMultiTenant(bytes));
+  /** Adds files until the round is full, and returns the keys of those that it added. */
+  async #addMultiTenant(keys: readonly string[]): Promise<string[]> {
+    const maxBytes = limitToShare(Infinity, ROUND_MEMORY_SHARE, this.#options);
+    const addedKeys: string[] = [];
+    await mapConcurrent(keys, CONCURRENT_DOWNLOADS, async (key) => {
+      if (this.#memory.reservedBytes > maxBytes) return;
+      addedKeys.push(key);
+      await this.#download(key, (bytes) => this.#merge.addMultiTenant(bytes));
+    });
     this.#hasOnlyInvalidTenants = this.#merge.tenants.size === 0;
+    return addedKeys;
   }
 
-  async addSingleTenant({ tenant, tenantFiles }: TenantJob): Promise<void> {
-    await this.#download(tenantFiles, (bytes) => {
+  async #addSingleTenant({ tenant, tenantFiles }: TenantJob): Promise<void> {
+    const add = (bytes: Uint8Array) => {
       const added = this.#merge.addSingleTenant(bytes, tenant);
       if (tenantFiles.length === 1) this.#singleFiles.set(tenant, added);
-    });
+    };
+    await mapConcurrent(tenantFiles, CONCURRENT_DOWNLOADS, (key) => this.#download(key, add));
   }
 
   /** Replaces a tenant's own files and its share of the multi-tenant files with one file. */
-  async replace({ tenant, tenantFiles }: TenantJob): Promise<CompactReport> {
+  async #replace({ tenant, tenantFiles }: TenantJob): Promise<CompactReport> {
     const { signal, dryRun, codecs, schema } = this.#options;
     signal?.throwIfAborted();
     const table = this.#table;
@@ -269,7 +286,7 @@ class TableMerger {
     const version = isBolt(table.period) ? 2 : getIndexVersion(table.period);
     const merged = this.#merge.tenants.get(tenant);
     if (merged === undefined || merged.seriesCount === 0) {
-      await this.remove(tenantFiles, tenant);
+      await this.#remove(tenantFiles, tenant);
       return { ...EMPTY_REPORT, tenants: 1, filesIn: tenantFiles.length };
     }
     const compressed = await compressMergedIndex(merged, { table, schema, tenant }, codecs);
@@ -280,8 +297,8 @@ class TableMerger {
       return { ...EMPTY_REPORT, tenants: 1 };
     const report = { tables: 0, tenants: 1, filesIn: tenantFiles.length, filesOut: 1 };
     if (dryRun) return { ...report, bytes: 0 };
-    await uploadIndex({ table, tenant, tenantFiles, compressed }, this.#options);
-    await this.remove(tenantFiles, tenant);
+    await uploadIndex({ table, tenant, existingKeys: tenantFiles, compressed }, this.#options);
+    await this.#remove(tenantFiles, tenant);
     return { ...report, bytes: compressed.stored.length };
   }
 
@@ -289,7 +306,7 @@ class TableMerger {
    * Moves series with invalid tenant names to a new multi-tenant file so that the inputs can be
    * deleted. Returns true if the only input holds nothing else and must be kept.
    */
-  async preserveInvalidTenants(multiTenantFiles: readonly string[]): Promise<boolean> {
+  async #preserveInvalidTenants(inputs: readonly string[], files: TableFiles): Promise<boolean> {
     const { invalidTenantSeries, invalidTenants } = this.#merge;
     if (invalidTenantSeries.seriesCount === 0) return false;
     const table = this.#table;
@@ -298,47 +315,37 @@ class TableMerger {
       series: invalidTenantSeries.seriesCount,
       tenants: invalidTenants.slice(0, MAX_LOGGED_TENANTS).join(", "),
     });
-    if (multiTenantFiles.length === 1 && this.#hasOnlyInvalidTenants) return true;
+    if (inputs.length === 1 && this.#hasOnlyInvalidTenants) return true;
     if (this.#options.dryRun) return false;
     const { schema, codecs } = this.#options;
     const compressed = await compressMergedIndex(invalidTenantSeries, { table, schema }, codecs);
-    await uploadIndex({ table, tenantFiles: multiTenantFiles, compressed }, this.#options);
+    await uploadIndex({ table, existingKeys: files.multiTenantFiles, compressed }, this.#options);
     return false;
   }
 
-  /** A merge cannot be split, so the other holders of the budget make room for it. */
-  #reserve(bytes: number): void {
-    this.#options.memory?.forceReserve(bytes);
-    this.#reservedBytes += bytes;
-  }
-
-  releaseMemory(): void {
-    this.#options.memory?.release(this.#reservedBytes);
-    this.#reservedBytes = 0;
-  }
-
-  /** Downloads files concurrently and passes each to `add`. */
-  async #download(keys: readonly string[], add: (bytes: Uint8Array) => unknown): Promise<void> {
+  /** Downloads a file and passes it to `add`. */
+  async #download(key: string, add: (bytes: Uint8Array) => unknown): Promise<void> {
     const { logger, clock } = this.#options;
-    await mapConcurrent(keys, CONCURRENT_DOWNLOADS, async (key) => {
-      const startMs = clock.ticksMs();
-      const bytes = await fetchIndexBytes(key, this.#options);
-      // Loki formats sizes as `13 kB`.
-      const size = printByteSize(bytes.length).replace(/(?=[A-Za-z]+$)(?<=\d)/, " ");
-      this.#reserve(MEMORY_PER_INPUT_BYTE * bytes.length);
-      withFileContext(key, () => add(bytes));
-      // The merge has copied what it needs.
-      release(bytes);
-      logger.log("info", "downloaded file", {
-        "table-name": this.#table.name,
-        "file-name": key.slice(key.lastIndexOf("/") + 1),
-        size,
-        total_time: printGoDuration(BigInt(Math.round((clock.ticksMs() - startMs) * 1e6))),
-      });
+    const startMs = clock.ticksMs();
+    const bytes = await fetchIndexBytes(
+      key,
+      { purpose: "merge", memory: this.#memory },
+      this.#options,
+    );
+    // Loki formats sizes as `13 kB`.
+    const size = printByteSize(bytes.length).replace(/(?=[A-Za-z]+$)(?<=\d)/, " ");
+    withFileContext(key, () => add(bytes));
+    // The merge has copied what it needs.
+    release(bytes);
+    logger.log("info", "downloaded file", {
+      "table-name": this.#table.name,
+      "file-name": key.slice(key.lastIndexOf("/") + 1),
+      size,
+      total_time: printGoDuration(BigInt(Math.round((clock.ticksMs() - startMs) * 1e6))),
     });
   }
 
-  async remove(keys: readonly string[], tenant?: Tenant): Promise<void> {
+  async #remove(keys: readonly string[], tenant?: Tenant): Promise<void> {
     if (this.#options.dryRun) return;
     const owner = tenant === undefined ? {} : { tenant };
     await removeIndex({ table: this.#table, keys, ...owner }, this.#options);
@@ -380,9 +387,8 @@ function newestFirst<T extends { readonly number: number }>(tables: readonly T[]
 }
 
 /** Returns the files that no job merges. */
-function unmergedFiles(files: TableFiles, jobs: readonly TenantJob[]): string[] {
-  const merged = new Set(jobs.map(({ tenant }) => tenant));
+function unmergedFiles(files: TableFiles, mergedTenants: ReadonlySet<Tenant>): string[] {
   return [...files.tenantFiles]
-    .filter(([tenant]) => !merged.has(tenant))
+    .filter(([tenant]) => !mergedTenants.has(tenant))
     .flatMap(([, keys]) => keys);
 }

@@ -9,52 +9,71 @@
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RewrittenRequest } from "../../ports/delete-requests.ts";
-import type { ChunkName } from "../chunk/keys.ts";
 import { DeleteFilter } from "../deletes/filter.ts";
-import { rewriteSelected } from "./rewrite-chunk.ts";
-import type { KeptChunk, SweepOptions } from "./sweep.ts";
+import { logBlockedRequests } from "./delete-run.ts";
+import { findMatchingDeletes } from "./rewrite-chunk.ts";
+import { type KeptChunk, type SweepOptions, toChunkLocation } from "./sweep.ts";
 
 export class DeleteAudit {
-  /** The requests that still have a line in a kept chunk. */
-  readonly incomplete = new Set<RewrittenRequest>();
+  /** Each request has its own filter, because a shared one credits a line to only one request. */
   readonly #filters: ReadonlyMap<RewrittenRequest, DeleteFilter>;
+  /** The requests that still have a line in a kept chunk. */
+  readonly #incomplete = new Set<DeleteRequest>();
+  /** The requests that may have a line in a damaged chunk. */
+  readonly #blocked = new Set<DeleteRequest>();
 
   /** Takes the requests that have been applied and wait for the sweep. */
   constructor(requests: readonly RewrittenRequest[]) {
     this.#filters = new Map(requests.map((request) => [request, new DeleteFilter([request])]));
   }
 
-  /** Returns whether the chunk has a line that a request should have removed. */
-  async check({ name, lastIndexedMs }: KeptChunk, options: SweepOptions): Promise<boolean> {
-    // A chunk that left the index before a run ended is harmless: the request waits for its mark.
-    const candidates = [...this.#filters].filter(
-      ([request]) => overlaps(request, name) && lastIndexedMs > request.receipt.processedMs,
-    );
-    if (candidates.length === 0) return false;
-    // The size and entry count are unknown here, and are not needed to fetch the chunk.
-    const location = { ...name, ref: { ...name, kb: 0, entries: 0 } };
-    let hasDeletedLines = false;
-    try {
-      const object = await options.chunks.get(location, options.signal);
-      if (object === undefined) return false;
-      const chunk = { ...location, labels: object.labels };
-      // The chunk is fetched once for all requests. Each rewrite is only a test for matching lines.
-      const deps = { codecs: options.codecs, chunks: { get: async () => object } };
-      for (const [request, filter] of candidates) {
-        const rewrite = await rewriteSelected({ ...chunk, tenant: request.tenant }, filter, deps);
-        if (rewrite.kind === "same") continue;
-        this.incomplete.add(request);
-        hasDeletedLines = true;
-      }
-    } catch (error) {
-      // The chunk may belong to any stream, so its damage must not block every request.
-      if (!(error instanceof Corrupt)) throw error;
-      options.logger.log("error", "chunk not searched for deletes", { err: error.message });
-    }
-    return hasDeletedLines;
+  get requestsToRepeat(): RewrittenRequest[] {
+    return [...this.#filters.keys()].filter((request) => this.#incomplete.has(request));
   }
-}
 
-function overlaps({ tenant, startMs, endMs }: DeleteRequest, chunk: ChunkName): boolean {
-  return tenant === chunk.tenant && startMs <= chunk.throughMs && endMs >= chunk.fromMs;
+  /** The requests that have no line in any of the checked chunks. */
+  get passedRequests(): RewrittenRequest[] {
+    return [...this.#filters.keys()].filter(
+      (request) => !this.#incomplete.has(request) && !this.#blocked.has(request),
+    );
+  }
+
+  /** Returns whether the chunk holds a request back, so that the next sweep must check it again. */
+  async check(
+    chunk: KeptChunk,
+    { chunks, codecs, logger, signal }: SweepOptions,
+  ): Promise<boolean> {
+    const filters = this.#selectFilters(chunk);
+    if (filters.length === 0) return false;
+    const location = toChunkLocation(chunk.name);
+    try {
+      const object = await chunks.get(location, signal);
+      if (object === undefined) return false;
+      const candidates = filters.flatMap((filter) => filter.forChunk(object.labels, object) ?? []);
+      const matching = await findMatchingDeletes(object.chunk, candidates, codecs);
+      for (const request of matching.flatMap(({ requests }) => requests))
+        this.#incomplete.add(request);
+      return matching.length > 0;
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      // A repair could bring the lines back, and queries stop hiding those of a processed request.
+      const requests = filters.flatMap((filter) => filter.requests);
+      for (const request of requests) this.#blocked.add(request);
+      logBlockedRequests(requests, { key: chunks.formatKey(location), err: error.message }, logger);
+      return true;
+    }
+  }
+
+  /** Returns the filters of the requests that may have lines in the chunk. */
+  #selectFilters({ name, labels, lastIndexedMs }: KeptChunk): DeleteFilter[] {
+    const selected: DeleteFilter[] = [];
+    for (const [{ tenant, receipt }, filter] of this.#filters) {
+      if (tenant !== name.tenant || !filter.overlaps(name.fromMs, name.throughMs)) continue;
+      // A chunk that left the index before a run ended is harmless: the request waits for its mark.
+      if (lastIndexedMs <= receipt.processedMs) continue;
+      if (labels === undefined || filter.forChunk(labels, name) !== undefined)
+        selected.push(filter);
+    }
+    return selected;
+  }
 }

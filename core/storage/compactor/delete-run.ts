@@ -166,11 +166,8 @@ export class DeleteRun {
 
   /** Returns the tenant's filter if any request overlaps the inclusive time range. */
   getFilter(tenant: Tenant, fromMs: number, throughMs: number): DeleteFilter | undefined {
-    const overlaps = this.#requests.some(
-      (request) =>
-        request.tenant === tenant && request.startMs <= throughMs && request.endMs >= fromMs,
-    );
-    return overlaps ? this.#filters.get(tenant) : undefined;
+    const filter = this.#filters.get(tenant);
+    return filter?.overlaps(fromMs, throughMs) ? filter : undefined;
   }
 
   /** Records the lines deleted from a chunk. The next `save` persists them. */
@@ -185,12 +182,7 @@ export class DeleteRun {
     // Two tables may reference the same chunk.
     if (this.#unreadableChunks.has(chunk.key)) return;
     this.#unreadableChunks.add(chunk.key);
-    this.#deps.logger.log("error", "chunk not searched for deletes", {
-      chunk: chunk.key,
-      err: chunk.err,
-      requests: requests.map(({ id }) => id).join(","),
-      hint: "the requests stay received until the chunk is repaired or removed",
-    });
+    logBlockedRequests(requests, chunk, this.#deps.logger);
   }
 
   async save(): Promise<void> {
@@ -273,6 +265,20 @@ export class DeleteRun {
     }
     return [...outcomes.values()];
   }
+}
+
+/** Reports that the requests cannot finish because the chunk is unreadable. */
+export function logBlockedRequests(
+  requests: readonly DeleteRequest[],
+  chunk: { key: string; err: string },
+  logger: Logger,
+): void {
+  logger.log("error", "chunk not searched for deletes", {
+    chunk: chunk.key,
+    err: chunk.err,
+    requests: requests.map(({ id }) => id).join(","),
+    hint: "the requests stay received until the chunk is repaired or removed",
+  });
 }
 
 async function withoutCancelled(

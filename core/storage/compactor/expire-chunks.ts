@@ -29,6 +29,7 @@ import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./i
 import { MAX_MARKS_PER_OBJECT, type Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { rewriteChunk } from "./rewrite-chunk.ts";
+import { maxPendingUploadBytes } from "./task-memory.ts";
 
 interface ExpireDeps extends IndexDeps {
   readonly schema: Schema;
@@ -70,8 +71,6 @@ export interface ExpireResult {
   readonly oldestMs: number;
 }
 
-/** New chunks are buffered up to this size, because they must be marked before upload. */
-const MAX_PENDING_BYTES = 16 << 20;
 const CONCURRENT_UPLOADS = 8;
 
 /**
@@ -131,7 +130,7 @@ class TenantIndexRewriter {
     for (const ref of chunks) {
       if (ref.throughMs < cutoffMs) this.#unindexAndCount(labels, fingerprint, ref);
       else if (isTableExpired && ref.throughMs > table.throughMs) this.#unindex(fingerprint, ref);
-      else if (this.#matchesDelete(labels, ref)) matched.push(ref);
+      else if (this.#filter?.forChunk(labels, ref) !== undefined) matched.push(ref);
       else kept.push(ref);
     }
     if (matched.length > 0) return this.#applyDeletes(labels, fingerprint, kept, matched);
@@ -157,17 +156,11 @@ class TenantIndexRewriter {
           { table, schema, tenant },
           codecs,
         );
-        await uploadIndex({ table, tenant, tenantFiles, compressed }, this.#deps);
+        await uploadIndex({ table, tenant, existingKeys: tenantFiles, compressed }, this.#deps);
       }
       await removeIndex({ table, tenant, keys: tenantFiles }, this.#deps);
     }
     return { action: isEmpty ? "deleted" : "modified", dropped: this.#dropped, oldestMs };
-  }
-
-  #matchesDelete(labels: Labels, ref: ChunkRef): boolean {
-    // Fast path: no request covers this tenant and time range.
-    if (this.#filter === undefined) return false;
-    return this.#filter.forStream(labels, msToNs(ref.fromMs), msToNs(ref.throughMs)) !== undefined;
   }
 
   async #applyDeletes(
@@ -179,7 +172,10 @@ class TenantIndexRewriter {
     for (const ref of matched) {
       const replacement = await this.#withoutDeleted(labels, fingerprint, ref);
       if (replacement !== undefined) kept.push(replacement);
-      if (this.#pendingBytes >= MAX_PENDING_BYTES || this.#marks.length >= MAX_MARKS_PER_OBJECT)
+      if (
+        this.#pendingBytes >= maxPendingUploadBytes(this.#deps) ||
+        this.#marks.length >= MAX_MARKS_PER_OBJECT
+      )
         await this.#flush();
     }
     this.#keep(labels, fingerprint, kept);

@@ -34,7 +34,7 @@ for (const format of ["tsdb", "boltdb-shipper"] as const) {
     const keys: string[] = [];
     while (keys.length < 4)
       keys.push(
-        await uploadIndex({ table, tenant, tenantFiles: keys.slice(-1), compressed }, deps),
+        await uploadIndex({ table, tenant, existingKeys: keys.slice(-1), compressed }, deps),
       );
     assert.equal(new Set(keys).size, 4);
   });

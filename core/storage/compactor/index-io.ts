@@ -3,11 +3,9 @@
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
@@ -39,37 +37,62 @@ export interface TableFiles {
 }
 
 import { IndexMerge } from "./merge-index.ts";
+import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
-export interface IndexDeps {
+export interface IndexDeps extends MemoryDeps {
   /** The store of the index, which may differ from that of the chunks. */
   readonly store: ObjectStore;
   readonly codecs: Codecs;
   /** The key prefix of the tables, such as `index/`. */
   readonly prefix: string;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly signal?: AbortSignal;
-  /** The compactor's part of a server's memory budget. */
-  readonly memory?: MemoryHolder;
 }
 
 const CONCURRENT_DELETES = 16;
 
 /**
- * Returns the decompressed file, which the caller must release. Throws Corrupt, or Unavailable if
- * the file has been deleted.
+ * The memory that each use of an index file takes, as a multiple of its uncompressed size. A merge
+ * holds the series in arrays and its output. A rewrite holds an object for each series and chunk.
  */
-export async function fetchIndexBytes(key: string, deps: IndexDeps): Promise<Uint8Array> {
+const MEMORY_FACTORS = { read: 1, merge: 3, rewrite: 6 };
+
+/** What an index file is fetched for, and the task that is charged for it. */
+interface IndexUse {
+  readonly purpose: keyof typeof MEMORY_FACTORS;
+  readonly memory: TaskMemory;
+}
+
+/**
+ * Returns the decompressed file, which the caller must release. Throws Corrupt, or Unavailable if
+ * the file has been deleted or does not fit in memory.
+ */
+export async function fetchIndexBytes(
+  key: string,
+  use: IndexUse,
+  deps: IndexDeps,
+): Promise<Uint8Array> {
   const { store: objects, codecs, prefix, signal } = deps;
   signal?.throwIfAborted();
   const tenant = parseIndexKey(prefix, key)?.tenant;
+  let reservedSize = 0;
+  const reserveForSize = async (fileSize: number) => {
+    const addedSize = Math.max(0, fileSize - reservedSize);
+    await use.memory.reserve(MEMORY_FACTORS[use.purpose] * addedSize, `index file ${key}`);
+    reservedSize += addedSize;
+  };
   try {
-    const found = await fetchStoredIndex({ key, tenant }, { objects, codecs, signal });
+    const found = await fetchStoredIndex(
+      { key, tenant },
+      { objects, codecs, signal, beforeDecompress: reserveForSize },
+    );
     if (found === undefined)
       throw new Unavailable(`index file ${key} was removed after it was listed`);
     const { bytes, stored } = found;
     // An uncompressed file shares its buffer with the result, so it must not be released.
     if (bytes.buffer !== stored.buffer) release(stored);
+    // The size of some files, such as converted BoltDB files, is known only now.
+    await reserveForSize(bytes.length);
     return bytes;
   } catch (error) {
     throw annotateIndexError(key, error);
@@ -77,13 +100,28 @@ export async function fetchIndexBytes(key: string, deps: IndexDeps): Promise<Uin
 }
 
 /** Fetches and opens an index file, verifying every section that a reader uses. */
-export async function fetchIndex(key: string, deps: IndexDeps): Promise<IndexReader> {
-  const bytes = await fetchIndexBytes(key, deps);
+export async function fetchIndex(
+  key: string,
+  use: IndexUse,
+  deps: IndexDeps,
+): Promise<IndexReader> {
+  const bytes = await fetchIndexBytes(key, use, deps);
   return withFileContext(key, () => {
     const reader = IndexReader.open(bytes);
     reader.verify();
     return reader;
   });
+}
+
+/** Fetches an index file and holds its memory while `read` runs. */
+export function withIndex<T>(
+  key: string,
+  deps: IndexDeps,
+  read: (reader: IndexReader) => T | Promise<T>,
+): Promise<T> {
+  return withTaskMemory(deps, async (memory) =>
+    read(await fetchIndex(key, { purpose: "read", memory }, deps)),
+  );
 }
 
 /** Merges a tenant's files into one reader. Returns undefined if the tenant has no series. */
@@ -94,19 +132,20 @@ export async function readTenantIndex(
     readonly multiTenantFiles: readonly string[];
     readonly tenantFiles: readonly string[];
   },
+  use: IndexUse,
   deps: IndexDeps,
 ): Promise<IndexReader | undefined> {
   const { table, tenant, multiTenantFiles, tenantFiles } = sources;
   // Fast path: compacted already.
   if (multiTenantFiles.length === 0 && tenantFiles.length === 1)
-    return await fetchIndex(tenantFiles[0]!, deps);
+    return await fetchIndex(tenantFiles[0]!, use, deps);
   const merge = new IndexMerge();
   for (const key of multiTenantFiles) {
-    const bytes = await fetchIndexBytes(key, deps);
+    const bytes = await fetchIndexBytes(key, use, deps);
     withFileContext(key, () => merge.addMultiTenant(bytes));
   }
   for (const key of tenantFiles) {
-    const bytes = await fetchIndexBytes(key, deps);
+    const bytes = await fetchIndexBytes(key, use, deps);
     withFileContext(key, () => merge.addSingleTenant(bytes, tenant));
   }
   const merged = merge.tenants.get(tenant);
@@ -158,15 +197,12 @@ export async function compressIndexFile(
   return { stored: await encodeStoredIndex(file, target, codecs), bounds };
 }
 
-/**
- * A new index file and the keys of the files it replaces. Without a tenant, it is a multi-tenant
- * file.
- */
-interface Replacement {
+/** An index file to upload. Without a tenant, it is a multi-tenant file. */
+interface NewIndexFile {
   readonly table: Table;
   readonly tenant?: Tenant;
-  /** The keys of the files being replaced. */
-  readonly tenantFiles: readonly string[];
+  /** The files in the same folder, whose names the new file must not reuse. */
+  readonly existingKeys: readonly string[];
   readonly compressed: CompressedIndex;
 }
 
@@ -174,7 +210,7 @@ interface Replacement {
  * Uploads the file and returns its key. The key differs from all old ones, because readers cache
  * files by name.
  */
-export async function uploadIndex(file: Replacement, deps: IndexDeps): Promise<string> {
+export async function uploadIndex(file: NewIndexFile, deps: IndexDeps): Promise<string> {
   const { signal } = deps;
   const key = createUnusedKey(file, deps);
   await deps.store.put(key, file.compressed.stored, signal && { signal });
@@ -210,11 +246,11 @@ export function withFileContext<T>(key: string, read: () => T): T {
  * table of contents.
  */
 function createUnusedKey(
-  { table, tenant, tenantFiles, compressed }: Replacement,
+  { table, tenant, existingKeys, compressed }: NewIndexFile,
   { clock, prefix }: IndexDeps,
 ): string {
   let seconds = Math.floor(clock.nowMs() / 1000);
-  for (const key of tenantFiles) {
+  for (const key of existingKeys) {
     const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
     // An ingester's file has a name of another form, which cannot collide with the new one.
     if (name !== undefined && name.kind !== "ingester")

@@ -15,8 +15,8 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
 import { createTimestampedKey, MARKS_PREFIX } from "./keys.ts";
 
-/** The maximum number of chunks per marks object. */
-export const MAX_MARKS_PER_OBJECT = 100_000;
+/** The maximum number of chunks in a new marks object, which is always decoded whole. */
+export const MAX_MARKS_PER_OBJECT = 10_000;
 
 /** Captures the count and the checksum. */
 const HEADER = /^lokits-marks 1 (\d{1,6}) ([0-9a-f]{8})\n/;

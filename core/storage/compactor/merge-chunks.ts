@@ -32,10 +32,16 @@ import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdJobOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
-import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
+import {
+  type ColdIndex,
+  type ColdJobOptions,
+  type TableFailure,
+  visitColdIndexes,
+} from "./cold-indexes.ts";
+import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
+import { limitToShare, maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
   /** The minimum time since the end of a table; 0 disables merging. */
@@ -66,10 +72,10 @@ export interface ChunkMergeReport {
 const CONCURRENT_STREAMS = 4;
 const MAX_DECODED_BYTES = 16 << 20;
 const CONCURRENT_REQUESTS = 8;
-/**
- * New chunks are buffered up to this size, so that one deletion mark object covers many of them.
- */
-const MAX_PENDING_BYTES = 16 << 20;
+/** A merge holds the decoded chunks, their merged copy, and the copy that verifies the result. */
+const DECODED_COPIES = 3;
+/** The share of the compactor's memory for one of those copies. */
+const DECODED_MEMORY_SHARE = 1 / 6;
 const PROGRESS_MS = 10_000;
 
 /** Merges the small chunks of all old tables, and adds the counts to `report`. */
@@ -77,8 +83,8 @@ export async function mergeColdChunks(
   options: ChunkMergeOptions,
   report: ChunkMergeReport,
 ): Promise<void> {
-  const visit = async (table: Table, tenant: Tenant, file: string) =>
-    await new TenantChunkMerger(table, tenant, options).run(file, report);
+  const visit = async (index: ColdIndex) =>
+    await new TenantChunkMerger(index.table, index.tenant, options).run(index, report);
   const job = {
     verb: "join",
     recordPrefix: MERGED_PREFIX,
@@ -111,23 +117,35 @@ class TenantChunkMerger {
   }
 
   /** Returns the key of the tenant's index file after the merge. */
-  async run(file: string, report: ChunkMergeReport): Promise<string> {
+  async run({ key: file, reader }: ColdIndex, report: ChunkMergeReport): Promise<string> {
     const { signal, schema, codecs, dryRun, chunkMerge } = this.#options;
     const location = { table: this.#table, tenant: this.#tenant };
-    const reader = await fetchIndex(file, this.#options);
+    const maxGroupBytes = limitToShare(MAX_GROUP_BYTES, DECODED_MEMORY_SHARE, this.#options);
     const writer = new IndexWriter({ version: getIndexVersion(location.table.period) });
     const visit = async (series: SeriesRefs) => {
       const refs = new Set(series.chunks);
-      for (const group of planChunkMerges(series.chunks, location.table, chunkMerge.targetSize)) {
-        if (dryRun) report.chunksBefore += group.length;
-        else await this.#mergeGroup(series, group, refs);
+      const groups = planChunkMerges(
+        series.chunks,
+        this.#table,
+        chunkMerge.targetSize,
+        maxGroupBytes,
+      );
+      for (const group of groups) {
+        if (dryRun) {
+          report.chunksBefore += group.length;
+          continue;
+        }
+        await withTaskMemory(this.#options, async (memory) => {
+          await memory.reserve(DECODED_COPIES * totalDecodedBytes(group), "joining chunks");
+          await this.#mergeGroup(series, group, refs);
+        });
       }
       writer.add(series.labels, series.fingerprint, [...refs]);
     };
     await forEachConcurrent(reader.wholeSeries(), visit, {
       concurrency: CONCURRENT_STREAMS,
-      maxBytes: MAX_DECODED_BYTES,
-      sizeOf: ({ chunks }) => chunks.reduce((sum, ref) => sum + decodedBytes(ref), 0),
+      maxBytes: Math.min(MAX_DECODED_BYTES, maxGroupBytes),
+      sizeOf: ({ chunks }) => totalDecodedBytes(chunks),
       signal,
     });
     signal?.throwIfAborted();
@@ -135,7 +153,7 @@ class TenantChunkMerger {
     await this.#uploadPending();
     const compressed = await compressIndexFile(writer.finish(), { ...location, schema }, codecs);
     await this.#marker.mark(this.#originals);
-    const key = await uploadIndex({ ...location, tenantFiles: [file], compressed }, this.#options);
+    const key = await uploadIndex({ ...location, existingKeys: [file], compressed }, this.#options);
     await removeIndex({ ...location, keys: [file] }, this.#options);
     report.chunksBefore += this.#originals.length;
     report.chunksAfter += this.#written;
@@ -165,7 +183,7 @@ class TenantChunkMerger {
       .reduce((sum, { rows }) => sum + rows, 0);
     const duplicates = merged.reduce((left, { ref }) => left - ref.entries, rowsBefore);
     if (merged.length >= inputs.length && duplicates === 0) return;
-    for (const ref of group.filter((_, at) => read[at] !== undefined)) {
+    for (const ref of group.filter((_, index) => read[index] !== undefined)) {
       refs.delete(ref);
       this.#originals.push({ tenant, fingerprint, ...ref });
     }
@@ -176,7 +194,7 @@ class TenantChunkMerger {
     }
     this.#written += merged.length;
     this.#duplicates += duplicates;
-    if (this.#pendingBytes >= MAX_PENDING_BYTES) await this.#uploadPending();
+    if (this.#pendingBytes >= maxPendingUploadBytes(this.#options)) await this.#uploadPending();
     this.#logProgress();
   }
 
@@ -244,6 +262,10 @@ function decodedBytes({ kb, entries }: ChunkRef): number {
   return 1024 * (kb + 1) + 32 * entries;
 }
 
+function totalDecodedBytes(refs: readonly ChunkRef[]): number {
+  return refs.reduce((sum, ref) => sum + decodedBytes(ref), 0);
+}
+
 /**
  * Returns groups of two or more consecutive chunks, each of which is small or overlaps another.
  * Overlaps come from replicas and interrupted merges. No group spans a chunk that is kept, because
@@ -253,7 +275,9 @@ export function planChunkMerges(
   refs: readonly ChunkRef[],
   table: Pick<ChunkRef, "fromMs" | "throughMs">,
   smallBytes: number,
+  maxGroupBytes = MAX_GROUP_BYTES,
 ): ChunkRef[][] {
+  const targetGroupBytes = Math.min(TARGET_GROUP_BYTES, maxGroupBytes);
   // Skip chunks that another table also references, and chunks of unknown size (from a BoltDB
   // index).
   const sorted = refs
@@ -274,7 +298,7 @@ export function planChunkMerges(
       groupBytes = Infinity;
       continue;
     }
-    if (groupBytes + decodedBytes(ref) > (overlapsEarlier ? MAX_GROUP_BYTES : TARGET_GROUP_BYTES)) {
+    if (groupBytes + decodedBytes(ref) > (overlapsEarlier ? maxGroupBytes : targetGroupBytes)) {
       groups.push([]);
       groupBytes = 0;
     }

@@ -6,9 +6,12 @@
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../store/segments/legacy-skip-files.ts";
-import { findIndexedChunks, type SweepOptions } from "./sweep.ts";
-
-const BATCH_SIZE = 200_000;
+import {
+  findIndexedChunks,
+  maxChunksPerBatch,
+  type SweepOptions,
+  toChunkLocation,
+} from "./sweep.ts";
 
 /** Returns the number of files deleted. */
 export async function deleteOrphanSkipFiles(options: SweepOptions): Promise<number> {
@@ -19,7 +22,7 @@ export async function deleteOrphanSkipFiles(options: SweepOptions): Promise<numb
     const chunkKey = key.slice(LEGACY_SKIP_PREFIX.length);
     const name = parseChunkKey(chunkKey);
     if (name !== undefined) batch.set(chunkKey, name);
-    if (batch.size < BATCH_SIZE) continue;
+    if (batch.size < maxChunksPerBatch(options)) continue;
     deleted += await deleteOrphans(batch, options);
     batch.clear();
   }
@@ -37,8 +40,7 @@ async function deleteOrphans(
   await mapConcurrent(unindexed, workers, async ([chunkKey, name]) => {
     signal?.throwIfAborted();
     // A recently flushed chunk is not indexed yet, so also check whether its object exists.
-    const location = { ...name, ref: { ...name, kb: 0, entries: 0 } };
-    if ((await chunks.detectSchema(location)) !== undefined) return;
+    if ((await chunks.detectSchema(toChunkLocation(name))) !== undefined) return;
     await objects.delete(LEGACY_SKIP_PREFIX + chunkKey);
     deleted++;
   });

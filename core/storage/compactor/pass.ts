@@ -8,7 +8,6 @@
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { groupBy } from "../../model/maps.ts";
@@ -69,7 +68,6 @@ import { verifyUnknownTables } from "./verify-indexes.ts";
 
 export interface PassOptions extends MaintenanceOptions {
   readonly random: Random;
-  readonly memory?: MemoryHolder;
   readonly tenantLimits: LimitsProvider;
   readonly tableSelection: TableSelection;
   readonly retention: RetentionSettings;
@@ -331,15 +329,14 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     const sweepOptions = createSweepOptions({ objects, chunks }, options);
     reports.push(await sweep(sweepOptions, (chunk) => audit.check(chunk, sweepOptions)));
   }
-  if (audit.incomplete.size > 0) {
-    const repeated = [...audit.incomplete];
+  const repeated = audit.requestsToRepeat;
+  if (repeated.length > 0) {
     options.logger.log("warn", "repeating delete requests: their lines were indexed again", {
       requests: repeated.map(({ id }) => id).join(","),
     });
     await runRetention(options, repeated);
   }
-  const audited = rewritten.filter((request) => !audit.incomplete.has(request));
-  await completeDeletes(audited, options, [...swept]);
+  await completeDeletes(audit.passedRequests, options, [...swept]);
   return reports.reduce((a, b) => ({
     markFiles: a.markFiles + b.markFiles,
     left: a.left + b.left,

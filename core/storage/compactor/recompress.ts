@@ -23,10 +23,16 @@ import type { StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdJobOptions, type TableFailure, visitColdIndexes } from "./cold-indexes.ts";
-import { compressIndexFile, fetchIndex, removeIndex, uploadIndex } from "./index-io.ts";
+import {
+  type ColdIndex,
+  type ColdJobOptions,
+  type TableFailure,
+  visitColdIndexes,
+} from "./cold-indexes.ts";
+import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
+import { maxPendingUploadBytes } from "./task-memory.ts";
 
 export interface RecompressSettings {
   /** The minimum time since the end of a table; 0 disables recompression. */
@@ -53,7 +59,6 @@ export interface RecompressReport {
 /** A chunk is replaced only if it shrinks to at most this fraction of its size. */
 const MAX_SIZE_RATIO = 0.95;
 const CONCURRENT_SERIES = 4;
-const MAX_PENDING_BYTES = 16 << 20;
 const CONCURRENT_UPLOADS = 8;
 /**
  * A large day takes several passes, each of which first reads past the chunks that are done. To
@@ -96,10 +101,10 @@ class RecompressRun {
    * Recompresses the chunks of one tenant's index file, and returns the key of the resulting index
    * file. If time runs out, it commits the chunks that are done and returns undefined.
    */
-  async recompressIndex(table: Table, tenant: Tenant, file: string): Promise<string | undefined> {
+  async recompressIndex(index: ColdIndex): Promise<string | undefined> {
     const { packed, bytesBefore, bytesAfter } = this.report;
     try {
-      return await this.#rewriteIndex(table, tenant, file);
+      return await this.#rewriteIndex(index);
     } catch (error) {
       // The old index file still references the original chunks, so none counts as replaced.
       Object.assign(this.report, { packed, bytesBefore, bytesAfter });
@@ -107,10 +112,14 @@ class RecompressRun {
     }
   }
 
-  async #rewriteIndex(table: Table, tenant: Tenant, file: string): Promise<string | undefined> {
+  async #rewriteIndex({
+    table,
+    tenant,
+    key: file,
+    reader,
+  }: ColdIndex): Promise<string | undefined> {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
-    const reader = await fetchIndex(file, this.#options);
     const writer = new IndexWriter({ version: getIndexVersion(table.period) });
     let isComplete = true;
     const visit = async ({ labels, fingerprint, chunks }: SeriesRefs) => {
@@ -136,7 +145,7 @@ class RecompressRun {
     if (this.report.packed === before) return isComplete ? file : undefined;
     const compressed = await compressIndexFile(writer.finish(), { table, schema, tenant }, codecs);
     const key = await uploadIndex(
-      { table, tenant, tenantFiles: [file], compressed },
+      { table, tenant, existingKeys: [file], compressed },
       this.#options,
     );
     await removeIndex({ table, tenant, keys: [file] }, this.#options);
@@ -173,7 +182,7 @@ class RecompressRun {
       this.#replaced.push(chunk);
       this.#pending.push({ ...chunk, ref: newRef, object: bytes });
       this.#pendingBytes += bytes.length;
-      if (this.#pendingBytes >= MAX_PENDING_BYTES) await this.#flush();
+      if (this.#pendingBytes >= maxPendingUploadBytes(this.#options)) await this.#flush();
       return newRef;
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;

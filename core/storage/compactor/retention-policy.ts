@@ -30,8 +30,10 @@ import {
   reducesRetention,
 } from "../deletes/retention-cutoffs.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
+import { ChunkSet } from "./chunk-set.ts";
 import { MARKS_PREFIX, RETENTION_POLICY_KEY } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
+import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
 export interface RetentionPlan {
   /**
@@ -273,9 +275,8 @@ function expectObject(value: unknown, what: string): JsonRecord {
 // Enforces `retention_size` by expiring the oldest days of all tenants until the bucket fits. The
 // size comes from a listing, because the index does not record compressed chunk sizes.
 
-export interface SizeCutoffDeps {
+export interface SizeCutoffDeps extends MemoryDeps {
   readonly store: ObjectStore;
-  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -285,7 +286,7 @@ export interface SizeCutoffDeps {
  */
 export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps): Promise<number> {
   if (sizeBytes <= 0) return -Infinity;
-  const { days, total } = await measureBytesByDay(deps);
+  const { days, total } = await withTaskMemory(deps, (memory) => measureBytesByDay(memory, deps));
   if (total <= sizeBytes) return -Infinity;
   const today = Math.floor(deps.clock.nowMs() / DAY_MS);
   let remainingBytes = total;
@@ -310,14 +311,15 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
  * Marked chunks are excluded.
  */
 async function measureBytesByDay(
+  memory: TaskMemory,
   deps: SizeCutoffDeps,
 ): Promise<{ days: Map<number, number>; total: number }> {
-  const marked = await readMarkedChunkHashes(deps);
+  const marked = await readMarkedChunks(memory, deps);
   const days = new Map<number, number>();
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
     const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
-    if (name !== undefined && marked.has(hashChunk(name))) continue;
+    if (name !== undefined && marked.has(name)) continue;
     total += size;
     // An object that is not a chunk has a day only if it is an index segment.
     const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
@@ -327,24 +329,22 @@ async function measureBytesByDay(
   return { days, total };
 }
 
-async function readMarkedChunkHashes({ store, logger }: SizeCutoffDeps): Promise<Set<number>> {
-  const marked = new Set<number>();
+async function readMarkedChunks(
+  memory: TaskMemory,
+  { store, logger }: SizeCutoffDeps,
+): Promise<ChunkSet> {
+  const marked = new ChunkSet(memory);
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;
     try {
-      for (const name of decodeMarks(bytes)) marked.add(hashChunk(name));
+      await marked.addAll(decodeMarks(bytes));
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       logger.log("error", "marks are damaged", { key, err: error.message });
     }
   }
   return marked;
-}
-
-/** A hash that is unique enough for size estimates: 32 checksum bits and 21 fingerprint bits. */
-function hashChunk({ checksum, fingerprint }: { checksum: number; fingerprint: bigint }): number {
-  return checksum * 2 ** 21 + Number(fingerprint & 0x1fffffn);
 }
 
 function parseFilesystemChunkKey(key: string) {

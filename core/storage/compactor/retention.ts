@@ -21,15 +21,16 @@ import { type CompactOptions, compactTable, listSchemaTables } from "./compact-t
 import type { DeleteRun } from "./delete-run.ts";
 import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
 import {
-  fetchIndex,
   type IndexDeps,
   listTable,
   readTenantIndex,
   type TableFiles,
+  withIndex,
 } from "./index-io.ts";
 import { Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { computeSizeCutoff, planRetention } from "./retention-policy.ts";
+import { type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
 export interface RetentionSettings {
   /** Whether the retention periods in the tenant limits are enforced. */
@@ -148,7 +149,8 @@ class RetentionRun {
     const files = await listTable(store, prefix, table.name, logger);
     const tenants = new Set(files.tenantFiles.keys());
     for (const key of files.multiTenantFiles) {
-      for (const id of (await fetchIndex(key, this.#options)).labelValues(TENANT_LABEL)) {
+      const ids = await withIndex(key, this.#options, (reader) => reader.labelValues(TENANT_LABEL));
+      for (const id of ids) {
         const tenant = storedTenant(id);
         if (tenant !== undefined) tenants.add(tenant);
       }
@@ -236,8 +238,11 @@ class TableVisit {
     }
     for (const tenant of tenants) {
       checkTime();
-      if (this.#mayHaveRemovals(tenant, files)) await this.#processTenant(tenant, files, checkTime);
-      else {
+      if (this.#mayHaveRemovals(tenant, files)) {
+        await withTaskMemory(this.#options, (memory) =>
+          this.#processTenant(tenant, files, memory, checkTime),
+        );
+      } else {
         const { fromMs } = boundsFromFileNames(this.#table, files, tenant);
         // The file names give no time range, so the files may have to be read later.
         if (fromMs === -Infinity) this.#recorder.oldest.deferLookup(this.#table, files, tenant);
@@ -260,7 +265,12 @@ class TableVisit {
     return await listTable(store, prefix, this.#table.name, logger);
   }
 
-  async #processTenant(tenant: Tenant, files: TableFiles, checkTime: () => void): Promise<void> {
+  async #processTenant(
+    tenant: Tenant,
+    files: TableFiles,
+    memory: TaskMemory,
+    checkTime: () => void,
+  ): Promise<void> {
     const { clock } = this.#options;
     const { cutoffs } = this.#cutoffs;
     const startMs = clock.ticksMs();
@@ -268,6 +278,7 @@ class TableVisit {
     const tenantFiles = files.tenantFiles.get(tenant) ?? [];
     const reader = await readTenantIndex(
       { table, tenant, multiTenantFiles: files.multiTenantFiles, tenantFiles },
+      { purpose: "rewrite", memory },
       this.#options,
     );
     if (reader === undefined) return;
@@ -361,16 +372,17 @@ class OldestTimestampTracker {
     deps: IndexDeps,
   ): Promise<void> {
     for (const key of tenants.length > 0 ? multiTenantFiles : []) {
-      const reader = await fetchIndex(key, deps);
-      for (const tenant of tenants) {
-        for (const { chunks } of reader.wholeSeries([tenantMatcher(tenant)])) {
-          for (const { fromMs } of chunks) this.record(tenant, fromMs);
+      await withIndex(key, deps, (reader) => {
+        for (const tenant of tenants) {
+          for (const { chunks } of reader.wholeSeries([tenantMatcher(tenant)])) {
+            for (const { fromMs } of chunks) this.record(tenant, fromMs);
+          }
         }
-      }
+      });
     }
     for (const tenant of tenants) {
       for (const key of tenantFiles.get(tenant) ?? []) {
-        this.record(tenant, (await fetchIndex(key, deps)).fromMs);
+        this.record(tenant, await withIndex(key, deps, (reader) => reader.fromMs));
       }
     }
   }

@@ -1,10 +1,10 @@
 /**
- * Rewrites a chunk without its deleted lines, in the same format and encoding but under a new key.
+ * Finds the lines of a chunk that delete requests match, and builds a copy of the chunk without
+ * them. Only one block of the chunk is decoded at a time.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
+import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
@@ -31,8 +31,8 @@ export type RewriteResult =
 
 /**
  * Builds a copy of a chunk without the lines that `deletes` match; the caller stores it. The output
- * is deterministic, so a retry after a crash produces the same object. Throws Corrupt if any part
- * of the chunk is unreadable.
+ * is deterministic, so a retry after a crash produces the same object. Throws Corrupt if a part
+ * of the chunk that it needs is unreadable.
  */
 export async function rewriteChunk(
   location: ChunkLocation,
@@ -46,25 +46,12 @@ export async function rewriteChunk(
   const { codecs } = deps;
   const object = await deps.chunks.get(location, deps.signal);
   if (object === undefined) return { kind: "absent" };
-  const table = readTable(object.chunk);
-  // Fast path: skip decoding if no request overlaps a block. Block time ranges are more precise
-  // than the range in the index.
-  const overlapsRequest = table.blocks.some(({ minTime, maxTime }) =>
-    deletes.touches(minTime, maxTime),
-  );
-  if (!overlapsRequest) return { kind: "same" };
+  const matching = await findMatchingDeletes(object.chunk, [deletes], codecs);
+  if (matching.length === 0) return { kind: "same" };
 
+  const table = readTable(object.chunk);
   const symbols = await readSymbols(object.chunk, table, codecs);
   const counts: DeleteCounts = new Map();
-  const blocks: Block[] = [];
-  for (const meta of table.blocks) {
-    const block = await readBlock(object.chunk, table, meta, symbols, codecs);
-    const rest = deletes.touches(meta.minTime, meta.maxTime) ? deletes.apply(block, counts) : block;
-    if (rest.rows > 0) blocks.push(rest);
-  }
-  if (counts.size === 0) return { kind: "same" };
-  if (blocks.length === 0) return { kind: "gone", counts };
-
   /** Size limits are off so that the new chunk keeps the original block boundaries. */
   const builder = new ChunkBuilder({
     format: table.format >= 4 ? 4 : 3,
@@ -73,10 +60,13 @@ export async function rewriteChunk(
     targetSize: 0,
     codecs,
   });
-  for (const block of blocks) {
-    for (let row = 0; row < block.rows; row++) builder.append(block, row);
-    builder.cut();
+  for (const meta of table.blocks) {
+    const block = await readBlock(object.chunk, table, meta, symbols, codecs);
+    const rest = deletes.apply(block, counts);
+    for (let row = 0; row < rest.rows; row++) builder.append(rest, row);
+    if (rest.rows > 0) builder.cut();
   }
+  if (builder.rows === 0) return { kind: "gone", counts };
   const chunk = await builder.close();
   const { minTime, maxTime } = builder.bounds();
   const fromMs = nsToMs(minTime);
@@ -98,10 +88,27 @@ export async function rewriteSelected(
   filter: DeleteFilter | undefined,
   deps: Parameters<typeof rewriteChunk>[2],
 ): Promise<RewriteResult> {
-  const deletes = filter?.forStream(
-    chunk.labels,
-    msToNs(chunk.ref.fromMs),
-    msToNs(chunk.ref.throughMs),
-  );
+  const deletes = filter?.forChunk(chunk.labels, chunk.ref);
   return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, deps);
+}
+
+/** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */
+export async function findMatchingDeletes(
+  chunk: Uint8Array,
+  candidates: readonly StreamDeletes[],
+  codecs: Codecs,
+): Promise<StreamDeletes[]> {
+  const table = readTable(chunk);
+  const symbols = await readSymbols(chunk, table, codecs);
+  const matching = new Set<StreamDeletes>();
+  for (const meta of table.blocks) {
+    const undecided = candidates.filter(
+      (deletes) => !matching.has(deletes) && deletes.touches(meta.minTime, meta.maxTime),
+    );
+    if (undecided.length === 0) continue;
+    const block = await readBlock(chunk, table, meta, symbols, codecs);
+    for (const deletes of undecided)
+      if (deletes.apply(block).rows < block.rows) matching.add(deletes);
+  }
+  return [...matching];
 }

@@ -8,7 +8,6 @@ import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -32,13 +31,13 @@ import {
 } from "../tsdb/table.ts";
 import type { IndexLocation, TableProgressCallback } from "./compact-table.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
+import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
-export interface MaintenanceOptions {
+export interface MaintenanceOptions extends MemoryDeps {
   /** At least one location, ordered from the oldest schema period. */
   readonly locations: readonly IndexLocation[];
   readonly schema: Schema;
   readonly codecs: Codecs;
-  readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
   readonly signal?: AbortSignal;
@@ -92,6 +91,8 @@ interface SettledDay {
 }
 
 const CONCURRENT_REQUESTS = 8;
+/** The memory that `reconcile` keeps for a chunk each time that it iterates over the index. */
+const BYTES_PER_CHUNK = 200;
 
 /** Runs segment maintenance, and remembers between runs which days need no more work. */
 export class SegmentMaintenance {
@@ -140,7 +141,10 @@ export class SegmentMaintenance {
       for (const [done, day] of days.entries()) {
         options.onTable?.(done, days.length, "indexed");
         try {
-          addCounts(run.report, await this.#reconcileDay(number, day, run));
+          const counts = await withTaskMemory(options, (memory) =>
+            this.#reconcileDay(number, day, memory, run),
+          );
+          addCounts(run.report, counts);
         } catch (error) {
           if (signal?.aborted) throw error;
           const table = day.tables[0]?.name ?? `day ${day.number}`;
@@ -180,7 +184,12 @@ export class SegmentMaintenance {
       .filter((day, rank) => day.segments.length > 0 || (catchesUp && isNew(day, rank)));
   }
 
-  async #reconcileDay(locationNumber: number, day: Day, run: Run): Promise<SegmentCounts> {
+  async #reconcileDay(
+    locationNumber: number,
+    day: Day,
+    memory: TaskMemory,
+    run: Run,
+  ): Promise<SegmentCounts> {
     const { options, policy } = run;
     const indexLocation = options.locations[locationNumber]!;
     const key = `${locationNumber} ${day.number}`;
@@ -191,7 +200,12 @@ export class SegmentMaintenance {
     const settled = this.#settled.get(key);
     if (settled?.signature === signature) return settled.counts;
 
-    const multiTenantFiles = await openFiles(day, (table) => table.multiTenantFiles, options);
+    const multiTenantFiles = await openFiles(
+      day,
+      (table) => table.multiTenantFiles,
+      memory,
+      options,
+    );
     const tenants = new Set([
       ...day.segments.map(({ tenant }) => tenant),
       ...day.tables.flatMap(({ tenantFiles }) => [...tenantFiles.keys()]),
@@ -200,57 +214,74 @@ export class SegmentMaintenance {
     const counts = emptyCounts();
     let isSettled = true;
     let omitted: Day | undefined;
+    const relist = async () => {
+      if (omitted !== undefined) return omitted;
+      omitted = await listOmittedFiles(day, indexLocation, options);
+      const readers = await openFiles(omitted, (table) => table.multiTenantFiles, memory, options);
+      multiTenantFiles.push(...readers);
+      return omitted;
+    };
+    const openedDay = { day, indexLocation, multiTenantFiles, relist };
     for (const name of tenants) {
       const tenant = storedTenant(name);
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
-      const partition = { tenant, day: day.number };
-      const tenantFiles = await openFiles(
-        day,
-        (table) => table.tenantFiles.get(tenant) ?? [],
-        options,
+      const result = await withTaskMemory(options, (tenantMemory) =>
+        reconcileTenant(tenant, openedDay, tenantMemory, run),
       );
-      const invalidate = () => {
-        for (const { segments } of options.locations) segments?.invalidate(partition);
-      };
-      // Opens the index files that the first listing omitted, and returns whether there were any.
-      const relistIndex = async () => {
-        const countBefore = multiTenantFiles.length + tenantFiles.length;
-        if (omitted === undefined) {
-          omitted = await listOmittedFiles(day, indexLocation, options);
-          multiTenantFiles.push(
-            ...(await openFiles(omitted, (table) => table.multiTenantFiles, options)),
-          );
-        }
-        tenantFiles.push(
-          ...(await openFiles(omitted, (table) => table.tenantFiles.get(tenant) ?? [], options)),
-        );
-        return multiTenantFiles.length + tenantFiles.length > countBefore;
-      };
-      const result = await reconcile(partition, {
-        ...options,
-        ...policy,
-        objects: indexLocation.objects,
-        chunks: indexLocation.chunks,
-        startBuild: getSegmentBuilder(indexLocation, options),
-        // After the deadline, continue as a dry run so that the report still counts the chunks that
-        // lack a segment.
-        dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
-        indexedChunks: () => indexedChunks(partition, { multiTenantFiles, tenantFiles }, options),
-        relistIndex,
-        pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
-        onWritten: () => {
-          invalidate();
-          run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);
-          return !run.isOutOfTime;
-        },
-      });
-      if (result.counts.removed > 0) invalidate();
       addCounts(counts, result.counts);
       isSettled &&= result.isSettled;
     }
     if (isSettled) this.#settled.set(key, { signature, counts });
     return counts;
   }
+}
+
+/** What the tenants of a day share while their segments are updated. */
+interface OpenedDay {
+  readonly day: Day;
+  readonly indexLocation: IndexLocation;
+  readonly multiTenantFiles: readonly IndexReader[];
+  /** Returns the files that the first listing omitted, and extends `multiTenantFiles` with them. */
+  readonly relist: () => Promise<Day>;
+}
+
+/** Brings the segments of one tenant and day in line with the index. */
+async function reconcileTenant(tenant: Tenant, openedDay: OpenedDay, memory: TaskMemory, run: Run) {
+  const { day, indexLocation, multiTenantFiles, relist } = openedDay;
+  const { options, policy } = run;
+  const partition = { tenant, day: day.number };
+  const openTenantFiles = (listing: Day) =>
+    openFiles(listing, (table) => table.tenantFiles.get(tenant) ?? [], memory, options);
+  const tenantFiles = await openTenantFiles(day);
+  const invalidate = () => {
+    for (const { segments } of options.locations) segments?.invalidate(partition);
+  };
+  const relistIndex = async () => {
+    const countBefore = multiTenantFiles.length + tenantFiles.length;
+    tenantFiles.push(...(await openTenantFiles(await relist())));
+    return multiTenantFiles.length + tenantFiles.length > countBefore;
+  };
+  const result = await reconcile(partition, {
+    ...options,
+    ...policy,
+    objects: indexLocation.objects,
+    chunks: indexLocation.chunks,
+    startBuild: getSegmentBuilder(indexLocation, options),
+    // After the deadline, continue as a dry run so that the report still counts the chunks that
+    // lack a segment.
+    dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
+    indexedChunks: () =>
+      indexedChunks(partition, { multiTenantFiles, tenantFiles }, memory, options),
+    relistIndex,
+    pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
+    onWritten: () => {
+      invalidate();
+      run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);
+      return !run.isOutOfTime;
+    },
+  });
+  if (result.counts.removed > 0) invalidate();
+  return result;
 }
 
 /** Removes all data about chunks that are no longer indexed from these tenants' segments. */
@@ -352,13 +383,14 @@ function daysInTable(table: ListedTable, { schema }: MaintenanceOptions): number
 function openFiles(
   day: Day,
   keys: (table: TableFiles) => readonly string[],
+  memory: TaskMemory,
   options: MaintenanceOptions,
 ): Promise<IndexReader[]> {
   const files = day.tables.flatMap((table) =>
     keys(table).map((key) => ({ key, indexLocation: table.indexLocation })),
   );
   return mapConcurrent(files, CONCURRENT_REQUESTS, ({ key, indexLocation }) =>
-    fetchIndex(key, { ...options, ...indexLocation }),
+    fetchIndex(key, { purpose: "read", memory }, { ...options, ...indexLocation }),
   );
 }
 
@@ -368,12 +400,14 @@ async function* indexedChunks(
     multiTenantFiles,
     tenantFiles,
   }: Record<"multiTenantFiles" | "tenantFiles", readonly IndexReader[]>,
+  memory: TaskMemory,
   options: MaintenanceOptions,
 ): AsyncGenerator<SourceChunk> {
   const pacer = new Pacer(options.clock, options.signal, "background");
   for (const reader of [...tenantFiles, ...multiTenantFiles]) {
     const matchers = tenantFiles.includes(reader) ? [] : [tenantMatcher(tenant)];
     for (const series of reader.series(matchers, day * DAY_MS, (day + 1) * DAY_MS)) {
+      await memory.reserve(BYTES_PER_CHUNK * series.chunks.length, "the list of a day's chunks");
       const labels = withoutTenant(series.labels);
       for (const ref of series.chunks) {
         const chunk = { tenant, fingerprint: series.fingerprint, ref, labels };

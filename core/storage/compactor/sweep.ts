@@ -10,6 +10,7 @@
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -17,10 +18,13 @@ import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
-import { tableNumber, tenantMatcher } from "../tsdb/table.ts";
-import { fetchIndex, type IndexDeps, listTable } from "./index-io.ts";
+import type { ChunkLocation } from "../store/sink.ts";
+import type { IndexReader } from "../tsdb/reader.ts";
+import { tableNumber, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
+import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { decodeMarks, formatChunkName } from "./marks.ts";
+import { limitToShare, TaskMemory } from "./task-memory.ts";
 
 export interface SweepOptions extends Omit<IndexDeps, "store" | "prefix"> {
   /** Holds the marks and the chunks. */
@@ -40,6 +44,8 @@ export interface KeptChunk {
   readonly name: ChunkName;
   /** The time of its latest mark, or Infinity if it is still indexed. */
   readonly lastIndexedMs: number;
+  /** The labels of its stream, if it is still indexed. */
+  readonly labels: Labels | undefined;
 }
 
 export interface SweepReport {
@@ -51,8 +57,10 @@ export interface SweepReport {
   readonly chunksNamed: number;
 }
 
-/** The number of marks checked against the index per batch. */
-const MARKS_PER_BATCH = 200_000;
+/** The memory for each chunk of a batch that is checked against the index. */
+const BYTES_PER_CHUNK = 500;
+const MAX_BATCH_BYTES = 100_000_000;
+const BATCH_MEMORY_SHARE = 1 / 4;
 const CONCURRENT_READS = 4;
 /** A chunk that spans more days is searched for in every table. */
 export const MAX_CHUNK_SPAN_DAYS = 400;
@@ -128,24 +136,40 @@ async function* readDueBatches(
   { due, notDue }: MarkKeys,
   options: SweepOptions,
 ): AsyncGenerator<DueBatch> {
+  const memory = new TaskMemory(options);
   while (due.length > 0) {
     options.signal?.throwIfAborted();
-    const { keys, chunks, damaged } = await nextBatch(due, options);
-    const indexed = await findIndexedChunks(chunks, options);
-    // Recent marks matter only for chunks that are no longer indexed.
-    const recentMarks =
-      indexed.size < chunks.size
-        ? await findRecentMarks(chunks, notDue, options.objects)
-        : undefined;
-    const deletable: ChunkName[] = [];
-    const kept: KeptChunk[] = [];
-    for (const [chunkKey, name] of chunks) {
-      const lastIndexedMs = indexed.has(chunkKey) ? Infinity : recentMarks?.get(chunkKey);
-      if (lastIndexedMs === undefined) deletable.push(name);
-      else kept.push({ name, lastIndexedMs });
+    try {
+      yield await classifyMarks(await nextBatch(due, memory, options), notDue, options);
+    } finally {
+      memory.releaseAll();
     }
-    yield { keys, deletable, kept, indexed: indexed.size, damaged };
   }
+}
+
+/** The contents of some mark files. */
+interface MarkBatch extends Pick<DueBatch, "keys" | "damaged"> {
+  readonly chunks: ReadonlyMap<string, ChunkName>;
+}
+
+/** Decides which of the marked chunks can be deleted. */
+async function classifyMarks(
+  { keys, chunks, damaged }: MarkBatch,
+  notDue: readonly string[],
+  options: SweepOptions,
+): Promise<DueBatch> {
+  const indexed = await findIndexedChunks(chunks, options);
+  // Recent marks matter only for chunks that are no longer indexed.
+  const recentMarks =
+    indexed.size < chunks.size ? await findRecentMarks(chunks, notDue, options.objects) : undefined;
+  const deletable: ChunkName[] = [];
+  const kept: KeptChunk[] = [];
+  for (const [chunkKey, name] of chunks) {
+    const lastIndexedMs = indexed.has(chunkKey) ? Infinity : recentMarks?.get(chunkKey);
+    if (lastIndexedMs === undefined) deletable.push(name);
+    else kept.push({ name, lastIndexedMs, labels: indexed.get(chunkKey) });
+  }
+  return { keys, deletable, kept, indexed: indexed.size, damaged };
 }
 
 /**
@@ -195,12 +219,15 @@ export async function isSweepDue(objects: ObjectStore, dueMs: number): Promise<b
  */
 async function nextBatch(
   due: string[],
-  { objects, logger, meter }: SweepOptions,
-): Promise<{ keys: string[]; chunks: Map<string, ChunkName>; damaged: number }> {
+  memory: TaskMemory,
+  options: SweepOptions,
+): Promise<MarkBatch> {
+  const { objects, logger, meter } = options;
+  const maxChunks = maxChunksPerBatch(options);
   const keys: string[] = [];
   const chunks = new Map<string, ChunkName>();
   let damaged = 0;
-  while (due.length > 0 && chunks.size < MARKS_PER_BATCH) {
+  while (due.length > 0 && chunks.size < maxChunks) {
     const key = due.shift()!;
     const bytes = await objects.get(key);
     if (bytes === undefined) continue;
@@ -218,7 +245,19 @@ async function nextBatch(
       logger.log("error", "marks are damaged", { key, err: error.message });
     }
   }
+  // The last file may overfill the batch. That is tolerated, since the sweep must free the store.
+  await memory.reserve(BYTES_PER_CHUNK * Math.min(chunks.size, maxChunks), "marked chunks");
   return { keys, chunks, damaged };
+}
+
+/** Returns how many chunks to pass to `findIndexedChunks` at a time. */
+export function maxChunksPerBatch(options: SweepOptions): number {
+  return Math.ceil(limitToShare(MAX_BATCH_BYTES, BATCH_MEMORY_SHARE, options) / BYTES_PER_CHUNK);
+}
+
+/** Returns a chunk's location. Its sizes are 0, because fetching and deleting do not need them. */
+export function toChunkLocation({ tenant, fingerprint, ...ref }: ChunkName): ChunkLocation {
+  return { tenant, fingerprint, ref: { ...ref, kb: 0, entries: 0 } };
 }
 
 export async function deleteChunk(
@@ -233,9 +272,7 @@ export async function deleteChunk(
     });
   };
   try {
-    const { tenant, fingerprint } = name;
-    // The size and entry count are placeholders, because they are not part of a chunk's key.
-    await chunks.remove({ tenant, fingerprint, ref: { ...name, kb: 0, entries: 0 } });
+    await chunks.remove(toChunkLocation(name));
   } catch (error) {
     observe("failure");
     throw error;
@@ -243,23 +280,39 @@ export async function deleteChunk(
   observe("success");
 }
 
-/** Returns the chunks that an index references. Throws if a relevant index file is unreadable. */
+/**
+ * Returns the chunks that an index references, each with the labels of its stream. Throws if a
+ * relevant index file is unreadable.
+ */
 export async function findIndexedChunks(
   chunks: ReadonlyMap<string, ChunkName>,
   options: SweepOptions,
-): Promise<Set<string>> {
-  const indexed = new Set<string>();
+): Promise<Map<string, Labels>> {
+  const indexed = new Map<string, Labels>();
   if (chunks.size === 0) return indexed;
   const days = spannedDays(chunks.values());
   const tenants = new Set([...chunks.values()].map(({ tenant }) => tenant as Tenant));
-  const recordIfCandidate = (chunkKey: string) => chunks.has(chunkKey) && indexed.add(chunkKey);
+  const search = (tenant: Tenant, allSeries: ReturnType<IndexReader["wholeSeries"]>) => {
+    for (const series of allSeries) {
+      let labels: Labels | undefined;
+      for (const ref of series.chunks) {
+        const chunkKey = formatChunkName({ tenant, fingerprint: series.fingerprint, ...ref });
+        if (!chunks.has(chunkKey)) continue;
+        labels ??= withoutTenant(series.labels);
+        indexed.set(chunkKey, labels);
+      }
+    }
+  };
   const visitedKeys = new Map<ObjectStore, Set<string>>();
   for (let round = 0; round < REQUIRED_LISTINGS && indexed.size < chunks.size; round++) {
     for await (const { key, tenant, deps } of indexFiles(options, days)) {
       const keys = getOrInsert(visitedKeys, deps.store, () => new Set());
       if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
       keys.add(key);
-      await forEachIndexedChunk(key, tenant ?? tenants, deps, recordIfCandidate);
+      await withIndex(key, deps, (reader) => {
+        if (tenant !== undefined) search(tenant, reader.wholeSeries());
+        else for (const owner of tenants) search(owner, reader.wholeSeries([tenantMatcher(owner)]));
+      });
     }
   }
   return indexed;
@@ -301,21 +354,4 @@ export function spannedDays(
     for (let day = first; day <= final; day++) days.add(day);
   }
   return days;
-}
-
-async function forEachIndexedChunk(
-  key: string,
-  tenants: Tenant | ReadonlySet<Tenant>,
-  deps: IndexDeps,
-  visit: (chunkKey: string) => void,
-): Promise<void> {
-  const reader = await fetchIndex(key, deps);
-  const visitAll = (tenant: Tenant, matchers: Parameters<typeof reader.wholeSeries>[0]) => {
-    for (const { fingerprint, chunks } of reader.wholeSeries(matchers)) {
-      for (const ref of chunks) visit(formatChunkName({ tenant, fingerprint, ...ref }));
-    }
-  };
-  // A single tenant stands for that tenant's own file, and a set for a multi-tenant file.
-  if (typeof tenants === "string") visitAll(tenants, []);
-  else for (const tenant of tenants) visitAll(tenant, [tenantMatcher(tenant)]);
 }

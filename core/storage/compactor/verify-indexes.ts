@@ -7,7 +7,7 @@ import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { tableNumber } from "../tsdb/table.ts";
-import { fetchIndex, type IndexDeps, listTable } from "./index-io.ts";
+import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
 
 /** Limits the number of files in memory. */
 const CONCURRENT_FILES = 2;
@@ -17,7 +17,8 @@ export async function verifyIndexes(keys: readonly string[], deps: IndexDeps): P
   const damaged: Corrupt[] = [];
   await mapConcurrent(keys, CONCURRENT_FILES, async (key) => {
     try {
-      await fetchIndex(key, deps);
+      // Opening a file verifies it.
+      await withIndex(key, deps, () => {});
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       damaged.push(error);

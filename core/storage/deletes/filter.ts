@@ -69,6 +69,19 @@ export class DeleteFilter {
     this.#compiled = compiled;
   }
 
+  /** Whether any request, valid or not, overlaps the inclusive range of Unix milliseconds. */
+  overlaps(fromMs: number, throughMs: number): boolean {
+    return this.requests.some(({ startMs, endMs }) => startMs <= throughMs && endMs >= fromMs);
+  }
+
+  /** Like `forStream`, for the time range of a chunk. */
+  forChunk(
+    labels: Labels,
+    chunk: { fromMs: number; throughMs: number },
+  ): StreamDeletes | undefined {
+    return this.forStream(labels, msToNs(chunk.fromMs), msToNs(chunk.throughMs));
+  }
+
   /**
    * Returns the requests that select the stream and overlap `[from, through]`, in Unix nanoseconds.
    * Returns undefined if there are none.

@@ -15,6 +15,8 @@ interface LoadShape {
   readonly streamsPerPush: number;
   readonly linesPerStream: number;
   readonly paddingBytes: number;
+  /** How far in the past the timestamps lie. The default is 0. */
+  readonly ageMs?: number;
 }
 
 /**
@@ -24,7 +26,7 @@ interface LoadShape {
 export class Ledger {
   readonly #shape: LoadShape;
   readonly #random = new Random(2);
-  readonly #startMs = Date.now();
+  readonly #startMs: number;
   readonly #counts: Record<string, number> = {};
   readonly #sums: Record<string, number> = {};
   #lines = 0;
@@ -32,6 +34,7 @@ export class Ledger {
 
   constructor(shape: LoadShape) {
     this.#shape = shape;
+    this.#startMs = Date.now() - (shape.ageMs ?? 0);
   }
 
   /** Returns the next push as JSON. Its lines count as written. */
@@ -71,11 +74,11 @@ export class Ledger {
     const number = ++this.#lines;
     this.#counts[group] = (this.#counts[group] ?? 0) + 1;
     this.#sums[group] = (this.#sums[group] ?? 0) + number;
-    const { paddingBytes } = this.#shape;
+    const { paddingBytes, ageMs = 0 } = this.#shape;
     const offset = this.#random.int(0, NOISE.length - paddingBytes);
     const padding = NOISE.slice(offset, offset + paddingBytes);
     const level = number % 20 === 0 ? "error" : "info";
-    const timestamp = BigInt(Date.now()) * 1_000_000n + BigInt(number % 1_000_000);
+    const timestamp = BigInt(Date.now() - ageMs) * 1_000_000n + BigInt(number % 1_000_000);
     const line = `n=${number} level=${level} ms=${offset % 1000} body=${padding}`;
     return [`${timestamp}`, line, { trace_id: padding.slice(0, 32) }];
   }

@@ -1,8 +1,10 @@
-/** The memory scenarios of the write path: bursts, stalled peers, outages and WAL replays. */
+/** The memory scenarios of the write path: bursts, stalled peers, outages, WAL replays and compaction. */
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import type { TestCluster } from "../../../cmd/testing/cluster.ts";
+import { DAY_MS } from "../../../core/model/schema.ts";
 import { Ledger, pushWithRetries, readGauge, requestApi, tryPush } from "./client.ts";
 import { MIB, type Scenario, type Testbed } from "./testbed.ts";
 
@@ -12,6 +14,7 @@ export const WRITE_SCENARIOS: readonly Scenario[] = [
   { name: "store-outage", isShort: true, run: (testbed) => storeOutage(testbed, 1) },
   { name: "wal-replay", isShort: false, run: (testbed) => storeOutage(testbed, 10) },
   { name: "many-streams", isShort: false, run: manyStreams },
+  { name: "old-day", isShort: false, run: compactOldDay },
   { name: "reference-cluster", isShort: false, run: referenceCluster },
 ];
 
@@ -25,6 +28,7 @@ const BURST_PUSHES = 40;
 const STALL_MS = 3000;
 /** An outage must show in the metrics within this time. */
 const OUTAGE_NOTICE_SECONDS = 60;
+const COMPACTION_TIMEOUT_MS = 300_000;
 const DRAIN_TIMEOUT_SECONDS = 900;
 
 /** Many agents send large pushes to one process at once: plain ones, then highly compressed ones. */
@@ -36,6 +40,30 @@ async function pushBurst(testbed: Testbed): Promise<void> {
   const values = Array(1000).fill([`${Date.now()}000000`, "x".repeat(16_000)]);
   const compressed = gzipSync(JSON.stringify({ streams: [{ stream: { job: "gzip" }, values }] }));
   await runBurst(testbed, () => tryPush(url, compressed, { "Content-Encoding": "gzip" }));
+  await ledger.verify(url);
+}
+
+/** One process joins and packs a past day of many small chunks, as the default server does. */
+async function compactOldDay(testbed: Testbed): Promise<void> {
+  const cluster = await testbed.start(["all"], {
+    compactor: { compaction_interval: "30s", join_after: "6h", pack_after: "24h" },
+  });
+  const url = cluster.url("all");
+  // A push gives each stream about 1 MB, and the flush after it makes that a chunk.
+  const shape = { streams: 4, streamsPerPush: 4, linesPerStream: 1000, paddingBytes: 900 };
+  const ledger = new Ledger({ ...shape, ageMs: 3 * DAY_MS });
+  for (let push = 0; push < 15 * testbed.options.scale; push++) {
+    await pushWithRetries(url, ledger.nextBody());
+    await flush(url);
+  }
+  const readLog = () => readFileSync(cluster.logPath("all"), "utf8");
+  const logStart = readLog().length;
+  const deadlineMs = Date.now() + testbed.options.scale * COMPACTION_TIMEOUT_MS;
+  while (!/packed cold chunks.*updated index segments/s.test(readLog().slice(logStart))) {
+    assert.ok(Date.now() < deadlineMs, "the compactor did not finish");
+    await sleep(1000);
+  }
+  assert.match(readLog(), /joined small chunks/);
   await ledger.verify(url);
 }
 

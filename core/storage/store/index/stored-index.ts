@@ -19,6 +19,8 @@ import { GZIP_SUFFIX, isBoltKey } from "../../tsdb/table.ts";
 const RANGE_BYTES = 4 << 20;
 /** Files up to this decompressed size are decompressed in memory instead of streamed. */
 const MAX_IN_MEMORY_BYTES = 16 << 20;
+/** Index files compress far less than this, so a higher ratio suggests a damaged trailer. */
+const MAX_PLAUSIBLE_RATIO = 32;
 
 export interface StoredIndexRef {
   readonly key: string;
@@ -32,6 +34,8 @@ export interface StoredIndexDeps {
   readonly objects: Pick<ObjectStore, "get">;
   readonly codecs: Codecs;
   readonly signal?: AbortSignal | undefined;
+  /** Called before a TSDB file is decompressed, if its gzip trailer states a plausible size. */
+  readonly beforeDecompress?: (expectedBytes: number) => Promise<void>;
 }
 
 export interface StoredIndex {
@@ -54,6 +58,9 @@ export async function fetchStoredIndex(
   const stored = await objects.get(file.key, callOptions);
   if (stored === undefined) return undefined;
   if (!file.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
+  const expectedBytes = readGzipSize(stored);
+  if (expectedBytes <= MAX_PLAUSIBLE_RATIO * stored.length)
+    await deps.beforeDecompress?.(expectedBytes);
   const bytes = await codecs.decompress(ENCODINGS.gzip, stored, { maxBytes: MAX_INDEX_SIZE });
   return { bytes, stored };
 }

@@ -1,0 +1,53 @@
+/**
+ * A set of chunks that is compact enough to hold all those of a store. It keeps eight bytes for
+ * each, the checksum and half of the stream's fingerprint, so a false match is possible but rare.
+ * Add all chunks before the first lookup, which sorts them.
+ */
+import type { ChunkName } from "../chunk/keys.ts";
+import type { TaskMemory } from "./task-memory.ts";
+
+type ChunkIdentity = Pick<ChunkName, "fingerprint" | "checksum">;
+
+export class ChunkSet {
+  readonly #memory: TaskMemory;
+  #ids = new BigUint64Array(0);
+  #count = 0;
+  #isSorted = true;
+
+  constructor(memory: TaskMemory) {
+    this.#memory = memory;
+  }
+
+  /** Throws Unavailable if the set outgrows the compactor's memory. */
+  async addAll(chunks: readonly ChunkIdentity[]): Promise<void> {
+    const newCount = this.#count + chunks.length;
+    if (newCount > this.#ids.length) await this.#grow(2 * newCount);
+    for (const chunk of chunks) this.#ids[this.#count++] = toId(chunk);
+    this.#isSorted = false;
+  }
+
+  has(chunk: ChunkIdentity): boolean {
+    if (!this.#isSorted) this.#ids.subarray(0, this.#count).sort();
+    this.#isSorted = true;
+    const id = toId(chunk);
+    for (let low = 0, high = this.#count; low < high; ) {
+      const middle = (low + high) >>> 1;
+      if (this.#ids[middle] === id) return true;
+      if (this.#ids[middle]! < id) low = middle + 1;
+      else high = middle;
+    }
+    return false;
+  }
+
+  async #grow(capacity: number): Promise<void> {
+    const addedBytes = (capacity - this.#ids.length) * BigUint64Array.BYTES_PER_ELEMENT;
+    await this.#memory.reserve(addedBytes, "the list of the store's chunks");
+    const larger = new BigUint64Array(capacity);
+    larger.set(this.#ids);
+    this.#ids = larger;
+  }
+}
+
+function toId({ fingerprint, checksum }: ChunkIdentity): bigint {
+  return (BigInt.asUintN(32, fingerprint) << 32n) | BigInt(checksum);
+}

@@ -1,0 +1,183 @@
+/**
+ * Adds orphans (stored chunks that no index references) to the index, without bringing deleted
+ * lines back. Delete requests that were applied earlier could not see an orphan, so if they match
+ * its lines, a copy without those lines is indexed in its place.
+ */
+import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Random } from "../../ports/clock.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import { appliedRequests } from "../deletes/bucket-request-store.ts";
+import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
+import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
+import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
+import { listKeys } from "../store/objects/list-keys.ts";
+import { objectExists } from "../store/objects/visibility.ts";
+import type { IndexEntry } from "../store/sink.ts";
+import type { IndexLocation } from "./compact-table.ts";
+import type { DeleteRun } from "./delete-run.ts";
+import { compressIndexFile, uploadIndex } from "./index-io.ts";
+import { Marker } from "./marks.ts";
+import { type Orphan, type OrphanSearchOptions, tablesForChunk } from "./orphan-search.ts";
+import { findMatchingDeletes, rewriteSelected } from "./rewrite-chunk.ts";
+
+export interface OrphanIndexingOptions extends OrphanSearchOptions {
+  readonly random: Random;
+  readonly deletes?: { readonly requests: DeleteRequests };
+  /**
+   * Returns the delete requests that lokits or Loki has already applied. By default they are read
+   * from `deletes`.
+   */
+  readonly appliedDeletes?: () => Promise<readonly DeleteRequest[]>;
+}
+
+const CONCURRENT_READS = 8;
+
+interface Recovery {
+  /** The orphan or its copy. Absent if all of its lines were deleted. */
+  readonly toIndex?: IndexEntry;
+  /** The orphan, if it has deleted lines. */
+  readonly toDelete?: Orphan;
+}
+
+/**
+ * Returns how many of the orphans were indexed or marked for deletion. With `deleteRun`, it handles
+ * only those that have a line which the run will delete.
+ */
+export async function indexOrphans(
+  orphans: readonly Orphan[],
+  options: OrphanIndexingOptions,
+): Promise<number> {
+  const { objects, logger } = options;
+  const appliedFilters = await loadAppliedFilters(options);
+  const results = await mapConcurrent(orphans, CONCURRENT_READS, async (orphan) => {
+    try {
+      return await prepareRecovery(orphan, appliedFilters.get(orphan.tenant), options);
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      logger.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: error.message });
+      return undefined;
+    }
+  });
+  const recoveries = results.filter((recovery) => recovery !== undefined);
+  await addToIndex(
+    recoveries.flatMap(({ toIndex }) => toIndex ?? []),
+    options,
+  );
+  // Marks come last, because the sweep deletes an orphan even if its copy is not indexed.
+  const marker = new Marker({ ...options, store: objects });
+  await marker.mark(recoveries.flatMap(({ toDelete }) => toDelete ?? []));
+  return recoveries.length;
+}
+
+/** Reads an orphan and stores its copy, if it needs one. Returns undefined to leave it alone. */
+async function prepareRecovery(
+  orphan: Orphan,
+  appliedFilter: DeleteFilter | undefined,
+  options: OrphanIndexingOptions,
+): Promise<Recovery | undefined> {
+  const { deleteRun, chunks, logger } = options;
+  const entry = await readIndexEntry(orphan, options);
+  if (entry === undefined) return undefined;
+  if (deleteRun && !(await hasLinesToDelete(entry, deleteRun, options))) return undefined;
+  const rewrite = await rewriteSelected(entry, appliedFilter, options);
+  if (rewrite.kind === "absent") return undefined;
+  if (rewrite.kind === "same") return { toIndex: entry };
+  // If the chunk was stored after a request was applied, its lines may have been pushed again on
+  // purpose, or the bucket may be a copy. Only a new request may remove them.
+  const earlierRequest = [...rewrite.counts.keys()].find(
+    (request) => appliedMs(request) < orphan.modifiedMs,
+  );
+  if (earlierRequest !== undefined && deleteRun === undefined) {
+    logger.log("warn", "orphaned chunk is newer than a delete request that matches its lines", {
+      key: orphan.key,
+      request: earlierRequest.id,
+      hint: "repeat the request, or keep the lines with lokits compact rebuild --ignore-deletes",
+    });
+    return undefined;
+  }
+  if (rewrite.kind === "gone") return { toDelete: orphan };
+  const copy = { ...entry, ref: rewrite.ref };
+  await chunks.put({ ...copy, object: rewrite.object });
+  return { toIndex: copy, toDelete: orphan };
+}
+
+async function hasLinesToDelete(
+  entry: IndexEntry,
+  deleteRun: DeleteRun,
+  { chunks, codecs, signal }: OrphanIndexingOptions,
+): Promise<boolean> {
+  const { tenant, labels, ref } = entry;
+  const deletes = deleteRun.getFilter(tenant, ref.fromMs, ref.throughMs)?.forChunk(labels, ref);
+  if (deletes === undefined) return false;
+  const object = await chunks.get(entry, signal);
+  if (object === undefined) return false;
+  return (await findMatchingDeletes(object.chunk, [deletes], codecs)).length > 0;
+}
+
+/**
+ * Compiles the applied delete requests, newest first, so that a line is attributed to the latest
+ * request that matches it.
+ */
+async function loadAppliedFilters(
+  options: OrphanIndexingOptions,
+): Promise<Map<Tenant, DeleteFilter>> {
+  const { appliedDeletes, deletes } = options;
+  const requests = await (appliedDeletes?.() ?? (deletes ? appliedRequests(deletes.requests) : []));
+  return filtersByTenant(requests.toSorted((a, b) => appliedMs(b) - appliedMs(a)));
+}
+
+/** Returns undefined if the chunk no longer exists. Throws Corrupt. */
+async function readIndexEntry(
+  { key, tenant, fingerprint, checksum }: Orphan,
+  options: OrphanIndexingOptions,
+): Promise<IndexEntry | undefined> {
+  const { objects, codecs, signal } = options;
+  signal?.throwIfAborted();
+  // A deleted chunk may still be in a shared cache and appear in a stale listing.
+  if (!(await objectExists(objects, key))) return undefined;
+  const bytes = await objects.get(key);
+  if (bytes === undefined) return undefined;
+  const chunk = await openChunk(bytes, codecs);
+  if (chunk.checksum !== checksum || chunk.tenant !== tenant || chunk.fingerprint !== fingerprint)
+    throw new Corrupt("its content does not match its key");
+  return { tenant, fingerprint, labels: chunk.labels, ref: await computeChunkRef(chunk, codecs) };
+}
+
+/** Uploads one new index file to each table that the entries belong in. */
+async function addToIndex(
+  entries: readonly IndexEntry[],
+  options: OrphanIndexingOptions,
+): Promise<void> {
+  const { schema, codecs } = options;
+  const newIndexes = new Map<IndexLocation, IndexHead>();
+  for (const entry of entries) {
+    for (const { table, indexLocation } of tablesForChunk(entry.ref, options))
+      getOrInsert(newIndexes, indexLocation, () => new IndexHead()).add(table, entry);
+  }
+  for (const [{ store, prefix }, newIndex] of newIndexes) {
+    await newIndex.flush(async (tables) => {
+      for (const content of tables) {
+        const { table } = content;
+        const compressed = await compressIndexFile(
+          buildHeadFile(content),
+          { table, schema },
+          codecs,
+        );
+        const existingKeys = await listKeys(store, `${prefix}${table.name}/`);
+        await uploadIndex({ table, existingKeys, compressed }, { ...options, store, prefix });
+      }
+    });
+  }
+}
+
+/**
+ * Returns when a request was applied. Loki does not record that, so its requests fall back to their
+ * creation time.
+ */
+function appliedMs({ receipt, createdMs }: DeleteRequest): number {
+  return receipt?.processedMs ?? createdMs;
+}
