@@ -69,7 +69,7 @@ export class MemoryExhausted extends Unavailable {
   }
 }
 
-/** A remote process failed its part of a query. The lines can still be read from a replica. */
+/** An ingester failed its part of an aggregation. The query can be retried without pushdown. */
 export class ReaderLost extends Unavailable {}
 
 /** The object store is down for all requests. Results that do not need it can still be served. */

@@ -59,6 +59,8 @@ export interface Select {
    * this option, and it must abort the signal when done.
    */
   readonly allowsPushdown?: boolean;
+  /** With `allowsPushdown`, a local source may pass indexed rows to it instead of listing spans. */
+  readonly runReceiver?: RunReceiver | undefined;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
   /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
@@ -77,6 +79,47 @@ export interface Select {
 export type GroupFilter = (
   streamLabelNames: ReadonlySet<string>,
 ) => (group: RowGroup) => Promise<RowSet | "unreadable">;
+
+/**
+ * Takes indexed in-memory rows as "direct runs", which cost a metric query far less than spans.
+ * They bypass the result of `streams`, so a wrapper that hides or changes the spans of some streams
+ * must exclude those streams with `restrictRuns`.
+ */
+export interface RunReceiver {
+  /** It takes runs only if at least this many streams are selected. */
+  readonly minStreams: number;
+  /** It takes runs only from chunks with at most this many indexed rows. */
+  readonly maxChunkRows: number;
+  readonly accepts: (stream: StreamId) => boolean;
+  /** A source calls it before it fills the listing. Returns false if another source came first. */
+  readonly attach: (listing: RunListing) => boolean;
+}
+
+export interface DirectRun extends IndexedRows {
+  readonly stream: StreamId;
+}
+
+export interface RunListing {
+  /**
+   * The runs, clipped to the milliseconds of the selected range. Those of one stream are
+   * consecutive and do not overlap each other.
+   */
+  readonly runs: readonly DirectRun[];
+  readonly streamCount: number;
+  /**
+   * Returns a span of some rows, which ascend and are counted from the start of the run. Throws
+   * ReaderLost if they can no longer be found.
+   */
+  selectRows(run: DirectRun, rows: readonly number[]): MemorySpan;
+}
+
+/** Returns a request for which only the streams that pass the test may have direct runs. */
+export function restrictRuns(select: Select, test: (stream: StreamId) => boolean): Select {
+  const { runReceiver } = select;
+  if (runReceiver === undefined) return select;
+  const accepts = (stream: StreamId) => test(stream) && runReceiver.accepts(stream);
+  return { ...select, runReceiver: { ...runReceiver, accepts } };
+}
 
 export interface LogSource {
   /** The matching streams that may have entries in the range, with their spans, in any order. */

@@ -12,21 +12,53 @@
  */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { type StreamId, sumRows } from "../../model/block.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { IndexedRows } from "../../ports/chunk-index.ts";
 import type { MemoryGroup } from "../../storage/segment/memory-group.ts";
 
 /** An estimate of the memory that a run takes, with the references to it. */
-const RUN_BYTES = 200;
+const RUN_BYTES = 230;
 /** The first and the longest time for which a chunk is not indexed after an out-of-order entry. */
 const MIN_BACKOFF_MS = 500;
 const MAX_BACKOFF_MS = 10 * 60_000;
 export const WEEK_MS = 7 * DAY_MS;
 
-export interface Run extends IndexedRows {
+interface NamedStream extends StreamId {
+  readonly labelText: string;
+}
+
+/** A run that has been built, but not yet added to its chunk. */
+interface BuiltRun extends IndexedRows {
   readonly group: MemoryGroup;
   readonly segment: LiveSegment;
+}
+
+export interface Run extends BuiltRun {
+  readonly stream: NamedStream;
+  readonly coverage: ChunkCoverage;
+  /** The number of the chunk's distinct entries that come before the run. */
+  readonly firstPosition: number;
+}
+
+/** Returns the part of a run between two milliseconds, both inclusive, unless it is empty. */
+export function clipRun(run: Run, firstMs: number, lastMs: number): Run | undefined {
+  const { baseMs, offsets } = run.group.data.timestamps;
+  const runEnd = run.firstRow + run.rows;
+  if (baseMs + offsets[run.firstRow]! >= firstMs && baseMs + offsets[runEnd - 1]! <= lastMs)
+    return run;
+  const firstRow = lowerBound(offsets, firstMs - baseMs, run.firstRow, runEnd);
+  const end = lowerBound(offsets, lastMs + 1 - baseMs, firstRow, runEnd);
+  if (firstRow === end) return undefined;
+  return {
+    ...run,
+    firstRow,
+    rows: end - firstRow,
+    firstPosition: run.firstPosition + firstRow - run.firstRow,
+    minTime: firstRow === run.firstRow ? run.minTime : startOfMs(baseMs + offsets[firstRow]!),
+    maxTime: end === runEnd ? run.maxTime : msToNs(baseMs + offsets[end - 1]!),
+  };
 }
 
 /** Returns the millisecond of a row, which is counted from the start of its run. */
@@ -72,14 +104,18 @@ export class LiveSegment {
 }
 
 export class ChunkCoverage {
-  /** The labels of the chunk's stream, by which similar streams are placed together. */
-  readonly labelText: string;
+  /** The highest `version` of any chunk. */
+  static latestVersion = 0;
+
+  readonly stream: NamedStream;
   /** The week in which the chunk began. Only chunks of one week share segments. */
   readonly week: number;
   /** The array is replaced on every change, because queries keep it as their snapshot. */
   runs: readonly Run[] = [];
   /** No entry of the tail is before this millisecond, which is infinity if there is no tail. */
   tailStartMs = Number.NEGATIVE_INFINITY;
+  /** It rises whenever entries leave the runs, after which earlier runs may not match the text. */
+  version = 0;
   /** Whether two blocks of the chunk were found to share an entry. */
   hasDuplicates = false;
   /** The Unix millisecond before which the tail is not indexed. */
@@ -93,9 +129,9 @@ export class ChunkCoverage {
   /** Where the tail will start once the entries that were last read are indexed. */
   #nextTailStartMs = Number.NEGATIVE_INFINITY;
 
-  constructor(labelText: string, minTime: bigint) {
+  constructor(stream: NamedStream, minTime: bigint) {
     this.week = Math.floor(nsToMsCeil(minTime) / WEEK_MS);
-    this.labelText = labelText;
+    this.stream = stream;
   }
 
   /** Call it in the same tick in which the tail is taken for indexing. */
@@ -121,6 +157,7 @@ export class ChunkCoverage {
 
   /** Moves the entries from this millisecond on into the tail. */
   uncoverFrom(fromMs: number): void {
+    this.version = ++ChunkCoverage.latestVersion;
     this.#validThroughMs = Math.min(this.#validThroughMs, fromMs - 1);
     this.#extendTail(fromMs);
     this.runs = this.runs.flatMap((run) => {
@@ -131,11 +168,21 @@ export class ChunkCoverage {
   }
 
   /** Adds a run that continues the existing ones, or replaces those that were merged into it. */
-  addRun(builtRun: Run): void {
-    const run = this.#validPart(builtRun);
+  addRun({ group, segment, firstRow, rows, minTime, maxTime }: BuiltRun): void {
+    const earlier = this.runs.filter((other) => other.minTime < minTime);
+    const run = this.#validPart({
+      group,
+      stream: this.stream,
+      firstRow,
+      rows,
+      firstPosition: sumRows(earlier),
+      minTime,
+      maxTime,
+      segment,
+      coverage: this,
+    });
     if (run === undefined) return;
-    const earlier = this.runs.filter(({ minTime }) => minTime < run.minTime);
-    const later = this.runs.filter(({ minTime }) => minTime > run.maxTime);
+    const later = this.runs.filter((other) => other.minTime > run.maxTime);
     for (const replaced of this.runs.slice(earlier.length, this.runs.length - later.length))
       replaced.segment.setRun(this, undefined);
     const isFromTail = earlier.length === this.runs.length;
@@ -170,11 +217,6 @@ export class ChunkCoverage {
 
   /** Shortens a run to its rows up to `#validThroughMs`. Returns undefined if none remain. */
   #validPart(run: Run): Run | undefined {
-    if (rowMs(run, run.rows - 1) <= this.#validThroughMs) return run;
-    const { baseMs, offsets } = run.group.data.timestamps;
-    const { firstRow } = run;
-    const firstInvalidOffset = this.#validThroughMs + 1 - baseMs;
-    const rows = lowerBound(offsets, firstInvalidOffset, firstRow, firstRow + run.rows) - firstRow;
-    return rows === 0 ? undefined : { ...run, rows, maxTime: msToNs(rowMs(run, rows - 1)) };
+    return clipRun(run, Number.NEGATIVE_INFINITY, this.#validThroughMs);
   }
 }

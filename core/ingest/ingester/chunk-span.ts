@@ -127,10 +127,9 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     return { kind: "held", blocks: await Promise.all(this.#handles.map(toInMemoryBlock)) };
   }
 
-  // Returns a span with the selected rows and the tail. `selection[i]` lists the selected rows of
-  // run i.
-  select(selection: readonly (ArrayLike<number> | undefined)[]): MemorySpan {
-    const selected = locateRows(this.runs, selection);
+  /** Returns a span with the selected rows and the tail. `selection[i]` lists rows of `runs[i]`. */
+  select(selection: readonly (ArrayLike<number> | undefined)[], runs = this.runs): MemorySpan {
+    const selected = locateRows(runs, selection);
     const { hasTail } = this;
     const allRows = sumRows(this.#handles);
     const tailRows = hasTail ? allRows - sumRows(this.runs) : 0;
@@ -215,15 +214,13 @@ function locateRows(
   const positions: number[] = [];
   let minTime: bigint | undefined;
   let maxTime = 0n;
-  let firstPosition = 0;
   for (const [index, run] of runs.entries()) {
     const rows = selection[index];
     if (rows !== undefined && rows.length > 0) {
-      for (let row = 0; row < rows.length; row++) positions.push(firstPosition + rows[row]!);
+      for (let row = 0; row < rows.length; row++) positions.push(run.firstPosition + rows[row]!);
       minTime ??= latest(run.minTime, startOfMs(rowMs(run, rows[0]!)));
       maxTime = earliest(run.maxTime, msToNs(rowMs(run, rows[rows.length - 1]!)));
     }
-    firstPosition += run.rows;
   }
   return minTime === undefined ? undefined : { positions, minTime, maxTime };
 }

@@ -3,19 +3,26 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { MemoryCache } from "../../lib/cache/cache.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
+import type { LogSource, Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
+import { restrictSource } from "../../query/engine/restricted-source.ts";
+import { createPartialResultRegion } from "../../query/engine/scan/partial-results.ts";
+import type { ScopeDeps } from "../../query/engine/scope.ts";
 import { EPOCH, push, SECOND } from "../../server/routes/testing/storage-layouts.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
 import { SIM_SCHEMA } from "../../sim/schema.ts";
 import { times } from "../../storage/segment/testing/random-text.ts";
+import { inShards } from "../../storage/store/index/shard.ts";
+import { joinSources } from "../../storage/store/merged-source.ts";
 import { Ingester } from "./ingester.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { IngesterSource } from "./source.ts";
@@ -25,18 +32,33 @@ const LONG_WAIT_MS = 61_000;
 const IDS = ["5f2c91d07be34a68", "0a1b2c3d4e5f6071", "99e8d7c6b5a43210", "7c7c01fe23dc45ba"];
 /** These put timestamps on, next to and between the boundaries of windows. */
 const OFFSETS_NS = [0n, 0n, 1n, -1n, 501n, SECOND / 2n];
+const COUNT = 'sum by (node) (count_over_time({app="x"} [5s]))';
 const QUERIES = [
   `{app="x"} |= "${IDS[0]}"`,
   `{app="x"} | trace_id="${IDS[1]}"`,
   `{app="x"} | logfmt | id="${IDS[2]}"`,
   `{app="x"} | node="${IDS[3]}"`,
-  'sum by (node) (count_over_time({app="x"} [5s]))',
+  COUNT,
   'sum by (pod, id) (bytes_over_time({app="x"} | logfmt [7s] offset 1s))',
   'sum by (id) (count_over_time({app="x"} | pattern "id=<id>" [5s]))',
   `count_over_time({app="x"} |= "${IDS[0]}" [30s])`,
 ];
 
+/** Each returns the sources that a querier sees: one, replicas, a shard, or under a policy. */
+const VIEWS: readonly ((source: LogSource) => LogSource[])[] = [
+  (source) => [source],
+  (source) => [source, source],
+  (source) => [inShards(source, ["1_of_2"])],
+  (source) => {
+    const selectors = ["1", "2"].map((value) => [{ name: "pod", op: "=", value } as const]);
+    return [restrictSource(inShards(source, ["0_of_1"]), new Map([[SINGLE_TENANT, selectors]]))];
+  },
+];
+
 class Testbed {
+  view = VIEWS[0]!;
+  /** Applies only to the ingester that indexes. */
+  caching: Pick<ScopeDeps, "partialResults"> = {};
   readonly #deps = {
     clock: new SimClock(EPOCH + 600n * SECOND, 0),
     codecs: portableCodecs,
@@ -71,11 +93,11 @@ class Testbed {
   async compare(query: string, start: bigint, end: bigint) {
     const range = { kind: "range", start, end, stepMs: 5000, interval: 0n } as const;
     const request = { ...range, query, limit: 1000, direction: "forward" } as const;
-    const run = (ingester: Ingester) =>
-      new Querier({ ...this.#deps, sources: [new IngesterSource(ingester)] })
+    const run = (ingester: Ingester, caching = {}) =>
+      new Querier({ ...this.#deps, ...caching, sources: this.view(new IngesterSource(ingester)) })
         .prepare([SINGLE_TENANT], request)
         .run(new AbortController().signal);
-    const actual = await run(this.#indexing);
+    const actual = await run(this.#indexing, this.caching);
     assert.deepEqual(actual.result, (await run(this.#plain)).result, query);
     return actual.stats.scan;
   }
@@ -101,9 +123,45 @@ test("a search for an ID lists only the chunks that have it, or have unindexed l
   }
 });
 
+test("a count is retried if a late line moves the rows whose text it needs", async () => {
+  const testbed = new Testbed();
+  await testbed.push([createEntry(0, EPOCH + 2n * SECOND, IDS[0]!)]);
+  await testbed.index();
+  let retries = 0;
+  const pushLateLine = async ({ allowsPushdown }: Select) => {
+    if (allowsPushdown) await testbed.push([createEntry(0, EPOCH + SECOND, IDS[1]!)]);
+    else retries++;
+    return [];
+  };
+  // The second source has no lines, and is asked after the ingester has listed its runs.
+  testbed.view = (source) => [source, { ...joinSources([]), streams: pushLateLine }];
+  await testbed.compare(
+    `count_over_time({app="x"} |= "${IDS[0]}" [5s])`,
+    EPOCH,
+    EPOCH + 5n * SECOND,
+  );
+  assert.equal(retries, 1);
+});
+
+test("a repeated count takes large chunks from the cache, and adds the many tiny ones once", async () => {
+  const tinyStreams = 1100;
+  const testbed = new Testbed();
+  testbed.caching = { partialResults: createPartialResultRegion(new MemoryCache()) };
+  await testbed.push(
+    times(200, (line) => createEntry(0, EPOCH + BigInt(line) * (SECOND / 200n), IDS[0]!)),
+  );
+  await testbed.push(times(tinyStreams, (pod) => createEntry(pod, EPOCH + 2n * SECOND, IDS[0]!)));
+  await testbed.index();
+  const first = await testbed.compare(COUNT, EPOCH, EPOCH + 10n * SECOND);
+  const second = await testbed.compare(COUNT, EPOCH, EPOCH + 10n * SECOND);
+  assert.equal(first.streams, tinyStreams);
+  assert.ok(second.indexedLines >= tinyStreams - 1);
+  assert.ok(second.postFilterLines < first.postFilterLines);
+});
+
 test("results equal those from text, for streams of all sizes with late and new lines", async () => {
   let indexedLines = 0;
-  for (let seed = 0; seed < rounds(2); seed++) {
+  for (let seed = 0; seed < rounds(3); seed++) {
     const random = new Random(seed);
     const testbed = new Testbed();
     const drawTime = (firstSecond: number, lastSecond: number) =>
@@ -116,6 +174,7 @@ test("results equal those from text, for streams of all sizes with late and new 
       );
       if (random.chance(0.7)) await testbed.index();
       for (const query of QUERIES) {
+        testbed.view = random.pick(VIEWS);
         const stats = await testbed.compare(
           query,
           drawTime(0, now - 8),

@@ -157,7 +157,7 @@ export class LiveIndex {
         // The chunk may be skipped, or its cut may fail, so the next cut must look again.
         tenant.hasBacklog = true;
         if (this.#isLeftToFlush(chunk, tenant)) continue;
-        chunk.coverage ??= new ChunkCoverage(stream.labelText, chunk.builder.bounds().minTime);
+        chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
         if (nowMs >= chunk.coverage.pausedUntilMs)
           chunks.push({ builder: chunk.builder, coverage: chunk.coverage });
       }

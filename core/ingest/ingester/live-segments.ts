@@ -278,5 +278,5 @@ function reserveOrThrow(memory: MemoryHolder, bytes: number): void {
 
 /** Places similar streams together, so that a selector touches few segments. */
 function byLabels(a: ChunkCoverage, b: ChunkCoverage): number {
-  return compareText(a.labelText, b.labelText);
+  return compareText(a.stream.labelText, b.stream.labelText);
 }

@@ -17,6 +17,7 @@ import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { Ingester } from "./ingester.ts";
+import { IngesterRunListing } from "./run-listing.ts";
 import { SegmentMatches } from "./segment-matches.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 import { type InnerRange, indexedSize, summaryIfWithin, toInnerRange } from "./stream-summary.ts";
@@ -43,6 +44,7 @@ export class IngesterSource implements LogSource {
     const streams = [...instance.index.select(select.matchers)];
     const searchGroup = select.groupFilter?.(new Set(instance.index.names()));
     const matches = searchGroup && new SegmentMatches(searchGroup, select);
+    const direct = IngesterRunListing.open(select, streams.length, codecs);
     const found: StreamSpans[] = [];
     // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
     // in the store, which is queried afterwards.
@@ -50,9 +52,10 @@ export class IngesterSource implements LogSource {
       await pacer.step();
       const batch = streams.slice(first, first + STREAMS_PER_STEP);
       await matches?.search(batch, pacer);
-      addSpans(found, batch, { select, codecs, matches });
+      addSpans(found, batch, { select, codecs, matches, direct });
     }
-    if (found.length > 0 || matches?.hasSearched) this.#ingester.liveIndex?.noteQuery(instance);
+    const hasLinesInRange = found.length > 0 || matches?.hasSearched || direct?.streamCount;
+    if (hasLinesInRange) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
   }
 
@@ -153,20 +156,26 @@ interface Listing {
   readonly select: Select;
   readonly codecs: Codecs;
   readonly matches: SegmentMatches | undefined;
+  readonly direct: IngesterRunListing | undefined;
 }
 
-/** Appends to `found` the streams that have chunks in the query's range. */
+/** Appends to `found` the streams that have spans in the query's range. */
 function addSpans(
   found: StreamSpans[],
   streams: readonly Stream[],
-  { select, codecs, matches }: Listing,
+  { select, codecs, matches, direct }: Listing,
 ): void {
-  for (const stream of streams) {
+  const directChunks = direct?.chooseChunks(streams);
+  for (let index = 0; index < streams.length; index++) {
+    const stream = streams[index]!;
     if (select.wants?.(stream) === false) continue;
     let spans: Span[] | undefined;
     for (const chunk of stream.chunks) {
       if (matches?.rulesOut(chunk)) continue;
-      const span = ChunkSpan.create(chunk, select, codecs);
+      const span =
+        chunk === directChunks?.[index]
+          ? direct!.add(chunk)
+          : ChunkSpan.create(chunk, select, codecs);
       if (span === undefined) continue;
       // Most streams have one span, and an array literal allocates no spare room.
       if (spans === undefined) spans = [span];

@@ -17,7 +17,7 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { deriveMemorySpan, deriveStoredSpan } from "../../ports/log-source.ts";
+import { deriveMemorySpan, deriveStoredSpan, restrictRuns } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** Provides each tenant's filter, or undefined if it has no active requests. */
@@ -47,10 +47,14 @@ export class FilteredSource implements LogSource {
         );
       }
     }
-    const found = await this.#source.streams(select);
-    if (filter === undefined) return found;
+    if (filter === undefined) return await this.#source.streams(select);
+    const lastTime = select.through - 1n;
+    const findDeletes = ({ labels }: StreamId) => filter.forStream(labels, select.from, lastTime);
+    const found = await this.#source.streams(
+      restrictRuns(select, (stream) => findDeletes(stream) === undefined),
+    );
     return found.flatMap(({ stream, spans }) => {
-      const deletes = filter.forStream(stream.labels, select.from, select.through - 1n);
+      const deletes = findDeletes(stream);
       if (deletes === undefined) return [{ stream, spans }];
       const view = new StreamView(deletes, select, filter.requests);
       const remaining = spans.flatMap((span) => view.filterSpan(span) ?? []);

@@ -8,9 +8,7 @@
  * 4. Indexed rows are aggregated from the index's columns.
  * 5. Workers decode and aggregate the remaining lines.
  *
- * A "lone" span is an indexed in-memory span whose stream has no other span in the query, so it has
- * no duplicates. Unless the cache is used, lone spans go straight to phase 4. That saves most of
- * the work per stream when there are very many streams.
+ * Direct runs (see direct-runs.ts) start at phase 4.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -30,8 +28,9 @@ import { type MetricResult, mergeResult } from "../operators/partial-aggregate.t
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import type { DirectRuns } from "./direct-runs.ts";
 import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
-import { aggregateWithCache, isWorthCaching, type PartialResultCache } from "./partial-results.ts";
+import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
 import { dropDuplicates, likelyReplicas } from "./replicas.ts";
 import type { ScanTarget, SourceSpan } from "./scan-order.ts";
 import { areDisjoint, byLow, inWholeMs, type OrderedSpan } from "./scan-order.ts";
@@ -65,65 +64,57 @@ const STREAMS_PER_STEP = 256;
  * to `leaves`, the states of the query's range aggregations.
  */
 export async function aggregateSources(
-  inputs: readonly SourceSpan[],
+  { spans, direct }: { spans: readonly SourceSpan[]; direct: DirectRuns },
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
 ): Promise<void> {
   const index = new IndexScan(plan.consumers, leaves, context);
-  const cache = isWorthCaching(inputs, plan, leaves, context) ? options.cache : undefined;
-  const { lone, others } = cache ? { lone: [], others: inputs } : separateLoneSpans(inputs, plan);
-  let streams = index.bypassReason ? await groupByStream(others, plan, context) : undefined;
+  const { inputs, otherStreams } = direct.resolveOverlaps(spans);
+  let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
   // If the query must read every line anyway, look up the index only when there are replicas to
   // deduplicate.
   if (streams === undefined || streams.some(({ spans }) => likelyReplicas(spans).length > 0)) {
-    await locateChunks(others, context);
+    await locateChunks(inputs, context);
     // Group after the lookup, because grouping uses the exact bounds that the lookup finds.
-    streams = await groupByStream(others, plan, context);
+    streams = await groupByStream(inputs, plan, context);
   }
-  context.stats.streams += lone.length + streams.length;
-  const scan = (uncached: readonly SpansInOrder[]) =>
-    scanSpans(uncached, lone, { plan, leaves, index, options }, context);
-  await (cache
-    ? aggregateWithCache(streams, { plan, leaves, cache, scan }, context)
-    : scan(streams));
+  context.stats.streams += streams.length + otherStreams;
+  if (!direct.usesCache)
+    return await scanSpans(streams, plan, leaves, context, options, index, direct);
+  await aggregateSpans(streams, plan, leaves, context, options, index);
+  if (direct.runs.length === 0) return;
+  // The cache has now stored the state of the leaves, which must not include direct runs.
+  const directIndex = new IndexScan(plan.consumers, leaves, context);
+  await scanSpans([], plan, leaves, context, options, directIndex, direct);
 }
 
 /**
- * Aggregates spans that are already grouped by stream. After a failure, the caller must abort the
- * signal to stop the remaining tasks.
+ * Aggregates the spans into `leaves`. After a failure, the caller must abort the signal to stop the
+ * remaining tasks.
  */
 export async function aggregateSpans(
-  streams: readonly SpansInOrder[],
+  streamSpans: readonly SpansInOrder[],
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
+  index = new IndexScan(plan.consumers, leaves, context),
 ): Promise<void> {
-  const index = new IndexScan(plan.consumers, leaves, context);
-  const spans = streams.flatMap((stream) => stream.spans);
-  const cache = isWorthCaching(spans, plan, leaves, context) ? options.cache : undefined;
-  const scan = (uncached: readonly SpansInOrder[]) =>
-    scanSpans(uncached, [], { plan, leaves, index, options }, context);
-  await (cache
-    ? aggregateWithCache(streams, { plan, leaves, cache, scan }, context)
-    : scan(streams));
+  const scan = (streams: readonly SpansInOrder[]) =>
+    scanSpans(streams, plan, leaves, context, options, index);
+  await aggregateWithCache(streamSpans, { plan, leaves, cache: options.cache, scan }, context);
 }
 
-interface Aggregation {
-  readonly plan: MetricScan;
-  readonly leaves: readonly LeafRun[];
-  readonly index: IndexScan;
-  readonly options: AggregateOptions;
-}
-
-/** Runs phases 2 to 5. */
 async function scanSpans(
   streamSpans: readonly SpansInOrder[],
-  loneSpans: readonly SourceSpan[],
-  { plan, leaves, index, options }: Aggregation,
+  plan: MetricScan,
+  leaves: readonly LeafRun[],
   context: ScanContext,
+  options: AggregateOptions,
+  index: IndexScan,
+  direct?: DirectRuns,
 ): Promise<void> {
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
@@ -138,38 +129,14 @@ async function scanSpans(
     if (unclaimed !== distinct || (position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
   }
   const remote = pushdown.start(plan).map(deferRejection);
-  await index.run(targets.concat(loneSpans));
-  const unreadLoneSpans = loneSpans.filter(({ span }) => span !== undefined);
+  await index.run(targets, undefined, direct);
   const unreadStreams = listUnreadSpans(local, targets).concat(
-    await groupByStream(unreadLoneSpans, plan, context),
+    await groupByStream(direct?.unreadSpans ?? [], plan, context),
   );
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
   for (const result of remote) await mergeResult(await result, leaves, context);
   await index.finish();
-}
-
-/** Finds the lone spans, and sets the `extent` of those that reach beyond the scan's range. */
-function separateLoneSpans(inputs: readonly SourceSpan[], { scan: { from, through } }: MetricScan) {
-  const streamNumbers = numbersByLabels([inputs.map(({ stream }) => stream)])[0]!;
-  const spanCounts = new Uint32Array(inputs.length);
-  for (let position = 0; position < inputs.length; position++)
-    spanCounts[streamNumbers[position]!]!++;
-  const bounds = inWholeMs({ low: from, high: through - 1n });
-  const lone: SourceSpan[] = [];
-  const others: SourceSpan[] = [];
-  for (let position = 0; position < inputs.length; position++) {
-    const input = inputs[position]!;
-    const span = input.span!;
-    const isIndexed = span.kind === "memory" && span.indexed !== undefined;
-    if (isIndexed && spanCounts[streamNumbers[position]!] === 1) {
-      if (span.minTime < from || span.maxTime >= through) input.extent = bounds;
-      lone.push(input);
-    } else {
-      others.push(input);
-    }
-  }
-  return { lone, others };
 }
 
 /**
@@ -181,6 +148,7 @@ async function groupByStream(
   { scan: { from, through } }: MetricScan,
   { clock, signal }: ScanContext,
 ): Promise<SpansInOrder[]> {
+  if (inputs.length === 0) return [];
   const pacer = new Pacer(clock, signal);
   const bounds = inWholeMs({ low: from, high: through - 1n });
   const streamNumbers = numbersByLabels([inputs.map(({ stream }) => stream)])[0]!;

@@ -19,7 +19,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import { hasRow, listRows } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
-import type { Extent, ScanTarget } from "./scan-order.ts";
+import type { OrderedSpan, ScanTarget } from "./scan-order.ts";
 
 /** Runs of one row group. `runs[i]` belongs to `targets[i]`. */
 export interface GroupRuns {
@@ -109,7 +109,7 @@ export class RowMarker {
     const { targets } = this.#candidates;
     for (let index = 0; index < targets.length; index++) {
       const { span, overlaps } = targets[index]!;
-      if (span!.kind === "stored" && span!.hasDeletes) {
+      if (span?.kind === "stored" && span.hasDeletes) {
         this.#markRange(index, PENDING_DELETE, -Infinity, Infinity);
       } else if (overlaps === "many") {
         this.#markRange(index, OVERLAP, -Infinity, Infinity);
@@ -155,7 +155,7 @@ export class RowMarker {
   /** Duplicates share a timestamp. Both copies are marked, and the text scan keeps one. */
   async #markOverlaps(
     index: number,
-    overlaps: readonly Extent[],
+    overlaps: readonly OrderedSpan[],
     access: IndexAccess,
     pacer: Pacer,
   ): Promise<void> {

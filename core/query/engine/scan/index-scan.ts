@@ -12,7 +12,7 @@
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
-import type { StreamId } from "../../../model/block.ts";
+import { type StreamId, sumRows } from "../../../model/block.ts";
 import { Corrupt, StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import { addTextReason } from "../../../model/stats.ts";
 import type {
@@ -23,6 +23,7 @@ import type {
   RowMatch,
   RowSet,
 } from "../../../ports/chunk-index.ts";
+import type { DirectRun } from "../../../ports/log-source.ts";
 import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import { ColumnPipeline } from "../operators/columns/column-pipeline.ts";
@@ -31,6 +32,7 @@ import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
+import type { DirectRuns } from "./direct-runs.ts";
 import { matchRows } from "./match-rows.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
 import type { ScanBounds, ScanTarget } from "./scan-order.ts";
@@ -134,13 +136,21 @@ export class IndexScan {
    * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
    * must still be read. A log query, whose targets have no `extent`, passes its `timeRange`.
    */
-  async run(targets: readonly ScanTarget[], timeRange?: ScanBounds): Promise<void> {
-    if (targets.length === 0) return;
+  async run(
+    targets: readonly ScanTarget[],
+    timeRange?: ScanBounds,
+    direct?: DirectRuns,
+  ): Promise<void> {
+    const directRuns = direct?.runs ?? [];
+    if (targets.length === 0 && directRuns.length === 0) return;
     const { stats } = this.#context;
     if (this.bypassReason !== undefined)
       return addTextReason(stats, this.bypassReason, targets.length);
-    const narrower = new SpanNarrower(stats);
-    const units = new SearchUnitBuilder(this.#consumers).build(targets, timeRange);
+    const narrower = new SpanNarrower(stats, direct);
+    const builder = new SearchUnitBuilder(this.#consumers);
+    builder.addTargets(targets, timeRange);
+    builder.addDirectRuns(directRuns);
+    const units = builder.build();
     while (units.length > 0) {
       const searches = units
         .splice(0, this.#maxConcurrentGroups)
@@ -244,6 +254,10 @@ function countConsumerSearches({ linePredicate, labelPredicates }: Consumer): nu
 function findCandidates(unit: GroupRuns, matches: readonly RowMatch[]): Candidates | undefined {
   const possible = matches.map((match) => match.possible).reduce(union);
   if (possible === "none") return undefined;
+  if (possible === "all") {
+    const { group, targets, runs } = unit;
+    return { group, targets, runs, matches, possible, count: sumRows(runs) };
+  }
   const targets: ScanTarget[] = [];
   const runs: IndexedRows[] = [];
   let count = 0;
@@ -284,6 +298,8 @@ class SearchUnitBuilder {
   readonly #consumers: readonly Consumer[];
   readonly #filteredNames: ReadonlySet<string>;
   readonly #variants = new Map<string, PredicateVariant>();
+  #lastStream: StreamId | undefined;
+  #lastVariant: PredicateVariant | undefined;
 
   constructor(consumers: readonly Consumer[]) {
     const conditions = consumers.flatMap(({ labelPredicates }) => labelPredicates);
@@ -291,14 +307,9 @@ class SearchUnitBuilder {
     this.#filteredNames = new Set(conditions.flatMap(({ names }) => names));
   }
 
-  build(targets: readonly ScanTarget[], timeRange: ScanBounds | undefined): SearchUnit[] {
-    let stream = targets[0]!.stream;
-    let variant = this.#getVariant(stream);
+  addTargets(targets: readonly ScanTarget[], timeRange: ScanBounds | undefined): void {
     for (const target of targets) {
-      if (this.#filteredNames.size > 0 && target.stream !== stream) {
-        stream = target.stream;
-        variant = this.#getVariant(stream);
-      }
+      const variant = this.#getVariant(target.stream);
       const { chunk, span, extent: range = timeRange } = target;
       if (chunk !== undefined) {
         addRun(variant, target, chunk);
@@ -309,10 +320,26 @@ class SearchUnitBuilder {
         }
       }
     }
+  }
+
+  addDirectRuns(runs: readonly DirectRun[]): void {
+    for (const run of runs) addRun(this.#getVariant(run.stream), run, run);
+  }
+
+  build(): SearchUnit[] {
     return [...this.#variants.values()].flatMap(({ units }) => [...units.values()]);
   }
 
   #getVariant(stream: StreamId): PredicateVariant {
+    const mayDiffer = this.#filteredNames.size > 0 && stream !== this.#lastStream;
+    if (this.#lastVariant === undefined || mayDiffer) {
+      this.#lastStream = stream;
+      this.#lastVariant = this.#findVariant(stream);
+    }
+    return this.#lastVariant;
+  }
+
+  #findVariant(stream: StreamId): PredicateVariant {
     // The key lists the stream's label names that the query filters on.
     let key = "";
     for (const label of stream.labels) if (this.#filteredNames.has(label[0])) key += `${label[0]},`;

@@ -7,6 +7,7 @@
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
 import type { IndexedChunk, IndexedRows, RowSet } from "../../../ports/chunk-index.ts";
 import {
+  type DirectRun,
   deriveStoredSpan,
   type MemoryIndex,
   type RowSelection,
@@ -15,6 +16,7 @@ import {
 } from "../../../ports/log-source.ts";
 import { countRows, listRows, newBitmap } from "../../../storage/segment/row-set.ts";
 import { REASON_RETURNS_LINES } from "../operators/columns/column-pipeline.ts";
+import type { DirectRuns } from "./direct-runs.ts";
 import type { ScanTarget } from "./scan-order.ts";
 import { estimateLineBytes } from "./scan-order.ts";
 
@@ -27,20 +29,23 @@ const REASON_NOT_STORED = "they are not stored";
 
 export class SpanNarrower {
   readonly #stats: ScanStats;
+  readonly #direct: DirectRuns | undefined;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
   /** The selected rows of each run of an in-memory chunk. */
   readonly #memoryRows = new Map<ScanTarget, (readonly number[] | undefined)[]>();
 
-  constructor(stats: ScanStats) {
+  constructor(stats: ScanStats, direct?: DirectRuns) {
+    this.#direct = direct;
     this.#stats = stats;
   }
 
   /** Leaves rows to the text scan. They ascend, and are counted from the start of the run. */
   keep(target: ScanTarget, run: IndexedRows, rows: readonly number[] | "all", reason: string) {
-    const span = target.span!;
+    const { span } = target;
     // An in-memory target can come here once per run, but its reason is counted only once.
     if (!this.#memoryRows.has(target)) addTextReason(this.#stats, reason);
+    if (span === undefined) return this.#direct!.keep(run as DirectRun, rows);
     if (rows !== "all" && reason === REASON_RETURNS_LINES)
       target.selectedRows = (target.selectedRows ?? 0) + rows.length;
     if (span.kind !== "memory") {

@@ -10,10 +10,11 @@ import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
+import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
-import type { Select } from "../../../ports/log-source.ts";
+import { restrictRuns, type Select } from "../../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import {
@@ -87,9 +88,10 @@ class Testbed {
       indexMemory: new MemoryBudget().holder("live_segments"),
     });
     const all = joinSources([new IngesterSource(this.#ingester), this.#bucket.source]);
+    const isVisible = ({ labels }: StreamId) => labelValue(labels, "pod") !== this.hiddenPod;
     const streams = async (select: Select) => {
-      const found = await all.streams(select);
-      return found.filter(({ stream }) => labelValue(stream.labels, "pod") !== this.hiddenPod);
+      const found = await all.streams(restrictRuns(select, isVisible));
+      return found.filter(({ stream }) => isVisible(stream));
     };
     const filters = { getFilter: async () => this.deletes, listProblems: async () => [] };
     const sources = [new FilteredSource({ ...all, streams }, filters)];

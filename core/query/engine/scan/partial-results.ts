@@ -32,13 +32,7 @@ import { readsClock } from "../plan/label-usage.ts";
 import { type MetricScan, ORDERED_OPS } from "../plan/physical.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import {
-  clipSpan,
-  estimateLineBytes,
-  type OrderedSpan,
-  type ScanBounds,
-  type ScanTarget,
-} from "./scan-order.ts";
+import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
 
 const REGION_BYTES = 32 << 20;
 /** Larger states are not cached, because copying them would block the event loop. */
@@ -49,10 +43,10 @@ const ENTRY_PERIOD_NS = 3600n * NS_PER_SECOND;
 /** Bounds the error of subtracting two timestamps that were converted to doubles. */
 const ROUNDING_NS = 4096;
 const STREAMS_PER_STEP = 1024;
-/** Digesting an in-memory span with fewer bytes of lines costs about as much as scanning it. */
-const TINY_SPAN_BYTES = 2048;
-const MANY_SPANS = 4096;
-const SPANS_PER_SAMPLE = 32;
+/** Digesting a stream with fewer bytes of lines than this costs about as much as scanning it. */
+const TINY_STREAM_BYTES = 2048;
+const MANY_STREAMS = 4096;
+const STREAMS_PER_SAMPLE = 32;
 
 interface CachedScan {
   readonly inputs: PaneInputs;
@@ -75,27 +69,12 @@ export function createPartialResultRegion(cache: MemoryCache): PartialResultRegi
 interface CachedAggregation {
   readonly plan: MetricScan;
   readonly leaves: readonly LeafRun[];
-  readonly cache: PartialResultCache;
+  readonly cache: PartialResultCache | undefined;
   /** Adds the samples of some spans to the leaves. */
   readonly scan: (streams: readonly SpansInOrder[]) => Promise<void>;
 }
 
-/** Whether a scan of these spans can use the cache, and is likely to gain from it. */
-export function isWorthCaching(
-  spans: readonly Pick<ScanTarget, "span">[],
-  plan: MetricScan,
-  leaves: readonly LeafRun[],
-  context: ScanContext,
-): boolean {
-  const leafIndexes = plan.consumers.flatMap((consumer) => consumer.leaves);
-  const { panes } = leaves[leafIndexes[0]!]!;
-  return !context.bypassesCache && isCacheable(plan, leafIndexes, panes) && !areManyAndTiny(spans);
-}
-
-/**
- * Fills the leaves from the cache as far as possible, and scans the rest of the streams. Check
- * `isWorthCaching` first.
- */
+/** Fills the leaves from the cache as far as possible, and scans the rest of the streams. */
 export async function aggregateWithCache(
   streams: readonly SpansInOrder[],
   { plan, leaves: allLeaves, cache, scan }: CachedAggregation,
@@ -104,6 +83,10 @@ export async function aggregateWithCache(
   const leafIndexes = plan.consumers.flatMap((consumer) => consumer.leaves);
   const leaves = leafIndexes.map((index) => allLeaves[index]!);
   const { panes } = leaves[0]!;
+  if (cache === undefined || context.bypassesCache || !isCacheable(plan, leafIndexes, panes))
+    return await scan(streams);
+  if (areManyAndTiny(streams)) return await scan(streams);
+
   const pacer = new Pacer(context.clock, context.signal);
   const key = createKey(plan, cache.scope);
   const inputs = await PaneInputs.from(streams, panes, pacer);
@@ -143,17 +126,13 @@ function isCacheable(plan: MetricScan, leafIndexes: readonly number[], panes: Pa
   );
 }
 
-/** Estimates from a sample of the spans whether caching would cost more than it saves. */
-function areManyAndTiny(spans: readonly Pick<ScanTarget, "span">[]): boolean {
-  if (spans.length < MANY_SPANS) return false;
+/** Estimates from a sample of the streams whether caching would cost more than it saves. */
+function areManyAndTiny(streams: readonly SpansInOrder[]): boolean {
+  if (streams.length < MANY_STREAMS) return false;
   let sampledBytes = 0;
-  for (let index = 0; index < spans.length; index += SPANS_PER_SAMPLE) {
-    const span = spans[index]!.span!;
-    // However small a stored chunk is, the cache may save a request for it.
-    if (span.kind === "stored") return false;
-    sampledBytes += estimateLineBytes(span);
-  }
-  return sampledBytes * SPANS_PER_SAMPLE < TINY_SPAN_BYTES * spans.length;
+  for (let index = 0; index < streams.length; index += STREAMS_PER_SAMPLE)
+    for (const { span } of streams[index]!.spans) sampledBytes += estimateLineBytes(span);
+  return sampledBytes * STREAMS_PER_SAMPLE < TINY_STREAM_BYTES * streams.length;
 }
 
 /** Scans have the same key if they differ only in their time range, by whole steps. */

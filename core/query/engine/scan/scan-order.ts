@@ -69,24 +69,24 @@ export interface ScanWindow {
   readonly direction: "forward" | "backward";
 }
 
-/** A time range of a span, with the span's entry in an index segment if it has one. */
-export type Extent = Pick<OrderedSpan, "low" | "high" | "chunk">;
-
-/** A span to be narrowed by the index scan, which updates this object in place. */
+/**
+ * A span to be narrowed by the index scan, which updates this object in place. A direct run (see
+ * direct-runs.ts) is its own target, and has only `stream`.
+ */
 export interface ScanTarget {
   readonly stream: StreamId;
-  chunk: IndexedChunk | undefined;
+  chunk?: IndexedChunk | undefined;
   /** The part of the span that must still be read, or undefined if nothing is left. */
-  span: Span | undefined;
+  span?: Span | undefined;
   /** For log queries: the number of rows that the index has selected as likely matches. */
   selectedRows?: number;
-  /** For metric queries: the time range to aggregate. Without it, that is the whole span. */
-  extent?: Extent | undefined;
+  /** For metric queries: the span clipped to the time range to aggregate. */
+  readonly extent?: OrderedSpan | undefined;
   /**
    * For metric queries: the spans that may hold duplicates of this span's entries, or "many" if
    * there are too many to track.
    */
-  overlaps?: Extent[] | "many" | undefined;
+  overlaps?: OrderedSpan[] | "many" | undefined;
 }
 
 /** A span as a source returned it. */
@@ -105,7 +105,7 @@ export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceS
   for (const found of sources.toReversed()) {
     for (const { stream, spans } of found) {
       for (const span of spans) {
-        all.push({ stream, span, age: all.length, chunk: undefined, extent: undefined });
+        all.push({ stream, span, age: all.length, chunk: undefined });
         if (span.kind !== "stored" && span.storedAs !== undefined)
           inMemory.add(getChunkKey(stream, span.storedAs));
       }

@@ -19,6 +19,7 @@ import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
+import { DirectRuns } from "./direct-runs.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
@@ -88,6 +89,10 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = cancellable(parentContext);
     const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
     const { workers = inlineExchange(deps), maxMemoryBytes = 0 } = this.#options;
+    // An instant query is never cached.
+    const usesCache = this.#options.cache !== undefined && plan.steps.count > 1;
+    const direct = new DirectRuns({ usesCache });
+    const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
     const select = {
       matchers,
       from,
@@ -97,16 +102,12 @@ export class SourceScanner implements Scanner {
       lease: new BufferLease(),
       byStream: true,
       allowsPushdown: context.allowsPushdown ?? false,
+      runReceiver: needsText ? undefined : direct.receiver,
     } as const;
     try {
       const options = { ...this.#options, workers, maxMemoryBytes };
-      await aggregateSources(
-        await this.#findSpans(select, context),
-        plan,
-        leaves,
-        context,
-        options,
-      );
+      const spans = await this.#findSpans(select, context);
+      await aggregateSources({ spans, direct }, plan, leaves, context, options);
     } finally {
       cancel();
       select.lease.end();

@@ -8,7 +8,7 @@ import type { StreamId } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";
-import type { LogSource } from "../../../ports/log-source.ts";
+import { type LogSource, restrictRuns } from "../../../ports/log-source.ts";
 import { computeRowShard, computeSeriesId } from "../../boltdb/write-index.ts";
 
 const FINGERPRINT_COUNT = 2n ** 64n;
@@ -68,8 +68,10 @@ export function inShards(source: LogSource, shards: readonly string[]): LogSourc
   const isInShards = (stream: StreamId) => predicates.some((contains) => contains(stream));
   const isWanted = ({ stream }: { stream: StreamId }) => isInShards(stream);
   return {
-    streams: async (select) =>
-      (await source.streams({ ...select, wants: isInShards, shards })).filter(isWanted),
+    streams: async (select) => {
+      const sharded = restrictRuns({ ...select, wants: isInShards, shards }, isInShards);
+      return (await source.streams(sharded)).filter(isWanted);
+    },
     series: async (select) => (await source.series(select)).filter(isInShards),
     volume: async (select) => (await source.volume(select)).filter(isWanted),
     // Requests for label names and values are never sharded.
