@@ -42,8 +42,7 @@ interface Stream {
    * The byte ranges of the stream's entries in the writer, as alternating start and end offsets.
    */
   readonly ranges: number[];
-  // The total length of `ranges` in bytes.
-  size: number;
+  encodedBytes: number;
   entries: number;
   lineBytes: number;
 }
@@ -51,9 +50,8 @@ interface Stream {
 export class Batcher {
   readonly #maxBytes: number;
   readonly #writer = new EntryWriter();
-  /** This buffer and the next are scratch space for encoding. */
-  readonly #line = new ByteWriter(1024);
-  readonly #request = new ByteWriter(1024);
+  readonly #lineScratch = new ByteWriter(1024);
+  readonly #requestScratch = new ByteWriter(1024);
   readonly #streams = new Map<string, Stream>();
   #closedBatches: Batch[] = [];
   #entries = 0;
@@ -75,12 +73,12 @@ export class Batcher {
   }
 
   add({ labels, time, line, metadata }: Entry): void {
-    this.#line.reset();
+    this.#lineScratch.reset();
     // Lone surrogates stand for input bytes that were not valid UTF-8, and `rawBytes` restores
     // them.
-    if (line.isWellFormed()) this.#line.text(line);
-    else this.#line.raw(rawBytes(line));
-    const text = this.#line.view();
+    if (line.isWellFormed()) this.#lineScratch.text(line);
+    else this.#lineScratch.raw(rawBytes(line));
+    const text = this.#lineScratch.view();
     if (!this.#fits(0, text.length)) this.#closeBatch();
     const start = this.#writer.size;
     this.#writer.add(time, text, metadata);
@@ -128,7 +126,7 @@ export class Batcher {
   #recordEntries(labels: LabelSet, start: number, entries: number, bytes: number): void {
     let stream = this.#streams.get(labels.text);
     if (stream === undefined) {
-      stream = { labels, ranges: [start, start], size: 0, entries: 0, lineBytes: 0 };
+      stream = { labels, ranges: [start, start], encodedBytes: 0, entries: 0, lineBytes: 0 };
       this.#streams.set(labels.text, stream);
     }
     const { ranges } = stream;
@@ -136,7 +134,7 @@ export class Batcher {
     // Consecutive entries of a stream share one range.
     if (ranges[ranges.length - 1] === start) ranges[ranges.length - 1] = end;
     else ranges.push(start, end);
-    stream.size += end - start;
+    stream.encodedBytes += end - start;
     stream.entries += entries;
     stream.lineBytes += bytes;
     this.#entries += entries;
@@ -161,7 +159,7 @@ export class Batcher {
   }
 
   #encodeBatch(tenant: string, streams: readonly Stream[]): Batch {
-    const request = this.#request;
+    const request = this.#requestScratch;
     const labelsHeader = new ByteWriter(16);
     request.reset();
     let entries = 0;
@@ -173,7 +171,7 @@ export class Batcher {
       labelsHeader.u8(LABELS_TAG);
       labelsHeader.uvarint(labels.length);
       request.u8(STREAM_TAG);
-      request.uvarint(labelsHeader.size + labels.length + stream.size);
+      request.uvarint(labelsHeader.size + labels.length + stream.encodedBytes);
       request.raw(labelsHeader.view());
       request.raw(labels);
       for (let index = 0; index < ranges.length; index += 2)

@@ -40,7 +40,7 @@ export class EntryWriter {
    * The last entry's timestamp, in nanoseconds rounded down to the second. It is cached with its
    * varint encoding, because most entries fall in the same second.
    */
-  #second = 0n;
+  #cachedSecondNs = 0n;
   #encodedSecond: Uint8Array = Uint8Array.of(0);
 
   add(time: bigint, line: Uint8Array, metadata: Labels | undefined): void {
@@ -65,7 +65,7 @@ export class EntryWriter {
     let offset = this.size;
     let nanos = this.#splitTimestamp(time);
     for (let row = first; row < end; row++, nanos++) {
-      if (nanos === 1e9) nanos = this.#splitTimestamp(this.#second + SECOND_NS);
+      if (nanos === 1e9) nanos = this.#splitTimestamp(this.#cachedSecondNs + SECOND_NS);
       const size = ends[row]! - starts[row]!;
       offset = this.#writeHeader(offset, nanos, size, 0);
       copyBytes(source, starts[row]!, ends[row]!, target, offset);
@@ -101,13 +101,14 @@ export class EntryWriter {
 
   /** Updates the cached second for `time`, and returns the nanoseconds within that second. */
   #splitTimestamp(time: bigint): number {
-    const since = Number(time - this.#second);
-    if (since >= 0 && since < 1e9) return since | 0;
+    const nanosAfterCachedSecond = Number(time - this.#cachedSecondNs);
+    if (nanosAfterCachedSecond >= 0 && nanosAfterCachedSecond < 1e9)
+      return nanosAfterCachedSecond | 0;
     // The second modulo keeps the result non-negative for times before 1970.
     const nanos = ((time % SECOND_NS) + SECOND_NS) % SECOND_NS;
-    this.#second = time - nanos;
+    this.#cachedSecondNs = time - nanos;
     SECONDS_SCRATCH.reset();
-    SECONDS_SCRATCH.uvarint64(this.#second / SECOND_NS);
+    SECONDS_SCRATCH.uvarint64(this.#cachedSecondNs / SECOND_NS);
     this.#encodedSecond = SECONDS_SCRATCH.take();
     return Number(nanos) | 0;
   }

@@ -7,30 +7,33 @@ import { printLabels } from "../lib/labels/labels.ts";
 import type { Entry } from "./entry.ts";
 import type { Inspector } from "./pipeline.ts";
 
+/** ANSI escape codes by style. */
 export const COLOURS = { bold: 1, red: 31, green: 32, yellow: 33, blue: 34 } as const;
 
+/** Styles text for the terminal, or returns it unchanged if colour is off. */
 export type Paint = (colour: keyof typeof COLOURS, text: string) => string;
 
-const LAYOUT = "2006-01-02T15:04:05.999999999-0700";
+const GO_TIME_LAYOUT = "2006-01-02T15:04:05.999999999-0700";
 
 export function printEntry({ time, labels, line, metadata }: Entry, paint: Paint): string {
   const suffix = metadata === undefined ? "" : `\t${paint("green", printLabels(metadata))}`;
-  return `${paint("blue", formatTime(time, LAYOUT))}\t${paint("yellow", labels.text)}\t${line}${suffix}\n`;
+  return `${paint("blue", formatTime(time, GO_TIME_LAYOUT))}\t${paint("yellow", labels.text)}\t${line}${suffix}\n`;
 }
 
 /** The fields of an entry as strings, under the names that promtail prints. */
 type Snapshot = ReadonlyMap<string, string>;
 
+/** Returns a pipeline observer that writes a diff of the entry after every stage. */
 export function createInspector(write: (text: string) => void, paint: Paint): Inspector {
-  const seen = new WeakMap<Entry, Snapshot>();
+  const lastSnapshots = new WeakMap<Entry, Snapshot>();
   return {
-    before: (_, entry) => void seen.set(entry, takeSnapshot(entry)),
+    before: (_, entry) => void lastSnapshots.set(entry, takeSnapshot(entry)),
     after: (stage, entry) => {
       write(`[inspect: ${paint("bold", `${stage} stage`)}]: `);
       if (entry === undefined) return write(`${paint("red", "dropped")}\n`);
       const snapshot = takeSnapshot(entry);
-      const changes = printChanges(seen.get(entry) ?? snapshot, snapshot, paint);
-      seen.set(entry, snapshot);
+      const changes = printChanges(lastSnapshots.get(entry) ?? snapshot, snapshot, paint);
+      lastSnapshots.set(entry, snapshot);
       write(changes === "" ? "none\n" : `\n${changes}`);
     },
   };
@@ -57,7 +60,7 @@ function takeSnapshot(entry: Entry): Snapshot {
   for (const [name, value] of Object.entries(entry.extractedStrings()))
     snapshot.set(`Extracted[${JSON.stringify(name)}]`, value);
   snapshot.set("Entry.Labels", entry.labels.text);
-  snapshot.set("Entry.Entry.Timestamp", formatTime(entry.time, LAYOUT));
+  snapshot.set("Entry.Entry.Timestamp", formatTime(entry.time, GO_TIME_LAYOUT));
   snapshot.set("Entry.Entry.Line", entry.line);
   if (entry.metadata) snapshot.set("Entry.Entry.StructuredMetadata", printLabels(entry.metadata));
   return snapshot;

@@ -16,14 +16,13 @@ export interface PipelineMetric {
   readonly buckets: readonly number[];
 }
 
-/**
- * For a histogram, `value` is the sum of the observations, `count` is their number, and `counts` is
- * their number per bucket. `updatedMs` is the time of the last update.
- */
 interface Series {
+  /** For a histogram, this is the sum of the observations. */
   value: number;
   updatedMs: number;
+  /** A histogram's number of observations per bucket. */
   readonly counts: Float64Array;
+  /** A histogram's total number of observations. */
   count: number;
 }
 
@@ -31,7 +30,7 @@ interface Series {
 const MAX_SERIES = 100_000;
 const WARNING_INTERVAL_MS = 60_000;
 
-export const VALID_NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
+export const VALID_METRIC_NAME = /^[a-zA-Z_:][a-zA-Z0-9_:]*$/;
 
 export class PipelineMetrics {
   readonly #clock: Clock;
@@ -75,7 +74,7 @@ export class PipelineMetrics {
       for (const [labels, { updatedMs }] of series)
         if (now - updatedMs > metric.idleMs) series.delete(labels);
       if (series.size === 0) continue;
-      if (!VALID_NAME.test(name)) {
+      if (!VALID_METRIC_NAME.test(name)) {
         out += `# "${name}" is not a valid metric name\n`;
         continue;
       }

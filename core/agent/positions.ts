@@ -1,4 +1,7 @@
-/** Parses and formats promtail's positions file, which maps each source to an offset. */
+/**
+ * Parses and formats promtail's positions file. It records how far the agent has read each source
+ * (a log file, the journal or a container), so that reading resumes there after a restart.
+ */
 
 import { writeYaml } from "../config/write-yaml.ts";
 import { readYaml } from "../config/yaml.ts";

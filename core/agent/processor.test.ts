@@ -42,8 +42,10 @@ function createProcessor(client = "", limits = "") {
     clock,
     meter,
     random: new Random(1),
-    // This sink accepts every put: the comparison is always true.
-    put: async (batches) => bodies.push(...batches.map(({ body }) => body)) >= 0,
+    put: async (batches) => {
+      bodies.push(...batches.map(({ body }) => body));
+      return true;
+    },
   });
   const processText = (lines: string, name = "t") => {
     const text = rawBytes(lines);
@@ -110,7 +112,7 @@ test("timestamps keep increasing after a small backward clock step, but follow a
 
 test("limits drop, truncate or delay lines, and count them", async () => {
   // Processes "a" and "longer" in one stream and "b" in another. `lines` lists what must be sent.
-  const check = async (limits: string, lines: string, metric: RegExp) => {
+  const assertSentAndCounted = async (limits: string, lines: string, metric: RegExp) => {
     const { processText, flushAndDecode, meter } = createProcessor("", limits);
     processText("a\nlonger\n");
     processText("b\n", "other");
@@ -123,19 +125,23 @@ test("limits drop, truncate or delay lines, and count them", async () => {
     );
     assert.match(meter.print(), metric);
   };
-  await check(
+  await assertSentAndCounted(
     "max_line_size: 4",
     "a b",
     /dropped_bytes_total\{host="server",reason="line_too_long",tenant=""\} 6/,
   );
-  await check(
+  await assertSentAndCounted(
     "max_line_size: 4, max_line_size_truncate: true",
     "a long b",
     /mutated_bytes_total.* 2/,
   );
-  await check("max_streams: 1", "a longer", /dropped_entries_total.*stream_limited.* 1/);
+  await assertSentAndCounted(
+    "max_streams: 1",
+    "a longer",
+    /dropped_entries_total.*stream_limited.* 1/,
+  );
   const rate = "readline_rate_enabled: true, readline_rate: 1, readline_burst: 1";
-  await check(rate, "a", /global_rate_limiter_drop"\} 2/);
+  await assertSentAndCounted(rate, "a", /global_rate_limiter_drop"\} 2/);
   // The first line uses up the burst and the second starts a pause, so only two lines are consumed.
   assert.equal(
     createProcessor("", `${rate}, readline_rate_drop: false`).processText("a\nb\nc\nd\n"),

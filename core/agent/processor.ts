@@ -64,6 +64,12 @@ const MAX_PENDING_PUTS = 4;
 const STALL_MS = 500;
 /** If the clock is set back by less than this, timestamps keep increasing. */
 const MAX_CLOCK_STEP_NS = 60_000_000_000n;
+const DEFAULT_BATCH_BYTES = 1 << 20;
+const DEFAULT_BATCH_WAIT_MS = 1000;
+
+function smallest(values: readonly number[]): number | undefined {
+  return values.length > 0 ? Math.min(...values) : undefined;
+}
 
 export class EntryProcessor {
   readonly #options: ProcessorOptions;
@@ -83,21 +89,16 @@ export class EntryProcessor {
 
   constructor(jobs: readonly Job[], options: ProcessorOptions) {
     const { clients } = options.config;
-    const minOr = (values: number[], fallback: number) =>
-      values.length ? Math.min(...values) : fallback;
-    const bytes = minOr(
-      clients.map(({ batchBytes }) => batchBytes),
-      1 << 20,
-    );
+    const maxBatchBytes =
+      smallest(clients.map((client) => client.batchBytes)) ?? DEFAULT_BATCH_BYTES;
     this.#options = options;
     this.#jobs = jobs;
-    this.#batcher = new Batcher(bytes);
+    this.#batcher = new Batcher(maxBatchBytes);
     // Flush early if one more block would overflow into a small extra batch.
-    this.#flushBytes = bytes >= 2 * READ_BLOCK_BYTES ? bytes - READ_BLOCK_BYTES : bytes;
-    this.#batchWaitMs = minOr(
-      clients.map(({ batchWaitMs }) => batchWaitMs),
-      1000,
-    );
+    this.#flushBytes =
+      maxBatchBytes >= 2 * READ_BLOCK_BYTES ? maxBatchBytes - READ_BLOCK_BYTES : maxBatchBytes;
+    this.#batchWaitMs =
+      smallest(clients.map((client) => client.batchWaitMs)) ?? DEFAULT_BATCH_WAIT_MS;
     this.#limits = new Limits(options.config, options);
   }
 

@@ -1,4 +1,7 @@
-/** Compares retries with those recorded from promtail 2.9.1 in fixtures/promtail/behaviour.json. */
+/**
+ * Tests how the agent retries or drops batches when a server rejects them. Most cases replay server
+ * responses recorded with promtail 2.9.1, and expect the same attempts and metrics.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +19,7 @@ import { LabelSet } from "./label-set.ts";
 import { Queue } from "./queue.ts";
 import { Sender } from "./sender.ts";
 
-interface Recorded {
+interface RecordedRun {
   readonly name: string;
   readonly steps: string;
   /** Each push attempt as `status:lines`, for example `429:l1,l2`. */
@@ -25,18 +28,18 @@ interface Recorded {
 }
 
 const FILE = join(import.meta.dirname, "../../fixtures/promtail/behaviour.json");
-const RUNS = JSON.parse(readFileSync(FILE, "utf8")) as Recorded[];
+const RECORDED_RUNS = JSON.parse(readFileSync(FILE, "utf8")) as RecordedRun[];
 
 /** Promtail drops lines in these cases. lokits retries until the URL or credentials are fixed. */
 const RETRIED_BY_LOKITS = ["the server answers 401 always", "the server answers 404 always"];
 
-for (const { name, tries, metrics, steps } of RUNS) {
+for (const { name, tries, metrics, steps } of RECORDED_RUNS) {
   // Only recordings of push attempts without a shutdown are replayed here.
   if (!Array.isArray(tries) || steps.includes("SIGTERM")) continue;
   test(name, async () => {
     const statuses = tries.map((attempt) => Number(attempt.split(":")[0]));
     const dropsRateLimited = name.includes("drop_rate_limited");
-    const { requests, printed } = await runSender(statuses, dropsRateLimited);
+    const { requests, metricsText } = await runSender(statuses, dropsRateLimited);
     if (statuses[0] === 413) {
       // Promtail drops the batch, whereas lokits splits it and sends each half.
       assert.deepEqual(requests, ["l1,l2", "l1", "l2", "l3"]);
@@ -53,19 +56,36 @@ for (const { name, tries, metrics, steps } of RUNS) {
     // The recording used other labels, so byte counts differ.
     for (const line of metrics ?? []) {
       if (line.includes("bytes")) continue;
-      assert.ok(printed.includes(line.replace("{{host}}", "server")), `${line}\n${printed}`);
+      assert.ok(
+        metricsText.includes(line.replace("{{host}}", "server")),
+        `${line}\n${metricsText}`,
+      );
     }
   });
 }
 
 test("a forbidden tenant does not block others, and invalid credentials cause no lines to be dropped", async () => {
-  // Each row has the tenants of the queued batches, whether the credentials work, and the tenants
-  // of the accepted batches. The server allows only the tenant "good".
-  for (const [tenants, hasValidCredentials, expected] of [
-    [["", "good"], true, ["good"]],
-    [["good", "bad", "good", "bad"], true, ["good", "good"]],
-    [["good", "bad", "good"], false, []],
-  ] as const) {
+  // One batch is queued per listed tenant. The server allows only the tenant "good".
+  for (const { tenants, hasValidCredentials, expectedAccepted, expectedDropped } of [
+    {
+      tenants: ["", "good"],
+      hasValidCredentials: true,
+      expectedAccepted: ["good"],
+      expectedDropped: 1,
+    },
+    {
+      tenants: ["good", "bad", "good", "bad"],
+      hasValidCredentials: true,
+      expectedAccepted: ["good", "good"],
+      expectedDropped: 2,
+    },
+    {
+      tenants: ["good", "bad", "good"],
+      hasValidCredentials: false,
+      expectedAccepted: [],
+      expectedDropped: 0,
+    },
+  ]) {
     const clock = new SimClock();
     const logger = NOOP_LOGGER;
     const accepted = [] as string[];
@@ -100,8 +120,8 @@ test("a forbidden tenant does not block others, and invalid credentials cause no
     await clock.advance(60_000);
     controller.abort();
     await running;
-    // In every row, as many batches are dropped as are accepted.
-    assert.deepEqual([accepted, sender.dropped], [expected, expected.length]);
+    assert.deepEqual(accepted, expectedAccepted);
+    assert.equal(sender.dropped, expectedDropped);
   }
 });
 
@@ -151,5 +171,5 @@ async function runSender(statuses: readonly number[], dropsRateLimited: boolean)
   await clock.advance(60_000);
   controller.abort();
   await running;
-  return { requests, printed: meter.print() };
+  return { requests, metricsText: meter.print() };
 }

@@ -49,7 +49,7 @@ export interface SenderOptions {
 interface Attempt {
   readonly signal: AbortSignal;
   /** The record that the batch belongs to. */
-  readonly from?: { readonly queue: Queue; readonly seq: number };
+  readonly queuedAt?: { readonly queue: Queue; readonly seq: number };
   /**
    * Set only when retrying a deferred batch: how often it has been rejected. A further 429 is then
    * returned to the caller and not retried.
@@ -89,10 +89,13 @@ export class Sender {
   #lastTenant: string | undefined;
   #hasLoggedSplit = false;
   /**
-   * The progress of the search for other traffic: up to sequence number `through`, the queue holds
-   * only lines of the rate-limited stream or tenant `key`.
+   * The progress of the search for other traffic: up to sequence number `scannedSeq`, the queue
+   * holds only lines of the rate-limited stream or tenant `key`.
    */
-  #scanProgress: { key: string | undefined; through: number } = { key: undefined, through: 0 };
+  #scanProgress: { key: string | undefined; scannedSeq: number } = {
+    key: undefined,
+    scannedSeq: 0,
+  };
   readonly #options: SenderOptions;
   /** The number of dropped entries. */
   dropped = 0;
@@ -125,7 +128,7 @@ export class Sender {
     for (;;) {
       const record = await queue.waitForRecordAfter(lastSentSeq, signal);
       if (record === undefined) return;
-      const attempt = { signal, from: { queue, seq: record.seq } };
+      const attempt = { signal, queuedAt: { queue, seq: record.seq } };
       for (const batch of record.batches)
         if ((await this.#deliverOrDefer(batch, attempt)) === "stopped") return;
       lastSentSeq = record.seq;
@@ -157,7 +160,7 @@ export class Sender {
    */
   async #deliverOrDefer(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { deferred, clock } = this.#options;
-    if (!attempt.from || !deferred?.streams.size) return await this.#deliver(batch, attempt);
+    if (!attempt.queuedAt || !deferred?.streams.size) return await this.#deliver(batch, attempt);
     const streams = decodeStreams(batch);
     while (!attempt.signal.aborted && !this.hasGivenUp) {
       const blocked = streams.filter(({ key }) => deferred.streams.has(key));
@@ -174,7 +177,7 @@ export class Sender {
 
   async #deliver(batch: Batch, attempt: Attempt): Promise<Outcome> {
     const { config, logger, meter, isInteractive = false, isOneShot = false } = this.#options;
-    const { signal, from, rejections } = attempt;
+    const { signal, queuedAt, rejections } = attempt;
     const { host } = config;
     const tenant = batch.tenant || config.tenant;
     const body =
@@ -207,7 +210,7 @@ export class Sender {
       // If another tenant is accepted, this tenant's batch will be dropped. Try once more first,
       // since the credentials may have been fixed between the two requests.
       isOtherTenantAccepted =
-        isDenied && (await this.#acceptsOtherTenant(tenant, from?.queue, signal));
+        isDenied && (await this.#acceptsOtherTenant(tenant, queuedAt?.queue, signal));
       if (isOtherTenantAccepted) continue;
       const isExhausted =
         attempts >= DEFAULT_ATTEMPTS && config.http["backoff_config.max_retries"] === undefined;
@@ -277,7 +280,7 @@ export class Sender {
    */
   async #waitOrDefer(
     batch: Batch,
-    { signal, from }: Attempt,
+    { signal, queuedAt }: Attempt,
     attempts: number,
     scope: LimitScope | undefined,
   ): Promise<boolean> {
@@ -286,8 +289,11 @@ export class Sender {
     const waiting = AbortSignal.any([signal, controller.signal]);
     // The end of the backoff also ends the search for blocked streams below.
     const backoff = clock.sleep(this.#backoffMs(attempts), waiting).then(() => controller.abort());
-    if (deferred && from && scope && attempts >= TRIES_BEFORE_DEFERRING) {
-      if ((await this.#blocksOthers(batch, scope, from, waiting)) && (await deferred.add(batch))) {
+    if (deferred && queuedAt && scope && attempts >= TRIES_BEFORE_DEFERRING) {
+      if (
+        (await this.#blocksOthers(batch, scope, queuedAt, waiting)) &&
+        (await deferred.add(batch))
+      ) {
         controller.abort();
         this.isFailing = false;
         return true;
@@ -304,7 +310,7 @@ export class Sender {
   async #blocksOthers(
     batch: Batch,
     scope: LimitScope,
-    { queue, seq }: NonNullable<Attempt["from"]>,
+    { queue, seq }: NonNullable<Attempt["queuedAt"]>,
     signal: AbortSignal,
   ): Promise<boolean> {
     const keys = (candidate: Batch) =>
@@ -312,16 +318,16 @@ export class Sender {
         ? [candidate.tenant]
         : decodeStreams(candidate).map(({ key }) => key);
     const limitedKey = keys(batch)[0];
-    const through = Math.max(
+    const scannedSeq = Math.max(
       seq - 1,
-      this.#scanProgress.key === limitedKey ? this.#scanProgress.through : 0,
+      this.#scanProgress.key === limitedKey ? this.#scanProgress.scannedSeq : 0,
     );
-    this.#scanProgress = { key: limitedKey, through };
+    this.#scanProgress = { key: limitedKey, scannedSeq };
     for (;;) {
-      const record = await queue.waitForRecordAfter(this.#scanProgress.through, signal);
+      const record = await queue.waitForRecordAfter(this.#scanProgress.scannedSeq, signal);
       if (record === undefined) return false;
       if (record.batches.flatMap(keys).some((key) => key !== limitedKey)) return true;
-      this.#scanProgress.through = record.seq;
+      this.#scanProgress.scannedSeq = record.seq;
     }
   }
 

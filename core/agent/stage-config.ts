@@ -1,6 +1,7 @@
 /**
- * Decodes a stage's settings from YAML values. Like promtail, it ignores unknown keys and reports
- * all type errors at once, with the same messages.
+ * Type-checks the settings of one of the agent's pipeline stages, such as `regex` or `json`,
+ * against the stage's schema. Like promtail, it ignores unknown keys and reports all type errors at
+ * once. The messages are promtail's, which is why they name Go types.
  */
 
 import { freeScalar } from "../config/scalars.ts";

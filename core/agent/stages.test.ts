@@ -34,7 +34,7 @@ interface Stream {
   readonly values: readonly Line[];
 }
 
-interface Recorded {
+interface RecordedCase {
   readonly id: string;
   readonly group: string;
   readonly name: string;
@@ -53,7 +53,9 @@ interface Recorded {
 
 const DIR = "/tmp/promtail";
 const FILE = join(import.meta.dirname, "../../fixtures/promtail/stages.json");
-const RECORDED = JSON.parse(readFileSync(FILE, "utf8").replaceAll("{{dir}}", DIR)) as Recorded[];
+const RECORDED_CASES = JSON.parse(
+  readFileSync(FILE, "utf8").replaceAll("{{dir}}", DIR),
+) as RecordedCase[];
 
 /** The time of the recording, which matters for timestamps without a year. */
 const NOW = BigInt(Date.parse("2026-12-18T10:00:00Z")) * 1_000_000n;
@@ -68,7 +70,7 @@ const EXTENDED_SELECTORS: Readonly<Record<string, string>> = {
   "the ip filter": "from 10.1.2.3",
 };
 
-for (const recorded of RECORDED) {
+for (const recorded of RECORDED_CASES) {
   test(`${recorded.group}: ${recorded.name}`, async () => {
     const extendedMatch =
       recorded.group === "match" ? EXTENDED_SELECTORS[recorded.name] : undefined;
@@ -115,7 +117,7 @@ function extractError(text: string): string {
   );
 }
 
-async function run(recorded: Recorded): Promise<{ streams: Stream[]; metrics: string }> {
+async function run(recorded: RecordedCase): Promise<{ streams: Stream[]; metrics: string }> {
   const labels = { job: "t", __path__: `${DIR}/app.log`, ...recorded.labels };
   const indented = recorded.config.split("\n").map((line) => `  ${line}`);
   const config = readAgentConfig(
@@ -166,7 +168,7 @@ ${indented.join("\n")}
  * Returns a case's input lines. `{{x*3}}` expands to `xxx`; binary input loses any unterminated
  * last line.
  */
-function inputLines({ lines, input_base64: input }: Recorded): string[] {
+function inputLines({ lines, input_base64: input }: RecordedCase): string[] {
   if (input !== undefined) return rawText(fromBase64(input)!).split("\n").slice(0, -1);
   const expand = (_: string, char: string, count: string) => char.repeat(Number(count));
   return lines!.map((line) => line.replace(/\{\{(.)\*(\d+)\}\}/g, expand));

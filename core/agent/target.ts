@@ -1,4 +1,8 @@
-/** Relabels a discovered target to get its file pattern and stream labels. */
+/**
+ * Applies a scrape config's `relabel_configs` to a target, which is a label set from service
+ * discovery. The result says which files to tail (`__path__`) and how to label their lines, or why
+ * the target is dropped.
+ */
 
 import { type RelabelRule, relabel, type TargetLabels } from "../lib/labels/relabel.ts";
 import type { Label } from "../model/labels.ts";

@@ -1,4 +1,7 @@
-/** Parses and validates the `clients` blocks, each of which describes a server to push to. */
+/**
+ * Parses and validates the `clients` blocks of the agent's (promtail's) configuration. Each block
+ * describes a server to push logs to.
+ */
 
 import { maskUrls } from "../../config/mask.ts";
 import type { Item } from "../../config/value.ts";
@@ -59,6 +62,10 @@ function readHttpHeaders(node: YamlNode | undefined): HttpHeader[] {
   });
 }
 
+/**
+ * Builds a client from the typed settings of its block. Headers and labels have user-defined keys,
+ * so they are read from the block's YAML `node`. Throws GoError for an invalid block.
+ */
 export function parseClient(item: Item, node: YamlNode | undefined): ClientConfig {
   if (item["stream_lag_labels"] !== undefined) {
     throw new GoError(

@@ -60,34 +60,19 @@ const NO_FLAGS: Layer = new Map();
 
 /** Parses the configuration; flags override the file. Throws GoError with promtail's messages. */
 export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentConfig {
-  const { layer, problems, hasSyntaxError } = readFileLayer(text, AGENT_KEY_TREE);
-  if (problems.length > 0) {
-    const lines = problems.map(
-      ({ line, text: message }) => `line ${line}: ${toPromtailMessage(message)}`,
-    );
-    const all = lines.map((line) => `  ${line}`).join("\n");
-    throw new GoError(
-      hasSyntaxError ? `yaml: ${lines.join("; ")}` : `yaml: unmarshal errors:\n${all}`,
-    );
-  }
+  const fileSettings = readFileSettings(text);
   const { root } = readYaml(text);
   const settings: Record<string, Value> = {};
   for (const key of keysIn(AGENT_KEY_TREE)) {
-    const value = flags.get(key.path) ?? layer.get(key.path) ?? key.defaultValue;
+    const value = flags.get(key.path) ?? fileSettings.get(key.path) ?? key.defaultValue;
     if (value !== undefined) settings[key.path] = value;
   }
   // Besides the `clients` list, a single client can be set by the `client` block or its flags.
-  const singleClientSettings = Object.entries(settings).filter(([path]) =>
-    path.startsWith("client."),
-  );
   const clients = asItems(settings["clients"]).map((item, index) =>
     parseClient(item, nodeAt(root, "clients", index)),
   );
-  if (layer.has("client.url") || flags.has("client.url")) {
-    const item = Object.fromEntries(
-      singleClientSettings.map(([path, value]) => [path.slice("client.".length), value]),
-    );
-    clients.unshift(parseClient(item, nodeAt(root, "client")));
+  if (fileSettings.has("client.url") || flags.has("client.url")) {
+    clients.unshift(parseClient(settingsUnder("client", settings), nodeAt(root, "client")));
   }
   const flagLabels = parseLabelsFlag(flags.get("client.external_labels"));
   const scrapes = asItems(settings["scrape_configs"]).map((item, index) =>
@@ -107,8 +92,29 @@ export function readAgentConfig(text: string, flags: Layer = NO_FLAGS): AgentCon
       externalLabels: [...new Map([...flagLabels, ...client.externalLabels])],
     })),
     scrapes,
-    hasPositionsFile: layer.has("positions.filename") || flags.has("positions.filename"),
+    hasPositionsFile: fileSettings.has("positions.filename") || flags.has("positions.filename"),
   };
+}
+
+/** Returns the settings in the file by dotted path. Throws GoError listing all invalid ones. */
+function readFileSettings(text: string): Layer {
+  const { layer, problems, hasSyntaxError } = readFileLayer(text, AGENT_KEY_TREE);
+  if (problems.length === 0) return layer;
+  const messages = problems.map(
+    (problem) => `line ${problem.line}: ${toPromtailMessage(problem.text)}`,
+  );
+  if (hasSyntaxError) throw new GoError(`yaml: ${messages.join("; ")}`);
+  throw new GoError(`yaml: unmarshal errors:\n  ${messages.join("\n  ")}`);
+}
+
+/** Returns the settings of one block with relative paths, so `client.url` becomes `url`. */
+function settingsUnder(block: string, settings: Item): Item {
+  const prefix = `${block}.`;
+  return Object.fromEntries(
+    Object.entries(settings)
+      .filter(([path]) => path.startsWith(prefix))
+      .map(([path, value]) => [path.slice(prefix.length), value]),
+  );
 }
 
 /** Formats the configuration as YAML, with secrets masked. */
@@ -173,13 +179,9 @@ function parseScrapeConfig(item: Item, node: YamlNode | undefined): ScrapeConfig
   const readSourceBlock = (name: string): SourceConfig | undefined => {
     const blockNode = nodeAt(node, name);
     if (blockNode?.kind !== "map") return undefined;
-    const prefix = `${name}.`;
-    const settings = Object.entries(item)
-      .filter(([path]) => path.startsWith(prefix))
-      .map(([path, value]) => [path.slice(prefix.length), value] as const);
     return {
       labels: readLabels(nodeAt(blockNode, "labels")),
-      settings: Object.fromEntries(settings),
+      settings: settingsUnder(name, item),
     };
   };
   return {

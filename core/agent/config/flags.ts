@@ -56,7 +56,7 @@ export function formatAgentUsage(): string {
       .map(([name, { path }]) => [name, `the key ${path}`] as const),
   ];
   const shown = lines.filter(([name]) => name !== "h").sort(([a], [b]) => (a < b ? -1 : 1));
-  return `Usage of lokits ingest with promtail's configuration:\n${shown
-    .map(([name, text]) => `  -${name}\n    \t${text}\n`)
-    .join("")}Flags of the server (-server.*, -log.*) are those of lokits serve.\n`;
+  const flagsText = shown.map(([name, text]) => `  -${name}\n    \t${text}\n`).join("");
+  const footer = "Flags of the server (-server.*, -log.*) are those of lokits serve.\n";
+  return `Usage of lokits ingest with promtail's configuration:\n${flagsText}${footer}`;
 }

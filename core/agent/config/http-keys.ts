@@ -46,12 +46,12 @@ export const HTTP_CLIENT: readonly KeyDefinition[] = [
 ];
 
 /** Promtail's server keys are Loki's, with another default port and a few additions. */
-export function serverKeys(port: string): readonly KeyDefinition[] {
+export function serverKeys(defaultPort: string): readonly KeyDefinition[] {
   return [
-    ...SERVER.map(
-      (key): KeyDefinition =>
-        key[0] === "http_listen_port" ? [key[0], key[1], port, key[3]] : key,
-    ),
+    ...SERVER.map((key): KeyDefinition => {
+      const [path, type, , flag] = key;
+      return path === "http_listen_port" ? [path, type, defaultPort, flag] : key;
+    }),
     ["external_url", "string", "", ""],
     ["health_check_target", "bool", "true", ""],
     ["disable", "bool", "false", "server.disable"],

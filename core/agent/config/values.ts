@@ -1,6 +1,7 @@
 /**
- * Typed accessors for configuration values and YAML nodes. Maps with user-defined keys are read
- * directly from the YAML.
+ * Helpers for reading the agent's configuration. The `as…` functions narrow a parsed setting to its
+ * type, and return an empty value if it is unset. The others read the YAML tree itself, which is
+ * needed for maps with user-defined keys, such as labels.
  */
 import type { Item, Value } from "../../config/value.ts";
 import type { YamlNode } from "../../config/yaml.ts";
@@ -8,10 +9,12 @@ import { GoError } from "../../lib/go/go-error.ts";
 import { quote } from "../../lib/go/quote.ts";
 import type { Label } from "../../model/labels.ts";
 
+/** Returns a list of blocks, such as `clients`. Each item maps setting paths to values. */
 export function asItems(value: Value | undefined): readonly Item[] {
   return Array.isArray(value) ? (value as readonly Item[]) : [];
 }
 
+/** Converts a duration setting, which is stored in nanoseconds. */
 export function asMillis(value: Value | undefined): number {
   return typeof value === "bigint" ? Number(value) / 1e6 : 0;
 }

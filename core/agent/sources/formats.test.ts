@@ -8,7 +8,7 @@ import { SyslogFrames } from "./syslog-frames.ts";
 import { parseSyslog } from "./syslog-message.ts";
 
 /** Decodes a text, and asserts that the result is the same for every chunk size. */
-function read<T>(
+function decodeInChunks<T>(
   createDecoder: () => { add(chunk: Uint8Array): Iterable<T>; end?(): Iterable<T> },
   text: string,
 ): T[] {
@@ -16,8 +16,8 @@ function read<T>(
   const [whole, ...others] = [bytes.length, 1, 2, 7, 64].map((size) => {
     const reader = createDecoder();
     const found = [] as T[];
-    for (let at = 0; at < bytes.length; at += size)
-      found.push(...reader.add(bytes.subarray(at, at + size)));
+    for (let offset = 0; offset < bytes.length; offset += size)
+      found.push(...reader.add(bytes.subarray(offset, offset + size)));
     return [...found, ...(reader.end?.() ?? [])];
   });
   for (const other of others) assert.deepEqual(other, whole);
@@ -25,27 +25,27 @@ function read<T>(
 }
 
 test("parseSyslog() parses RFC 5424 and RFC 3164", () => {
-  // `want` lists the label values, the structured data values, the time and the text. The stub
-  // parser reads every RFC 3164 time as 1.
-  const check = (text: string, want: string) => {
-    const { labels, data, time, text: line } = parseSyslog(text, () => 1n)!;
-    assert.equal([...[...labels, ...data].map(([, value]) => value), time, line].join("|"), want);
+  const parseTimeAsOne = () => 1n;
+  const assertFields = (message: string, expectedFields: string) => {
+    const { labels, data, time, text } = parseSyslog(message, parseTimeAsOne)!;
+    const values = [...labels, ...data].map(([, value]) => value);
+    assert.equal([...values, time, text].join("|"), expectedFields);
   };
-  check(
+  assertFields(
     "<34>1 2003-10-11T22:14:15.003Z host su - ID47 - \ufefffailed",
     "critical|auth|host|su|ID47|1065910455003000000|failed",
   );
-  check(
+  assertFields(
     '<165>1 - - - 87 - [a b="x\\]\\"\\n"][c d=""] two\nlines',
     'notice|local4|87|x]"\\n|||two\nlines',
   );
-  check("<14>1 - - - - - -", "informational|user||");
+  assertFields("<14>1 - - - - - -", "informational|user||");
   // With unterminated structured data, everything after the priority is text.
-  check('<14>1 - - - - - [a b="open', 'informational|user||1 - - - - - [a b="open');
-  check("<34>Oct  1 22:14:15 host su[12]: a: b", "critical|auth|host|su|12|1|a: b");
-  check("<34>Oct 11 22:14:15 su: no host", "critical|auth|su|1|no host");
-  check("<13>Feb  5 17:32:18 10.0.0.99 no tag", "notice|user|10.0.0.99|1|no tag");
-  check("<0>no head", "emergency|kern||no head");
+  assertFields('<14>1 - - - - - [a b="open', 'informational|user||1 - - - - - [a b="open');
+  assertFields("<34>Oct  1 22:14:15 host su[12]: a: b", "critical|auth|host|su|12|1|a: b");
+  assertFields("<34>Oct 11 22:14:15 su: no host", "critical|auth|su|1|no host");
+  assertFields("<13>Feb  5 17:32:18 10.0.0.99 no tag", "notice|user|10.0.0.99|1|no tag");
+  assertFields("<0>no head", "emergency|kern||no head");
   for (const text of ["", "text", "<192>x", "<>x"])
     assert.equal(
       parseSyslog(text, () => 1n),
@@ -58,7 +58,7 @@ test("SyslogFrames handles octet counts and newlines, and truncates long message
   // are cut to the limit of 20.
   const long = `<1>${"x".repeat(97)}`;
   assert.deepEqual(
-    read(() => new SyslogFrames(20), `7 <1>ä\nb<2>c\r\n\n100 ${long}${long}\n<3>d`),
+    decodeInChunks(() => new SyslogFrames(20), `7 <1>ä\nb<2>c\r\n\n100 ${long}${long}\n<3>d`),
     ["<1>ä\nb", "<2>c", long.slice(0, 20), long.slice(0, 20), "<3>d"],
   );
   assert.deepEqual(SyslogFrames.splitDatagram(utf8("<1>a\n b\0"), 20), ["<1>a\n b"]);
@@ -66,7 +66,7 @@ test("SyslogFrames handles octet counts and newlines, and truncates long message
 });
 
 test("JournalExport decodes text and binary fields, and withholds an incomplete entry", () => {
-  const entries = read(
+  const entries = decodeInChunks(
     () => new JournalExport(),
     // `M` is a binary field of four bytes. The last entry lacks its closing empty line.
     "A=b=c\nM\n\x04\0\0\0\0\0\0\0a\n\nb\n\nA=\n\nA=cut\n",
@@ -83,7 +83,7 @@ test("DockerLogs joins the parts of long lines, in frames and from a terminal", 
   const frame = (stream: number, text: string) =>
     String.fromCharCode(stream, 0, 0, 0, 0, 0, 0, time.length + text.length) + time + text;
   const lines = (text: string) =>
-    read(() => new DockerLogs(), text).map((line) => Object.values(line).join(" "));
+    decodeInChunks(() => new DockerLogs(), text).map((line) => Object.values(line).join(" "));
   assert.deepEqual(lines(frame(1, "a") + frame(2, "e\n") + frame(1, "b\n")), [
     "stderr 5 e",
     "stdout 5 ab",

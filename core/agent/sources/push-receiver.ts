@@ -46,6 +46,7 @@ interface ReceivedStream {
 }
 
 const MAX_BODY_BYTES = 32 << 20;
+const NEWLINE = 10;
 
 type Decode = (body: PushBody, options: ReceiverOptions) => Promise<readonly ReceivedStream[]>;
 
@@ -80,16 +81,7 @@ export function pushReceiver(
       await withPushBody(request, context, (body) =>
         deduplicator.once({ tenant: SINGLE_TENANT, id, bytes: body.bytes }, async () => {
           const streams = await decode(body, options);
-          // A stream without labels is an error only if neither static labels nor relabelling could
-          // add any.
-          if (
-            scrape.pushApi?.labels.length === 0 &&
-            scrape.relabel.length === 0 &&
-            streams.some(({ labels }) => labels.length === 0)
-          )
-            throw new BadRequest(
-              "at least one label pair is required per stream (loki_push_api.labels)",
-            );
+          requireLabels(streams, scrape);
           await processor.waitForCapacity(job, request.signal);
           for (const stream of streams) processStream(stream, options);
           if (!(await processor.sync())) throw new Unavailable("the agent is stopping");
@@ -102,6 +94,13 @@ export function pushReceiver(
       return textResponse(status === 500 ? 503 : status, text);
     }
   };
+}
+
+/** Rejects a stream without labels, unless static labels or relabelling could add some. */
+function requireLabels(streams: readonly ReceivedStream[], scrape: ScrapeConfig): void {
+  const mayAddLabels = scrape.pushApi?.labels.length !== 0 || scrape.relabel.length > 0;
+  if (!mayAddLabels && streams.some(({ labels }) => labels.length === 0))
+    throw new BadRequest("at least one label pair is required per stream (loki_push_api.labels)");
 }
 
 function processStream(
@@ -118,8 +117,8 @@ function processStream(
     const entry = new Entry(labels, times[row] ?? now + BigInt(row), line);
     const namesAndValues = pairsToStrings(getRowPairs(rows.metadata, row));
     if (namesAndValues.length > 0)
-      entry.metadata = namesAndValues.flatMap((name, at): Label[] =>
-        at % 2 ? [] : [[name, namesAndValues[at + 1]!]],
+      entry.metadata = namesAndValues.flatMap((name, index): Label[] =>
+        index % 2 ? [] : [[name, namesAndValues[index + 1]!]],
       );
     processor.process(job, entry);
   }
@@ -151,11 +150,10 @@ async function decodeRaw(body: PushBody, { codecs }: ReceiverOptions): Promise<R
   const isCompressed = body.contentEncoding === "gzip";
   const text = isCompressed ? await decompressBody(body, codecs, MAX_BODY_BYTES) : body.bytes;
   const bounds = new LineBounds();
-  // Split at newlines (byte 10), and skip empty lines.
-  for (let at = 0, end = 0; at < text.length; at = end + 1) {
-    end = text.indexOf(10, at);
+  for (let start = 0, end = 0; start < text.length; start = end + 1) {
+    end = text.indexOf(NEWLINE, start);
     if (end < 0) end = text.length;
-    if (end > at) bounds.add(text, at, end);
+    if (end > start) bounds.add(text, start, end);
   }
   const { starts, ends, count: rows } = bounds;
   return [{ labels: [], rows: { rows, times: new BigInt64Array(0), text, starts, ends } }];

@@ -1,4 +1,7 @@
-/** The `cri` stage: unwraps the log format of container runtimes. */
+/**
+ * The agent's `cri` pipeline stage. Kubernetes container runtimes prefix each log line with a time,
+ * the output stream and a flag, and split long lines. This stage undoes both.
+ */
 import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
 import type { Entry } from "../entry.ts";
 import type { BufferingStage, Next, SimpleStage, StageDeps } from "../stage.ts";

@@ -1,4 +1,4 @@
-/** Compiles the JMESPath expressions of the `json` stage. */
+/** Compiles the JMESPath expressions with which the agent's `json` stage selects values. */
 // The library of JMESPath's own author: https://github.com/jmespath/jmespath.js.
 import jmespath from "jmespath";
 import { GoError } from "../../lib/go/go-error.ts";
@@ -8,12 +8,12 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 /** Evaluates a compiled expression. Returns undefined or null if nothing matches. */
 export type Search = (object: JsonObject) => unknown;
 
-const NAME = /^[A-Za-z_]\w*$/;
+const PLAIN_KEY = /^[A-Za-z_]\w*$/;
 
 /** Throws GoError if the expression is invalid. */
 export function compileSearch(expression: string): Search {
   // Fast path for a plain key.
-  if (NAME.test(expression)) {
+  if (PLAIN_KEY.test(expression)) {
     return (object) => (Object.hasOwn(object, expression) ? object[expression] : undefined);
   }
   try {

@@ -1,10 +1,13 @@
-/** The stages that set or remove labels, and the one that adds structured metadata. */
+/**
+ * The agent's pipeline stages that change an entry's labels or structured metadata. An extracted
+ * value is one that an earlier stage, such as `regex` or `json`, took from the line.
+ */
 import { GoError } from "../../lib/go/go-error.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import type { SimpleStage } from "../stage.ts";
 import { decodeNames, decodeStringMap, type YamlValue } from "../stage-config.ts";
 
-const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
+const VALID_LABEL_NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 
 /** `labels`: sets labels from extracted values. */
 export function labelsStage(config: YamlValue): SimpleStage {
@@ -38,11 +41,12 @@ function getValidText(entry: Entry, source: string): string | undefined {
 
 function parseMapping(config: YamlValue): [name: string, source: string][] {
   return [...decodeStringMap(config)].map(([name, source]) => {
-    if (!NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
+    if (!VALID_LABEL_NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
     return [name, source || name];
   });
 }
 
+/** `labeldrop`: removes the listed labels. */
 export function labelDropStage(config: YamlValue): SimpleStage {
   const names = decodeNames(config);
   if (names.length === 0) throw new GoError("labeldrop stage config cannot be empty");
@@ -52,6 +56,7 @@ export function labelDropStage(config: YamlValue): SimpleStage {
   };
 }
 
+/** `labelallow`: removes all labels but the listed ones. */
 export function labelAllowStage(config: YamlValue): SimpleStage {
   const names = new Set(decodeNames(config));
   if (names.size === 0) throw new GoError("labelallow stage config cannot be empty");
@@ -66,7 +71,7 @@ export function labelAllowStage(config: YamlValue): SimpleStage {
 export function staticLabelsStage(config: YamlValue): SimpleStage {
   const pairs = [...decodeStringMap(config)].filter(([, value]) => value) as [string, string][];
   for (const [name] of pairs)
-    if (!NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
+    if (!VALID_LABEL_NAME.test(name)) throw new GoError(`invalid label name: ${name}`);
   return (entry) => {
     for (const [name, value] of pairs) entry.labels = entry.labels.with(name, value);
     return true;

@@ -69,14 +69,14 @@ export class TokenBucket {
   }
 
   /**
-   * Takes a token and returns the milliseconds to wait, or -1 if none is available and `waits` is
+   * Takes a token and returns the milliseconds to wait, or -1 if none is available and `canWait` is
    * false.
    */
-  take(nowMs: number, waits: boolean): number {
+  take(nowMs: number, canWait: boolean): number {
     const elapsedMs = Math.max(0, nowMs - this.#updatedMs);
     this.#tokens = Math.min(this.#burst, this.#tokens + (elapsedMs * this.#rate) / 1000);
     this.#updatedMs = nowMs;
-    if (this.#tokens < 1 && !waits) return -1;
+    if (this.#tokens < 1 && !canWait) return -1;
     this.#tokens -= 1;
     return this.#tokens >= 0 ? 0 : (-this.#tokens * 1000) / this.#rate;
   }

@@ -1,4 +1,7 @@
-/** The `logfmt` stage: extracts values by key. */
+/**
+ * The agent's `logfmt` pipeline stage: parses `key=value` pairs, and stores the values of the
+ * configured keys on the entry for later stages to use.
+ */
 
 import { rawBytes, rawText } from "../../lib/bytes/raw-text.ts";
 import { GoError } from "../../lib/go/go-error.ts";
@@ -24,26 +27,22 @@ export function logfmtStage(config: YamlValue, { logger }: StageDeps): SimpleSta
     const text = getSourceText(entry, source);
     if (text === undefined) return true;
     const bytes = rawBytes(text);
+    const textAt = (start: number, end: number) => rawText(bytes.subarray(start, end));
     scanner.start(bytes, 0, bytes.length);
     while (scanner.next()) {
-      const targets =
+      const names =
         scanner.error === undefined ? namesByKey.get(textAt(scanner.keyStart, scanner.keyEnd)) : [];
       // Unescaping the value can also set `scanner.error`, so it comes before the check.
-      const value = targets && valueText();
+      let value: string | undefined;
+      if (names !== undefined)
+        value = scanner.escaped ? scanner.unescape() : textAt(scanner.valueStart, scanner.valueEnd);
       // Values before the syntax error are kept.
       if (scanner.error !== undefined) {
         logger.log("debug", "failed to decode logfmt", { type: "logfmt", err: scanner.error });
         break;
       }
-      for (const name of targets ?? []) entry.setExtracted(name, value ?? "");
+      for (const name of names ?? []) entry.setExtracted(name, value ?? "");
     }
     return true;
-
-    function textAt(start: number, end: number): string {
-      return rawText(bytes.subarray(start, end));
-    }
-    function valueText(): string | undefined {
-      return scanner.escaped ? scanner.unescape() : textAt(scanner.valueStart, scanner.valueEnd);
-    }
   };
 }

@@ -4,7 +4,11 @@ import { parseGoFloat } from "../../lib/go/float.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { byteSize } from "../../lib/template/byte-text.ts";
 import { type Entry, type ExtractedValue, formatExtracted } from "../entry.ts";
-import { type PipelineMetric, type PipelineMetrics, VALID_NAME } from "../pipeline-metrics.ts";
+import {
+  type PipelineMetric,
+  type PipelineMetrics,
+  VALID_METRIC_NAME,
+} from "../pipeline-metrics.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
 import { type Decoded, decodeStage, isMap, type YamlValue } from "../stage-config.ts";
 
@@ -59,7 +63,7 @@ function compileMetric(
   const metricConfig = decodeStage(settings.config ?? null, CONFIG_SCHEMA);
   const buckets = parseBuckets(metricConfig.buckets);
   const fullName = (prefix || "promtail_custom_") + name;
-  if (!VALID_NAME.test(fullName)) {
+  if (!VALID_METRIC_NAME.test(fullName)) {
     const fields = { metric: fullName };
     deps.logger.log("warn", "a metric is omitted from /metrics: its name is invalid", fields);
   }

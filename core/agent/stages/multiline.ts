@@ -24,8 +24,7 @@ interface OpenBlock {
   /** The first line's entry, which supplies the block's labels and timestamp. */
   readonly entry: Entry;
   readonly lines: string[];
-  // The time at which the last line was added.
-  lastMs: number;
+  lastLineMs: number;
 }
 
 export class MultilineStage implements BufferingStage {
@@ -61,17 +60,17 @@ export class MultilineStage implements BufferingStage {
       next(entry);
       return;
     }
-    const lastMs = this.#deps.clock.ticksMs();
+    const lastLineMs = this.#deps.clock.ticksMs();
     if (isFirst || openBlock === undefined || openBlock.lines.length === 0) {
-      this.#openBlocks.set(key, { entry, lines: [entry.line], lastMs });
+      this.#openBlocks.set(key, { entry, lines: [entry.line], lastLineMs });
     } else {
       openBlock.lines.push(entry.line);
-      openBlock.lastMs = lastMs;
+      openBlock.lastLineMs = lastLineMs;
     }
     const block = this.#openBlocks.get(key)!;
     if (block.lines.length >= this.#maxLines) {
       this.#close(key, block, next);
-      this.#openBlocks.set(key, { entry, lines: [], lastMs });
+      this.#openBlocks.set(key, { entry, lines: [], lastLineMs });
     }
   }
 
@@ -79,7 +78,7 @@ export class MultilineStage implements BufferingStage {
     const now = this.#deps.clock.ticksMs();
     for (const [key, openBlock] of this.#openBlocks) {
       if (openBlock.entry.origin?.reader.hasMore) continue;
-      if (now - openBlock.lastMs >= this.#waitMs) this.#close(key, openBlock, next);
+      if (now - openBlock.lastLineMs >= this.#waitMs) this.#close(key, openBlock, next);
     }
   }
 

@@ -11,6 +11,7 @@ import { decodeNames, decodeStage, type YamlValue } from "../stage-config.ts";
 
 export const OUTPUT_SCHEMA = { source: "string" } as const;
 
+/** Replaces the line with a value that an earlier stage extracted. */
 export function outputStage(config: YamlValue): SimpleStage {
   const { source = "" } = decodeStage(config, OUTPUT_SCHEMA);
   if (source === "") throw new GoError("output source value is required if output is specified");

@@ -36,7 +36,7 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
   }
   const formats = [format, ...decodeNames(settings.fallback_formats ?? null)];
   const parsers = formats.map((name) => createTimeParser(name, zone, clock));
-  const read = (entry: Entry) => {
+  const parseEntryTime = (entry: Entry) => {
     const text = formatExtracted(entry.getExtracted(source));
     if (text === undefined) return undefined;
     for (const parse of parsers) {
@@ -47,17 +47,17 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
   };
   if (action === "skip") {
     return (entry) => {
-      entry.time = read(entry) ?? entry.time;
+      entry.time = parseEntryTime(entry) ?? entry.time;
       return true;
     };
   }
-  // The rest implements the default action, "fudge".
+  // The default action is "fudge": an entry without a valid time follows its stream's last one.
   const lastTimeByStream = new Map<string, bigint>();
   return (entry) => {
     const key = entry.labels.text;
     const previous = lastTimeByStream.get(key);
     // On failure, use the previous timestamp plus one nanosecond, which preserves the order.
-    const time = read(entry) ?? (previous === undefined ? undefined : previous + 1n);
+    const time = parseEntryTime(entry) ?? (previous === undefined ? undefined : previous + 1n);
     if (time === undefined) return true;
     entry.time = time;
     if (previous === undefined && lastTimeByStream.size >= MAX_CACHE_SIZE)
@@ -84,6 +84,7 @@ const LAYOUTS: Readonly<Record<string, string>> = {
 
 const UNITS: Readonly<Record<string, bigint>> = { UnixMs: 1_000_000n, UnixUs: 1_000n, UnixNs: 1n };
 
+/** `format` is a Go time layout, or a name such as `RFC3339` or `UnixMs`. */
 export function createTimeParser(format: string, zone: Zone, clock: Clock): TimeParser {
   if (format === "Unix") return parseUnixSeconds;
   const unit = UNITS[format];
