@@ -1,4 +1,7 @@
-/** Extracts the timestamp of a line with a layout or field that the user specified. */
+/**
+ * Finds the timestamp of each line of a log file when the user has specified its layout or the
+ * field that holds it. Otherwise detect-timestamp.ts works these out.
+ */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { stripColours, unwrap } from "../../lib/log-format/unwrap.ts";
@@ -47,7 +50,7 @@ export class ConfiguredTimestampFinder {
   readonly repeatSeconds = 0;
   readonly guesses: Set<TimeGuess>;
   readonly #field: string | undefined;
-  readonly #read: TimePrefixParser;
+  readonly #parseTimePrefix: TimePrefixParser;
 
   /** Throws BadRequest for a layout without any date or time element. */
   constructor(
@@ -66,7 +69,7 @@ export class ConfiguredTimestampFinder {
         `"${layout}" is not a time format: use one such as 2006-01-02 15:04:05, %Y-%m-%d %H:%M:%S or ${FORMAT_NAMES.join(", ")}`,
       );
     }
-    this.#read = read;
+    this.#parseTimePrefix = read;
   }
 
   /** Does nothing: there is no format to detect, because the user specified it. */
@@ -110,7 +113,7 @@ export class ConfiguredTimestampFinder {
     this.#parse(fromUtf8(text, start, Math.min(end, start + MAX_TIMESTAMP_BYTES)));
 
   #parse(time: string): boolean {
-    const found = this.#read(time);
+    const found = this.#parseTimePrefix(time);
     if (found === undefined) return false;
     this.cycle = found.cycle;
     if (found.cycle === "day") this.guesses.add("date");

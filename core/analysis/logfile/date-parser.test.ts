@@ -18,35 +18,36 @@ function parse(text: string, zone: Zone = UTC): string {
 }
 
 test("DateParser parses common log timestamps to the nanosecond", () => {
-  const check = (text: string, expected: string) => assert.equal(parse(text), expected, text);
-  check("2023-10-28T03:00:01Z x", "2023-10-28T03:00:01| x");
-  check("2023-10-28T03:00:01.123456789+02:00", "2023-10-28T01:00:01.123456789|");
-  check("2023-10-28 03:00:01,123 INFO", "2023-10-28T03:00:01.123000000| INFO");
-  check("2023-10-28 03:00:01 -0430 INFO", "2023-10-28T07:30:01| INFO");
-  check("2023-10-28 03:00:01 - started", "2023-10-28T03:00:01| - started");
-  check("2023-10-28 03:00:01 UTC [12] LOG", "2023-10-28T03:00:01| [12] LOG");
-  check("2023/10/28 03:00:01 [notice]", "2023-10-28T03:00:01| [notice]");
-  check("2023-10-28 03:00:10 PM us-ish", "2023-10-28T15:00:10| us-ish");
-  check("20231028T030009Z basic", "2023-10-28T03:00:09| basic");
-  check("20231028 03:00:09 basic", "2023-10-28T03:00:09| basic");
-  check("28/Oct/2023:03:00:01 +0200] x", "2023-10-28T01:00:01|] x");
-  check("28-Oct-2023 03:00:01.5 WARNING", "2023-10-28T03:00:01.500000000| WARNING");
-  check("28.10.2023 03:00:05 german", "2023-10-28T03:00:05| german");
-  check("10/28/2023 03:00:06 AM us", "2023-10-28T03:00:06| us");
-  check("10/03/2023 12:00:06 AM us", "2023-10-03T00:00:06| us");
-  check("Oct 28 03:00:01 web1", "2023-10-28T03:00:01| web1");
-  check("Oct  8 03:00:01 web1", "2023-10-08T03:00:01| web1");
-  check("Sat Oct 28 03:00:08 2023 ctime", "2023-10-28T03:00:08| ctime");
-  check("Sat Oct 28 03:00:08.123456 2023] x", "2023-10-28T03:00:08.123456000|] x");
-  check("Sat, 28 Oct 2023 03:00:08 GMT", "2023-10-28T03:00:08|");
-  check(
+  const assertParsed = (text: string, expected: string) =>
+    assert.equal(parse(text), expected, text);
+  assertParsed("2023-10-28T03:00:01Z x", "2023-10-28T03:00:01| x");
+  assertParsed("2023-10-28T03:00:01.123456789+02:00", "2023-10-28T01:00:01.123456789|");
+  assertParsed("2023-10-28 03:00:01,123 INFO", "2023-10-28T03:00:01.123000000| INFO");
+  assertParsed("2023-10-28 03:00:01 -0430 INFO", "2023-10-28T07:30:01| INFO");
+  assertParsed("2023-10-28 03:00:01 - started", "2023-10-28T03:00:01| - started");
+  assertParsed("2023-10-28 03:00:01 UTC [12] LOG", "2023-10-28T03:00:01| [12] LOG");
+  assertParsed("2023/10/28 03:00:01 [notice]", "2023-10-28T03:00:01| [notice]");
+  assertParsed("2023-10-28 03:00:10 PM us-ish", "2023-10-28T15:00:10| us-ish");
+  assertParsed("20231028T030009Z basic", "2023-10-28T03:00:09| basic");
+  assertParsed("20231028 03:00:09 basic", "2023-10-28T03:00:09| basic");
+  assertParsed("28/Oct/2023:03:00:01 +0200] x", "2023-10-28T01:00:01|] x");
+  assertParsed("28-Oct-2023 03:00:01.5 WARNING", "2023-10-28T03:00:01.500000000| WARNING");
+  assertParsed("28.10.2023 03:00:05 german", "2023-10-28T03:00:05| german");
+  assertParsed("10/28/2023 03:00:06 AM us", "2023-10-28T03:00:06| us");
+  assertParsed("10/03/2023 12:00:06 AM us", "2023-10-03T00:00:06| us");
+  assertParsed("Oct 28 03:00:01 web1", "2023-10-28T03:00:01| web1");
+  assertParsed("Oct  8 03:00:01 web1", "2023-10-08T03:00:01| web1");
+  assertParsed("Sat Oct 28 03:00:08 2023 ctime", "2023-10-28T03:00:08| ctime");
+  assertParsed("Sat Oct 28 03:00:08.123456 2023] x", "2023-10-28T03:00:08.123456000|] x");
+  assertParsed("Sat, 28 Oct 2023 03:00:08 GMT", "2023-10-28T03:00:08|");
+  assertParsed(
     "I1028 03:00:07.123456    1 klog.go:12]",
     "2023-10-28T03:00:07.123456000|    1 klog.go:12]",
   );
-  check("1698462001 x", "2023-10-28T03:00:01| x");
-  check("1698462001.5 x", "2023-10-28T03:00:01.500000000| x");
-  check("1698462001123", "2023-10-28T03:00:01.123000000|");
-  check("1698462001123456789", "2023-10-28T03:00:01.123456789|");
+  assertParsed("1698462001 x", "2023-10-28T03:00:01| x");
+  assertParsed("1698462001.5 x", "2023-10-28T03:00:01.500000000| x");
+  assertParsed("1698462001123", "2023-10-28T03:00:01.123000000|");
+  assertParsed("1698462001123456789", "2023-10-28T03:00:01.123456789|");
 });
 
 test("DateParser rejects invalid, incomplete and ambiguous dates", () => {

@@ -31,6 +31,10 @@ export interface DateParserOptions {
   readonly referenceSeconds: number;
 }
 
+/**
+ * The result of `read` is left in fields of the parser. The base class parses the time of day and
+ * the zone, and this class the date before them.
+ */
 export class DateParser extends TimeOfDayParser {
   shape: DateShape = "year-first";
   /** Set if the last date had no year. */
@@ -57,21 +61,21 @@ export class DateParser extends TimeOfDayParser {
    * Parses a timestamp at the start of [position, stop). On success, returns true and sets `seconds`,
    * `nanos` and `end`.
    */
-  read(text: Uint8Array, position: number, stop: number): boolean {
+  read(text: Uint8Array, position: number, textEnd: number): boolean {
     this.text = text;
-    this.stop = stop;
+    this.textEnd = textEnd;
     this.end = position;
     this.cycle = undefined;
     const first = text[position]!;
-    if (position >= stop) return false;
+    if (position >= textEnd) return false;
     if (isDigit(first)) return this.#readCachedMinute(position) || this.#readNumeric(position);
     return isLetter(first) && (this.#readKlog(position) || this.#readMonthName(position));
   }
 
   /** Like `read`, for a Unix time in seconds, milliseconds, microseconds or nanoseconds. */
-  readNumber(text: Uint8Array, position: number, stop: number): boolean {
+  readNumber(text: Uint8Array, position: number, textEnd: number): boolean {
     this.text = text;
-    this.stop = stop;
+    this.textEnd = textEnd;
     return isDigit(text[position]!) && this.#readEpoch(position, this.countDigits(position));
   }
 
@@ -79,7 +83,7 @@ export class DateParser extends TimeOfDayParser {
   #readCachedMinute(position: number): boolean {
     const text = this.text;
     const minute = this.#cachedMinute;
-    if (minute.length === 0 || position + MINUTE_PREFIX_LENGTH + 2 > this.stop) return false;
+    if (minute.length === 0 || position + MINUTE_PREFIX_LENGTH + 2 > this.textEnd) return false;
     for (let index = MINUTE_PREFIX_LENGTH - 1; index >= 0; index--)
       if (text[position + index] !== minute[index]) return false;
     const second = this.readTwoDigits(position + MINUTE_PREFIX_LENGTH);
@@ -91,11 +95,11 @@ export class DateParser extends TimeOfDayParser {
     // AM and PM need the slow path.
     if (text[end] === SPACE && (text[end + 2]! | LOWERCASE_BIT) === LOWERCASE_M) return false;
     this.shape = "year-first";
-    return this.finishAt(this.#cachedMinuteSeconds + second, end);
+    return this.setResult(this.#cachedMinuteSeconds + second, end);
   }
 
   /** Caches a prefix of the form `2023-10-28T03:00:` for the fast path. */
-  #cacheMinute(position: number, wall: number): void {
+  #cacheMinute(position: number, wallClockSeconds: number): void {
     const text = this.text;
     // Only a 24-hour time with a two-digit hour is cached. `#readYearFirst` shows the offsets.
     if (
@@ -108,7 +112,7 @@ export class DateParser extends TimeOfDayParser {
     // A leap second belongs to the next minute.
     if (this.readTwoDigits(position + MINUTE_PREFIX_LENGTH) === 60) return;
     this.#cachedMinute = text.slice(position, position + MINUTE_PREFIX_LENGTH);
-    this.#cachedMinuteSeconds = wall - (((wall % 60) + 60) % 60);
+    this.#cachedMinuteSeconds = wallClockSeconds - (((wallClockSeconds % 60) + 60) % 60);
   }
 
   #readNumeric(position: number): boolean {
@@ -134,7 +138,7 @@ export class DateParser extends TimeOfDayParser {
     const year = this.readDigits(position, 4);
     const day = this.readTwoDigits(position + 8);
     if (!this.#readTimeAfterDate(year, month, day, position + 10)) return false;
-    this.#cacheMinute(position, this.wall);
+    this.#cacheMinute(position, this.wallClockSeconds);
     return true;
   }
 
@@ -153,7 +157,7 @@ export class DateParser extends TimeOfDayParser {
     this.nanos = 0;
     return (
       isDate(year, month, day) &&
-      this.finishOnDay(daysSinceEpoch(year, month, day), time, position + 15)
+      this.setResultOnDay(daysSinceEpoch(year, month, day), time, position + 15)
     );
   }
 
@@ -162,7 +166,7 @@ export class DateParser extends TimeOfDayParser {
    */
   #readYearLast(position: number, digitCount: number): boolean {
     const text = this.text;
-    const first = this.readDigits(position, digitCount);
+    const firstNumber = this.readDigits(position, digitCount);
     const separator = text[position + digitCount];
     const secondStart = position + digitCount + 1;
     const namedMonth = this.#readMonth(secondStart);
@@ -173,35 +177,35 @@ export class DateParser extends TimeOfDayParser {
       return this.#readTimeAfterDate(
         this.readDigits(yearStart, 4),
         namedMonth,
-        first,
+        firstNumber,
         yearStart + 4,
       );
     }
     if (!isDateSeparator(separator)) return false;
-    const size = this.countDigits(secondStart);
-    const yearStart = secondStart + size + 1;
+    const secondDigitCount = this.countDigits(secondStart);
+    const yearStart = secondStart + secondDigitCount + 1;
     if (
-      size < 1 ||
-      size > 2 ||
-      text[secondStart + size] !== separator ||
+      secondDigitCount < 1 ||
+      secondDigitCount > 2 ||
+      text[secondStart + secondDigitCount] !== separator ||
       this.countDigits(yearStart) !== 4
     )
       return false;
-    const second = this.readDigits(secondStart, size);
+    const secondNumber = this.readDigits(secondStart, secondDigitCount);
     const year = this.readDigits(yearStart, 4);
     // A date with dots is always day-first. Otherwise a number over 12 must be the day. If the
     // order is still unknown, an AM or PM suffix suggests the US month-first order.
-    const isUnambiguous = separator === DOT || first > 12 || second > 12;
-    if (isUnambiguous && separator !== DOT) this.isDayFirst ??= first > 12;
-    const isDayFirst = isUnambiguous ? separator === DOT || first > 12 : this.isDayFirst;
+    const isUnambiguous = separator === DOT || firstNumber > 12 || secondNumber > 12;
+    if (isUnambiguous && separator !== DOT) this.isDayFirst ??= firstNumber > 12;
+    const isDayFirst = isUnambiguous ? separator === DOT || firstNumber > 12 : this.isDayFirst;
     if (isDayFirst === undefined) {
       if (!this.hasAmPm(text[yearStart + 4] === COMMA ? yearStart + 5 : yearStart + 4))
         return false;
-      if (first !== second) this.guesses.add("day-order");
+      if (firstNumber !== secondNumber) this.guesses.add("day-order");
     }
     this.shape = isDayFirst ? "day-first" : "month-first";
-    const month = isDayFirst ? second : first;
-    const day = isDayFirst ? first : second;
+    const month = isDayFirst ? secondNumber : firstNumber;
+    const day = isDayFirst ? firstNumber : secondNumber;
     return this.#readTimeAfterDate(year, month, day, yearStart + 4);
   }
 
@@ -241,19 +245,24 @@ export class DateParser extends TimeOfDayParser {
       return this.#readTimeAfterDate(this.readDigits(position + 1, 4), month, day, position + 5);
     const time = this.readTimeOfDay(position + 1);
     if (time < 0) return false;
-    const { end } = this;
+    return this.#readYearAfterTime(month, day, time, hasWeekday);
+  }
+
+  /** Completes `Oct 28 03:00:01` with the year that follows it, or else with an inferred year. */
+  #readYearAfterTime(month: number, day: number, time: number, hasWeekday: boolean): boolean {
+    const { text, end } = this;
     const year = this.#readYearAfterSpace(end);
     if (year > 0)
       return (
         isDate(year, month, day) &&
-        this.finishOnDay(daysSinceEpoch(year, month, day), time, end + 5)
+        this.setResultOnDay(daysSinceEpoch(year, month, day), time, end + 5)
       );
     // The `date` command puts the zone before the year: `Tue May 14 05:30:07 EDT 2024`.
     let zoneEnd = end + 1;
     while (hasWeekday && zoneEnd < end + 7 && text[zoneEnd]! > SPACE) zoneEnd++;
     const yearAfterZone = hasWeekday ? this.#readYearAfterSpace(zoneEnd) : -1;
     if (!isDate(yearAfterZone, month, day)) return this.#inferYear(month, day, time);
-    this.finishOnDay(daysSinceEpoch(yearAfterZone, month, day), time, end);
+    this.setResultOnDay(daysSinceEpoch(yearAfterZone, month, day), time, end);
     // If parsing stopped elsewhere, the zone's name was not recognised.
     if (this.end !== zoneEnd) this.guesses.add("abbreviation");
     this.end = zoneEnd + 5;
@@ -275,7 +284,7 @@ export class DateParser extends TimeOfDayParser {
     // Do not mistake the start of an IPv6 address like `2001:db8::1` for a year.
     const isAddress =
       isColon(this.text[position + 5]) &&
-      position + 6 < this.stop &&
+      position + 6 < this.textEnd &&
       this.text[position + 6] !== SPACE;
     return year >= 1970 && year < 2100 && !isAddress ? year : -1;
   }
@@ -310,7 +319,7 @@ export class DateParser extends TimeOfDayParser {
     // 29 February may be up to eight years back.
     for (let year = this.#referenceYear + 1; year > this.#referenceYear - 9; year--) {
       if (!isDate(year, month, day)) continue;
-      this.finishOnDay(daysSinceEpoch(year, month, day), time, end);
+      this.setResultOnDay(daysSinceEpoch(year, month, day), time, end);
       if (this.seconds <= this.#referenceSeconds + DAY_SECONDS) return true;
     }
     return false;
@@ -325,7 +334,7 @@ export class DateParser extends TimeOfDayParser {
     if (!TIME_SEPARATORS.has(text[from]!)) return false;
     // MariaDB pads the hour with a space.
     const time = this.readTimeOfDay(text[from + 1] === SPACE ? from + 2 : from + 1);
-    return time >= 0 && this.finishOnDay(daysSinceEpoch(year, month, day), time, this.end);
+    return time >= 0 && this.setResultOnDay(daysSinceEpoch(year, month, day), time, this.end);
   }
 
   #readEpoch(position: number, digitCount: number): boolean {
@@ -336,7 +345,7 @@ export class DateParser extends TimeOfDayParser {
 
   /** Returns the month of a three-letter name, or −1. */
   #readMonth(position: number): number {
-    if (position + 3 > this.stop) return -1;
+    if (position + 3 > this.textEnd) return -1;
     const text = this.text;
     return parseMonth(text[position]!, text[position + 1]!, text[position + 2]!);
   }

@@ -27,32 +27,32 @@ function detect(...lines: string[]): string[] {
 }
 
 test("TimestampDetector finds the timestamp in common log formats", () => {
-  const check = (line: string, expected = "10-28T03:00:01.000") =>
+  const assertDetected = (line: string, expected = "10-28T03:00:01.000") =>
     assert.deepEqual(detect(line), [expected], line);
-  check("Oct 28 03:00:01 web1 CRON[1201]: (root) CMD");
-  check("<134>1 2023-10-28T03:00:01Z web1 app - - - x");
-  check("<13>Oct 28 03:00:01 web1 x");
-  check('203.0.113.9 - - [28/Oct/2023:05:00:01 +0200] "GET / HTTP/1.1" 200 5');
-  check("[Sat Oct 28 03:00:01.500000 2023] [core:notice] x", "10-28T03:00:01.500");
-  check(
+  assertDetected("Oct 28 03:00:01 web1 CRON[1201]: (root) CMD");
+  assertDetected("<134>1 2023-10-28T03:00:01Z web1 app - - - x");
+  assertDetected("<13>Oct 28 03:00:01 web1 x");
+  assertDetected('203.0.113.9 - - [28/Oct/2023:05:00:01 +0200] "GET / HTTP/1.1" 200 5');
+  assertDetected("[Sat Oct 28 03:00:01.500000 2023] [core:notice] x", "10-28T03:00:01.500");
+  assertDetected(
     '{"level":"info","nested":{"time":"no"},"time":"2023-10-28T03:00:01.123Z"}',
     "10-28T03:00:01.123",
   );
-  check('{"msg":"a \\"time\\": 3","ts":1698462001.25}', "10-28T03:00:01.250");
-  check('{"__REALTIME_TIMESTAMP":"1698462001123456","MESSAGE":"x"}', "10-28T03:00:01.123");
-  check(
+  assertDetected('{"msg":"a \\"time\\": 3","ts":1698462001.25}', "10-28T03:00:01.250");
+  assertDetected('{"__REALTIME_TIMESTAMP":"1698462001123456","MESSAGE":"x"}', "10-28T03:00:01.123");
+  assertDetected(
     '{"log":"GET /\\n","stream":"stdout","time":"2023-10-28T03:00:01.2Z"}',
     "10-28T03:00:01.200",
   );
-  check('level=info msg="started at ts=1" ts=2023-10-28T03:00:01Z');
-  check('time="2023-10-28 03:00:01" level=info');
-  check("2023-10-28 03:00:01,123 INFO  [main] c.e.Shop - started", "10-28T03:00:01.123");
-  check("INFO 2023-10-28 03:00:01,000 views 1 2 hello");
-  check("WARN  [2023-10-28 03:00:01] x");
-  check("\x1b[32m2023-10-28T03:00:01Z\x1b[0m x");
-  check("web-1  | 2023-10-28T03:00:01Z x");
-  check("2023-10-28T03:00:01.000000000Z stdout F x");
-  check("1698462001.000 x");
+  assertDetected('level=info msg="started at ts=1" ts=2023-10-28T03:00:01Z');
+  assertDetected('time="2023-10-28 03:00:01" level=info');
+  assertDetected("2023-10-28 03:00:01,123 INFO  [main] c.e.Shop - started", "10-28T03:00:01.123");
+  assertDetected("INFO 2023-10-28 03:00:01,000 views 1 2 hello");
+  assertDetected("WARN  [2023-10-28 03:00:01] x");
+  assertDetected("\x1b[32m2023-10-28T03:00:01Z\x1b[0m x");
+  assertDetected("web-1  | 2023-10-28T03:00:01Z x");
+  assertDetected("2023-10-28T03:00:01.000000000Z stdout F x");
+  assertDetected("1698462001.000 x");
 });
 
 test("TimestampDetector ignores dates in a message, and stack trace lines", () => {

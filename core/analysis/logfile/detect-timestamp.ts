@@ -177,8 +177,8 @@ export class TimestampDetector {
   }
 
   /**
-   * Fast path: parses the RFC 3339 timestamps of all rows in WebAssembly. Elements `2 * row` and `2
-   * * row + 1` are the low and high 32 bits of a row's Unix nanoseconds; a row whose high half is
+   * Fast path: parses the RFC 3339 timestamps of all rows in WebAssembly. The result has two
+   * elements per row, the low and high 32 bits of its Unix nanoseconds. A row whose high half is
    * `UNDECIDED` needs `find`. Returns undefined if the fast path does not apply.
    */
   findAll(text: Uint8Array, rows: Rows): Int32Array | undefined {

@@ -6,12 +6,12 @@ import { asUtf8 } from "./encoding.ts";
 
 /** Decodes input that arrives `readSize` bytes at a time. */
 async function decode(bytes: Uint8Array, readSize: number): Promise<string> {
-  let at = 0;
+  let offset = 0;
   const stream = await asUtf8({
     read(into) {
-      const size = Math.min(readSize, into.length, bytes.length - at);
-      into.set(bytes.subarray(at, at + size));
-      at += size;
+      const size = Math.min(readSize, into.length, bytes.length - offset);
+      into.set(bytes.subarray(offset, offset + size));
+      offset += size;
       return size;
     },
     close() {},
@@ -33,20 +33,20 @@ function utf16(text: string, isBigEndian: boolean): Uint8Array {
 test("UTF-8 and UTF-16 are decoded with or without a BOM, and CR line endings are converted", async () => {
   const text = `2026-12-18 10:00:00 ERROR José 😀\n${"second line\n".repeat(200)}`;
   for (const readSize of [1, 7, 1024, 1 << 16]) {
-    const check = async (bytes: Uint8Array, want = text) =>
-      assert.ok((await decode(bytes, readSize)) === want, `${readSize}`);
-    await check(utf8(text));
-    await check(utf8(`\ufeff${text}`));
+    const assertDecoded = async (bytes: Uint8Array, expected = text) =>
+      assert.ok((await decode(bytes, readSize)) === expected, `${readSize}`);
+    await assertDecoded(utf8(text));
+    await assertDecoded(utf8(`\ufeff${text}`));
     for (const isBigEndian of [false, true]) {
-      await check(utf16(`\ufeff${text}`, isBigEndian));
+      await assertDecoded(utf16(`\ufeff${text}`, isBigEndian));
       // Without a BOM, detection counts zero bytes in the first reads, so only large reads are
       // tested.
-      if (readSize >= 1024) await check(utf16(text, isBigEndian));
+      if (readSize >= 1024) await assertDecoded(utf16(text, isBigEndian));
     }
-    if (readSize >= 1024) await check(utf8(text.replaceAll("\n", "\r")));
-    await check(utf8(text.replaceAll("\n", "\r\n")), text.replaceAll("\n", "\r\n"));
-    await check(Uint8Array.of(), "");
-    await check(utf8("a"), "a");
+    if (readSize >= 1024) await assertDecoded(utf8(text.replaceAll("\n", "\r")));
+    await assertDecoded(utf8(text.replaceAll("\n", "\r\n")), text.replaceAll("\n", "\r\n"));
+    await assertDecoded(Uint8Array.of(), "");
+    await assertDecoded(utf8("a"), "a");
   }
 });
 

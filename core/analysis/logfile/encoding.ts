@@ -105,8 +105,8 @@ class NewlineNormalizer implements ByteStream {
       const size = await this.#stream.read(into);
       if (size === 0) return 0;
       let kept = 0;
-      for (let at = 0; at < size; at++) {
-        const byte = into[at]!;
+      for (let offset = 0; offset < size; offset++) {
+        const byte = into[offset]!;
         if (byte === NEWLINE && this.#isAfterReturn) {
           this.#isAfterReturn = false;
           continue;
@@ -196,10 +196,14 @@ class Utf16Transcoder implements TextStream {
  * bytes of Chinese text in UTF-16 can also be printable ASCII.
  */
 function hasAsciiLine(bytes: Uint8Array): boolean {
-  for (let at = bytes.indexOf(NEWLINE); at >= 0; at = bytes.indexOf(NEWLINE, at + 1)) {
+  for (
+    let offset = bytes.indexOf(NEWLINE);
+    offset >= 0;
+    offset = bytes.indexOf(NEWLINE, offset + 1)
+  ) {
     // A newline next to a zero byte is a genuine UTF-16 newline.
-    if (bytes[at - 1] === 0 || bytes[at + 1] === 0) continue;
-    const before = String.fromCharCode(...bytes.subarray(Math.max(0, at - 80), at));
+    if (bytes[offset - 1] === 0 || bytes[offset + 1] === 0) continue;
+    const before = String.fromCharCode(...bytes.subarray(Math.max(0, offset - 80), offset));
     // The line ends in printable text and a CR, or has a word or number followed by a space and
     // more text.
     if (/[ -~]{4}\r$|(?:[a-z]{4}|[A-Z]{4}|\d\d)[:\]]? [ -~]{4,}$/.test(before)) return true;

@@ -16,13 +16,14 @@ import { LineBounds } from "./line-splitter.ts";
 import { LineTimestamper, type TimestampOptions } from "./line-timestamper.ts";
 import { LogReader } from "./log-reader.ts";
 
+/** The time that the sample line of every supported format carries, in UTC. */
 const SAMPLE_TIME = "2024-05-14T09:30:07";
 
 /**
  * Reads a log in batches of `batchLines`, and returns the timestamp and labels of each line whose
  * index passes `isSelected`. This imitates a query with a line filter.
  */
-function read(
+function readLog(
   lines: readonly string[],
   options: Partial<TimestampOptions> = {},
   { batchLines = lines.length, isSelected = (_: number): boolean => true } = {},
@@ -35,18 +36,19 @@ function read(
   const found: { time: string; labels: string }[] = [];
   for (let first = 0; first < lines.length; first += batchLines) {
     const text = utf8(`${lines.slice(first, first + batchLines).join("\n")}\n`);
-    const all = new LineBounds();
-    const kept = new LineBounds();
-    all.split(text);
-    if (!timestamper.hasFoundTimestamp) timestamper.learn(text, all);
+    const allLines = new LineBounds();
+    const selectedLines = new LineBounds();
+    allLines.split(text);
+    if (!timestamper.hasFoundTimestamp) timestamper.learn(text, allLines);
     timestamper.labels.probe(text);
-    for (let row = 0; row < all.count; row++)
-      if (isSelected(first + row)) kept.add(text, all.starts[row]!, all.ends[row]!);
-    const times = new BigInt64Array(kept.count);
+    for (let row = 0; row < allLines.count; row++)
+      if (isSelected(first + row))
+        selectedLines.add(text, allLines.starts[row]!, allLines.ends[row]!);
+    const times = new BigInt64Array(selectedLines.count);
     // The rows are read with a copy of the state, as they would be on another thread.
     const copy = new LineTimestamper(structuredClone(timestamper.state));
-    copy.fill(text, kept, times);
-    copy.labels.read(text, kept, ({ labels }, row) => {
+    copy.fill(text, selectedLines, times);
+    copy.labels.read(text, selectedLines, ({ labels }, row) => {
       const time = new Date(Number(times[row]! / 1_000_000n)).toISOString().slice(0, 19);
       found.push({ time, labels: labels.map((label) => label.join("=")).join(" ") });
     });
@@ -57,7 +59,7 @@ function read(
 
 test("every format in formats.ts parses its own sample line", () => {
   for (const { name, sample } of [...WRAPPERS, ...TIME_FORMATS])
-    assert.deepEqual(read([sample]).times, [SAMPLE_TIME], name);
+    assert.deepEqual(readLog([sample]).times, [SAMPLE_TIME], name);
   for (const { name, sample, groups } of WRAPPERS) {
     const { message, labels } = unwrap(sample);
     assert.equal(message, "ready", name);
@@ -67,8 +69,10 @@ test("every format in formats.ts parses its own sample line", () => {
       name,
     );
   }
-  for (const { name, sample } of LEVEL_FORMATS)
-    assert.equal(messageLevel(sample[0]), sample[1], name);
+  for (const { name, sample } of LEVEL_FORMATS) {
+    const [line, expectedLevel] = sample;
+    assert.equal(messageLevel(line), expectedLevel, name);
+  }
   // With three steps open, "next" replaces them all, "close" removes one and "open" adds one.
   for (const { name, sample, action } of STEP_MARKERS)
     assert.equal(
@@ -102,32 +106,33 @@ test("time zones are parsed, and a word after the time is not mistaken for a zon
     'web-1  | {"ts":1715679007.25}',
     "[pod/a/b] time=3ms ts=2024-05-14T09:30:07Z",
   ])
-    assert.deepEqual(read([line]).times, [SAMPLE_TIME], line);
-  assert.deepEqual(read(["2024-05-14 09:30:07 IST x"]).guesses, ["abbreviation"]);
-  assert.deepEqual(read(["a 12 2024_05_14 09.30.07 x"], { layout: "2006_01_02 15.04.05" }).times, [
-    SAMPLE_TIME,
-  ]);
-  assert.deepEqual(read(['db-1  | {"at":{"s":1715679007}}'], { field: "at.s" }).times, [
+    assert.deepEqual(readLog([line]).times, [SAMPLE_TIME], line);
+  assert.deepEqual(readLog(["2024-05-14 09:30:07 IST x"]).guesses, ["abbreviation"]);
+  assert.deepEqual(
+    readLog(["a 12 2024_05_14 09.30.07 x"], { layout: "2006_01_02 15.04.05" }).times,
+    [SAMPLE_TIME],
+  );
+  assert.deepEqual(readLog(['db-1  | {"at":{"s":1715679007}}'], { field: "at.s" }).times, [
     SAMPLE_TIME,
   ]);
 });
 
 test("other lines determine the day and month order, and a second format is still accepted", () => {
-  const days = read(["01/04/2024 9:30:07 AM a", "13/04/2024 9:30:07 AM b"]);
+  const days = readLog(["01/04/2024 9:30:07 AM a", "13/04/2024 9:30:07 AM b"]);
   assert.deepEqual([days.times[0], days.guesses], ["2024-04-01T09:30:07", []]);
-  assert.deepEqual(read(["01/04/2024 9:30:07 AM a"]).guesses, ["day-order"]);
+  assert.deepEqual(readLog(["01/04/2024 9:30:07 AM a"]).guesses, ["day-order"]);
   const notices = new Array<string>(30).fill("2024/05/14 09:00:00 [notice] start");
   for (const line of [
     '::1 - - [14/May/2024:09:30:07 +0000] "GET /"',
     "I0514 09:30:07.1 x",
     '{"ts":1715679007}',
   ])
-    assert.equal(read([...notices, line]).times.at(-1), SAMPLE_TIME, line);
+    assert.equal(readLog([...notices, line]).times.at(-1), SAMPLE_TIME, line);
 });
 
 test("the level is detected behind any line prefix and despite colour codes", () => {
   const random = new Random(7);
-  const levels = {
+  const expectedLevelByMessage = {
     '{"msg":"cannot load user info","level":"error"}': "error",
     '{"error":null,"level":"WRN"}': "warn",
     'msg="no debug symbols" level=error': "error",
@@ -162,7 +167,7 @@ test("the level is detected behind any line prefix and despite colour codes", ()
     "error  | x": "error",
     "a severe case of log.error(x)": "",
   };
-  for (const [message, level] of Object.entries(levels)) {
+  for (const [message, level] of Object.entries(expectedLevelByMessage)) {
     for (const { sample } of WRAPPERS) {
       const line = [...sample.replace("ready", message)]
         .map((char) => (random.int(0, 9) === 0 ? `\x1b[1;31m${char}` : char))
@@ -214,7 +219,7 @@ test("CI steps and times in a repeated DST hour do not depend on batching or fil
     "2024-10-27 02:55:00 d",
   ];
   const options = { zone: "Europe/Berlin" };
-  const { found } = read(lines, options);
+  const { found } = readLog(lines, options);
   // These rows are lines b, c and d, with their times in UTC.
   assert.deepEqual(
     [3, 5, 7].map((row) => `${found[row]!.time.slice(11)} ${found[row]!.labels}`),
@@ -226,7 +231,7 @@ test("CI steps and times in a repeated DST hour do not depend on batching or fil
     const mask = random.int(1, 255);
     const isSelected = (row: number) => ((mask >> row) & 1) === 1;
     assert.deepEqual(
-      read(lines, options, { isSelected, batchLines: random.int(1, 8) }).found,
+      readLog(lines, options, { isSelected, batchLines: random.int(1, 8) }).found,
       found.filter((_, row) => isSelected(row)),
     );
   }
@@ -242,16 +247,16 @@ test("a timestamp's position is inferred, and dates in messages are ignored", ()
   ]) {
     const times = ["07", "08", "09"].map((second) => `2024-05-14T09:30:${second}`);
     const lines = times.map((time, row) => format(time, "abc".slice(row)));
-    assert.deepEqual(read(lines).times, times);
-    assert.deepEqual(read(lines).guesses, ["position"]);
+    assert.deepEqual(readLog(lines).times, times);
+    assert.deepEqual(readLog(lines).guesses, ["position"]);
   }
-  // A line without a timestamp gets the reference time of `read`.
+  // A line without a timestamp gets the reference time of `readLog`.
   for (const lines of [
     ["a", "built on 2024-05-14 09:30:07", "b"],
     ["next run: 2031-05-14 09:30:07"],
     ["-rw-r--r-- 1 a a 5 May 14 09:30 a.txt"],
   ])
-    assert.equal(read(lines).times[0], "2024-11-01T00:00:00", lines.join());
+    assert.equal(readLog(lines).times[0], "2024-11-01T00:00:00", lines.join());
 });
 
 test("a missing year or date is inferred backwards from the last line", async () => {

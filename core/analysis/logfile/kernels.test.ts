@@ -44,21 +44,20 @@ test("WebAssembly and TypeScript extract the same timestamps", () => {
   const random = new Random(2);
   const randomTwoDigits = (end: number) => String(random.int(0, end)).padStart(2, "0");
   // The ranges are slightly too wide, so that some timestamps are invalid.
-  const generateTime = () =>
-    (random.chance(0.3)
+  const randomDate = () =>
+    `20${randomTwoDigits(100)}-${randomTwoDigits(14)}-${randomTwoDigits(33)}`;
+  const generateTime = () => {
+    const upToMinute = random.chance(0.3)
       ? "2024-02-29T23:59"
-      : `20${randomTwoDigits(100)}-${randomTwoDigits(14)}-${randomTwoDigits(33)}T${randomTwoDigits(25)}:${randomTwoDigits(61)}`) +
-    `:${randomTwoDigits(62)}${".12345678912".slice(0, random.int(0, 13))}` +
-    random.pick([
-      "Z",
-      "Z",
-      "Z",
-      "",
-      `+${randomTwoDigits(16)}:${randomTwoDigits(61)}`,
-      `-${randomTwoDigits(16)}:30`,
-      "+0200",
-    ]);
-  const fields = [
+      : `${randomDate()}T${randomTwoDigits(25)}:${randomTwoDigits(61)}`;
+    const seconds = randomTwoDigits(62);
+    const fraction = ".12345678912".slice(0, random.int(0, 13));
+    const eastOffset = `+${randomTwoDigits(16)}:${randomTwoDigits(61)}`;
+    const westOffset = `-${randomTwoDigits(16)}:30`;
+    const zone = random.pick(["Z", "Z", "Z", "", eastOffset, westOffset, "+0200"]);
+    return `${upToMinute}:${seconds}${fraction}${zone}`;
+  };
+  const precedingFields = [
     "",
     "",
     '"a":1, ',
@@ -70,7 +69,8 @@ test("WebAssembly and TypeScript extract the same timestamps", () => {
   const formats = [
     (time: string) => `${time} ready`,
     (time: string) => `{"ts":"${time}"}`,
-    (time: string) => `{${random.pick(fields)}"${random.pick(["@timestamp", "TS"])}": "${time}"}`,
+    (time: string) =>
+      `{${random.pick(precedingFields)}"${random.pick(["@timestamp", "TS"])}": "${time}"}`,
   ];
   const referenceSeconds = 1_715_679_007;
   for (const format of formats) {
@@ -108,12 +108,20 @@ test("WebAssembly and TypeScript extract the same timestamps", () => {
 
 test("WebAssembly and TypeScript extract the same log levels", () => {
   const random = new Random(3);
-  const fields = ["", '"ts":"1", ', '"n":1.5,'.repeat(25), '"log":"ERROR x","stream":"stderr",'];
+  const precedingFields = [
+    "",
+    '"ts":"1", ',
+    '"n":1.5,'.repeat(25),
+    '"log":"ERROR x","stream":"stderr",',
+  ];
   const names = ["info", "WARNING", "Err", "dpanic", "ERROR+2", "other", "", "x".repeat(40)];
   const lines = Array.from({ length: 4000 }, () =>
     random.chance(0.4)
       ? generateJsonLine(random)
-      : damage(random, `{${random.pick(fields)}"level":"${random.pick(names)}","m":"debug"}`),
+      : damage(
+          random,
+          `{${random.pick(precedingFields)}"level":"${random.pick(names)}","m":"debug"}`,
+        ),
   );
   const text = joinLines(lines);
   const codes = scanJsonLevels(text, split(text))!.slice();

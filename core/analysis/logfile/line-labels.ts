@@ -44,8 +44,11 @@ export interface LabelState {
  */
 const PROBE_BYTES = 1 << 20;
 const MAX_STEP_NESTING = 16;
-const HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
-const ANY_HINT = new RegExp(HINTS.map((hint) => hint.replace(/[[\].]/g, "\\$&")).join("|"));
+/** Substrings that every step marker contains one of. They rule out most lines cheaply. */
+const STEP_HINTS = [...new Set(STEP_MARKERS.map(({ hint }) => hint))];
+const ANY_STEP_HINT = new RegExp(
+  STEP_HINTS.map((hint) => hint.replace(/[[\].]/g, "\\$&")).join("|"),
+);
 
 /**
  * Labels the lines of one log, buffer by buffer, and carries the open CI steps from each buffer to
@@ -68,7 +71,7 @@ export class LineLabels {
     this.state = {
       steps,
       probedBytes: probedBytes + text.length,
-      hasSteps: HINTS.some((hint) => head.includes(hint)),
+      hasSteps: STEP_HINTS.some((hint) => head.includes(hint)),
     };
   }
 
@@ -155,10 +158,10 @@ export function withStep(line: Unwrapped, steps: readonly string[]): Unwrapped {
 
 /** Applies the step markers in `lines`, and returns the steps that are then open. */
 export function stepsAfter(open: readonly string[], lines: string): readonly string[] {
-  if (!ANY_HINT.test(lines)) return open;
+  if (!ANY_STEP_HINT.test(lines)) return open;
   let steps = open;
   for (const line of lines.split("\n")) {
-    if (!ANY_HINT.test(line)) continue;
+    if (!ANY_STEP_HINT.test(line)) continue;
     const message = unwrap(line).message.trimEnd();
     // GitLab ends one section and starts the next on the same line.
     const markers = STEP_MARKERS.flatMap(({ pattern, action }) =>
@@ -166,7 +169,8 @@ export function stepsAfter(open: readonly string[], lines: string): readonly str
     );
     for (const { match, action } of markers.sort((a, b) => a.match.index - b.match.index)) {
       if (action === "close") steps = steps.slice(0, -1);
-      else steps = action === "next" ? [match[1]!] : [...steps.slice(-MAX_STEP_NESTING), match[1]!];
+      else if (action === "next") steps = [match[1]!];
+      else steps = [...steps.slice(-MAX_STEP_NESTING), match[1]!];
     }
   }
   return steps;
@@ -193,6 +197,6 @@ export function sampleWrapping(head: Uint8Array): Wrapping {
     labels.size > 0 ||
     lines.some(({ time }) => time !== undefined) ||
     sample.split("\n").some((line) => line.includes("{") && PREFIXED.test(stripColours(line)));
-  if (ANY_HINT.test(sample)) labels.add("step");
+  if (ANY_STEP_HINT.test(sample)) labels.add("step");
   return { isDocker: sample.startsWith(DOCKER_START), hasPrefixes, labels };
 }

@@ -106,6 +106,7 @@ function namesLevel(word: string, level: string): boolean {
   return levelByName(word) === level;
 }
 
+const OPEN_BRACE = 0x7b;
 const ERROR_FIELD =
   /^(?:err|error|exception|exc_info|stack|stacktrace|stack_trace|reason)(?:\.(?:message|stack|stack_trace))?$/i;
 const JSON_SCALAR = String.raw`(?:"[^"\\\x00-\x1f]*"|-?(?:0|[1-9]\d*)(?:\.\d+)?|true|false|null)`;
@@ -124,8 +125,8 @@ const PLAIN_JSON = new RegExp(
  * lines are returned unchanged.
  */
 export function readableText(message: string): string {
-  // A line that neither starts with `{` nor contains `=` is not JSON or logfmt.
-  if (message.charCodeAt(0) !== 0x7b && !message.includes("=")) return message;
+  const mayBeStructured = message.charCodeAt(0) === OPEN_BRACE || message.includes("=");
+  if (!mayBeStructured) return message;
   // Fast path: a flat object without escapes and error fields need not be parsed.
   const plain = PLAIN_JSON.exec(message);
   if (plain !== null) return plain[1]!.trimEnd();

@@ -104,18 +104,18 @@ export class LineBounds {
   split(text: Uint8Array, limit = Number.POSITIVE_INFINITY): void {
     this.count = 0;
     const usesWasm = text.length >= MIN_WASM_BYTES && !Number.isFinite(limit);
-    for (let at = 0; at < text.length && this.count < limit; ) {
-      const lines = usesWasm ? splitWindow(text, at) : undefined;
+    for (let offset = 0; offset < text.length && this.count < limit; ) {
+      const lines = usesWasm ? splitWindow(text, offset) : undefined;
       if (lines !== undefined) {
         this.addAll(lines);
         // Continue after the newline of the last line found.
-        at = text.indexOf(NEWLINE, this.ends[this.count - 1]) + 1;
+        offset = text.indexOf(NEWLINE, this.ends[this.count - 1]) + 1;
         continue;
       }
-      const newline = text.indexOf(NEWLINE, at);
+      const newline = text.indexOf(NEWLINE, offset);
       const stop = newline < 0 ? text.length : newline;
-      this.add(text, at, stop);
-      at = stop + 1;
+      this.add(text, offset, stop);
+      offset = stop + 1;
     }
   }
 

@@ -1,12 +1,10 @@
 /**
- * Assigns timestamps to the lines of a log file. A line without a timestamp inherits the previous
- * one. All lines of a stack trace therefore get the timestamp of its first line, even if a filter
- * skips that line.
+ * Assigns a timestamp to every line of a local log file. A line without one inherits the previous
+ * timestamp, so all lines of a stack trace get that of its first line, even if a filter skips that
+ * line. If timestamps lack their year or date, the order of the lines decides it.
  *
- * The caller detects the format with `learn`. Then, for each buffer, it calls `fill` with the
- * selected lines ("rows") and advances past the buffer. A timestamp that lacks its year or date
- * recurs every year or day, which is called its "cycle"; the order of the lines decides which
- * occurrence is meant.
+ * The caller detects the format with `learn`. Then, for each buffer, it calls `fill` with the lines
+ * that it has selected ("rows"), followed by `advancePast`.
  */
 
 import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
@@ -172,21 +170,21 @@ export class LineTimestamper {
     if (cycle === undefined) return;
     const finder = this.#finder;
     const bounds = new LineBounds();
-    const { seconds: first, nanos } = this.#previousTime;
-    let previous = first;
-    let count = 0;
+    const { seconds: firstSeconds, nanos } = this.#previousTime;
+    let previousSeconds = firstSeconds;
+    let rollovers = 0;
     for await (const text of batches) {
       bounds.split(text);
       for (let row = 0; row < bounds.count; row++) {
         if (!finder.find(text, bounds.starts[row]!, bounds.ends[row]!) || !finder.cycle) continue;
-        count = countCycles(cycle, finder.seconds, previous);
-        const seconds = addCycles(cycle, finder.seconds, count, this.#zone);
-        if (seconds - previous > MAX_GAP_SECONDS) return;
-        previous = seconds;
+        rollovers = countCycles(cycle, finder.seconds, previousSeconds);
+        const seconds = addCycles(cycle, finder.seconds, rollovers, this.#zone);
+        if (seconds - previousSeconds > MAX_GAP_SECONDS) return;
+        previousSeconds = seconds;
       }
     }
-    this.#infersDatesFromOrder = count !== 0 || cycle === "day";
-    this.#previousTime = { seconds: addCycles(cycle, first, -count, this.#zone), nanos };
+    this.#infersDatesFromOrder = rollovers !== 0 || cycle === "day";
+    this.#previousTime = { seconds: addCycles(cycle, firstSeconds, -rollovers, this.#zone), nanos };
   }
 
   /**

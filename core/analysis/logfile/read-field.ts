@@ -31,15 +31,21 @@ function jsonField(line: string, field: string): string | undefined {
     : (findNumberText(line, field, value) ?? String(value));
 }
 
+const MAX_NUMBER_LENGTH = 64;
+
 /** Returns the number's source text, because nanoseconds exceed the precision of a double. */
 function findNumberText(line: string, field: string, value: number): string | undefined {
   for (const name of new Set([field, field.split(".").at(-1)!])) {
     const key = JSON.stringify(name);
-    for (let at = line.indexOf(key); at >= 0; at = line.indexOf(key, at + 1)) {
-      const text = /^\s*:\s*(-?\d+(?:\.\d+)?)/.exec(
-        line.slice(at + key.length, at + key.length + 64),
-      );
-      if (text !== null && Number(text[1]) === value) return text[1];
+    for (
+      let keyOffset = line.indexOf(key);
+      keyOffset >= 0;
+      keyOffset = line.indexOf(key, keyOffset + 1)
+    ) {
+      const keyEnd = keyOffset + key.length;
+      const afterKey = line.slice(keyEnd, keyEnd + MAX_NUMBER_LENGTH);
+      const numberText = /^\s*:\s*(-?\d+(?:\.\d+)?)/.exec(afterKey)?.[1];
+      if (numberText !== undefined && Number(numberText) === value) return numberText;
     }
   }
   return undefined;

@@ -16,34 +16,35 @@ function parse(text: string): string | undefined {
 }
 
 test("parseTimeExpression() parses relative and absolute times in the output time zone", () => {
-  const check = (text: string, want: string) => assert.equal(parse(text), want, text);
-  check("now", "2026-12-22T09:30:00Z");
-  check("9:15", "2026-12-22T08:15:00Z");
-  check("14:00", "2026-12-21T13:00:00Z");
-  check("2:05 pm", "2026-12-21T13:05:00Z");
-  check("today", "2026-12-21T23:00:00Z");
-  check("yesterday", "2026-12-20T23:00:00Z");
-  check("Yesterday 9:30:15", "2026-12-21T08:30:15Z");
-  check("monday", "2026-12-20T23:00:00Z");
-  check("tue 08:00", "2026-12-22T07:00:00Z");
-  check("wednesday", "2026-12-15T23:00:00Z");
-  check("-3h", "2026-12-22T06:30:00Z");
-  check("2h ago", "2026-12-22T07:30:00Z");
-  check("2 hours ago", "2026-12-22T07:30:00Z");
-  check("1h 30 min ago", "2026-12-22T08:00:00Z");
-  check("2 days ago", "2026-12-20T09:30:00Z");
-  check("2026-12-18", "2026-12-17T23:00:00Z");
-  check("2026-12-18 14:00", "2026-12-18T13:00:00Z");
-  check("2026-07-18 14:00", "2026-07-18T12:00:00Z");
-  check("2026-12-18T14:00:01.5", "2026-12-18T13:00:01.500Z");
-  check("2026-12-18T14:00:00Z", "2026-12-18T14:00:00Z");
-  check("2026-12-18 14:00 UTC", "2026-12-18T14:00:00Z");
-  check("2026-12-18T14:00:00-05:30", "2026-12-18T19:30:00Z");
-  check("18.12.2026 14:00", "2026-12-18T13:00:00Z");
-  check("Dec 18 14:00", "2026-12-18T13:00:00Z");
-  check("Dec 24", "2025-12-23T23:00:00Z");
+  const assertParsed = (text: string, expected: string) =>
+    assert.equal(parse(text), expected, text);
+  assertParsed("now", "2026-12-22T09:30:00Z");
+  assertParsed("9:15", "2026-12-22T08:15:00Z");
+  assertParsed("14:00", "2026-12-21T13:00:00Z");
+  assertParsed("2:05 pm", "2026-12-21T13:05:00Z");
+  assertParsed("today", "2026-12-21T23:00:00Z");
+  assertParsed("yesterday", "2026-12-20T23:00:00Z");
+  assertParsed("Yesterday 9:30:15", "2026-12-21T08:30:15Z");
+  assertParsed("monday", "2026-12-20T23:00:00Z");
+  assertParsed("tue 08:00", "2026-12-22T07:00:00Z");
+  assertParsed("wednesday", "2026-12-15T23:00:00Z");
+  assertParsed("-3h", "2026-12-22T06:30:00Z");
+  assertParsed("2h ago", "2026-12-22T07:30:00Z");
+  assertParsed("2 hours ago", "2026-12-22T07:30:00Z");
+  assertParsed("1h 30 min ago", "2026-12-22T08:00:00Z");
+  assertParsed("2 days ago", "2026-12-20T09:30:00Z");
+  assertParsed("2026-12-18", "2026-12-17T23:00:00Z");
+  assertParsed("2026-12-18 14:00", "2026-12-18T13:00:00Z");
+  assertParsed("2026-07-18 14:00", "2026-07-18T12:00:00Z");
+  assertParsed("2026-12-18T14:00:01.5", "2026-12-18T13:00:01.500Z");
+  assertParsed("2026-12-18T14:00:00Z", "2026-12-18T14:00:00Z");
+  assertParsed("2026-12-18 14:00 UTC", "2026-12-18T14:00:00Z");
+  assertParsed("2026-12-18T14:00:00-05:30", "2026-12-18T19:30:00Z");
+  assertParsed("18.12.2026 14:00", "2026-12-18T13:00:00Z");
+  assertParsed("Dec 18 14:00", "2026-12-18T13:00:00Z");
+  assertParsed("Dec 24", "2025-12-23T23:00:00Z");
   for (const unix of ["1797850800", "1797850800000", "1797850800000000", "1797850800000000000"])
-    check(unix, "2026-12-21T11:00:00Z");
+    assertParsed(unix, "2026-12-21T11:00:00Z");
 });
 
 test("parseTimeExpression() rejects invalid dates and unknown words", () => {

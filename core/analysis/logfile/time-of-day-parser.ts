@@ -1,10 +1,10 @@
 /**
- * The base class of `DateParser`. It parses times of day, zones and Unix times from bytes.
+ * Parses the part of a log timestamp that follows the date, such as `03:00:01.123 +0200`, and also
+ * Unix times. `DateParser` extends this class with the dates.
  *
- * To avoid allocations, input and output are fields: the subclass sets `text` and its end offset
- * `stop`, methods take a byte offset `position`, and the result is left in `seconds`, `nanos` and `end`.
- * A "wall" time is the local time as written, in seconds as if it were UTC. Subtracting the zone's
- * offset gives Unix time.
+ * It runs on every line, so it works on bytes and allocates nothing: the input and the result are
+ * fields of the parser. Wall-clock seconds are the local time as written, counted as if it were
+ * UTC; subtracting the zone's offset gives Unix time.
  */
 import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
@@ -32,9 +32,9 @@ export class TimeOfDayParser {
   end = 0;
 
   protected text: Uint8Array = new Uint8Array(0);
-  protected stop = 0;
+  protected textEnd = 0;
   /** The wall-clock time of the last date, in seconds as if it were UTC. */
-  protected wall = 0;
+  protected wallClockSeconds = 0;
   readonly #zone: Zone;
   /** Caches the zone offset of the last wall-clock quarter hour. */
   #cachedQuarterHour = Number.NaN;
@@ -59,7 +59,7 @@ export class TimeOfDayParser {
       second = this.readTwoDigits(end + 1);
       end += 3;
     }
-    if (hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60 || end > this.stop)
+    if (hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60 || end > this.textEnd)
       return -1;
     this.nanos = 0;
     if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!)) {
@@ -80,13 +80,12 @@ export class TimeOfDayParser {
 
   /** Whether a word ends here, which distinguishes `PM` from `PM2` and `pm.example.com`. */
   protected endsWord(position: number): boolean {
-    if (position >= this.stop) return position === this.stop;
+    if (position >= this.textEnd) return position === this.textEnd;
     const next = this.text[position] === DOT ? position + 1 : position;
-    return next === this.stop || !isWordByte(this.text[next]!);
+    return next === this.textEnd || !isWordByte(this.text[next]!);
   }
 
-  // Whether the time after the separator at `position` ends in AM or PM. The last result is left
-  // unchanged.
+  /** Whether the time after the separator at `position` ends in AM or PM. Keeps the last result. */
   protected hasAmPm(position: number): boolean {
     const { end, nanos } = this;
     const found =
@@ -101,26 +100,27 @@ export class TimeOfDayParser {
   protected readFraction(position: number): number {
     let nanos = 0;
     let end = position;
-    const { text, stop } = this;
-    for (; end < stop && isDigit(text[end]!); end++)
+    const { text, textEnd } = this;
+    for (; end < textEnd && isDigit(text[end]!); end++)
       if (end < position + 9) nanos = 10 * nanos + text[end]! - ZERO;
     for (let digits = end - position; digits < 9; digits++) nanos *= 10;
     this.nanos = nanos;
     return end;
   }
 
-  /** Sets the result from days since 1970 and seconds of the day, with the zone written at `position`. */
-  protected finishOnDay(days: number, time: number, position: number): true {
-    return this.finishAt(DAY_SECONDS * days + time, position);
+  /** Like `setResult`, given the days since 1970 and the seconds of the day. */
+  protected setResultOnDay(days: number, time: number, position: number): true {
+    return this.setResult(DAY_SECONDS * days + time, position);
   }
 
   /** Sets the result from wall-clock seconds, with the zone written at `position`. */
-  protected finishAt(wall: number, position: number): true {
+  protected setResult(wallClockSeconds: number, position: number): true {
     this.end = position;
-    this.wall = wall;
+    this.wallClockSeconds = wallClockSeconds;
     this.repeatSeconds = 0;
-    const offset = position < this.stop ? this.#readZoneOffset(position) : undefined;
-    this.seconds = offset === undefined ? this.#wallToUnixSeconds(wall) : wall - offset;
+    const offset = position < this.textEnd ? this.#readZoneOffset(position) : undefined;
+    this.seconds =
+      offset === undefined ? this.#wallToUnixSeconds(wallClockSeconds) : wallClockSeconds - offset;
     return true;
   }
 
@@ -156,7 +156,7 @@ export class TimeOfDayParser {
   /** Whether a field ends here, as after PostgreSQL's `-03`. */
   #endsField(position: number): boolean {
     const next = this.text[position] === SPACE ? position + 1 : position;
-    return next >= this.stop || '[]",'.includes(String.fromCharCode(this.text[next]!));
+    return next >= this.textEnd || '[]",'.includes(String.fromCharCode(this.text[next]!));
   }
 
   /** Returns the offset of `CEST`, `GMT+0200` or `Europe/Berlin`. */
@@ -166,7 +166,7 @@ export class TimeOfDayParser {
     let key = 0;
     // The letters are packed like the keys of the offset table, whose names have at most four
     // letters.
-    for (; end < this.stop && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
+    for (; end < this.textEnd && isLetter(text[end]!); end++) key = (key << 7) | text[end]!;
     if (text[end] === SLASH) return this.#readRegionZone(from);
     const hours = end - from <= 4 ? OFFSET_HOURS_BY_PACKED_NAME.get(key) : undefined;
     if (hours === undefined) return undefined;
@@ -182,46 +182,48 @@ export class TimeOfDayParser {
   }
 
   /** Parses an offset with a one-digit hour, as in `UTC+8` or `GMT+5:30`, into seconds. */
-  #readShortOffset(sign: number): number | undefined {
+  #readShortOffset(signPosition: number): number | undefined {
     const text = this.text;
-    const minutes = isColon(text[sign + 2]) ? this.readTwoDigits(sign + 3) : -1;
-    const end = sign + (minutes < 0 ? 2 : 5);
-    if (!isDigit(text[sign + 1]!) || !this.endsWord(end)) return undefined;
+    const minutes = isColon(text[signPosition + 2]) ? this.readTwoDigits(signPosition + 3) : -1;
+    const end = signPosition + (minutes < 0 ? 2 : 5);
+    if (!isDigit(text[signPosition + 1]!) || !this.endsWord(end)) return undefined;
     this.end = end;
-    const seconds = 3600 * (text[sign + 1]! - ZERO) + 60 * Math.max(minutes, 0);
-    return text[sign] === DASH ? -seconds : seconds;
+    const seconds = 3600 * (text[signPosition + 1]! - ZERO) + 60 * Math.max(minutes, 0);
+    return text[signPosition] === DASH ? -seconds : seconds;
   }
 
   #readRegionZone(from: number): number | undefined {
     const name = REGION.exec(
-      fromUtf8(this.text, from, Math.min(this.stop, from + MAX_REGION_BYTES)),
+      fromUtf8(this.text, from, Math.min(this.textEnd, from + MAX_REGION_BYTES)),
     )?.[0];
     const zone = name === undefined ? undefined : loadZone(name);
     if (zone === undefined) return undefined;
     this.end = from + name!.length;
-    return this.wall - fromWallClock(this.wall, zone);
+    return this.wallClockSeconds - fromWallClock(this.wallClockSeconds, zone);
   }
 
   /** Converts a wall-clock time to Unix seconds. A repeated time gives its first occurrence. */
-  #wallToUnixSeconds(wall: number): number {
-    const quarter = Math.floor(wall / QUARTER_HOUR_SECONDS);
+  #wallToUnixSeconds(wallClockSeconds: number): number {
+    const quarter = Math.floor(wallClockSeconds / QUARTER_HOUR_SECONDS);
     if (quarter !== this.#cachedQuarterHour) {
       const offsetAt = (seconds: number) => this.#zone.getOffset(seconds).seconds;
-      const offsetBefore = offsetAt(wall - DAY_SECONDS);
-      const offsetAfter = offsetAt(wall + DAY_SECONDS);
+      const offsetBefore = offsetAt(wallClockSeconds - DAY_SECONDS);
+      const offsetAfter = offsetAt(wallClockSeconds + DAY_SECONDS);
       // The time is repeated if the clocks go back and it is valid under both offsets.
       const isRepeated =
         offsetBefore > offsetAfter &&
-        offsetAt(wall - offsetBefore) === offsetBefore &&
-        offsetAt(wall - offsetAfter) === offsetAfter;
+        offsetAt(wallClockSeconds - offsetBefore) === offsetBefore &&
+        offsetAt(wallClockSeconds - offsetAfter) === offsetAfter;
       this.#cachedQuarterHour = quarter;
-      this.#cachedOffset = isRepeated ? offsetBefore : wall - fromWallClock(wall, this.#zone);
+      this.#cachedOffset = isRepeated
+        ? offsetBefore
+        : wallClockSeconds - fromWallClock(wallClockSeconds, this.#zone);
       this.#cachedRepeatSeconds = isRepeated ? offsetBefore - offsetAfter : 0;
       if (this.#cachedOffset !== 0) this.guesses.add("zone");
       if (isRepeated) this.guesses.add("repeated-hour");
     }
     this.repeatSeconds = this.#cachedRepeatSeconds;
-    return wall - this.#cachedOffset;
+    return wallClockSeconds - this.#cachedOffset;
   }
 
   /**
@@ -239,12 +241,12 @@ export class TimeOfDayParser {
     else if (this.text[this.end] === DOT && isDigit(this.text[this.end + 1]!))
       this.end = this.readFraction(this.end + 1);
     // Digits that continue into a word are an identifier.
-    return this.end >= this.stop || !isWordByte(this.text[this.end]!);
+    return this.end >= this.textEnd || !isWordByte(this.text[this.end]!);
   }
 
   protected countDigits(position: number): number {
     let end = position;
-    while (end < this.stop && isDigit(this.text[end]!)) end++;
+    while (end < this.textEnd && isDigit(this.text[end]!)) end++;
     return end - position;
   }
 
@@ -259,7 +261,7 @@ export class TimeOfDayParser {
   protected readTwoDigits(position: number): number {
     const tens = this.text[position]!;
     const ones = this.text[position + 1]!;
-    if (position + 2 > this.stop || !isDigit(tens) || !isDigit(ones)) return -1;
+    if (position + 2 > this.textEnd || !isDigit(tens) || !isDigit(ones)) return -1;
     return 10 * (tens - ZERO) + ones - ZERO;
   }
 }

@@ -65,14 +65,14 @@ export function findAtPosition(
 ): boolean {
   if (text[start]! <= SPACE) return false;
   if (typeof position === "number") return accept(text, skipWords(text, start, end, position), end);
-  for (let at = start; at + position.length < end; at++) {
+  for (let offset = start; offset + position.length < end; offset++) {
     let matchedLength = 0;
     while (
       matchedLength < position.length &&
-      text[at + matchedLength] === position.charCodeAt(matchedLength)
+      text[offset + matchedLength] === position.charCodeAt(matchedLength)
     )
       matchedLength++;
-    if (matchedLength === position.length && accept(text, at + matchedLength, end)) return true;
+    if (matchedLength === position.length && accept(text, offset + matchedLength, end)) return true;
   }
   return false;
 }
@@ -83,19 +83,19 @@ function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, n
   const isJson = line[0] === OPEN_BRACE;
   const stop = Math.min(line.length, isJson ? JSON_SEARCH_BYTES : TEXT_SEARCH_BYTES);
   let words = 0;
-  for (let at = 1; at < stop; at++) {
-    if (line[at - 1]! <= SPACE && line[at]! > SPACE) words++;
-    if (isAlphanumeric(line[at - 1]!) || !date.read(line, at, line.length)) continue;
-    const before = fromUtf8(line, Math.max(0, at - CONTEXT_BYTES), at);
+  for (let offset = 1; offset < stop; offset++) {
+    if (line[offset - 1]! <= SPACE && line[offset]! > SPACE) words++;
+    if (isAlphanumeric(line[offset - 1]!) || !date.read(line, offset, line.length)) continue;
+    const before = fromUtf8(line, Math.max(0, offset - CONTEXT_BYTES), offset);
     const field = TRAILING_FIELD_NAME.exec(before)?.[0];
     // A written date must include its year and its seconds.
     const isCompleteTimestamp =
       date.shape === "epoch"
         ? TIME_NAME.test(field ?? "")
-        : date.cycle === undefined && /:\d\d:\d\d/.test(fromUtf8(line, at, date.end));
+        : date.cycle === undefined && /:\d\d:\d\d/.test(fromUtf8(line, offset, date.end));
     if (!isCompleteTimestamp || OTHER_DATE.test(before) || (isJson && field === undefined))
       continue;
-    if (field === undefined && skipWords(line, 0, line.length, words) === at)
+    if (field === undefined && skipWords(line, 0, line.length, words) === offset)
       candidates.set(words, date.seconds);
     // Whitespace alone does not identify a position.
     const anchor = field ?? TRAILING_NON_DIGITS.exec(before)?.[0];
@@ -106,13 +106,13 @@ function findCandidates(line: Uint8Array, date: DateParser): Map<TimePosition, n
 
 /** Returns the offset after `count` words and any brackets or quotes that open the next word. */
 function skipWords(text: Uint8Array, start: number, end: number, count: number): number {
-  let at = start;
+  let offset = start;
   for (let word = 0; word < count; word++) {
-    while (at < end && text[at]! > SPACE) at++;
-    while (at < end && text[at]! <= SPACE) at++;
+    while (offset < end && text[offset]! > SPACE) offset++;
+    while (offset < end && text[offset]! <= SPACE) offset++;
   }
-  while (at < end && text[at]! > SPACE && !isAlphanumeric(text[at]!)) at++;
-  return at;
+  while (offset < end && text[offset]! > SPACE && !isAlphanumeric(text[offset]!)) offset++;
+  return offset;
 }
 
 /**

@@ -38,6 +38,7 @@ export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
   return { first, last };
 }
 
+const NEWLINE = 0x0a;
 const SAMPLES = 16;
 const SAMPLE_BYTES = 1 << 14;
 
@@ -55,7 +56,7 @@ export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: Time
     try {
       const piece = await new LineSplitter(stream, SAMPLE_BYTES).next();
       // The first line is incomplete.
-      const text = piece?.subarray(piece.indexOf(0x0a) + 1) ?? new Uint8Array(0);
+      const text = piece?.subarray(piece.indexOf(NEWLINE) + 1) ?? new Uint8Array(0);
       bounds.split(text);
       const times = new BigInt64Array(bounds.count);
       const timestamper = new LineTimestamper(state);

@@ -44,8 +44,8 @@ export class BucketCounts {
   }
 
   /**
-   * Adds the counts of the buckets that overlap [startMs, endMs] to `countsByStep`, which is keyed by the
-   * start time of each step. Returns their total.
+   * Adds the counts of the buckets that overlap [startMs, endMs] to `countsByStep`, which is keyed
+   * by the start time of each step. Returns their total.
    */
   sum(
     { startMs, endMs, stepMs }: { startMs: number; endMs: number; stepMs: number },

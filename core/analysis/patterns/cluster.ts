@@ -1,12 +1,16 @@
 /**
- * A cluster is a group of similar log lines. It stores its first line and marks the tokens in which
- * later lines differ. Its pattern is that first line with the marked tokens replaced by `<_>`.
+ * A group of similar log lines, as found by pattern detection (drain.ts). It stores its first line
+ * and marks the tokens in which later lines differ. For example, `user ann logged in` and `user bob
+ * logged in` give the pattern `user <_> logged in`.
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { BucketCounts } from "./bucket-counts.ts";
 import type { Tokens } from "./tokens.ts";
 
 const WILDCARD = "<_>";
+/** A token takes three 32-bit numbers and a flag byte. */
+const BYTES_PER_TOKEN = 13;
+const CLUSTER_OVERHEAD_BYTES = 400;
 
 /** The offsets of a line in its buffer. */
 export interface LineBounds {
@@ -16,10 +20,7 @@ export interface LineBounds {
 
 export class Cluster {
   readonly counts: BucketCounts;
-  /**
-   * The estimated memory in bytes, excluding the counts: the text, 13 bytes per token in the four
-   * arrays below, and a fixed overhead.
-   */
+  /** The estimated memory in bytes, excluding the counts. */
   readonly size: number;
   /** The first line, up to the last token that was read. */
   readonly #text: Uint8Array;
@@ -35,8 +36,8 @@ export class Cluster {
     const { count, isTruncated } = tokens;
     this.counts = counts;
     this.#text = text.slice(start, isTruncated ? tokens.ends[count - 1]! : end);
-    this.#starts = tokens.starts.slice(0, count).map((at) => at - start);
-    this.#ends = tokens.ends.slice(0, count).map((at) => at - start);
+    this.#starts = tokens.starts.slice(0, count).map((offset) => offset - start);
+    this.#ends = tokens.ends.slice(0, count).map((offset) => offset - start);
     this.#hashes = tokens.hashes.slice(0, count);
     this.#isWildcard = tokens.masked.slice(0, count);
     this.#isTruncated = isTruncated;
@@ -44,7 +45,7 @@ export class Cluster {
       // A pattern is a string, so a token with invalid UTF-8 must be a wildcard.
       if (!this.#isValidUtf8(index)) this.#isWildcard[index] = 1;
     }
-    this.size = this.#text.length + 13 * count + 400;
+    this.size = this.#text.length + BYTES_PER_TOKEN * count + CLUSTER_OVERHEAD_BYTES;
   }
 
   /**
@@ -95,21 +96,21 @@ export class Cluster {
 
   #format(): string {
     let pattern = "";
-    let at = 0;
+    let offset = 0;
     for (let index = 0; index < this.#starts.length; index++) {
       if (this.#isWildcard[index] === 0) continue;
-      pattern += fromUtf8(this.#text, at, this.#starts[index]!) + WILDCARD;
-      at = this.#ends[index]!;
+      pattern += fromUtf8(this.#text, offset, this.#starts[index]!) + WILDCARD;
+      offset = this.#ends[index]!;
     }
-    pattern += fromUtf8(this.#text, at, this.#text.length);
+    pattern += fromUtf8(this.#text, offset, this.#text.length);
     return this.#isTruncated && !pattern.endsWith(WILDCARD) ? pattern + WILDCARD : pattern;
   }
 
   #isValidUtf8(index: number): boolean {
     const start = this.#starts[index]!;
     const end = this.#ends[index]!;
-    for (let at = start; at < end; at++) {
-      if (this.#text[at]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
+    for (let offset = start; offset < end; offset++) {
+      if (this.#text[offset]! >= 0x80) return !fromUtf8(this.#text, start, end).includes("\ufffd");
     }
     return true;
   }
@@ -120,7 +121,8 @@ export class Cluster {
     const size = this.#ends[index]! - start;
     const from = tokens.starts[index]!;
     if (tokens.ends[index]! - from !== size) return false;
-    for (let at = 0; at < size; at++) if (this.#text[start + at] !== text[from + at]) return false;
+    for (let offset = 0; offset < size; offset++)
+      if (this.#text[start + offset] !== text[from + offset]) return false;
     return true;
   }
 
@@ -136,8 +138,8 @@ export class Cluster {
     for (let index = 0; index < tokens.count; index++) {
       const gap = this.#starts[index]! - clusterOffset;
       if (tokens.starts[index]! - lineOffset !== gap) return false;
-      for (let at = 0; at < gap; at++)
-        if (this.#text[clusterOffset + at] !== text[lineOffset + at]) return false;
+      for (let offset = 0; offset < gap; offset++)
+        if (this.#text[clusterOffset + offset] !== text[lineOffset + offset]) return false;
       clusterOffset = this.#ends[index]!;
       lineOffset = tokens.ends[index]!;
     }

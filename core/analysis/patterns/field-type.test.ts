@@ -9,37 +9,38 @@ import {
 } from "./field-type.ts";
 
 test("inferFieldType() returns the narrowest type", () => {
-  const check = (text: string, want: FieldType) => assert.equal(inferFieldType(text), want, text);
-  check("200", "int");
-  check("-7", "int");
-  check("0.037", "float");
-  check("1e3", "float");
-  check("true", "boolean");
-  check("False", "boolean");
-  check("15ms", "duration");
-  check("1m30s", "duration");
-  check("1.5MB", "bytes");
-  check("10 KiB", "bytes");
-  check("", "string");
-  check("inf", "string");
-  check("nan", "string");
-  check("GET", "string");
-  check("10.0.0.1", "string");
-  check("2023-10-28", "string");
+  const assertType = (text: string, expected: FieldType) =>
+    assert.equal(inferFieldType(text), expected, text);
+  assertType("200", "int");
+  assertType("-7", "int");
+  assertType("0.037", "float");
+  assertType("1e3", "float");
+  assertType("true", "boolean");
+  assertType("False", "boolean");
+  assertType("15ms", "duration");
+  assertType("1m30s", "duration");
+  assertType("1.5MB", "bytes");
+  assertType("10 KiB", "bytes");
+  assertType("", "string");
+  assertType("inf", "string");
+  assertType("nan", "string");
+  assertType("GET", "string");
+  assertType("10.0.0.1", "string");
+  assertType("2023-10-28", "string");
   // A value of more than 64 characters is always a string.
-  check("9".repeat(65), "string");
+  assertType("9".repeat(65), "string");
 });
 
 test("mergeFieldTypes() returns a type that covers both", () => {
-  const check = (a: FieldType | undefined, b: FieldType, want: FieldType) =>
-    assert.equal(mergeFieldTypes(a, b), want);
-  check(undefined, "int", "int");
-  check("int", "int", "int");
-  check("int", "float", "float");
-  check("float", "int", "float");
-  check("int", "string", "string");
-  check("duration", "bytes", "string");
-  check("duration", "int", "string");
+  const assertMerged = (a: FieldType | undefined, b: FieldType, expected: FieldType) =>
+    assert.equal(mergeFieldTypes(a, b), expected);
+  assertMerged(undefined, "int", "int");
+  assertMerged("int", "int", "int");
+  assertMerged("int", "float", "float");
+  assertMerged("float", "int", "float");
+  assertMerged("int", "string", "string");
+  assertMerged("duration", "bytes", "string");
+  assertMerged("duration", "int", "string");
 });
 
 test("normalizeFieldValue() normalizes sizes and nothing else", () => {

@@ -76,9 +76,10 @@ class PatternGroups {
 
   get(level: string, pattern: string): StepCounts {
     const key = `${level} ${pattern}`;
-    let total = this.#cache.get(key);
-    if (total === undefined) this.#cache.set(key, (total = this.#findGroup(level, pattern)));
-    return total;
+    let groupCounts = this.#cache.get(key);
+    if (groupCounts === undefined)
+      this.#cache.set(key, (groupCounts = this.#findGroup(level, pattern)));
+    return groupCounts;
   }
 
   #findGroup(level: string, pattern: string): StepCounts {
@@ -96,8 +97,8 @@ class PatternGroups {
 
   *all(): Generator<PatternSum> {
     yield* this.#openEndedSums;
-    for (const [{ pattern }, total] of this.#groups)
-      yield { ...total, pattern: simplifyPattern(pattern) };
+    for (const [{ pattern }, groupCounts] of this.#groups)
+      yield { ...groupCounts, pattern: simplifyPattern(pattern) };
   }
 
   #cluster(level: string, pattern: string): Cluster {

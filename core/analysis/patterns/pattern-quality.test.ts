@@ -16,7 +16,7 @@ import { DEFAULT_PATTERNS, PatternStore } from "./pattern-store.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 
-const BOUNDS = { startMs: 0, endMs: 2e12, stepMs: 3_600_000 };
+const ALL_TIME = { startMs: 0, endMs: 2e12, stepMs: 3_600_000 };
 
 function observe(store: PatternStore, stream: StreamId, line: string): void {
   const text = utf8(line);
@@ -32,7 +32,7 @@ async function detectPatterns(
   const store = new PatternStore(DEFAULT_PATTERNS, new SimClock(NOW));
   const stream = { labels: createLabels({ app: "x" }), fingerprint: 1n };
   for (const line of lines) observe(store, stream, line);
-  const found = await store.patterns(SINGLE_TENANT, { matchers: [], ...BOUNDS });
+  const found = await store.patterns(SINGLE_TENANT, { matchers: [], ...ALL_TIME });
   return found.map((series) => [series.pattern, totalCount(series)] as const);
 }
 
@@ -79,17 +79,17 @@ test("access logs are grouped by method, and klog lines by message", async () =>
 });
 
 test("package manager lines and stack traces are grouped by their fixed words", async () => {
-  const packages = ["libc6", "tar", "openssl", "curl", "git"].flatMap((name, at) => [
-    `2026-05-0${at + 1} 07:12:0${at} install ${name}:amd64 <none> 1.${at}-2`,
-    `2026-05-0${at + 1} 07:12:1${at} status unpacked ${name}:amd64 1.${at}-2`,
+  const packages = ["libc6", "tar", "openssl", "curl", "git"].flatMap((name, index) => [
+    `2026-05-0${index + 1} 07:12:0${index} install ${name}:amd64 <none> 1.${index}-2`,
+    `2026-05-0${index + 1} 07:12:1${index} status unpacked ${name}:amd64 1.${index}-2`,
   ]);
   assert.deepEqual(await detectPatterns(packages), [
     ["<_> <_> install <_> <_> <_>", 5],
     ["<_> <_> status unpacked <_> <_>", 5],
   ]);
   const traces = ["get", "put", "drop", "find"].map(
-    (name, at) =>
-      `ERROR request ${at} of cart failed\n${`\tat shop.${name}(Shop.java:${at})\n`.repeat(at + 1)}`,
+    (name, index) =>
+      `ERROR request ${index} of cart failed\n${`\tat shop.${name}(Shop.java:${index})\n`.repeat(index + 1)}`,
   );
   assert.deepEqual(await detectPatterns(traces), [["ERROR request <_> of cart failed<_>", 4]]);
 });
@@ -125,6 +125,6 @@ test("similar lines spread over many streams merge into few patterns", async () 
     };
     observe(store, stream, line);
   }
-  const found = await store.patterns(SINGLE_TENANT, { matchers: [], ...BOUNDS });
+  const found = await store.patterns(SINGLE_TENANT, { matchers: [], ...ALL_TIME });
   assert.ok(found.length <= 40, `${found.length} patterns`);
 });

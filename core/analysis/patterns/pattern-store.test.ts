@@ -12,6 +12,7 @@ import { DEFAULT_PATTERNS, type PatternSettings, PatternStore } from "./pattern-
 const START_S = 1_700_000_000;
 const START = BigInt(START_S) * 1_000_000_000n;
 
+/** Builds the columnar form of a push. Each line's second is relative to START. */
 function createBlock(lines: readonly (readonly [second: number, line: string])[]): Block {
   const texts = lines.map(([, line]) => utf8(line));
   const ends = new Uint32Array(texts.length);
@@ -115,11 +116,13 @@ test("patterns are split by level, taken from metadata, then the line, then the 
     [0, "plain"],
   ]);
   add({ level: "Warning" }, [[0, "plain"]]);
-  // Row a has `detected_level=fatal`, through a second copy of the name. Row b has the unknown
-  // level "other", and row c has no metadata.
+  // "other" is not a known level. Line c has no metadata.
   const metadata = {
+    // The name is listed twice, as happens when the client also sent it.
     symbols: ["detected_level", "fatal", "other", "detected_level"],
+    // Line a has the first pair, and line b the second.
     firsts: Uint32Array.of(0, 1, 2, 2),
+    // Indexes into `symbols`: detected_level=fatal and detected_level=other.
     pairs: Uint32Array.of(3, 1, 0, 2),
   };
   const block = createBlock([

@@ -1,14 +1,12 @@
 /**
- * The tokenizer for log pattern detection. It splits a line at whitespace and punctuation. The
- * separators, together with the tokens that are keys, form the line's *shape*, and only lines of
- * the same shape share a pattern. With T for any other token:
+ * Splits a log line into tokens for pattern detection, at whitespace and punctuation. It also
+ * hashes the line's "shape", which is what remains when all tokens but the keys are blanked out:
+ * `took 15ms, user="ann lee"` has the shape `_ _, user="_"`.
  *
- *     took 15ms, user="ann lee"      tokens  took 15ms user "ann lee"
- *                                    shape   T " " T ", " user '="' T '"'
- *
- * This guarantees that a pattern matches its lines. LogQL's `|>` filter ends a `<_>` wildcard at
- * the first occurrence of the text that follows it. That text starts with a separator which the
- * token does not contain, so the wildcard covers exactly the token.
+ * Only lines of the same shape share a pattern, which guarantees that a pattern matches its lines.
+ * LogQL's `|>` filter ends a `<_>` wildcard at the first occurrence of the text that follows it.
+ * That text starts with a separator which the token does not contain, so the wildcard covers
+ * exactly the token.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";

@@ -234,6 +234,7 @@ const ROUTINE_JSON =
   /^\{(?!"log")(?:"(?!level")[\w@.]+": ?(?:"[^"\\]*"|[\w.]+), ?){0,24}"level": ?(?:"(?:info|debug|trace|INFO|DEBUG|TRACE)"|[123]0,)/;
 /** Rules see only this many characters, which bounds their running time. */
 const MAX_RULE_INPUT_LENGTH = 400;
+const OPEN_BRACE = 0x7b;
 
 /**
  * Returns true for a build tool's final recap of a failure that it usually reported in more detail
@@ -268,7 +269,7 @@ export function isBoilerplate(text: string): boolean {
  */
 export function classify(message: string, storedLevel: string): Classified {
   // For JSON, reading the level field is faster than testing NOTABLE.
-  const isJson = message.charCodeAt(0) === 0x7b;
+  const isJson = message.charCodeAt(0) === OPEN_BRACE;
   let declared = isJson ? declaredLevel(message) : "";
   if (declared === "") {
     if (ANY_SUCCESS_RULE.test(message))

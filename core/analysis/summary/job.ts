@@ -1,17 +1,16 @@
 /**
- * Decides whether a CI job passed or failed, and which step caused the failure. A plain file or a
- * container also counts as a job.
+ * Decides for `lokits summary` whether a CI job passed or failed, and which step is to blame. A
+ * plain log file or a container also counts as a job.
  *
- * Lines arrive already classified by role: `exit` is the CI system's failure report, `verdict` is a
- * build tool's, and `cause` and `failure` are diagnostics and failed tests. A "closing line" is a
- * final status such as `Job succeeded`. The CI system's status takes precedence over a tool's;
- * without either, the result is a guess. The lines of each step go to a `Section`, which picks the
- * best explanation within that step.
+ * A status line of the CI system, such as `Job succeeded`, decides the result. Failing that, a
+ * build tool's final message does, and otherwise the result is a guess. Lines arrive tagged with
+ * what they report (`Role` in classify.ts). Each step's lines go to a `CauseRanker`, which picks
+ * the line that best explains a failure of that step.
  */
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import { copyLine, type Excerpt, type TextLine } from "./excerpt.ts";
-import { type ClassifiedLine, ENDING_SCORE, type Explanation, Section } from "./rank-causes.ts";
+import { CauseRanker, type ClassifiedLine, ENDING_SCORE, type Explanation } from "./rank-causes.ts";
 
 export interface Verdict {
   readonly result: "failed" | "passed" | "unknown";
@@ -19,6 +18,7 @@ export interface Verdict {
   readonly basis: "ci" | "tool" | "guess";
 }
 
+/** An error with the lines around it, and the file or stream that it was found in. */
 export interface Finding {
   readonly source: string;
   readonly labels: Labels;
@@ -61,10 +61,11 @@ const JOB_EXIT =
 const LIST_HEADING =
   /^(?:Pending:|Failures:|Finished in |OK, but|FAILURES!|There (?:was|were) \d+ [a-z ]+:$)/;
 
+/** Call `add` with each line and `startStep` between steps, then `finish` for the report. */
 export class Job {
   errors = 0;
   readonly #source: string;
-  #section: Section;
+  #stepCauses: CauseRanker;
   /**
    * Facts about the current step. On GitHub Actions, `isScript` means that it runs a shell script
    * rather than an action, and `hasAnnotation` that it printed `##[error]`.
@@ -80,6 +81,7 @@ export class Job {
   #firstSuspect: Finding | undefined;
   #lastException: TextLine | undefined;
   #exitLine: TextLine | undefined;
+  /** The role of the CI system's final status line, unless errors have followed it. */
   #closingRole: "job-passed" | "job-ended" | undefined;
   #isListingSkipped = false;
   #linesSinceClosing = 0;
@@ -89,16 +91,16 @@ export class Job {
 
   constructor(source: string, labels: Labels) {
     this.#source = source;
-    this.#section = new Section(labels);
+    this.#stepCauses = new CauseRanker(labels);
   }
 
   get labels(): Labels {
-    return this.#section.labels;
+    return this.#stepCauses.labels;
   }
 
   startStep(labels: Labels): void {
     this.#endStep();
-    this.#section = new Section(labels);
+    this.#stepCauses = new CauseRanker(labels);
     this.#step = { isScript: false, isSkipped: false, hasAnnotation: false };
   }
 
@@ -120,24 +122,24 @@ export class Job {
     if (this.#isListingSkipped && role === "failure" && /^\s*\d+\) /.test(text)) return;
     if (role === "exception" && !line.isInBaseline) this.#lastException = copyLine(line);
     if (role !== "other") this.#updateVerdict(line);
-    if (role !== "exit" || !JOB_EXIT.test(text)) this.#section.add(line);
+    if (role !== "exit" || !JOB_EXIT.test(text)) this.#stepCauses.add(line);
   }
 
   /** A faster `add` for a line that cannot affect the verdict. */
   addRoutine(line: ClassifiedLine): void {
     this.#linesSinceSuccess++;
     this.#linesSinceClosing++;
-    this.#section.add(line);
+    this.#stepCauses.add(line);
   }
 
   /** Drops buffered lines that can no longer appear in the report. */
   trim(): void {
-    this.#section.trim();
+    this.#stepCauses.trim();
   }
 
   /** Copies the retained lines, so that the read buffers can be freed. */
   detach(): void {
-    this.#section.detach();
+    this.#stepCauses.detach();
   }
 
   /**
@@ -204,9 +206,9 @@ export class Job {
     if (this.#exitLine === undefined && !endsAtFailure) return this.#highestScoringStep;
     // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
     // no cause, prefer a step with failed tests, because Jenkins can continue after those.
-    this.#section.exit ??= this.#exitLine;
+    this.#stepCauses.exit ??= this.#exitLine;
     const last =
-      (endsAtFailure ? undefined : this.#lastStep) ?? this.#section.explain({ hasFailed: true });
+      (endsAtFailure ? undefined : this.#lastStep) ?? this.#stepCauses.explain({ hasFailed: true });
     const hasReason = last !== undefined && last.score > ENDING_SCORE;
     const blamed =
       !hasReason && this.#highestScoringStep?.failedTests.length ? this.#highestScoringStep : last;
@@ -214,24 +216,24 @@ export class Job {
   }
 
   #endStep(): void {
-    const section = this.#section;
-    const { labels, exit, firstError, firstSuspect } = section;
+    const stepCauses = this.#stepCauses;
+    const { labels, exit, firstError, firstSuspect } = stepCauses;
     const source = this.#source;
     this.#firstError ??= firstError && { source, labels, excerpt: firstError };
     this.#firstSuspect ??= firstSuspect && { source, labels, excerpt: firstSuspect };
     const name = labelValue(labels, "step");
     if (exit !== undefined && name !== "") {
       if (this.#failedSteps.length < MAX_FAILED_STEPS)
-        this.#failedSteps.push(section.explain({ hasFailed: true })!);
+        this.#failedSteps.push(stepCauses.explain({ hasFailed: true })!);
       return;
     }
     // On GitHub Actions, a failed action prints only `##[error]`. A failed script also prints an
     // exit code, which was handled above.
     if (this.#step.hasAnnotation && !this.#step.isScript)
-      this.#failedActionStep ??= section.explain({ hasFailed: true });
+      this.#failedActionStep ??= stepCauses.explain({ hasFailed: true });
     if (name !== "" && !this.#step.isSkipped && !CLEANUP_STEP.test(name))
-      this.#lastStep = section.explain({ hasFailed: true }) ?? this.#lastStep;
-    const evidence = section.explain({ hasFailed: false });
+      this.#lastStep = stepCauses.explain({ hasFailed: true }) ?? this.#lastStep;
+    const evidence = stepCauses.explain({ hasFailed: false });
     if (evidence !== undefined && evidence.score >= (this.#highestScoringStep?.score ?? 0))
       this.#highestScoringStep = evidence;
   }

@@ -1,12 +1,11 @@
 /**
- * Ranks the possible causes of a failure in one section of a log: a CI step, a container or a file.
+ * Picks the line that best explains a failure in one section of a log (a CI step, a container or a
+ * file), for `lokits summary`.
  *
- * Each line arrives with a role, such as `cause` (a compiler diagnostic), `failure` (a failed test)
- * or `verdict` (a tool's final failure message). Nearby lines with the same role form one
- * candidate. Its score is the strength of its role, minus a penalty for its distance from the end.
- * A later success weakens a candidate, and one that also occurs in the baseline (the log of a good
- * run) scores zero. If no candidate scores high enough, the section's last informative line is
- * reported as the cause.
+ * Error lines are scored by their kind (`Role` in classify.ts): a compiler diagnostic beats a
+ * failed test, which beats a logged error. A line loses points if it is far from the end or a
+ * success follows it. It scores zero if it also occurs in the baseline, the log of a good run. If
+ * no line scores high enough, the section's last informative line is reported.
  */
 import type { Labels } from "../../model/labels.ts";
 import { isBoilerplate, isRecap, type Role } from "./classify.ts";
@@ -20,15 +19,19 @@ export interface ClassifiedLine extends TextLine {
   readonly isInBaseline: boolean;
 }
 
+/** The most likely cause of a failure, with the lines that support it. */
 export interface Explanation {
   readonly labels: Labels;
+  /** The cause and the lines around it. */
   readonly excerpt: Excerpt;
   readonly score: number;
   /** Further evidence, the best first. */
   readonly related: readonly TextLine[];
   /** The last informative lines. Empty if nothing says that the section ended in failure. */
   readonly ending: readonly TextLine[];
+  /** The CI system's report that the step failed. */
   readonly exit: TextLine | undefined;
+  /** The line that names the first failed test. */
   readonly firstFailure: TextLine | undefined;
   readonly failedTests: readonly FailedTest[];
 }
@@ -45,6 +48,7 @@ interface Candidate {
   last: TextLine;
 }
 
+/** The score of each role before any penalty. */
 const STRENGTHS: Partial<Record<Role, number>> = {
   cause: 100,
   failure: 88,
@@ -79,15 +83,14 @@ const RESULT_ROLES: readonly Role[] = ["verdict", "passed", "success"];
 /** If the CI system reports a timeout, that line is the cause. */
 const TIMEOUT = /no output|exceeded the maximum|timed out|(?:took|ran) longer/i;
 
-export class Section {
+/** Call `add` with each line of the section, then `explain`. */
+export class CauseRanker {
   readonly labels: Labels;
   /** The CI system's report that the step failed. Later lines are not evidence. */
   exit: TextLine | undefined;
-  /**
-   * `firstError` is the first error that the baseline does not have. `firstSuspect` is the first
-   * such line whose wording alone suggests an error.
-   */
+  /** The first error that the baseline does not have. */
   firstError: Excerpt | undefined;
+  /** Likewise, the first line whose wording alone suggests an error. */
   firstSuspect: Excerpt | undefined;
   /** The candidates of each role: the latest ones, and the strongest earlier one. */
   readonly #candidates = new Map<Role, Candidate[]>();
@@ -128,7 +131,7 @@ export class Section {
     this.#recentLines = [...kept].sort((a, b) => a.position - b.position);
   }
 
-  /** Keeps copies of the lines that may be shown, releasing the buffers that they are substrings of. */
+  /** Copies the lines that may be shown, so that the read buffers can be freed. */
   detach(): void {
     this.trim();
     this.#recentLines = this.#recentLines.map((line) => ({ ...line, text: copyLine(line).text }));

@@ -7,6 +7,8 @@
 import { stepsAfter } from "../logfile/line-labels.ts";
 import { copyText } from "./excerpt.ts";
 
+const OPEN_BRACE = 0x7b;
+const BUILDKITE_LINE_PREFIX = "\x1b_bk;";
 const TRAVIS_MARKER = /travis_(?:time|fold):(?:start|end):[\w.:=,-]*\r?/g;
 /** Matches `" exited with 1.` at the end of a line that lacks the opening words of that report. */
 const TRAVIS_EXIT_END =
@@ -24,7 +26,7 @@ export class StepTracker {
   isTravis = false;
   #expectsCommand = false;
   /** The duration of the step that just ended, if the last line read had a Travis CI end marker. */
-  reportedMs: number | undefined;
+  endedStepDurationMs: number | undefined;
   #expectsDuration = false;
 
   /**
@@ -32,9 +34,9 @@ export class StepTracker {
    * colours. Returns that message as the CI system would display it.
    */
   read(line: string, message: string): string {
-    this.reportedMs = undefined;
-    // A JSON object is not searched for markers.
-    if (message.charCodeAt(0) === 0x7b && message.endsWith("}")) return message;
+    this.endedStepDurationMs = undefined;
+    const isJson = message.charCodeAt(0) === OPEN_BRACE && message.endsWith("}");
+    if (isJson) return message;
     let text = message;
     const open = stepsAfter(this.open, line);
     if (open !== this.open) {
@@ -42,13 +44,7 @@ export class StepTracker {
       text = text.replace(GITLAB_MARKER, "");
     }
     if (text.includes("travis_")) {
-      const duration = this.#expectsDuration ? /,duration=(\d{1,18})/.exec(text) : null;
-      if (duration !== null) {
-        this.reportedMs = Math.floor(Number(duration[1]) / 1e6);
-        this.#expectsDuration = false;
-      }
-      this.#expectsCommand ||= text.includes("travis_time:start:");
-      this.isTravis ||= this.#expectsCommand;
+      this.#readTravisMarkers(text);
       text = text.replace(TRAVIS_MARKER, "");
     }
     text = visibleText(text);
@@ -56,8 +52,7 @@ export class StepTracker {
       this.#expectsCommand = false;
       this.#expectsDuration = text.startsWith("$ ");
       if (this.#expectsDuration) this.open = [copyText(text.slice(2))];
-    } else if (line.startsWith("\x1b_bk;")) {
-      // The `ESC_bk;` prefix marks a line from Buildkite.
+    } else if (line.startsWith(BUILDKITE_LINE_PREFIX)) {
       const name = BUILDKITE_GROUP.exec(text)?.[1];
       if (name !== undefined) this.open = [copyText(name)];
     }
@@ -65,6 +60,16 @@ export class StepTracker {
     // words so that it is recognised as an exit status.
     if (this.isTravis && TRAVIS_EXIT_END.test(text)) return `The command "… ${text}`;
     return text;
+  }
+
+  #readTravisMarkers(text: string): void {
+    const durationNs = this.#expectsDuration ? /,duration=(\d{1,18})/.exec(text)?.[1] : undefined;
+    if (durationNs !== undefined) {
+      this.endedStepDurationMs = Math.floor(Number(durationNs) / 1e6);
+      this.#expectsDuration = false;
+    }
+    this.#expectsCommand ||= text.includes("travis_time:start:");
+    this.isTravis ||= this.#expectsCommand;
   }
 }
 

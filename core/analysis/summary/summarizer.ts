@@ -255,12 +255,12 @@ export class Summarizer {
   #addLine(source: Source, { line, number, timeMs, level: stored = "" }: SummaryLine): Job {
     const unwrapped = unwrap(line);
     const visible = source.tracker.read(line, unwrapped.message);
-    const { isTravis, reportedMs } = source.tracker;
+    const { isTravis, endedStepDurationMs } = source.tracker;
     // Travis CI reports only a duration, so the step is recorded as running from 0 to that
     // duration.
-    if (reportedMs !== undefined) {
+    if (endedStepDurationMs !== undefined) {
       extendStep(source.step, 0);
-      extendStep(source.step, reportedMs);
+      extendStep(source.step, endedStepDurationMs);
     }
     // Travis CI adds no timestamps, so any in its logs are only dates that a program printed.
     const stepTimeMs = isTravis ? undefined : timeMs;
