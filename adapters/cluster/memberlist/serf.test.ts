@@ -7,9 +7,9 @@ import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { Envelope } from "../../../core/cluster/memberlist/envelope.ts";
 import { Keyring } from "../../../core/cluster/memberlist/keyring.ts";
 import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
-import { TYPE } from "../../../core/cluster/memberlist/messages.ts";
-import { pack } from "../../../core/cluster/memberlist/msgpack.ts";
-import { LAN_GOSSIP } from "../../../core/cluster/memberlist/settings.ts";
+import { MESSAGE_TYPE } from "../../../core/cluster/memberlist/messages.ts";
+import { writeMsgpack } from "../../../core/cluster/memberlist/msgpack.ts";
+import { LAN_GOSSIP_SETTINGS } from "../../../core/cluster/memberlist/settings.ts";
 import { toBase64, utf8 } from "../../../core/lib/bytes/text.ts";
 import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -25,7 +25,7 @@ const skip = skipIfMissing("serf");
  * A broadcast is sent to only a few random members, including dead ones, so a member can miss it.
  * Frequent full state syncs let that member catch up quickly.
  */
-const SETTINGS = { ...LAN_GOSSIP, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
+const SETTINGS = { ...LAN_GOSSIP_SETTINGS, syncIntervalMs: 2000, gossipToDeadMs: 300_000 };
 const run = promisify(execFile);
 
 /** The serf processes started so far. They are killed when the test ends, even if it fails. */
@@ -111,18 +111,18 @@ async function startMember(
 function encodeTags(text: string): Uint8Array {
   const out = new ByteWriter();
   out.u8(255);
-  pack(out, Object.fromEntries([text.split("=")]));
+  writeMsgpack(out, Object.fromEntries([text.split("=")]));
   return out.take();
 }
 
 /** Encodes serf's leave intent. Without it, serf marks a leaving member as failed. */
 function leaveIntent(name: string): Uint8Array {
   const out = new ByteWriter();
-  out.u8(TYPE.user);
+  out.u8(MESSAGE_TYPE.user);
   // Serf's message type 0 is a leave intent.
   out.u8(0);
   // Serf ignores an intent unless its Lamport time is later than the member's last status change.
-  pack(out, { LTime: 100, Node: name, Prune: false });
+  writeMsgpack(out, { LTime: 100, Node: name, Prune: false });
   return out.take();
 }
 

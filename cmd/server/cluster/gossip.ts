@@ -15,7 +15,10 @@ import {
 import { KeyValueStore } from "../../../core/cluster/memberlist/key-value-store.ts";
 import { GossipMember } from "../../../core/cluster/memberlist/member.ts";
 import { normalizePeerAddress } from "../../../core/cluster/memberlist/peer-address.ts";
-import { DSKIT_GOSSIP, type GossipSettings } from "../../../core/cluster/memberlist/settings.ts";
+import {
+  type GossipSettings,
+  LOKI_GOSSIP_SETTINGS,
+} from "../../../core/cluster/memberlist/settings.ts";
 import { GossipRingStore, ringCodec } from "../../../core/cluster/ring/gossip-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
@@ -104,7 +107,7 @@ export async function openGossip(config: Config, deps: GossipDeps): Promise<Goss
 function readGossipSettings(config: Config): GossipSettings {
   const durationMs = (key: string) => config.ms(`memberlist.${key}`);
   return {
-    ...DSKIT_GOSSIP,
+    ...LOKI_GOSSIP_SETTINGS,
     gossipIntervalMs: durationMs("gossip_interval"),
     gossipNodes: config.number("memberlist.gossip_nodes"),
     gossipToDeadMs: durationMs("gossip_to_dead_nodes_time"),

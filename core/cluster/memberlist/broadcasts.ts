@@ -36,11 +36,9 @@ export function enqueueBroadcast(queue: Broadcasts, broadcast: Broadcast): Broad
   const others = queue.filter((older) => !replaces(broadcast, older));
   const next = [...others, { ...broadcast, transmits: 0 }];
   if (next.length <= MAX_QUEUED_BROADCASTS) return next;
-  const highest = next.reduce((highest, { transmits }) => Math.max(highest, transmits), 0);
-  return next.toSpliced(
-    next.findIndex(({ transmits }) => transmits === highest),
-    1,
-  );
+  const mostTransmits = Math.max(...next.map(({ transmits }) => transmits));
+  const evictedIndex = next.findIndex(({ transmits }) => transmits === mostTransmits);
+  return next.toSpliced(evictedIndex, 1);
 }
 
 function replaces({ subject, entryIds }: Broadcast, older: Broadcast): boolean {

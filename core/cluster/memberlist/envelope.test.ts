@@ -6,9 +6,9 @@ import { Keyring } from "./keyring.ts";
 
 const MESSAGE = Uint8Array.from({ length: 64 }, (_, at) => at);
 
-async function createEnvelope(mode: EncryptionMode, key = 1): Promise<Envelope> {
+async function createEnvelope(mode: EncryptionMode, keyByte = 1): Promise<Envelope> {
   const random = { int: () => 0, bytes: (size: number) => new Uint8Array(size) };
-  const keyring = await Keyring.fromKeys([new Uint8Array(32).fill(key)], random);
+  const keyring = await Keyring.fromKeys([new Uint8Array(32).fill(keyByte)], random);
   return new Envelope({ label: "prod", keyring, mode: () => mode });
 }
 
@@ -19,20 +19,20 @@ test("each step of enabling encryption interoperates with the previous one", asy
     await createEnvelope("send"),
     await createEnvelope("enforce"),
   ];
-  for (const [at, from] of steps.entries()) {
+  for (const [index, sender] of steps.entries()) {
     // Each step sends to itself and to the steps just before and after it.
-    for (const to of steps.slice(Math.max(0, at - 1), at + 2)) {
-      assert.deepEqual(await to.unwrapPacket(await from.wrapPacket(MESSAGE)), MESSAGE);
-      assert.deepEqual(await to.unwrapStream(await from.wrapStream(MESSAGE)), MESSAGE);
+    for (const receiver of steps.slice(Math.max(0, index - 1), index + 2)) {
+      assert.deepEqual(await receiver.unwrapPacket(await sender.wrapPacket(MESSAGE)), MESSAGE);
+      assert.deepEqual(await receiver.unwrapStream(await sender.wrapStream(MESSAGE)), MESSAGE);
     }
   }
 });
 
 test("enforce mode rejects plaintext and unknown keys", async () => {
-  const to = await createEnvelope("enforce");
+  const receiver = await createEnvelope("enforce");
   // The first sender sends plaintext, and the second uses another key.
-  for (const from of [await createEnvelope("accept"), await createEnvelope("enforce", 2)]) {
-    await assert.rejects(to.unwrapPacket(await from.wrapPacket(MESSAGE)), /encrypted/);
-    await assert.rejects(to.unwrapStream(await from.wrapStream(MESSAGE)), /encrypted/);
+  for (const sender of [await createEnvelope("accept"), await createEnvelope("enforce", 2)]) {
+    await assert.rejects(receiver.unwrapPacket(await sender.wrapPacket(MESSAGE)), /encrypted/);
+    await assert.rejects(receiver.unwrapStream(await sender.wrapStream(MESSAGE)), /encrypted/);
   }
 });

@@ -13,7 +13,7 @@ import { BadRequest, Corrupt } from "../../model/errors.ts";
 import type { Keyring } from "./keyring.ts";
 import { ENCRYPTION_SIZE } from "./keyring.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
-import { TYPE } from "./messages.ts";
+import { MESSAGE_TYPE } from "./messages.ts";
 import { IncompleteInput } from "./msgpack.ts";
 
 export interface EnvelopeSettings {
@@ -70,7 +70,7 @@ export class Envelope {
     this.header =
       this.#label.length === 0
         ? this.#label
-        : Uint8Array.of(TYPE.label, this.#label.length, ...this.#label);
+        : Uint8Array.of(MESSAGE_TYPE.label, this.#label.length, ...this.#label);
     this.overheadBytes = this.header.length + (keyring === undefined ? 0 : ENCRYPTION_SIZE);
   }
 
@@ -100,7 +100,7 @@ export class Envelope {
     if (this.#keyring === undefined || this.#mode() === "accept")
       return concatBytes(header, message);
     const sizeHeader = new ByteWriter(8);
-    sizeHeader.u8(TYPE.encrypt);
+    sizeHeader.u8(MESSAGE_TYPE.encrypt);
     sizeHeader.u32(message.length + ENCRYPTION_SIZE);
     const additionalData = concatBytes(sizeHeader.view(), this.#label);
     return concatBytes(
@@ -114,14 +114,14 @@ export class Envelope {
   async unwrapStream(bytes: Uint8Array, isResponse = false): Promise<Uint8Array> {
     const rest = isResponse ? bytes : this.#stripLabel(bytes);
     if (this.#keyring === undefined) {
-      if (rest[0] === TYPE.encrypt)
+      if (rest[0] === MESSAGE_TYPE.encrypt)
         throw new Corrupt(`message is encrypted and there is no key: ${SECRET_HINT}`);
       return rest;
     }
     const labelBytes = bytes.length - rest.length;
     if (rest.length < PAYLOAD_PREFIX_BYTES)
       throw new IncompleteInput(labelBytes + PAYLOAD_PREFIX_BYTES);
-    if (rest[0] !== TYPE.encrypt) {
+    if (rest[0] !== MESSAGE_TYPE.encrypt) {
       if (this.#mode() !== "enforce") return rest;
       throw new Corrupt(`message is not encrypted: ${SECRET_HINT}`);
     }
@@ -136,7 +136,7 @@ export class Envelope {
 
   /** Verifies the label and returns the bytes after it. */
   #stripLabel(bytes: Uint8Array): Uint8Array {
-    const size = bytes[0] === TYPE.label ? LABEL_PREFIX_BYTES + (bytes[1] ?? 0) : 0;
+    const size = bytes[0] === MESSAGE_TYPE.label ? LABEL_PREFIX_BYTES + (bytes[1] ?? 0) : 0;
     // The label must be followed by at least one byte of the message.
     if (bytes.length < size) throw new IncompleteInput(size + 1);
     const labelMatches =

@@ -11,7 +11,7 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Bug } from "../../model/errors.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Broadcast } from "./broadcasts.ts";
-import { TYPE } from "./messages.ts";
+import { MESSAGE_TYPE } from "./messages.ts";
 import type { GossipApplication } from "./state.ts";
 
 /** Encodes and merges one type of value. */
@@ -115,8 +115,8 @@ export class KeyValueStore implements GossipApplication {
 
   /** Merges the result of another member's `localState`. */
   merge(state: Uint8Array): void {
-    const from = new ByteCursor(state);
-    while (from.remaining > 0) this.#mergePair(from.take(from.u32()));
+    const cursor = new ByteCursor(state);
+    while (cursor.remaining > 0) this.#mergePair(cursor.take(cursor.u32()));
   }
 
   /** Decodes and merges one received key-value pair. Values with an unknown codec are ignored. */
@@ -151,7 +151,7 @@ export class KeyValueStore implements GossipApplication {
     const isAllNew = received !== undefined && entryIds.size === codec.listEntryIds(incoming).size;
     const pair = isAllNew ? received : encodePair(key, codec.id, codec.encode(change));
     const bytes = new Uint8Array(1 + pair.length);
-    bytes[0] = TYPE.user;
+    bytes[0] = MESSAGE_TYPE.user;
     bytes.set(pair, 1);
     this.#broadcast({ subject: key, entryIds, bytes });
     for (const changed of [...this.#watchers]) changed(key);

@@ -1,10 +1,9 @@
 /**
- * AES-GCM in memberlist's format:
+ * Encrypts and decrypts gossip messages with AES-GCM, in memberlist's format: a version byte, a
+ * 12-byte nonce, the ciphertext and a 16-byte tag. Version 0 pads the plaintext to 16-byte blocks.
  *
- * version u8 | nonce 12 | ciphertext | tag 16
- *
- * Version 0 pads the plaintext to 16-byte blocks. The first key encrypts and all keys are tried for
- * decryption, so keys can be rotated without downtime.
+ * The first key encrypts and all keys are tried for decryption, so keys can be rotated without
+ * downtime.
  */
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 import type { Random } from "../../ports/clock.ts";

@@ -3,20 +3,25 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeDesc, encodeDesc } from "../ring/desc.ts";
 import { Envelope } from "./envelope.ts";
-import { TYPE } from "./messages.ts";
+import { MESSAGE_TYPE } from "./messages.ts";
 import { compressMessage, decodePacket, encodeCompound } from "./packet.ts";
 import { readMessage } from "./stream.ts";
 
+/** The decoder skips messages of a type that it does not know. */
+const UNKNOWN_TYPE = 99;
+const MAX_COMPOUND_PARTS = 255;
+
 test("size and count limits apply to a compound packet as a whole", () => {
-  // A compound holds at most 255 parts. Below, 99 is an unknown message type, which is skipped.
-  const repeatInCompound = (part: Uint8Array) => encodeCompound(new Array(255).fill(part));
+  const repeatInCompound = (part: Uint8Array) =>
+    encodeCompound(new Array(MAX_COMPOUND_PARTS).fill(part));
   // Each part is small, but together they expand to 25.5 MB, above the limit of 20 MiB.
   assert.throws(
-    () => decodePacket(repeatInCompound(compressMessage(new Uint8Array(100_000).fill(99)))),
+    () =>
+      decodePacket(repeatInCompound(compressMessage(new Uint8Array(100_000).fill(UNKNOWN_TYPE)))),
     /unpacks to more than/,
   );
   assert.throws(
-    () => decodePacket(repeatInCompound(repeatInCompound(Uint8Array.of(99)))),
+    () => decodePacket(repeatInCompound(repeatInCompound(Uint8Array.of(UNKNOWN_TYPE)))),
     /more than 4096 messages/,
   );
 });
@@ -24,10 +29,13 @@ test("size and count limits apply to a compound packet as a whole", () => {
 test("a stream is rejected by its declared size, before the rest arrives", async () => {
   for (const [bytes, expected] of [
     // This MessagePack map has one value, which declares a size of 32 MiB.
-    [Uint8Array.of(TYPE.compress, 0x81, 0xa0, 0xdb, 2, 0, 0, 0), /more than 20971520 bytes/],
+    [
+      Uint8Array.of(MESSAGE_TYPE.compress, 0x81, 0xa0, 0xdb, 2, 0, 0, 0),
+      /more than 20971520 bytes/,
+    ],
     // This MessagePack map declares 2^24 fields.
-    [Uint8Array.of(TYPE.pushPull, 0xdf, 1, 0, 0, 0), /fields, at most 256/],
-    [compressMessage(Uint8Array.of(TYPE.pushPull)), /ends early/],
+    [Uint8Array.of(MESSAGE_TYPE.pushPull, 0xdf, 1, 0, 0, 0), /fields, at most 256/],
+    [compressMessage(Uint8Array.of(MESSAGE_TYPE.pushPull)), /ends early/],
     // Compression, which is type 9, cannot be nested in a stream.
     [compressMessage(compressMessage(Uint8Array.of(0))), /unknown message type 9/],
   ] as const) {

@@ -6,11 +6,15 @@ import { lzwCompress, lzwDecompress } from "./lzw.ts";
 
 test("LZW round-trips, including across dictionary resets", () => {
   const random = new Random(7);
-  // The dictionary resets after 3,838 new codes. `letters` is the number of distinct byte values.
+  // The dictionary resets after 3,838 new codes.
   for (const size of [0, 1, 2, 255, 256, 3837, 3838, 3839, 3840, 3841, 5000, 40_000]) {
-    for (const letters of [1, 2, 256]) {
-      const bytes = random.bytes(size).map((byte) => byte % letters);
-      assert.deepEqual(lzwDecompress(lzwCompress(bytes), size), bytes, `${size} of ${letters}`);
+    for (const distinctBytes of [1, 2, 256]) {
+      const bytes = random.bytes(size).map((byte) => byte % distinctBytes);
+      assert.deepEqual(
+        lzwDecompress(lzwCompress(bytes), size),
+        bytes,
+        `${size} of ${distinctBytes}`,
+      );
     }
   }
 });

@@ -59,8 +59,8 @@ export class GossipMember {
   constructor(deps: GossipDeps) {
     const { self, settings, envelope, transport, clock, random } = deps;
     this.#deps = deps;
-    const at = { nowMs: clock.ticksMs(), random, envelopeSize: envelope.overheadBytes };
-    this.#state = createInitialState(self, settings, at);
+    const context = { nowMs: clock.ticksMs(), random, envelopeSize: envelope.overheadBytes };
+    this.#state = createInitialState(self, settings, context);
     this.#streams = new StreamExchange({
       ...deps,
       nodes: () => this.nodes(),
@@ -207,7 +207,7 @@ export class GossipMember {
     const isSame =
       last?.crc === crc &&
       last.messages.length === messages.length &&
-      last.messages.every((message, at) => message === messages[at]);
+      last.messages.every((message, index) => message === messages[index]);
     const packets = isSame ? last.packets : encodePackets(messages, { compress, crc });
     this.#lastEncoded = { messages, crc, packets };
     for (const packet of packets) {

@@ -109,9 +109,9 @@ test("Envelope writes labels and encryption that memberlist reads", async () => 
   // `f4036c626c` is the label header: its type byte, the length 3 and "lbl".
   assert.equal(toHex(labelled), `f4036c626c${stream}f122c5813a46a91f6114eb304c518279`);
   assert.deepEqual(await new Envelope({ label: "lbl", keyring }).unwrapStream(labelled), text);
-  const open = new Envelope({ label: "lbl" });
-  assert.equal(toHex(await open.wrapPacket(fromHex("0801"))), "f4036c626c0801");
-  await assert.rejects(open.unwrapPacket(fromHex("0801")), /another label/);
+  const unencrypted = new Envelope({ label: "lbl" });
+  assert.equal(toHex(await unencrypted.wrapPacket(fromHex("0801"))), "f4036c626c0801");
+  await assert.rejects(unencrypted.unwrapPacket(fromHex("0801")), /another label/);
   await assert.rejects(
     new Envelope({ label: "" }).unwrapPacket(fromHex("f4036c626c0801")),
     /another label/,

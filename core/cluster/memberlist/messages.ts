@@ -4,11 +4,11 @@
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { type Fields, type MsgpackMap, pack, Unpacker } from "./msgpack.ts";
+import { type Fields, type MsgpackMap, MsgpackReader, writeMsgpack } from "./msgpack.ts";
 import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
 
 /** First byte of a message. */
-export const TYPE = {
+export const MESSAGE_TYPE = {
   ping: 0,
   indirectPing: 1,
   ack: 2,
@@ -26,11 +26,15 @@ export const TYPE = {
   label: 244,
 } as const;
 
-/**
- * The minimum, maximum and current version of the memberlist protocol, then of the application
- * protocol.
- */
-export type Versions = readonly [number, number, number, number, number, number];
+/** The versions that a member supports and uses, of memberlist's protocol and the application's. */
+export type Versions = readonly [
+  minProtocol: number,
+  maxProtocol: number,
+  protocol: number,
+  minApplication: number,
+  maxApplication: number,
+  application: number,
+];
 
 /** Where to send the ack. Old members omit it, which means the sender of the packet. */
 export interface PingSource {
@@ -88,9 +92,9 @@ export type GossipMessage =
 
 export function encodeMessage(message: GossipMessage): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(128);
-  out.u8(TYPE[message.kind]);
+  out.u8(MESSAGE_TYPE[message.kind]);
   if (message.kind === "user") out.raw(message.payload);
-  else pack(out, toFields(message));
+  else writeMsgpack(out, toFields(message));
   return out.take();
 }
 
@@ -143,9 +147,9 @@ export function bytesOrNil(bytes: Uint8Array): Uint8Array | undefined {
  */
 export function decodeMessage(bytes: Uint8Array): GossipMessage | undefined {
   const type = bytes[0];
-  if (type === TYPE.user) return { kind: "user", payload: bytes.subarray(1) };
-  const kind = KINDS.find((candidate) => TYPE[candidate] === type);
-  return kind && fromFields(kind, new Unpacker(bytes, 1).map());
+  if (type === MESSAGE_TYPE.user) return { kind: "user", payload: bytes.subarray(1) };
+  const kind = KINDS.find((candidate) => MESSAGE_TYPE[candidate] === type);
+  return kind && fromFields(kind, new MsgpackReader(bytes, 1).map());
 }
 
 const KINDS = ["ping", "indirectPing", "ack", "nack", "suspect", "alive", "dead", "error"] as const;

@@ -1,6 +1,7 @@
 /**
- * The MessagePack subset that memberlist writes: sorted map keys, the old `raw` type for both
- * strings and bytes, and the shortest integers. The reader also accepts the newer types.
+ * Reads and writes MessagePack, the binary format of memberlist's gossip messages. The writer
+ * produces the same bytes as memberlist: sorted map keys, the old `raw` type for both strings and
+ * bytes, and the shortest integers. The reader also accepts the newer types.
  */
 import { compareText, fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
@@ -17,7 +18,7 @@ const MAX_POSITIVE_FIXINT = 0x7f;
 const MIN_NEGATIVE_FIXINT = 0xe0;
 
 /** The other type bytes. The number in a name is the bit width of the value or size that follows. */
-const TYPE = {
+const TYPE_BYTE = {
   nil: 0xc0,
   false: 0xc2,
   true: 0xc3,
@@ -60,52 +61,52 @@ export class IncompleteInput extends Corrupt {
 }
 
 /** Appends the MessagePack encoding of a value to `out`. */
-export function pack(out: ByteWriter, value: MsgpackValue): void {
-  if (value === undefined) out.u8(TYPE.nil);
-  else if (typeof value === "boolean") out.u8(value ? TYPE.true : TYPE.false);
-  else if (typeof value === "number") packNumber(out, value);
-  else if (typeof value === "string") packRaw(out, utf8(value));
-  else if (value instanceof Uint8Array) packRaw(out, value);
+export function writeMsgpack(out: ByteWriter, value: MsgpackValue): void {
+  if (value === undefined) out.u8(TYPE_BYTE.nil);
+  else if (typeof value === "boolean") out.u8(value ? TYPE_BYTE.true : TYPE_BYTE.false);
+  else if (typeof value === "number") writeNumber(out, value);
+  else if (typeof value === "string") writeRaw(out, utf8(value));
+  else if (value instanceof Uint8Array) writeRaw(out, value);
   else {
     const keys = Object.keys(value).sort(compareText);
     if (keys.length > MAX_FIXMAP_SIZE) throw new Corrupt(`a map of ${keys.length} keys`);
     out.u8(FIXMAP | keys.length);
     for (const key of keys) {
-      packRaw(out, utf8(key));
-      pack(out, value[key]);
+      writeRaw(out, utf8(key));
+      writeMsgpack(out, value[key]);
     }
   }
 }
 
-function packNumber(out: ByteWriter, value: number): void {
+function writeNumber(out: ByteWriter, value: number): void {
   if (value <= MAX_POSITIVE_FIXINT) out.u8(value);
   else if (value < 0x100) {
-    out.u8(TYPE.uint8);
+    out.u8(TYPE_BYTE.uint8);
     out.u8(value);
   } else if (value < 0x10000) {
-    out.u8(TYPE.uint16);
+    out.u8(TYPE_BYTE.uint16);
     out.u16(value);
   } else {
-    out.u8(TYPE.uint32);
+    out.u8(TYPE_BYTE.uint32);
     out.u32(value);
   }
 }
 
-function packRaw(out: ByteWriter, bytes: Uint8Array): void {
+function writeRaw(out: ByteWriter, bytes: Uint8Array): void {
   const size = bytes.length;
   if (size <= MAX_FIXRAW_SIZE) out.u8(FIXRAW | size);
   else if (size < 0x10000) {
-    out.u8(TYPE.raw16);
+    out.u8(TYPE_BYTE.raw16);
     out.u16(size);
   } else {
-    out.u8(TYPE.raw32);
+    out.u8(TYPE_BYTE.raw32);
     out.u32(size);
   }
   out.raw(bytes);
 }
 
 /** Reads consecutive values. Throws IncompleteInput if the input ends early. */
-export class Unpacker {
+export class MsgpackReader {
   readonly bytes: Uint8Array;
   /** The offset of the next byte to read. */
   offset: number;
@@ -139,8 +140,8 @@ export class Unpacker {
   #readMapSize(): number {
     const typeByte = this.#readUint(1);
     if (typeByte >= FIXMAP && typeByte < FIXARRAY) return typeByte - FIXMAP;
-    if (typeByte === TYPE.map16) return this.#readUint(2);
-    if (typeByte === TYPE.map32) return this.#readUint(4);
+    if (typeByte === TYPE_BYTE.map16) return this.#readUint(2);
+    if (typeByte === TYPE_BYTE.map32) return this.#readUint(4);
     throw new Corrupt(`expected a map at ${this.offset - 1}, got ${typeByte}`);
   }
 
@@ -161,47 +162,47 @@ export class Unpacker {
     if (typeByte < FIXRAW) return this.#skipValues(typeByte - FIXARRAY, depth);
     if (typeByte <= FIXRAW + MAX_FIXRAW_SIZE) return this.take(typeByte - FIXRAW);
     switch (typeByte) {
-      case TYPE.nil:
+      case TYPE_BYTE.nil:
         return undefined;
-      case TYPE.false:
+      case TYPE_BYTE.false:
         return false;
-      case TYPE.true:
+      case TYPE_BYTE.true:
         return true;
-      case TYPE.uint8:
+      case TYPE_BYTE.uint8:
         return this.#readUint(1);
-      case TYPE.uint16:
+      case TYPE_BYTE.uint16:
         return this.#readUint(2);
-      case TYPE.uint32:
+      case TYPE_BYTE.uint32:
         return this.#readUint(4);
-      case TYPE.int8:
+      case TYPE_BYTE.int8:
         return toSigned(this.#readUint(1), 1);
-      case TYPE.int16:
+      case TYPE_BYTE.int16:
         return toSigned(this.#readUint(2), 2);
-      case TYPE.int32:
+      case TYPE_BYTE.int32:
         return toSigned(this.#readUint(4), 4);
-      case TYPE.uint64:
-      case TYPE.int64:
+      case TYPE_BYTE.uint64:
+      case TYPE_BYTE.int64:
         return this.#readInt64();
-      case TYPE.bin8:
-      case TYPE.raw8:
+      case TYPE_BYTE.bin8:
+      case TYPE_BYTE.raw8:
         return this.take(this.#readUint(1));
-      case TYPE.bin16:
-      case TYPE.raw16:
+      case TYPE_BYTE.bin16:
+      case TYPE_BYTE.raw16:
         return this.take(this.#readUint(2));
-      case TYPE.bin32:
-      case TYPE.raw32:
+      case TYPE_BYTE.bin32:
+      case TYPE_BYTE.raw32:
         return this.take(this.#readUint(4));
-      case TYPE.float32:
-      case TYPE.float64:
-        this.#skipBytes(typeByte === TYPE.float32 ? 4 : 8);
+      case TYPE_BYTE.float32:
+      case TYPE_BYTE.float64:
+        this.#skipBytes(typeByte === TYPE_BYTE.float32 ? 4 : 8);
         return undefined;
-      case TYPE.array16:
+      case TYPE_BYTE.array16:
         return this.#skipValues(this.#readUint(2), depth);
-      case TYPE.array32:
+      case TYPE_BYTE.array32:
         return this.#skipValues(this.#readUint(4), depth);
-      case TYPE.map16:
+      case TYPE_BYTE.map16:
         return this.#skipValues(2 * this.#readUint(2), depth);
-      case TYPE.map32:
+      case TYPE_BYTE.map32:
         return this.#skipValues(2 * this.#readUint(4), depth);
       default:
         throw new Corrupt(`illegal type ${typeByte} at ${this.offset - 1}`);

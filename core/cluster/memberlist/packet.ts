@@ -13,8 +13,8 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
 import { lzwCompress, lzwDecompress } from "./lzw.ts";
-import { decodeMessage, type GossipMessage, TYPE } from "./messages.ts";
-import { pack, Unpacker } from "./msgpack.ts";
+import { decodeMessage, type GossipMessage, MESSAGE_TYPE } from "./messages.ts";
+import { MsgpackReader, writeMsgpack } from "./msgpack.ts";
 
 export interface PacketOptions {
   readonly compress: boolean;
@@ -56,7 +56,7 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
   const out = new ByteWriter(
     messages.reduce((sum, { length }) => sum + PART_OVERHEAD + length, COMPOUND_OVERHEAD),
   );
-  out.u8(TYPE.compound);
+  out.u8(MESSAGE_TYPE.compound);
   out.u8(messages.length);
   for (const { length } of messages) out.u16(length);
   for (const message of messages) out.raw(message);
@@ -65,9 +65,9 @@ export function encodeCompound(messages: readonly Uint8Array[]): Uint8Array {
 
 export function compressMessage(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(bytes.length);
-  out.u8(TYPE.compress);
+  out.u8(MESSAGE_TYPE.compress);
   // Algorithm 0 is LZW.
-  pack(out, { Algo: 0, Buf: lzwCompress(bytes) });
+  writeMsgpack(out, { Algo: 0, Buf: lzwCompress(bytes) });
   return out.take();
 }
 
@@ -76,7 +76,7 @@ const CRC_HEADER_BYTES = 5;
 
 function withCrc(bytes: Uint8Array): Uint8Array {
   const out = new Uint8Array(CRC_HEADER_BYTES + bytes.length);
-  out[0] = TYPE.crc;
+  out[0] = MESSAGE_TYPE.crc;
   new DataView(out.buffer).setUint32(1, crc32(bytes));
   out.set(bytes, CRC_HEADER_BYTES);
   return out;
@@ -104,19 +104,19 @@ function unwrap(
   if (budget.messages-- === 0) throw new Corrupt(`packet has more than ${MAX_MESSAGES} messages`);
   if (depth > MAX_DEPTH) throw new Corrupt("messages are nested too deeply");
   switch (bytes[0]) {
-    case TYPE.crc: {
+    case MESSAGE_TYPE.crc: {
       const rest = bytes.subarray(CRC_HEADER_BYTES);
       const crc = ((bytes[1]! << 24) | (bytes[2]! << 16) | (bytes[3]! << 8) | bytes[4]!) >>> 0;
       if (bytes.length < CRC_HEADER_BYTES || crc32(rest) !== crc)
         throw new Corrupt("packet with a wrong CRC");
       return unwrap(rest, depth + 1, budget);
     }
-    case TYPE.compress: {
+    case MESSAGE_TYPE.compress: {
       const plain = decompressMessage(bytes, budget.bytes);
       budget.bytes -= plain.length;
       return unwrap(plain, depth + 1, budget);
     }
-    case TYPE.compound:
+    case MESSAGE_TYPE.compound:
       return splitCompound(bytes).flatMap((part) => unwrap(part, depth + 1, budget));
     default: {
       const message = decodeMessage(bytes);
@@ -127,7 +127,7 @@ function unwrap(
 
 /** Throws IncompleteInput if more bytes are needed. */
 export function decompressMessage(bytes: Uint8Array, maxSize: number): Uint8Array {
-  const fields = new Unpacker(bytes, 1).map();
+  const fields = new MsgpackReader(bytes, 1).map();
   const algorithm = fields.number("Algo");
   if (algorithm !== 0) throw new Corrupt(`unknown compression ${algorithm}`);
   return lzwDecompress(fields.bytes("Buf"), maxSize);

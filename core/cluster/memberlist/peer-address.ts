@@ -16,7 +16,10 @@ export function formatPeerAddress(ip: Uint8Array, port: number): PeerAddress {
   if (ip.length !== 16) throw new Corrupt(`address has ${ip.length} bytes, not 4 or 16`);
   if (ip.subarray(0, 12).join() === MAPPED_BYTES)
     return `${MAPPED_PREFIX}${ip.subarray(12).join(".")}]:${port}`;
-  const groups = Array.from({ length: 8 }, (_, at) => (ip[2 * at]! << 8) | ip[2 * at + 1]!);
+  const groups = Array.from(
+    { length: 8 },
+    (_, group) => (ip[2 * group]! << 8) | ip[2 * group + 1]!,
+  );
   return `[${groups.map((group) => group.toString(16)).join(":")}]:${port}`;
 }
 
@@ -26,9 +29,9 @@ const MAPPED_BYTES = "0,0,0,0,0,0,0,0,0,0,255,255";
 
 /** Throws BadRequest unless the text is an IP address with a port. */
 export function splitPeerAddress(address: PeerAddress): { ip: Uint8Array; port: number } {
-  const at = address.lastIndexOf(":");
-  const port = Number(address.slice(at + 1));
-  const ip = parseAddress(address.slice(0, Math.max(0, at)));
+  const colon = address.lastIndexOf(":");
+  const port = Number(address.slice(colon + 1));
+  const ip = parseAddress(address.slice(0, Math.max(0, colon)));
   if (ip === undefined || !Number.isInteger(port) || port < 0 || port > 65_535)
     throw new BadRequest(`'${address}' is not an IP address with a port`);
   const isMapped = ip.length === 4 && address.startsWith(MAPPED_PREFIX);

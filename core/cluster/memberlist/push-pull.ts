@@ -6,8 +6,8 @@
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
-import { bytesOrNil, decodeVersions, TYPE, type Versions } from "./messages.ts";
-import { IncompleteInput, pack, Unpacker } from "./msgpack.ts";
+import { bytesOrNil, decodeVersions, MESSAGE_TYPE, type Versions } from "./messages.ts";
+import { IncompleteInput, MsgpackReader, writeMsgpack } from "./msgpack.ts";
 import { formatPeerAddress, type PeerAddress, splitPeerAddress } from "./peer-address.ts";
 
 /** The states of a member. A state is encoded as its index in this list. */
@@ -33,11 +33,11 @@ const MAX_NODES = 100_000;
 
 export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array<ArrayBuffer> {
   const out = new ByteWriter(1024 + userState.length);
-  out.u8(TYPE.pushPull);
-  pack(out, { Nodes: nodes.length, UserStateLen: userState.length, Join: join });
+  out.u8(MESSAGE_TYPE.pushPull);
+  writeMsgpack(out, { Nodes: nodes.length, UserStateLen: userState.length, Join: join });
   for (const { name, address, meta, incarnation, state, versions } of nodes) {
     const { ip, port } = splitPeerAddress(address);
-    pack(out, {
+    writeMsgpack(out, {
       Name: name,
       Addr: ip,
       Port: port,
@@ -53,7 +53,7 @@ export function encodePushPull({ join, nodes, userState }: PushPull): Uint8Array
 
 /** Throws IncompleteInput if more bytes are needed. The result does not reference `bytes`. */
 export function decodePushPull(bytes: Uint8Array): PushPull {
-  const reader = new Unpacker(bytes, 1);
+  const reader = new MsgpackReader(bytes, 1);
   const header = reader.map();
   const count = header.number("Nodes");
   const size = header.number("UserStateLen");

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { extractPacket, recordedConnections } from "../../../fixtures/gossip/capture.ts";
 import { toHex } from "../../lib/bytes/text.ts";
-import { encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
+import { encodeMessage, type GossipMessage, MESSAGE_TYPE } from "./messages.ts";
 import {
   compressMessage,
   decodePacket,
@@ -26,9 +26,9 @@ test("recorded packets round-trip byte for byte", () => {
 
     // Remove the 5-byte CRC header and the compression, then check that adding them gives the same
     // packet.
-    const crc = packet[0] === TYPE.crc;
+    const crc = packet[0] === MESSAGE_TYPE.crc;
     const inner = crc ? packet.subarray(5) : packet;
-    const plain = inner[0] === TYPE.compress ? decompressMessage(inner, MAX_SIZE) : inner;
+    const plain = inner[0] === MESSAGE_TYPE.compress ? decompressMessage(inner, MAX_SIZE) : inner;
     const [reencoded] = encodePackets([plain], { compress: true, crc });
     assert.equal(toHex(reencoded!), toHex(packet), `at ${connection.atMs} ms`);
     if (messages.length === 1) assert.equal(toHex(encodeMessage(messages[0]!)), toHex(plain));

@@ -29,7 +29,7 @@ export interface GossipSettings {
 }
 
 /** Loki's settings, for packets over TCP. */
-export const DSKIT_GOSSIP: GossipSettings = {
+export const LOKI_GOSSIP_SETTINGS: GossipSettings = {
   probeIntervalMs: 5000,
   probeTimeoutMs: 2000,
   indirectProbes: 3,
@@ -45,8 +45,8 @@ export const DSKIT_GOSSIP: GossipSettings = {
 };
 
 /** memberlist's LAN defaults, which serf uses. */
-export const LAN_GOSSIP: GossipSettings = {
-  ...DSKIT_GOSSIP,
+export const LAN_GOSSIP_SETTINGS: GossipSettings = {
+  ...LOKI_GOSSIP_SETTINGS,
   probeIntervalMs: 1000,
   probeTimeoutMs: 500,
   maxPacketBytes: 1400,

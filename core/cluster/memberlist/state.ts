@@ -1,8 +1,7 @@
 /**
- * The immutable state, events (inputs) and effects (outputs) of the gossip state machine in
- * swim.ts. A member probes another by sending a ping and awaiting an ack. If none arrives, the
- * member asks relays to ping the target; a relay that gets no ack either replies with a nack. A
- * push/pull, also called a sync, is an exchange of full state between two members.
+ * The types and small helpers of the gossip state machine in swim.ts: what one member knows about
+ * the cluster (`GossipState`), what can happen to it (`GossipEvent`), and what it asks its caller
+ * to do in response (`GossipEffect`).
  */
 import type { Random } from "../../ports/clock.ts";
 import type { Broadcast, Broadcasts } from "./broadcasts.ts";
@@ -11,12 +10,16 @@ import type { PeerAddress } from "./peer-address.ts";
 import type { NodeInfo } from "./push-pull.ts";
 import type { GossipSettings } from "./settings.ts";
 
+/** A member of the cluster, as this member sees it. */
 export interface GossipNode extends NodeInfo {
   /** When the member's state last changed. */
   readonly changedMs: number;
 }
 
-/** A ping that awaits its ack. */
+/**
+ * A liveness check: a ping that awaits its ack. If that is late, other members ("relays") are asked
+ * to ping the target too. A relay that gets no ack either replies with a nack.
+ */
 export interface Probe {
   readonly seq: number;
   readonly node: string;
@@ -74,7 +77,7 @@ export type GossipEvent =
       readonly from: PeerAddress;
       readonly messages: readonly GossipMessage[];
     }
-  /** The member list from a push/pull. */
+  /** Another member's member list has arrived in a full state exchange (a "push/pull"). */
   | { readonly kind: "remoteState"; readonly nodes: readonly NodeInfo[] }
   | { readonly kind: "broadcast"; readonly broadcast: Broadcast }
   /** This member's metadata has changed. */

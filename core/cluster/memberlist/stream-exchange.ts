@@ -1,4 +1,7 @@
-/** Handles a member's TCP streams, mainly push/pull exchanges of full state in either direction. */
+/**
+ * Handles the TCP streams between gossip members. Most carry a "push/pull": one member sends its
+ * full state, the other responds with its own, and both merge what they received.
+ */
 
 import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -41,8 +44,7 @@ export class StreamExchange {
     const stream = await this.#deps.transport.dial(toDialAddress(to));
     await this.#runAndClose(stream, async () => {
       await writeMessage(stream, this.#buildPushPull(join), this.#deps);
-      // The last argument of `readMessage` and `writeMessage` marks the message as a response.
-      const response = await readMessage(stream, this.#deps, true);
+      const response = await readMessage(stream, this.#deps, { isResponse: true });
       if (response.kind === "error") throw new BadRequest(`${to} says: ${response.text}`);
       this.#mergeRemoteState(response, to);
     });
@@ -65,13 +67,15 @@ export class StreamExchange {
     await this.#runAndClose(stream, async () => {
       const message = await readMessage(stream, this.#deps);
       if (message.kind === "pushPull") {
-        await writeMessage(stream, this.#buildPushPull(message.state.join), this.#deps, true);
+        await writeMessage(stream, this.#buildPushPull(message.state.join), this.#deps, {
+          isResponse: true,
+        });
         this.#mergeRemoteState(message, stream.from);
       } else if (message.kind === "ping") {
         const ack = { kind: "ack", seq: message.seq } as const;
         // A ping that names another member gets no ack.
         if (message.node === "" || message.node === this.#deps.self.name)
-          await writeMessage(stream, ack, this.#deps, true);
+          await writeMessage(stream, ack, this.#deps, { isResponse: true });
       } else if (message.kind === "user") application.handleMessage(message.payload);
     }).catch((err) => logger.log("warn", "memberlist stream failed", { from: stream.from, err }));
     this.#activeStreams--;
@@ -101,7 +105,7 @@ export async function fetchMemberState(
   try {
     await writeMessage(stream, { kind: "pushPull", state: EMPTY_STATE }, options);
     const timeout = { clock: options.clock, ms: FETCH_TIMEOUT_MS };
-    const read = () => readMessage(stream, options, true);
+    const read = () => readMessage(stream, options, { isResponse: true });
     const response = await withTimeout(timeout, read).catch((cause) => {
       const hint = "it is not a memberlist member, or its cluster has another label or secret";
       throw new Unavailable(`${address} is not responding: ${hint}`, { cause });

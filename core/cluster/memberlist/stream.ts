@@ -1,12 +1,15 @@
-/** Reads and writes messages on a TCP stream between two members. */
+/**
+ * Reads and writes memberlist (gossip) messages on a TCP stream between two cluster members. A
+ * response is framed differently from a request, since only the request has the cluster label.
+ */
 
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { GossipStream } from "../../ports/gossip-transport.ts";
 import type { Envelope } from "./envelope.ts";
 import { MAX_MESSAGE_BYTES } from "./limits.ts";
-import { decodeMessage, encodeMessage, type GossipMessage, TYPE } from "./messages.ts";
-import { IncompleteInput, Unpacker } from "./msgpack.ts";
+import { decodeMessage, encodeMessage, type GossipMessage, MESSAGE_TYPE } from "./messages.ts";
+import { IncompleteInput, MsgpackReader } from "./msgpack.ts";
 import { compressMessage, decompressMessage } from "./packet.ts";
 import { decodePushPull, encodePushPull, type PushPull } from "./push-pull.ts";
 
@@ -21,7 +24,7 @@ export async function writeMessage(
   stream: GossipStream,
   message: StreamMessage,
   { envelope, compress }: StreamOptions,
-  isResponse = false,
+  { isResponse } = { isResponse: false },
 ): Promise<void> {
   const plain =
     message.kind === "pushPull" ? encodePushPull(message.state) : encodeMessage(message);
@@ -34,7 +37,7 @@ export async function writeMessage(
 export async function readMessage(
   stream: GossipStream,
   { envelope }: StreamOptions,
-  isResponse = false,
+  { isResponse } = { isResponse: false },
 ): Promise<StreamMessage> {
   const buffer = new ByteWriter(4096);
   let neededBytes = 1;
@@ -56,7 +59,7 @@ export async function readMessage(
 }
 
 function decodeStream(bytes: Uint8Array): StreamMessage {
-  if (bytes[0] !== TYPE.compress) return decodePlain(bytes);
+  if (bytes[0] !== MESSAGE_TYPE.compress) return decodePlain(bytes);
   const plain = decompressMessage(bytes, MAX_MESSAGE_BYTES);
   try {
     return decodePlain(plain);
@@ -68,10 +71,10 @@ function decodeStream(bytes: Uint8Array): StreamMessage {
 }
 
 function decodePlain(bytes: Uint8Array): StreamMessage {
-  if (bytes[0] === TYPE.pushPull) return { kind: "pushPull", state: decodePushPull(bytes) };
+  if (bytes[0] === MESSAGE_TYPE.pushPull) return { kind: "pushPull", state: decodePushPull(bytes) };
   // On a stream, a user message has a length header. In a packet it has none.
-  if (bytes[0] === TYPE.user) {
-    const reader = new Unpacker(bytes, 1);
+  if (bytes[0] === MESSAGE_TYPE.user) {
+    const reader = new MsgpackReader(bytes, 1);
     return { kind: "user", payload: reader.take(reader.map().number("UserMsgLen")).slice() };
   }
   const message = decodeMessage(bytes);

@@ -2,14 +2,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { DSKIT_GOSSIP, type GossipSettings, LAN_GOSSIP } from "./settings.ts";
+import { type GossipSettings, LAN_GOSSIP_SETTINGS, LOKI_GOSSIP_SETTINGS } from "./settings.ts";
 import type { GossipNode } from "./state.ts";
 import { memberAddress, SimCluster } from "./testing/sim-cluster.ts";
 
 /** Creates a cluster of `count` members that all know each other. */
 function createCluster(
   count: number,
-  settings: GossipSettings = DSKIT_GOSSIP,
+  settings: GossipSettings = LOKI_GOSSIP_SETTINGS,
   seed = 1,
 ): SimCluster {
   const cluster = new SimCluster(settings, seed);
@@ -65,9 +65,9 @@ test("100 members converge within 10 s of any change", () => {
 });
 
 test("a dead member is detected, and false suspicions are refuted", () => {
-  for (const settings of [DSKIT_GOSSIP, LAN_GOSSIP]) {
+  for (const settings of [LOKI_GOSSIP_SETTINGS, LAN_GOSSIP_SETTINGS]) {
     const cluster = createCluster(10, settings);
-    cluster.loss = 0.05;
+    cluster.packetLossRate = 0.05;
     cluster.unreachable.add(memberAddress(3));
     const dead = ({ state }: { state: string }) => state === "dead";
     const intervals = 50 * settings.probeIntervalMs;
@@ -78,7 +78,7 @@ test("a dead member is detected, and false suspicions are refuted", () => {
 });
 
 test("a partitioned member refutes its death and rejoins", () => {
-  const cluster = createCluster(5, LAN_GOSSIP);
+  const cluster = createCluster(5, LAN_GOSSIP_SETTINGS);
   const partitioned = memberAddress(2);
   cluster.unreachable.add(partitioned);
   const isDead = () =>
@@ -92,11 +92,11 @@ test("a partitioned member refutes its death and rejoins", () => {
 });
 
 test("no member stays suspect or dead after heavy packet loss", () => {
-  const cluster = createCluster(5, LAN_GOSSIP);
+  const cluster = createCluster(5, LAN_GOSSIP_SETTINGS);
   // 30% of packets are lost but no member is down, so every suspicion must be refuted.
-  cluster.loss = 0.3;
+  cluster.packetLossRate = 0.3;
   cluster.run(120_000);
-  cluster.loss = 0;
+  cluster.packetLossRate = 0;
   cluster.run(30_000);
   assert.ok(allMembersSee(cluster, ({ state }) => state === "alive", 5));
 });

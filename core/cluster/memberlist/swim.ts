@@ -569,19 +569,18 @@ function countLive(nodes: Iterable<NodeInfo>): number {
 /** Every live member must use protocol and application versions that all others support. */
 function findVersionConflict(nodes: readonly NodeInfo[]): string | undefined {
   const alive = nodes.filter(({ state }) => state === "alive");
-  // `first` is the index in `versions` of the protocol's minimum. Its maximum and current version
-  // follow.
-  for (const [first, protocol] of [
+  // In `versions`, each protocol's minimum is followed by its maximum and its current version.
+  for (const [minIndex, protocol] of [
     [0, "protocol"],
     [3, "delegate protocol"],
   ] as const) {
-    const min = Math.max(0, ...alive.map(({ versions }) => versions[first]!));
-    const max = Math.min(255, ...alive.map(({ versions }) => versions[first + 1]!));
+    const min = Math.max(0, ...alive.map(({ versions }) => versions[minIndex]!));
+    const max = Math.min(255, ...alive.map(({ versions }) => versions[minIndex + 1]!));
     const incompatible = alive.find(
-      ({ versions }) => versions[first + 2]! < min || versions[first + 2]! > max,
+      ({ versions }) => versions[minIndex + 2]! < min || versions[minIndex + 2]! > max,
     );
     if (incompatible !== undefined)
-      return `${incompatible.name} speaks ${protocol} version ${incompatible.versions[first + 2]}, not within [${min}, ${max}]`;
+      return `${incompatible.name} speaks ${protocol} version ${incompatible.versions[minIndex + 2]}, not within [${min}, ${max}]`;
   }
   return undefined;
 }

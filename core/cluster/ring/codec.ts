@@ -1,4 +1,8 @@
-/** Encodes a ring as a stored value: its protobuf in one snappy block, for every kind of store. */
+/**
+ * Converts a hash ring to and from the bytes that memberlist, Consul and etcd store: its protobuf
+ * (desc.ts) in one snappy block. Also converts between that stored form, `RingDesc`, and the member
+ * list that the rest of lokits uses.
+ */
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import type { RingInstance, RingMembers } from "../../ports/ring.ts";

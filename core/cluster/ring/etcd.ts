@@ -18,14 +18,19 @@ export interface EtcdOptions {
   readonly timeoutMs: number;
 }
 
-const PAIR = message({ key: [1, string], value: [2, bytes] });
+// KEY_VALUE is the request of both a read and a write. A transaction performs `success` only if
+// `compare` holds.
+const KEY_VALUE = message({ key: [1, string], value: [2, bytes] });
 const RANGE_RESPONSE = message({
   kvs: [2, repeated(message({ version: [3, int64], bytes: [5, bytes] }))],
 });
-/** etcd's compare target `MOD`, which compares the revision at which a key was last modified. */
-const MOD = 2;
+/** etcd's compare target `MOD`: the revision at which a key was last modified. */
+const COMPARE_MOD_REVISION = 2;
 const COMPARE = message({ target: [2, uint], key: [3, string], version: [6, int64] });
-const TXN = message({ compare: [1, COMPARE], success: [2, message({ put: [2, PAIR] })] });
+const TXN_REQUEST = message({
+  compare: [1, COMPARE],
+  success: [2, message({ put: [2, KEY_VALUE] })],
+});
 const TXN_RESPONSE = message({ succeeded: [2, bool] });
 const AUTH_REQUEST = message({ name: [1, string], password: [2, string] });
 const AUTH_RESPONSE = message({ token: [2, string] });
@@ -73,13 +78,16 @@ export function etcdKeyValue({ peers, name, password, timeoutMs }: EtcdOptions):
   };
   return {
     get: async (key) => {
-      const [found] = RANGE_RESPONSE.decode(await call("Range", PAIR.encode({ key }))).kvs;
+      const [found] = RANGE_RESPONSE.decode(await call("Range", KEY_VALUE.encode({ key }))).kvs;
       // In a comparison, etcd gives a missing key the revision 0.
       return found ?? { bytes: new Uint8Array(), version: 0n };
     },
     swap: async (key, { bytes: value, version }) => {
-      const change = { compare: { target: MOD, key, version }, success: { put: { key, value } } };
-      return TXN_RESPONSE.decode(await call("Txn", TXN.encode(change))).succeeded;
+      const change = {
+        compare: { target: COMPARE_MOD_REVISION, key, version },
+        success: { put: { key, value } },
+      };
+      return TXN_RESPONSE.decode(await call("Txn", TXN_REQUEST.encode(change))).succeeded;
     },
   };
 }

@@ -1,36 +1,39 @@
 /**
- * Reproduces Go's seeded `math/rand`, so that tenants are assigned to the same instances as in
- * Loki. The state is a circular buffer of 607 numbers with two cursors, `tap` and `feed`, that are
- * 273 positions apart. Each step moves both cursors back, adds the number at `tap` to the one at
- * `feed`, and returns the sum. The buffer is a BigUint64Array, so sums wrap at 64 bits.
+ * Reproduces Go's seeded `math/rand`, so that shuffle sharding assigns each tenant to the same ring
+ * instances as in Loki.
  */
 import { fromBase64 } from "../../lib/bytes/text.ts";
 import { RANDOM_STATE } from "./random-state.gen.ts";
 
-const LENGTH = 607;
-const TAP = 273;
-const MODULUS = 2 ** 31 - 1;
+const STATE_LENGTH = 607;
+const CURSOR_DISTANCE = 273;
+const SEED_MODULUS = 2 ** 31 - 1;
 /** Go replaces a seed of zero with this one, and discards the first values derived from a seed. */
 const DEFAULT_SEED = 89_482_311;
 const DISCARDED_ROUNDS = 20;
 
 /** Advances the seeding generator: x(n+1) = 48271 * x(n) mod (2^31 - 1). */
 export function nextSeed(seed: number): number {
-  return (48_271 * seed) % MODULUS;
+  return (48_271 * seed) % SEED_MODULUS;
 }
 
+/**
+ * A lagged Fibonacci generator. Its state is a circular buffer with two cursors, `tap` and `feed`.
+ * Each step moves both back, adds the number at `tap` to the one at `feed`, and returns the sum,
+ * which wraps at 64 bits.
+ */
 export class GoRandom {
   readonly #state: BigUint64Array;
   #tap = 0;
-  #feed = LENGTH - TAP;
+  #feed = STATE_LENGTH - CURSOR_DISTANCE;
 
   constructor(seed: bigint) {
     this.#state = new BigUint64Array(fromBase64(RANDOM_STATE)!.buffer);
-    const remainder = Number(seed % BigInt(MODULUS));
-    let derived = (remainder < 0 ? remainder + MODULUS : remainder) || DEFAULT_SEED;
+    const remainder = Number(seed % BigInt(SEED_MODULUS));
+    let derived = (remainder < 0 ? remainder + SEED_MODULUS : remainder) || DEFAULT_SEED;
     for (let round = 0; round < DISCARDED_ROUNDS; round++) derived = nextSeed(derived);
     // Each number of Go's fixed initial state is mixed with three values derived from the seed.
-    for (let index = 0; index < LENGTH; index++) {
+    for (let index = 0; index < STATE_LENGTH; index++) {
       let mixed = 0n;
       for (const shift of [40n, 20n, 0n]) {
         derived = nextSeed(derived);
@@ -41,8 +44,8 @@ export class GoRandom {
   }
 
   uint64(): bigint {
-    this.#tap = (this.#tap + LENGTH - 1) % LENGTH;
-    this.#feed = (this.#feed + LENGTH - 1) % LENGTH;
+    this.#tap = (this.#tap + STATE_LENGTH - 1) % STATE_LENGTH;
+    this.#feed = (this.#feed + STATE_LENGTH - 1) % STATE_LENGTH;
     this.#state[this.#feed] = this.#state[this.#feed]! + this.#state[this.#tap]!;
     return this.#state[this.#feed]!;
   }

@@ -1,4 +1,7 @@
-/** Defines the instance states that are healthy for each ring operation. */
+/**
+ * Decides whether an instance in the hash ring may serve a read or a write, from its state and the
+ * age of its last heartbeat.
+ */
 import type { InstanceState, RingInstance, RingOperation } from "../../ports/ring.ts";
 
 const HEALTHY: Readonly<Record<RingOperation, ReadonlySet<InstanceState>>> = {
@@ -22,10 +25,12 @@ export interface HealthCheck {
   readonly heartbeatTimeoutMs: number;
 }
 
+/** Whether the instance is alive and in a state that allows the operation. */
 export function isHealthy(instance: RingInstance, check: HealthCheck): boolean {
   return HEALTHY[check.operation].has(instance.state) && isAlive(instance, check);
 }
 
+/** Whether the instance's last heartbeat is recent enough. */
 export function isAlive(
   { heartbeatSeconds }: Pick<RingInstance, "heartbeatSeconds">,
   { nowMs, heartbeatTimeoutMs }: Omit<HealthCheck, "operation">,

@@ -191,8 +191,7 @@ export class Lifecycler implements RingMembership {
     const { store, key } = this.#deps;
     await store.update(key, (members) => {
       const instance = entry(members);
-      const next = new Map(this.#forgetUnhealthy(members)).set(instance.id, instance);
-      return next;
+      return new Map(this.#forgetUnhealthy(members)).set(instance.id, instance);
     });
   }
 
@@ -244,8 +243,8 @@ export function removeMembers(members: RingMembers, ids: readonly string[]): Rin
 }
 
 /**
- * Returns `count` sorted tokens. It reuses those in `previousTokens` that no other member owns, and adds
- * random unused ones.
+ * Returns `count` sorted tokens. It reuses those in `previousTokens` that no other member owns, and
+ * adds random unused ones.
  */
 function generateTokens(
   self: string,

@@ -10,8 +10,7 @@ import { streamToken } from "./stream-token.ts";
 const KEY = "collectors/ring";
 
 /**
- * Creates a ring whose instances are by default ACTIVE, with the tokens 100, 200, 300 and so on. In
- * the result, `full` holds the complete entries and `put` replaces the stored entries.
+ * Creates a ring whose instances are by default ACTIVE, with the tokens 100, 200, 300 and so on.
  */
 async function createRing(
   instances: readonly (Partial<RingInstance> & { readonly id: string })[],
@@ -20,7 +19,7 @@ async function createRing(
   const clock = new SimClock();
   const store = new MemoryRingStore();
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
-  const full = instances.map(({ id, ...rest }, index): [string, RingInstance] => [
+  const entries = instances.map(({ id, ...rest }, index): [string, RingInstance] => [
     id,
     {
       id,
@@ -33,15 +32,15 @@ async function createRing(
       ...rest,
     },
   ]);
-  const put = (members: typeof full) => store.update(KEY, () => new Map(members));
-  await put(full);
+  const replaceEntries = (members: typeof entries) => store.update(KEY, () => new Map(members));
+  await replaceEntries(entries);
   const ring = new StoredRing({
     store,
     key: KEY,
     clock,
     settings: { ...DEFAULT_RING, ...settings },
   });
-  return { ring, clock, put, full };
+  return { ring, clock, replaceEntries, entries };
 }
 
 const ids = (instances: readonly RingInstance[]) => instances.map(({ id }) => id).join(" ");
@@ -76,8 +75,10 @@ test("replicas() without a quorum names the unhealthy instances, as Loki does", 
 
 test("replicas() for a read extends past a pending instance", async () => {
   const { ring } = await createRing([
-    ...[{ id: "a" }, { id: "b", state: "PENDING" as const }],
-    ...[{ id: "c" }, { id: "d" }],
+    { id: "a" },
+    { id: "b", state: "PENDING" },
+    { id: "c" },
+    { id: "d" },
   ]);
   assert.equal(ids(ring.replicas(0, "read").instances), "a b c d");
 });
@@ -102,13 +103,13 @@ test("one healthy replica is enough with a quorum of one", async () => {
 
 test("the full replication set tolerates as many failures as replication covers", async () => {
   const five = ["a", "b", "c", "d", "e"].map((id) => ({ id }));
-  const { ring, clock, put, full } = await createRing(five);
+  const { ring, clock, replaceEntries, entries } = await createRing(five);
   assert.equal(ring.allReplicas("read").maxErrors, 1);
   // Only `a` stops sending heartbeats. The default timeout is 60 s.
   const heartbeatAdvanceSeconds = (id: string) => (id === "a" ? 0 : 120);
   await clock.advance(120_000);
-  await put(
-    full.map(([id, member]) => [
+  await replaceEntries(
+    entries.map(([id, member]) => [
       id,
       { ...member, heartbeatSeconds: member.heartbeatSeconds + heartbeatAdvanceSeconds(id) },
     ]),
@@ -138,16 +139,16 @@ test("the full replication set excludes a zone with a dead instance", async () =
 });
 
 test("watch() reports changes but not heartbeats", async () => {
-  const { ring, put, full } = await createRing([{ id: "a" }]);
+  const { ring, replaceEntries, entries } = await createRing([{ id: "a" }]);
   let changes = 0;
-  const end = ring.watch(() => changes++);
-  const [id, instance] = full[0]!;
-  await put([[id, { ...instance, heartbeatSeconds: instance.heartbeatSeconds + 5 }]]);
+  const unsubscribe = ring.watch(() => changes++);
+  const [id, instance] = entries[0]!;
+  await replaceEntries([[id, { ...instance, heartbeatSeconds: instance.heartbeatSeconds + 5 }]]);
   assert.equal(changes, 0);
-  await put([[id, { ...instance, state: "LEAVING" }]]);
+  await replaceEntries([[id, { ...instance, state: "LEAVING" }]]);
   assert.equal(changes, 1);
-  end();
-  await put([]);
+  unsubscribe();
+  await replaceEntries([]);
   assert.equal(changes, 1);
 });
 

@@ -221,6 +221,7 @@ function sameInstance(a: RingInstance, b: RingInstance): boolean {
   if ((a.isReadOnly ?? false) !== (b.isReadOnly ?? false)) return false;
   if (a.tokens === b.tokens) return true;
   return (
-    a.tokens.length === b.tokens.length && a.tokens.every((token, at) => token === b.tokens[at])
+    a.tokens.length === b.tokens.length &&
+    a.tokens.every((token, index) => token === b.tokens[index])
   );
 }

@@ -11,7 +11,7 @@ import { DEFAULT_RING, StoredRing } from "./ring.ts";
  * Creates a ring of nine instances in three zones with 16 tokens each, plus one instance without
  * tokens.
  */
-async function createRing(zoneAware: boolean): Promise<StoredRing> {
+async function createRing({ zoneAware }: { zoneAware: boolean }): Promise<StoredRing> {
   const clock = new SimClock();
   const store = new MemoryRingStore();
   const heartbeatSeconds = Math.floor(clock.nowMs() / 1000);
@@ -30,7 +30,13 @@ async function createRing(zoneAware: boolean): Promise<StoredRing> {
 
 const ids = (instances: readonly RingInstance[]) => instances.map(({ id }) => id).join(" ");
 
-const SHARDS: readonly (readonly [tenant: string, size: number, plain: string, zones: string])[] = [
+/** The instances that dskit gives a tenant for a shard size, without and with zone awareness. */
+const EXPECTED_SHARDS: readonly (readonly [
+  tenant: string,
+  size: number,
+  plain: string,
+  zoned: string,
+])[] = [
   ["fake", 1, "f6", "f0 f4 f8"],
   ["fake", 3, "f1 f2 f6", "f0 f4 f8"],
   ["fake", 5, "f1 f2 f3 f6 f7", "f0 f1 f4 f5 f6 f8"],
@@ -42,19 +48,20 @@ const SHARDS: readonly (readonly [tenant: string, size: number, plain: string, z
   ["x", 5, "f0 f1 f2 f4 f6", "f0 f1 f3 f4 f5 f8"],
 ];
 
-const REPLICAS: readonly (readonly [token: number, plain: string, zones: string])[] = [
+/** The replicas that dskit finds for a token, without and with zone awareness. */
+const EXPECTED_REPLICAS: readonly (readonly [token: number, plain: string, zoned: string])[] = [
   [0, "f5 f2 f7", "f5 f7 f0"],
   [1_716_197_110, "f7 f4 f0", "f7 f0 f2"],
   [4_000_000_000, "f3 f0 f6", "f3 f2 f4"],
 ];
 
 test("shard() selects the same instances as dskit", async () => {
-  const plain = await createRing(false);
-  const zones = await createRing(true);
-  for (const [tenant, size, expectedPlain, expectedZoned] of SHARDS) {
+  const plain = await createRing({ zoneAware: false });
+  const zoned = await createRing({ zoneAware: true });
+  for (const [tenant, size, expectedPlain, expectedZoned] of EXPECTED_SHARDS) {
     assert.equal(ids(plain.shard(tenant, size).instances()), expectedPlain, `${tenant} ${size}`);
     assert.equal(
-      ids(zones.shard(tenant, size).instances()),
+      ids(zoned.shard(tenant, size).instances()),
       expectedZoned,
       `${tenant} ${size}, zones`,
     );
@@ -62,11 +69,11 @@ test("shard() selects the same instances as dskit", async () => {
 });
 
 test("replicas() selects the same instances as dskit", async () => {
-  const plain = await createRing(false);
-  const zones = await createRing(true);
-  for (const [token, expectedPlain, expectedZoned] of REPLICAS) {
+  const plain = await createRing({ zoneAware: false });
+  const zoned = await createRing({ zoneAware: true });
+  for (const [token, expectedPlain, expectedZoned] of EXPECTED_REPLICAS) {
     assert.equal(ids(plain.replicas(token, "write").instances), expectedPlain);
-    assert.equal(ids(zones.replicas(token, "write").instances), expectedZoned);
+    assert.equal(ids(zoned.replicas(token, "write").instances), expectedZoned);
   }
 });
 

@@ -1,4 +1,8 @@
-/** The sorted tokens of a ring with their owners, for looking up the instances of a key. */
+/**
+ * The lookup table of a consistent hash ring. Each instance owns some tokens, which are positions
+ * on a circle of 32-bit numbers. The table sorts all tokens, so that the instances that follow a
+ * key's position can be found by binary search.
+ */
 import type { RingInstance } from "../../ports/ring.ts";
 
 export class TokenTable {
@@ -19,14 +23,14 @@ export class TokenTable {
     }
     const size = instances.reduce((sum, { tokens }) => sum + tokens.length, 0);
     // Pack token and owner (21 bits) into one number, so that a numeric sort orders both.
-    const packed = new Float64Array(size);
-    let at = 0;
+    const tokensWithOwners = new Float64Array(size);
+    let index = 0;
     for (const [owner, { tokens }] of instances.entries()) {
-      for (const token of tokens) packed[at++] = token * MAX_OWNERS + owner;
+      for (const token of tokens) tokensWithOwners[index++] = token * MAX_OWNERS + owner;
     }
-    packed.sort();
-    this.#tokens = Uint32Array.from(packed, (value) => Math.floor(value / MAX_OWNERS));
-    this.#owners = Uint32Array.from(packed, (value) => value % MAX_OWNERS);
+    tokensWithOwners.sort();
+    this.#tokens = Uint32Array.from(tokensWithOwners, (value) => Math.floor(value / MAX_OWNERS));
+    this.#owners = Uint32Array.from(tokensWithOwners, (value) => value % MAX_OWNERS);
   }
 
   /**
@@ -58,6 +62,6 @@ const MAX_OWNERS = 1 << 21;
 function sameTokens(current: readonly RingInstance[], previous: readonly RingInstance[]): boolean {
   return (
     current.length === previous.length &&
-    current.every(({ tokens }, at) => tokens === previous[at]!.tokens)
+    current.every(({ tokens }, index) => tokens === previous[index]!.tokens)
   );
 }

@@ -1,4 +1,7 @@
-/** Credentials that cluster members derive from their shared secret. The secret itself is never sent. */
+/**
+ * Lets cluster members authenticate each other. From their shared secret it derives short-lived
+ * tokens for calls, and keys for encrypting gossip. The secret itself is never sent.
+ */
 import { hmac } from "@noble/hashes/hmac.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { equalDigests } from "../../lib/bytes/digest.ts";

@@ -11,41 +11,49 @@
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { TooLarge } from "../../model/errors.ts";
 
-/** How a field is read and written. `S` is what may be sent, `T` what is received. */
-export interface FieldCodec<T, S = T> {
+/**
+ * How a field is read and written. The two types differ for messages, whose fields are all optional
+ * when encoding and all present after decoding.
+ */
+export interface FieldCodec<Decoded, Encodable = Decoded> {
   /** The value of a field that was not sent. */
-  readonly absent: T;
+  readonly absent: Decoded;
   /** Returns the field's new value, given its value so far. */
-  read(field: ProtoReader, before: T): T;
-  write(out: ProtoWriter, number: number, value: S): void;
+  read(field: ProtoReader, before: Decoded): Decoded;
+  write(out: ProtoWriter, number: number, value: Encodable): void;
   /** Whether a field with this value is left out. */
-  isAbsent(value: S): boolean;
+  isAbsent(value: Encodable): boolean;
 }
 
-export interface MessageCodec<T, S> extends FieldCodec<T | undefined, S | undefined> {
-  encode(value: S): Uint8Array<ArrayBuffer>;
+export interface MessageCodec<Decoded, Encodable>
+  extends FieldCodec<Decoded | undefined, Encodable | undefined> {
+  encode(value: Encodable): Uint8Array<ArrayBuffer>;
   /**
    * Decodes a message, skipping unknown fields. Throws Corrupt for invalid input, and TooLarge if
    * there are more than `maxMessages` nested messages.
    */
-  decode(bytes: Uint8Array, maxMessages?: number): T;
+  decode(bytes: Uint8Array, maxMessages?: number): Decoded;
 }
 
 type Fields = Readonly<Record<string, readonly [number: number, codec: FieldCodec<unknown>]>>;
 
-type Received<F extends Fields> = {
-  readonly [Name in keyof F]: F[Name][1] extends FieldCodec<infer T, infer _> ? T : never;
+type DecodedFields<F extends Fields> = {
+  readonly [Name in keyof F]: F[Name][1] extends FieldCodec<infer Decoded, infer _>
+    ? Decoded
+    : never;
 };
 
-type Sent<F extends Fields> = {
-  readonly [Name in keyof F]?: F[Name][1] extends FieldCodec<infer _, infer S> ? S : never;
+type EncodableFields<F extends Fields> = {
+  readonly [Name in keyof F]?: F[Name][1] extends FieldCodec<infer _, infer Encodable>
+    ? Encodable
+    : never;
 };
 
 /** The type that decoding a message returns. */
-export type MessageOf<M> = M extends MessageCodec<infer T, infer _> ? T : never;
+export type MessageOf<M> = M extends MessageCodec<infer Decoded, infer _> ? Decoded : never;
 
 /** The type that encoding a message accepts. */
-export type MessageInit<M> = M extends MessageCodec<infer _, infer S> ? S : never;
+export type MessageInit<M> = M extends MessageCodec<infer _, infer Encodable> ? Encodable : never;
 
 interface Field {
   readonly name: string;
@@ -56,13 +64,16 @@ interface Field {
 /** The state of the running `decode`. It can be global because decoding is synchronous. */
 const nestedMessages = { count: 0, max: Number.POSITIVE_INFINITY };
 
-export function message<F extends Fields>(table: F): MessageCodec<Received<F>, Sent<F>> {
+/** Creates a message's codec from a table of `name: [field number, codec]`. */
+export function message<F extends Fields>(
+  table: F,
+): MessageCodec<DecodedFields<F>, EncodableFields<F>> {
   const fields: readonly Field[] = Object.entries(table)
     .map(([name, [number, codec]]) => ({ name, number, codec }))
     .sort((a, b) => a.number - b.number);
   const byNumber = new Map(fields.map((field) => [field.number, field]));
 
-  const read = (reader: ProtoReader): Received<F> => {
+  const read = (reader: ProtoReader): DecodedFields<F> => {
     if (++nestedMessages.count > nestedMessages.max)
       throw new TooLarge(`request has more than ${nestedMessages.max} nested messages`);
     const decoded: Record<string, unknown> = {};
@@ -72,9 +83,9 @@ export function message<F extends Fields>(table: F): MessageCodec<Received<F>, S
       if (field === undefined) reader.skip();
       else decoded[field.name] = field.codec.read(reader, decoded[field.name]);
     }
-    return decoded as Received<F>;
+    return decoded as DecodedFields<F>;
   };
-  const writeFields = (out: ProtoWriter, value: Sent<F>): ProtoWriter => {
+  const writeFields = (out: ProtoWriter, value: EncodableFields<F>): ProtoWriter => {
     for (const { name, number, codec } of fields) {
       const sent = value[name];
       if (sent !== undefined && !codec.isAbsent(sent)) codec.write(out, number, sent);
@@ -99,16 +110,17 @@ export function message<F extends Fields>(table: F): MessageCodec<Received<F>, S
   };
 }
 
-export function repeated<T, S>(
-  codec: FieldCodec<T | undefined, S>,
-): FieldCodec<readonly T[], readonly S[]> {
+/** A list of values of another codec. */
+export function repeated<Decoded, Encodable>(
+  codec: FieldCodec<Decoded | undefined, Encodable>,
+): FieldCodec<readonly Decoded[], readonly Encodable[]> {
   return {
     absent: [],
     read: (field, before) => {
-      const next = codec.read(field, codec.absent) as T;
+      const next = codec.read(field, codec.absent) as Decoded;
       // The first value creates a new array, because `absent` is shared.
       if (before.length === 0) return [next];
-      (before as T[]).push(next);
+      (before as Decoded[]).push(next);
       return before;
     },
     write: (out, number, values) => {
@@ -119,9 +131,9 @@ export function repeated<T, S>(
 }
 
 /** A map with string keys. */
-export function mapOf<T, S>(
-  codec: FieldCodec<T, S>,
-): FieldCodec<Readonly<Record<string, T>>, Readonly<Record<string, S>>> {
+export function mapOf<Decoded, Encodable>(
+  codec: FieldCodec<Decoded, Encodable>,
+): FieldCodec<Readonly<Record<string, Decoded>>, Readonly<Record<string, Encodable>>> {
   const absent = {};
   return {
     absent,

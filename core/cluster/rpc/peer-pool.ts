@@ -53,8 +53,7 @@ export class PeerPool {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, checkIntervalMs } = this.#deps;
     while (!signal.aborted) {
-      // With checks disabled, wait for the signal with the longest possible timer.
-      await clock.sleep(checkIntervalMs > 0 ? checkIntervalMs : 2 ** 31 - 1, signal);
+      await clock.sleep(checkIntervalMs > 0 ? checkIntervalMs : MAX_TIMER_MS, signal);
       if (!signal.aborted)
         await Promise.all([...this.#peers.keys()].map((address) => this.#check(address)));
     }
@@ -81,5 +80,7 @@ export class PeerPool {
   }
 }
 
+const MAX_TIMER_MS = 2 ** 31 - 1;
+/** Statuses of a gRPC health check. */
 const UNKNOWN = { status: 0 };
 const SERVING = 1;

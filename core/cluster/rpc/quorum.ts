@@ -23,6 +23,7 @@ export interface Network {
   readonly clock: Clock;
 }
 
+/** Makes one request to one member. */
 export type PeerCall<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
 
 export function unaryCall<Req, Res>(
@@ -94,15 +95,16 @@ export class Quorum {
         failedDomains.add(getFailureDomain(member));
         if (!(error instanceof Unavailable) || failedDomains.size > maxFailures)
           return outcome.reject(error);
-        spareDomains.shift()?.forEach(callMember);
+        callNextSpareDomain();
         // Retry this member as well: it may recover quickly, while its replacement may hang.
         void clock.sleep(RETRY_MS, signal).then(() => callMember(member));
       }
     };
+    const callNextSpareDomain = () => spareDomains.shift()?.forEach(callMember);
     // Start one hedging timer per spare domain. Each calls whichever spare is next, if any is left.
     spareDomains.forEach(async (_, index) => {
       await clock.sleep((index + 1) * HEDGE_MS, signal);
-      spareDomains.shift()?.forEach(callMember);
+      callNextSpareDomain();
     });
     initialDomains.flat().forEach(callMember);
     const quorum = await unlessAborted(signal, outcome.promise).finally(() =>

@@ -1,4 +1,8 @@
-/** The codecs of scalar protobuf fields. */
+/**
+ * The scalar field types for the protobuf message tables of message.ts, such as `string` in
+ * `message({ key: [1, string] })`. Each says how a value is read and written, and what a field that
+ * was not sent decodes to.
+ */
 
 import type { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { NS_PER_SECOND } from "../../model/time.ts";

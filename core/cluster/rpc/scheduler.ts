@@ -1,4 +1,7 @@
-/** The messages that carry queries from frontends to queriers, through a scheduler or directly. */
+/**
+ * The protobuf messages that carry queries from frontends to queriers and their results back,
+ * through a scheduler or directly. Each field is `[field number, type]`.
+ */
 import { HTTP_REQUEST, HTTP_RESPONSE } from "./httpgrpc.ts";
 import { message, repeated } from "./message.ts";
 import { TYPED_REQUEST, TYPED_RESPONSE } from "./query-range.ts";

@@ -1,5 +1,7 @@
 /**
- * The query statistics that roles exchange. Integer times are nanoseconds, and doubles are seconds.
+ * The protobuf messages for query statistics, which ingesters, queriers and frontends attach to
+ * their responses. Each field is `[field number, type]`. Integer times are nanoseconds, and doubles
+ * are seconds.
  */
 import { message } from "./message.ts";
 import { bool, double, int, nanoseconds } from "./scalars.ts";

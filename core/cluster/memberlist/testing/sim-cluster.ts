@@ -25,7 +25,7 @@ export class SimCluster {
   /** The addresses of killed or partitioned members, whose packets are all lost. */
   readonly unreachable = new Set<string>();
   /** The probability that any other packet is lost. */
-  loss = 0;
+  packetLossRate = 0;
   /** Each member's effects other than `send` and `sync`, by address. */
   readonly effects = new Map<string, GossipEffect[]>();
   readonly #settings: GossipSettings;
@@ -102,7 +102,7 @@ export class SimCluster {
     else {
       const packets = encodePackets(effect.messages, { compress: false, crc: effect.crc });
       for (const packet of packets) {
-        if (this.unreachable.has(effect.to) || this.random.chance(this.loss)) continue;
+        if (this.unreachable.has(effect.to) || this.random.chance(this.packetLossRate)) continue;
         const event = { kind: "packet", from, messages: decodePacket(packet) } as const;
         this.#schedule(DELAY_MS + this.random.int(0, DELAY_MS), () =>
           this.dispatch(effect.to, event),

@@ -7,7 +7,7 @@ import { Envelope } from "../../../cluster/memberlist/envelope.ts";
 import { joinOnce, joinWithRetry, rejoinPeriodically } from "../../../cluster/memberlist/join.ts";
 import { KeyValueStore } from "../../../cluster/memberlist/key-value-store.ts";
 import { GossipMember } from "../../../cluster/memberlist/member.ts";
-import { DSKIT_GOSSIP } from "../../../cluster/memberlist/settings.ts";
+import { LOKI_GOSSIP_SETTINGS } from "../../../cluster/memberlist/settings.ts";
 import { GossipRingStore, ringCodec } from "../../../cluster/ring/gossip-store.ts";
 import { DEFAULT_LIFECYCLER, Lifecycler } from "../../../cluster/ring/lifecycler.ts";
 import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
@@ -211,7 +211,7 @@ export class SimCluster {
         // delegate protocol.
         versions: [1, 5, 2, 0, 0, 0] as const,
       },
-      settings: { ...DSKIT_GOSSIP, gossipIntervalMs: 1000 },
+      settings: { ...LOKI_GOSSIP_SETTINGS, gossipIntervalMs: 1000 },
       envelope: new Envelope({ label: "" }),
       compress: false,
       streamTimeoutMs: 10_000,
