@@ -99,10 +99,10 @@ test("goDurationSeconds() agrees with parseGoDuration()", () => {
     .tuple(fc.nat(99_999_999), fc.nat(999_999), fc.constantFrom("ns", "us", "ms", "s", "m"))
     .map(([whole, fraction, unit]) => `${whole}.${fraction}${unit}`);
   fc.assert(
-    fc.property(text, (check) => {
-      const ns = parseGoDuration(check);
+    fc.property(text, (duration) => {
+      const ns = parseGoDuration(duration);
       const seconds = Number(ns / 1_000_000_000n) + Number(ns % 1_000_000_000n) / 1e9;
-      assert.equal(goDurationSeconds(check), seconds, check);
+      assert.equal(goDurationSeconds(duration), seconds, duration);
     }),
     { seed: 2 },
   );

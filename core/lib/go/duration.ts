@@ -5,7 +5,7 @@
 import { GoError } from "./go-error.ts";
 import { quote } from "./quote.ts";
 
-const UNITS: Readonly<Record<string, number>> = {
+const NS_PER_UNIT: Readonly<Record<string, number>> = {
   ns: 1,
   us: 1_000,
   µs: 1_000, // U+00B5, micro sign.
@@ -24,7 +24,7 @@ const INT64_DIGITS = 19;
 
 /** Returns nanoseconds. Throws a GoError such as `time: invalid duration "x"`. */
 export function parseGoDuration(text: string): bigint {
-  const result = scan(text);
+  const result = parseOrExplain(text);
   if (typeof result === "string") throw new GoError(result);
   return result;
 }
@@ -33,14 +33,14 @@ export function parseGoDuration(text: string): bigint {
 export function goDurationSeconds(text: string): number | undefined {
   const fast = fastNanoseconds(text);
   if (fast !== undefined) return toSeconds(fast);
-  const result = scan(text);
+  const result = parseOrExplain(text);
   if (typeof result === "string") return undefined;
   return Number(result / SECOND_NS) + Number(result % SECOND_NS) / 1e9;
 }
 
 /** Returns the error message for a text that goDurationSeconds rejected. */
 export function goDurationError(text: string): string {
-  const result = scan(text);
+  const result = parseOrExplain(text);
   return typeof result === "string" ? result : "";
 }
 
@@ -67,13 +67,13 @@ function formatDecimal(value: bigint, places: number): string {
 }
 
 /** Captures the integer digits, the fraction and the unit of a duration such as `1.5s`. */
-const SIMPLE = /^(\d{1,9})(?:\.(\d{1,9}))?(ns|us|µs|ms|s|m|h)$/;
+const SINGLE_TERM = /^(\d{1,9})(?:\.(\d{1,9}))?(ns|us|µs|ms|s|m|h)$/;
 
 /** Fast path: one number and one unit, small enough that a double holds every nanosecond. */
 function fastNanoseconds(text: string): number | undefined {
-  const match = SIMPLE.exec(text);
+  const match = SINGLE_TERM.exec(text);
   if (match === null) return undefined;
-  const unit = UNITS[match[3]!]!;
+  const unit = NS_PER_UNIT[match[3]!]!;
   const whole = Number(match[1]) * unit;
   if (match[2] === undefined) return whole <= Number.MAX_SAFE_INTEGER ? whole : undefined;
   const value = whole + Math.trunc(Number(match[2]) * (unit / 10 ** match[2].length));
@@ -87,10 +87,10 @@ function toSeconds(ns: number): number {
 }
 
 /** Matches one term, such as `1.5h`. Captures its integer digits, point, fraction and unit. */
-const PART = /^(\d*)(?:(\.)(\d*))?([^.\d]*)/;
+const TERM = /^(\d*)(?:(\.)(\d*))?([^.\d]*)/;
 
 /** Returns nanoseconds, or Go's error message. */
-function scan(text: string): bigint | string {
+function parseOrExplain(text: string): bigint | string {
   const invalid = () => `time: invalid duration ${timeQuote(text)}`;
   const negative = text.startsWith("-");
   let rest = negative || text.startsWith("+") ? text.slice(1) : text;
@@ -99,13 +99,13 @@ function scan(text: string): bigint | string {
   // The sum is unsigned. It may reach MAX_NS + 1, the magnitude of the smallest int64.
   let sum = 0n;
   while (rest !== "") {
-    const [matched, whole = "", , fraction = "", unitName = ""] = PART.exec(rest)!;
+    const [matched, whole = "", , fraction = "", unitName = ""] = TERM.exec(rest)!;
     if (whole === "" && fraction === "") return invalid();
     // Check the length first, since a line may hold a number with a million digits.
     if (whole.replace(/^0+/, "").length > INT64_DIGITS || BigInt(whole) > MAX_NS + 1n)
       return invalid();
     if (unitName === "") return `time: missing unit in duration ${timeQuote(text)}`;
-    const unit = Object.hasOwn(UNITS, unitName) ? UNITS[unitName] : undefined;
+    const unit = Object.hasOwn(NS_PER_UNIT, unitName) ? NS_PER_UNIT[unitName] : undefined;
     if (unit === undefined) {
       return `time: unknown unit ${timeQuote(unitName)} in duration ${timeQuote(text)}`;
     }

@@ -1,4 +1,7 @@
-/** Formats non-negative doubles with a binary exponent, like Go's %b and %x. */
+/**
+ * Implements the two float formats of Go's printf that have a power-of-two exponent, %b and %x, for
+ * `printf` in templates. The caller handles the sign, NaN and infinity.
+ */
 import { binaryParts } from "./float-digits.ts";
 
 /** Formats as a decimal mantissa and a binary exponent, such as `5629499534213120p-51`. */
@@ -11,25 +14,20 @@ export function formatBinaryFloat(value: number): string {
 const FRACTION_BITS = 52n;
 const FRACTION_DIGITS = 13;
 
-/** Formats as `0x1.8p+00`. `alternate` is the `#` flag, which pads with zeros. */
+/**
+ * Formats as %x does: 3 is `0x1.8p+01`, meaning hexadecimal 1.8 × 2^1. `precision` is the number of
+ * digits after the point; undefined means as many as needed. `alternate` is printf's `#` flag,
+ * which always writes the point and pads with zeros.
+ */
 export function formatHexFloat(
   value: number,
   precision: number | undefined,
   alternate: boolean,
 ): string {
-  let { mantissa, exponent } = binaryParts(value);
-  if (mantissa === 0n) exponent = 0;
-  else {
-    // Normalize to 1.fraction, which shifts the leading bit of a subnormal number into place.
-    for (; mantissa >> FRACTION_BITS === 0n; exponent--) mantissa <<= 1n;
-    exponent += Number(FRACTION_BITS);
-  }
+  let { mantissa, exponent } = normalize(value);
   if (precision !== undefined && precision < FRACTION_DIGITS) {
-    [mantissa, exponent] = roundMantissa(
-      mantissa,
-      exponent,
-      BigInt(FRACTION_DIGITS - precision) * 4n,
-    );
+    const droppedBits = BigInt(FRACTION_DIGITS - precision) * 4n;
+    [mantissa, exponent] = roundMantissa(mantissa, exponent, droppedBits);
   }
   const whole = mantissa >> FRACTION_BITS;
   const allDigits = (mantissa & ((1n << FRACTION_BITS) - 1n))
@@ -41,6 +39,15 @@ export function formatHexFloat(
   const fraction = alternate ? digits.padEnd(Math.max(0, (precision ?? 6) - 2), "0") : digits;
   const point = fraction !== "" || alternate ? "." : "";
   return `0x${whole}${point}${fraction}p${formatSigned(exponent, 2)}`;
+}
+
+/** Writes a value as 1.fraction × 2^exponent. The mantissa is the bit 1 and the fraction's bits. */
+function normalize(value: number): { mantissa: bigint; exponent: number } {
+  let { mantissa, exponent } = binaryParts(value);
+  if (mantissa === 0n) return { mantissa, exponent: 0 };
+  // A subnormal number has leading zero bits.
+  for (; mantissa >> FRACTION_BITS === 0n; exponent--) mantissa <<= 1n;
+  return { mantissa, exponent: exponent + Number(FRACTION_BITS) };
 }
 
 /** Rounds off the lowest `bits` bits, with ties to even. */

@@ -1,9 +1,10 @@
 /**
- * Converts doubles to decimal digits: either the shortest digits that round-trip, or an exact
- * rounding with ties to even.
+ * Converts doubles to decimal digits for the Go-compatible float formatters. JavaScript's `toFixed`
+ * and `toPrecision` cannot be used for that, because they round a tie away from zero (2.5 to 3),
+ * whereas Go rounds it to the even digit (2.5 to 2).
  */
 
-/** A number in scientific notation. The decimal point follows the first digit. */
+/** A number in scientific notation: -1250 has the sign "-", the digits "125" and the exponent 3. */
 export interface Digits {
   readonly sign: "" | "-";
   readonly digits: string;

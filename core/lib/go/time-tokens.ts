@@ -1,4 +1,8 @@
-/** Splits a Go time layout, such as `2006-01-02T15:04:05Z07:00`, into elements and literal text. */
+/**
+ * Splits a Go time layout into literal text and elements, for the time formatter and parser. An
+ * element is a part of Go's reference time that stands for a field: `2006-01` has the elements
+ * `2006` (the year) and `01` (the month).
+ */
 
 export type Token = { readonly text: string } | { readonly element: string };
 

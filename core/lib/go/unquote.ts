@@ -21,9 +21,9 @@ export const ESCAPES: Readonly<Record<string, string>> = {
 const SHORT_ESCAPES: Readonly<Record<string, string>> = { ...ESCAPES, "'": "'", '"': '"' };
 
 /**
- * Returns the value of a quoted or raw string, or undefined if it is invalid. The `byteToText` callback
- * supplies the text for an escaped non-ASCII byte, such as `\xff`. An escaped surrogate such as
- * `\ud800` becomes `loneSurrogate`. Without that argument it is invalid, as in Go.
+ * Returns the value of a quoted or raw string, or undefined if it is invalid. `byteToText` supplies
+ * the text for an escaped non-ASCII byte, such as `\xff`. An escaped surrogate such as `\ud800`
+ * becomes `loneSurrogate`. Without that argument it is invalid, as in Go.
  */
 export function unquoteString(
   literal: string,

@@ -15,22 +15,20 @@ import {
 /** The names of level fields, and the depth to which JSON is searched for them. */
 export type LevelFieldSettings = Pick<Limits, "logLevelFields" | "logLevelFromJsonMaxDepth">;
 
-/**
- * Returns the level in the line's level field. `values` maps spellings to levels; `fallback` is
- * returned if the field is missing or its value is unknown.
- */
+/** Returns the level in the line's level field, or `fallback` if it is missing or unknown. */
 export function fieldLevel(
   line: string,
-  names: LevelFieldSettings,
+  settings: LevelFieldSettings,
   fallback: string,
-  values = LEVEL_NAMES,
+  levelsBySpelling = LEVEL_NAMES,
 ): string {
   // Fast path: skip parsing if a regex scan shows that the result can only be the fallback.
-  if (!mayHaveOtherLevel(line, fallback, names.logLevelFields, values)) return fallback;
+  if (!mayHaveOtherLevel(line, fallback, settings.logLevelFields, levelsBySpelling))
+    return fallback;
   const fieldValue = isJson(line)
-    ? levelInJson(line, names)
-    : levelInLogfmt(line, names.logLevelFields);
-  return values.get(fieldValue?.toLowerCase() ?? "") ?? fallback;
+    ? levelInJson(line, settings)
+    : levelInLogfmt(line, settings.logLevelFields);
+  return levelsBySpelling.get(fieldValue?.toLowerCase() ?? "") ?? fallback;
 }
 
 /**
@@ -43,7 +41,7 @@ function mayHaveOtherLevel(
   line: string,
   level: string,
   fields: readonly string[],
-  values: typeof LEVEL_NAMES,
+  levelsBySpelling: typeof LEVEL_NAMES,
 ): boolean {
   let valueRegex = valueRegexCache.get(fields);
   if (valueRegex === undefined) {
@@ -59,15 +57,15 @@ function mayHaveOtherLevel(
   if (valueRegex === null || line.includes("\\u")) return true;
   valueRegex.lastIndex = 0;
   for (let found = valueRegex.exec(line); found !== null; found = valueRegex.exec(line)) {
-    if ((values.get(found[1]!.toLowerCase()) ?? level) !== level) return true;
+    if ((levelsBySpelling.get(found[1]!.toLowerCase()) ?? level) !== level) return true;
     // Resume inside the match, since the captured value may itself be the name of a level field.
     valueRegex.lastIndex = found.index + 1;
   }
   return false;
 }
 
-function levelInJson(line: string, names: LevelFieldSettings): string | undefined {
-  const { logLevelFields: fields, logLevelFromJsonMaxDepth: depth } = names;
+function levelInJson(line: string, settings: LevelFieldSettings): string | undefined {
+  const { logLevelFields: fields, logLevelFromJsonMaxDepth: depth } = settings;
   let objects = parseJsonObjects(line, depth);
   const repeats = (name: string) => line.includes(`"${name}"`, line.indexOf(`"${name}"`) + 1);
   // Parse again if a level field may occur twice. A `\u` escape could disguise a repeated name.

@@ -1,4 +1,7 @@
-/** Helpers for reading the fields of a JSON or logfmt log line. */
+/**
+ * Lenient helpers for looking up a few fields, such as the level, in a JSON or logfmt log line
+ * without running a LogQL parser.
+ */
 
 import type { Block } from "../../model/block.ts";
 import { fromUtf8 } from "../bytes/text.ts";
@@ -16,6 +19,7 @@ export function lineEnd({ starts, ends }: Block, row: number): number {
   return Math.min(ends[row]!, starts[row]! + MAX_INSPECTED_BYTES);
 }
 
+/** A cheap guess that looks only at the outer braces. */
 export function isJson(line: string): boolean {
   return line.startsWith("{") && line.endsWith("}");
 }
@@ -61,6 +65,7 @@ export function* scanLogfmtPairs(line: string): Generator<[name: string, value: 
  */
 const LOGFMT = /(?<!\S)([^\s="]+)=(?:"([^"\\]*)"|([^\s"]+)|"[^"\\]*(?:\\.[^"\\]*)+")/g;
 
+/** Calls `read` with each name in turn, and returns the first result that is not "". */
 export function firstNonEmpty(
   names: readonly string[],
   read: (name: string) => string,

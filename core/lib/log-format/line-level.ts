@@ -1,7 +1,7 @@
 /**
- * Detects the level of a whole line, as a search of files does. The default server uses it for
- * pushed lines. For lines stored without a level, the web UI, the `logLevel` template function and
- * the counting routes use it, so that a level filter selects exactly the lines that were counted.
+ * Determines the log level of a whole line, which may have a container or CI prefix. The server
+ * uses it for pushed lines by default. For lines stored without a level, so do the web UI, the
+ * `logLevel` template function and the routes that count lines, so that they all agree.
  */
 import { normalizeLevel } from "../../model/line-level.ts";
 import { messageLevel } from "./message-level.ts";
@@ -9,7 +9,10 @@ import { unwrap } from "./unwrap.ts";
 
 const MAX_INSPECTED_LENGTH = 16_384;
 
-/** Returns the level from the first non-empty label value, else from the text, else "unknown". */
+/**
+ * Returns the first non-empty one of `labelValues`, which are the values of the line's level
+ * labels. Failing that, returns the level found in the text, or else "unknown".
+ */
 export function lineLevel(line: string, labelValues: readonly (string | undefined)[] = []): string {
   const labelLevel = labelValues.find(Boolean);
   if (labelLevel !== undefined) return normalizeLevel(labelLevel);

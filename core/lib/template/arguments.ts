@@ -77,12 +77,12 @@ function untypedConstant(node: ConstantNode, scope: Scope): Value {
     case "string":
       return node.text;
     case "number":
-      return idealNumber(node, scope);
+      return untypedNumber(node, scope);
   }
 }
 
 /** An untyped number is a float only if it is written as one. */
-function idealNumber({ int, float, isFloat, text }: NumberNode, scope: Scope): Value {
+function untypedNumber({ int, float, isFloat, text }: NumberNode, scope: Scope): Value {
   if (isFloat) return float;
   if (int === undefined) throw scope.error(`${text} overflows int`);
   return new Int(int);

@@ -1,19 +1,23 @@
-/** Standard padded base64, with the same error offsets as Go. */
+/**
+ * The template functions `b64enc` and `b64dec`: standard padded base64. Invalid input is reported
+ * at the same byte offset as in Go, because the message appears in query results.
+ */
 import { rawBytes, rawText } from "../bytes/raw-text.ts";
 
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+const PADDING = 0x3d;
+const NEWLINE = 0x0a;
+const CARRIAGE_RETURN = 0x0d;
 
 export function encodeBase64(text: string): string {
-  let binary = "";
-  for (const byte of rawBytes(text)) binary += String.fromCharCode(byte);
-  return btoa(binary);
+  return btoa(latin1(rawBytes(text)));
 }
 
 /** For invalid input, returns the error message as the value, as Loki does. */
 export function decodeBase64(text: string): string {
   const bytes = rawBytes(text);
-  const bad = findInvalidByte(bytes);
-  if (bad >= 0) return `illegal base64 data at input byte ${bad}`;
+  const invalidOffset = findInvalidByte(bytes);
+  if (invalidOffset >= 0) return `illegal base64 data at input byte ${invalidOffset}`;
   const binary = atob(latin1(bytes).replace(/[\r\n]/g, ""));
   return rawText(Uint8Array.from(binary, (char) => char.charCodeAt(0)));
 }
@@ -45,7 +49,7 @@ function findInvalidPadding(bytes: Uint8Array, offset: number, groupIndex: numbe
   let next = skipBreaks(bytes, offset + 1);
   if (groupIndex === 2) {
     if (next === bytes.length) return bytes.length;
-    if (bytes[next] !== 0x3d) return next - 1;
+    if (bytes[next] !== PADDING) return next - 1;
     next = skipBreaks(bytes, next + 1);
   }
   return next < bytes.length ? next : -1;
@@ -53,6 +57,6 @@ function findInvalidPadding(bytes: Uint8Array, offset: number, groupIndex: numbe
 
 function skipBreaks(bytes: Uint8Array, from: number): number {
   let offset = from;
-  while (bytes[offset] === 0x0a || bytes[offset] === 0x0d) offset += 1;
+  while (bytes[offset] === NEWLINE || bytes[offset] === CARRIAGE_RETURN) offset += 1;
   return offset;
 }

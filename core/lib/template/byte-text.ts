@@ -1,7 +1,10 @@
 /**
- * String operations that count bytes, as Go does. A template may therefore cut a UTF-8 character
- * apart. Each stray byte is then escaped as a lone surrogate (see bytes/raw-text.ts). On output,
- * such bytes are rejoined, and those that are still invalid become U+FFFD.
+ * String operations for templates that count UTF-8 bytes, as Go does, where JavaScript would count
+ * UTF-16 units.
+ *
+ * A slice may therefore end inside a character: the first byte of "é" is 0xC3. A JavaScript string
+ * cannot hold a bare byte, so it is escaped as the lone surrogate U+DCC3 (see bytes/raw-text.ts)
+ * until the template's output is complete.
  */
 
 import { rawBytes, rawText } from "../bytes/raw-text.ts";

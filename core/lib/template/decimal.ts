@@ -50,8 +50,8 @@ export function divide(a: Decimal, b: Decimal): Decimal {
   const quotient = numerator / denominator;
   const rest = numerator % denominator;
   const roundsUp = 2n * magnitude(rest) >= magnitude(denominator);
-  // The quotient is positive if both operands have the same sign.
-  const sign = numerator < 0n === denominator < 0n ? 1n : -1n;
+  const haveSameSign = numerator < 0n === denominator < 0n;
+  const sign = haveSameSign ? 1n : -1n;
   return { value: roundsUp ? quotient + sign : quotient, exponent: -QUOTIENT_PLACES };
 }
 

@@ -31,8 +31,12 @@ export const NUMBER_FUNCTIONS: FunctionTable = {
   subf: defineDecimalOp(subtract),
   mulf: defineDecimalOp(multiply),
   divf: defineDecimalOp(divide),
-  max: defineVariadic(["any"], "any", ([first], values) => int64(findExtreme(first, values, 1))),
-  min: defineVariadic(["any"], "any", ([first], values) => int64(findExtreme(first, values, -1))),
+  max: defineVariadic(["any"], "any", ([first], values) =>
+    int64(values.map(toInt64).reduce(larger, toInt64(first))),
+  ),
+  min: defineVariadic(["any"], "any", ([first], values) =>
+    int64(values.map(toInt64).reduce(smaller, toInt64(first))),
+  ),
   maxf: defineVariadic(["any"], "any", ([first], values) =>
     Math.max(toFloat64(first), ...values.map(toFloat64)),
   ),
@@ -90,11 +94,12 @@ function reduceDecimals(
   );
 }
 
-/** Returns the maximum if `sign` is 1, and the minimum if it is -1. */
-function findExtreme(first: Value, values: readonly Value[], sign: 1 | -1): bigint {
-  return values.map(toInt64).reduce((best, value) => {
-    return (sign > 0 ? value > best : value < best) ? value : best;
-  }, toInt64(first));
+function larger(a: bigint, b: bigint): bigint {
+  return a > b ? a : b;
+}
+
+function smaller(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
 }
 
 /**

@@ -37,7 +37,7 @@ function parseOrZero(layout: string, text: string, zone: Zone): Time {
 }
 
 /** Nanoseconds per unit, by the number of digits: days, s, ms, µs, ns. */
-const UNITS: Readonly<Record<number, bigint>> = {
+const NS_PER_UNIT_BY_DIGITS: Readonly<Record<number, bigint>> = {
   5: 86_400n * SECOND_NS,
   10: SECOND_NS,
   13: 1_000_000n,
@@ -54,7 +54,7 @@ function unixToTime(text: string): Time {
   if (typeof value === "string") {
     throw new GoError(`unable to parse time '${text}': ${value}`);
   }
-  const unit = UNITS[text.length];
+  const unit = NS_PER_UNIT_BY_DIGITS[text.length];
   if (unit === undefined) throw new GoError(`unable to parse time '${text}': %!w(<nil>)`);
   return new Time(value * unit, UTC);
 }

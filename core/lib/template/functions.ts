@@ -1,4 +1,8 @@
-/** Defines template functions by their Go parameter types and implementation. */
+/**
+ * The types and helpers with which the functions of Go templates are declared. A declaration has
+ * Go's parameter types, so that wrong arguments get Go's errors, and an implementation:
+ * `define(["string"], ([text]) => toUpper(text))`.
+ */
 import type { Regex } from "../regex/regex.ts";
 import type { TemplateBudget } from "./limits.ts";
 import type { Int, TemplateRow, Time, Value } from "./values.ts";

@@ -40,7 +40,7 @@ export class ItemReader {
     return this.take();
   }
 
-  // Consumes any spaces, then returns the next item without consuming it.
+  /** Consumes any spaces, then returns the next item without consuming it. */
   peekNonSpace(): Item {
     while (this.peek().kind === "space") this.position += 1;
     return this.peek();

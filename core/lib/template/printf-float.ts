@@ -1,87 +1,121 @@
-/** Formats floats for the template function printf, like Go's verbs %e, %f, %g, %x, %b and %v. */
+/**
+ * Formats a floating-point number for `printf` in templates, with the same output as Go. The letter
+ * after the `%`, which Go calls the verb, selects the notation. For 1536:
+ *
+ *     %f       1536.000000            fixed point
+ *     %e       1.536000e+03           scientific
+ *     %g, %v   1536                   compact: scientific only if very large or very small
+ *     %x       0x1.8p+10              hexadecimal, times a power of two
+ *     %b       6755399441055744p-42   an integer, times a power of two
+ *
+ * The caller, printf.ts, parses the format string and adds the sign and the padding.
+ */
 import { formatExponent, formatFixed, formatV } from "../go/float.ts";
 import { formatBinaryFloat, formatHexFloat } from "../go/float-binary.ts";
-import { type Digits, roundToDigits } from "../go/float-digits.ts";
+import { roundToDigits } from "../go/float-digits.ts";
 
-/**
- * An internal flag that makes %v keep the decimal point and trailing zeros. Other verbs use `#` for
- * that, but %#v means "Go syntax" instead.
- */
-export const KEEP_POINT_FLAG = ".";
-
-/** No double has more decimal places, so a higher precision only adds zeros. */
-const MAX_PLACES = 1100;
+/** No double has more digits than this, so a higher precision only adds zeros. */
+const MAX_DIGITS = 1100;
 const DEFAULT_PRECISION = 6;
+/** Compact notation writes 0.0001 in full, but 0.00001 as `1e-05`. */
+const MIN_FIXED_POINT_EXPONENT = -4;
 
-interface FloatSpec {
+interface FloatOptions {
+  /** The 2 in `%.2f`: the digits after the point, or the significant digits in compact notation. */
   readonly precision: number | undefined;
-  readonly flags: string;
+  /** Whether to write the point even if no digit follows it, as printf's `#` flag requests. */
+  readonly keepsPoint: boolean;
 }
 
-/** Formats a non-negative number. Returns undefined if the verb is invalid for floats. */
+type FloatFormatter = (magnitude: number, options: FloatOptions) => string;
+
+const FORMATTERS_BY_VERB: Readonly<Record<string, FloatFormatter>> = {
+  f: formatFixedPoint,
+  F: formatFixedPoint,
+  e: formatScientific,
+  E: (magnitude, options) => formatScientific(magnitude, options).toUpperCase(),
+  g: formatCompact,
+  G: (magnitude, options) => formatCompact(magnitude, options).toUpperCase(),
+  v: formatCompact,
+  x: (magnitude, { precision, keepsPoint }) => formatHexFloat(magnitude, precision, keepsPoint),
+  X: formatUpperCaseHex,
+  b: formatBinaryFloat,
+};
+
+/** Formats a non-negative number. Returns undefined for a verb that is not for floats, like `s`. */
 export function formatFloatVerb(
   verb: string,
   magnitude: number,
-  { precision, flags }: FloatSpec,
+  options: FloatOptions,
 ): string | undefined {
-  const lower = verb.toLowerCase();
-  if (!"efgvxb".includes(lower) || verb === "V" || verb === "B") return undefined;
+  const format = FORMATTERS_BY_VERB[verb];
+  if (format === undefined) return undefined;
   if (Number.isNaN(magnitude)) return "NaN";
   if (magnitude === Infinity) return "Inf";
-  if (verb === "b") return formatBinaryFloat(magnitude);
-  if (verb === "x") return formatHexFloat(magnitude, precision, flags.includes("#"));
-  if (verb === "X") {
-    const hex = formatHexFloat(magnitude, precision, false).toUpperCase();
-    // For %X, the `#` flag only forces the point; it adds no zeros as it does for %x.
-    return flags.includes("#") ? hex.replace(/^(0X\d)P/, "$1.P") : hex;
-  }
-  let text = formatDecimal(lower, magnitude, precision);
-  const keepsPoint = flags.includes(verb === "v" ? KEEP_POINT_FLAG : "#");
-  if (keepsPoint) {
-    const hasDroppedZeros = lower === "g" || lower === "v";
-    text = withPoint(text, hasDroppedZeros ? (precision ?? DEFAULT_PRECISION) : 0);
-  }
-  return verb === "E" || verb === "G" ? text.toUpperCase() : text;
+  return format(magnitude, options);
 }
 
-/** Formats %e, %f, %g or %v without flags. */
-function formatDecimal(verb: string, magnitude: number, precision: number | undefined): string {
-  if (verb === "g" || verb === "v")
-    return precision === undefined ? formatV(magnitude) : formatGeneral(magnitude, precision);
-  const requestedPlaces = precision ?? DEFAULT_PRECISION;
-  const places = Math.min(requestedPlaces, MAX_PLACES);
-  const zeros = "0".repeat(requestedPlaces - places);
-  if (verb === "f") return formatFixed(magnitude, places) + zeros;
+function formatFixedPoint(
+  magnitude: number,
+  { precision = DEFAULT_PRECISION, keepsPoint }: FloatOptions,
+): string {
+  const places = Math.min(precision, MAX_DIGITS);
+  const text = formatFixed(magnitude, places) + "0".repeat(precision - places);
+  return keepsPoint ? ensurePoint(text) : text;
+}
+
+function formatScientific(
+  magnitude: number,
+  { precision = DEFAULT_PRECISION, keepsPoint }: FloatOptions,
+): string {
+  const places = Math.min(precision, MAX_DIGITS);
   const { digits, exponent } = roundToDigits(magnitude, places + 1);
-  return formatExponent("", digits + zeros, exponent);
+  const text = formatExponent("", digits + "0".repeat(precision - places), exponent);
+  return keepsPoint ? ensurePoint(text) : text;
 }
 
-/** Applies the # flag: keeps the point, and pads with zeros to `significant` digits. */
-function withPoint(text: string, significant: number): string {
-  const [, mantissa = "", exponent = ""] = /^([^e]*)(.*)$/.exec(text)!;
-  // Leading zeros are not significant, but a lone 0 counts as one digit.
-  const digits = mantissa.replace(".", "").replace(/^0+(?=.)/, "");
-  const point = mantissa.includes(".") ? "" : ".";
-  return mantissa + point + "0".repeat(Math.max(0, significant - digits.length)) + exponent;
+/** Drops trailing zeros unless `keepsPoint` is set, so 1.5 is either `1.5` or `1.50000`. */
+function formatCompact(magnitude: number, { precision, keepsPoint }: FloatOptions): string {
+  const text =
+    precision === undefined ? formatV(magnitude) : formatRounded(magnitude, Math.max(precision, 1));
+  return keepsPoint ? padWithZeros(ensurePoint(text), precision ?? DEFAULT_PRECISION) : text;
 }
 
-/**
- * Formats %g with `precision` significant digits. Very small values, and those with more integer
- * digits than that, use an exponent.
- */
-function formatGeneral(magnitude: number, precision: number): string {
-  const rounded = roundToDigits(magnitude, Math.min(Math.max(precision, 1), MAX_PLACES));
-  const { digits, exponent } = withoutZeros(rounded);
-  // The exponent from which exponent notation is used, computed as in Go's strconv.
-  let limit = precision;
-  if (limit > digits.length && digits.length >= exponent + 1) limit = digits.length;
-  if (exponent < -4 || exponent >= Math.max(limit, 1)) return formatExponent("", digits, exponent);
-  return formatFixed(
-    Number(`${digits}e${exponent - digits.length + 1}`),
-    Math.max(digits.length - 1 - exponent, 0),
+/** With three significant digits, 12.345 is `12.3`, 1.5 is `1.5` and 1234 is `1.23e+03`. */
+function formatRounded(magnitude: number, significantDigits: number): string {
+  const { digits: paddedDigits, exponent } = roundToDigits(
+    magnitude,
+    Math.min(significantDigits, MAX_DIGITS),
   );
+  const digits = paddedDigits.replace(/0+$/, "") || "0";
+  if (exponent < MIN_FIXED_POINT_EXPONENT || exponent >= significantDigits)
+    return formatExponent("", digits, exponent);
+  const places = digits.length - 1 - exponent;
+  const roundedValue = Number(`${digits}e${-places}`);
+  return formatFixed(roundedValue, Math.max(places, 0));
 }
 
-function withoutZeros({ sign, digits, exponent }: Digits): Digits {
-  return { sign, digits: digits.replace(/(?<=.)0+$/, ""), exponent };
+/** In Go, `%#X` only adds the point, whereas `%#x` also pads with zeros. */
+function formatUpperCaseHex(magnitude: number, { precision, keepsPoint }: FloatOptions): string {
+  const text = formatHexFloat(magnitude, precision, false).toUpperCase();
+  return keepsPoint && !text.includes(".") ? text.replace("P", ".P") : text;
+}
+
+/** Turns `1` into `1.`, and `1e+06` into `1.e+06`. */
+function ensurePoint(text: string): string {
+  const { mantissa, exponent } = splitAtExponent(text);
+  return mantissa.includes(".") ? text : `${mantissa}.${exponent}`;
+}
+
+/** With three significant digits, turns `0.05` into `0.0500`, and `1.e+06` into `1.00e+06`. */
+function padWithZeros(text: string, significantDigits: number): string {
+  const { mantissa, exponent } = splitAtExponent(text);
+  const digits = mantissa.replace(".", "").replace(/^0+/, "") || "0";
+  const missingZeros = Math.max(0, significantDigits - digits.length);
+  return mantissa + "0".repeat(missingZeros) + exponent;
+}
+
+function splitAtExponent(text: string): { mantissa: string; exponent: string } {
+  const mantissaEnd = text.includes("e") ? text.indexOf("e") : text.length;
+  return { mantissa: text.slice(0, mantissaEnd), exponent: text.slice(mantissaEnd) };
 }

@@ -1,9 +1,13 @@
-/** Implements Go's fmt.Sprint, Sprintln and Sprintf for template values. */
+/**
+ * The template functions `print`, `println` and `printf`, with the same output as Go's fmt package.
+ * In a directive such as `%-8.2f`, `-` is a flag, 8 the width, 2 the precision and `f` the verb. As
+ * in Go, a wrong directive does not throw, but prints a marker such as `%!d(MISSING)`.
+ */
 
 import { rawBytes } from "../bytes/raw-text.ts";
 import { quote } from "../go/quote.ts";
 import { checkSize } from "./limits.ts";
-import { formatFloatVerb, KEEP_POINT_FLAG } from "./printf-float.ts";
+import { formatFloatVerb } from "./printf-float.ts";
 import {
   Int,
   isArray,
@@ -203,6 +207,9 @@ function formatCollection(verb: string, arg: Value, spec: Spec): string {
   return `map[${entries.map(([key, element]) => `${part(key)}:${part(element)}`).join(" ")}]`;
 }
 
+/** Stands in for `#` when `formatBadVerb` switches to %v, for which `#` has another meaning. */
+const KEEP_POINT_FLAG = ".";
+
 /**
  * Formats Go's marker for a verb that does not suit the value, such as `%!d(string=hi)`. The value
  * is printed as %v with the same width and precision. Here `#` only keeps a float's point and
@@ -275,24 +282,25 @@ function formatInt(verb: string, arg: Int, spec: Spec): string {
 
 function formatRune(verb: string, arg: Int, spec: Spec): string {
   const isRune = arg.value >= 0n && arg.value <= 0x10ffffn;
-  const rune = isRune ? Number(arg.value) : 0xfffd;
-  if (verb === "c") return pad(String.fromCodePoint(rune), spec);
+  const char = isRune ? String.fromCodePoint(Number(arg.value)) : "\ufffd";
+  if (verb === "c") return pad(char, spec);
   if (verb === "U") {
     const digits = BigInt.asUintN(64, arg.value).toString(16).toUpperCase();
     const code = `U+${digits.padStart(Math.max(4, spec.precision ?? 0), "0")}`;
-    const char = String.fromCodePoint(rune);
     // A character is printable if quoting leaves it unchanged, or if it is a quote or a backslash.
     const isPrinted = `"\\`.includes(char) || quote(char) === `"${char}"`;
     const text = spec.flags.includes("#") && isPrinted ? `${code} '${char}'` : code;
     return pad(text, { ...spec, flags: spec.flags.replaceAll("0", "") });
   }
-  const inside = quoteWithFlags(String.fromCodePoint(rune), spec.flags).slice(1, -1);
-  // Between single quotes, `'` (0x27) needs an escape and `"` does not.
-  return pad(rune === 0x27 ? "'\\''" : `'${inside === '\\"' ? '"' : inside}'`, spec);
+  // Between single quotes, `'` needs an escape and `"` does not.
+  if (char === "'") return pad("'\\''", spec);
+  const escaped = char === '"' ? char : quoteWithFlags(char, spec.flags).slice(1, -1);
+  return pad(`'${escaped}'`, spec);
 }
 
 function formatNumber(verb: string, value: number, spec: Spec): string {
-  const digits = formatFloatVerb(verb, Math.abs(value), spec);
+  const keepsPoint = spec.flags.includes(verb === "v" ? KEEP_POINT_FLAG : "#");
+  const digits = formatFloatVerb(verb, Math.abs(value), { precision: spec.precision, keepsPoint });
   if (digits === undefined) return formatBadVerb(verb, value, spec);
   const isNegative = value < 0 || Object.is(value, -0);
   // Infinity always has a sign and is never zero-padded.

@@ -8,7 +8,7 @@ import { TemplateError } from "./template-error.ts";
 import { render } from "./testing/run-template.ts";
 
 const LABELS = { a: "1", b: "x", empty: "", json: '{"k":[1,2,3],"n":null}' };
-const check = (template: string, text: string) =>
+const expectOutput = (template: string, text: string) =>
   assert.equal(render(template, LABELS), text, template);
 /**
  * `render` names the template "line". The reason starts with the line number, followed by a
@@ -22,57 +22,63 @@ const expectError = (template: string, reason: string) =>
   );
 
 test("text and fields are printed, and trim markers remove whitespace", () => {
-  check("plain", "plain");
-  check("", "");
-  check("{{.a}}-{{ .b }}", "1-x");
-  check("{{.nosuch}}|", "|");
-  check("x  {{- .a -}}  y", "x1y");
-  check("x {{- /* gone */ -}} y", "xy");
-  check("{{/* gone */}}x", "x");
-  check("{{ `raw\\n` }}{{ \"q\\t\\x41\\u00e9\" }}{{ 'a' }}", "raw\\nq\tAé97");
-  check("{{ $.a }}{{ with .b }}{{ . }}{{ $.a }}{{ end }}", "1x1");
+  expectOutput("plain", "plain");
+  expectOutput("", "");
+  expectOutput("{{.a}}-{{ .b }}", "1-x");
+  expectOutput("{{.nosuch}}|", "|");
+  expectOutput("x  {{- .a -}}  y", "x1y");
+  expectOutput("x {{- /* gone */ -}} y", "xy");
+  expectOutput("{{/* gone */}}x", "x");
+  expectOutput("{{ `raw\\n` }}{{ \"q\\t\\x41\\u00e9\" }}{{ 'a' }}", "raw\\nq\tAé97");
+  expectOutput("{{ $.a }}{{ with .b }}{{ . }}{{ $.a }}{{ end }}", "1x1");
 });
 
 test("escaping functions print a missing value as <no value>", () => {
-  check("{{ html nil }} {{ js nil 1 }}", "&lt;no value&gt; \\u003Cno value\\u003E1");
-  check("{{ urlquery nil }}", "%3Cno+value%3E");
+  expectOutput("{{ html nil }} {{ js nil 1 }}", "&lt;no value&gt; \\u003Cno value\\u003E1");
+  expectOutput("{{ urlquery nil }}", "%3Cno+value%3E");
 });
 
 test("pipelines pass values on, and variables are scoped to their block", () => {
-  check('{{ .a | printf "%s-%s" "p" }}', "p-1");
-  check("{{ $x := .a }}{{ $x }}{{ $x = `2` }}{{ $x }}", "12");
-  check("{{ $x := 1 }}{{ if true }}{{ $x = 2 }}{{ end }}{{ $x }}", "2");
-  check("{{ $x := 1 }}{{ if true }}{{ $x := 2 }}{{ end }}{{ $x }}", "1");
-  check("{{ (print .a .b) | len }}", "2");
-  check("{{ (fromJson .json).k | len }}", "3");
+  expectOutput('{{ .a | printf "%s-%s" "p" }}', "p-1");
+  expectOutput("{{ $x := .a }}{{ $x }}{{ $x = `2` }}{{ $x }}", "12");
+  expectOutput("{{ $x := 1 }}{{ if true }}{{ $x = 2 }}{{ end }}{{ $x }}", "2");
+  expectOutput("{{ $x := 1 }}{{ if true }}{{ $x := 2 }}{{ end }}{{ $x }}", "1");
+  expectOutput("{{ (print .a .b) | len }}", "2");
+  expectOutput("{{ (fromJson .json).k | len }}", "3");
 });
 
 test("if, with and else choose a branch by truthiness", () => {
-  check("{{ if .empty }}t{{ else }}f{{ end }}", "f");
-  check("{{ if .a }}t{{ else }}f{{ end }}", "t");
-  check("{{ if 0 }}a{{ else if .nosuch }}b{{ else if .b }}c{{ else }}d{{ end }}", "c");
-  check("{{ with .nosuch }}{{ . }}{{ else }}none{{ end }}", "none");
-  check("{{ if and .a .b }}both{{ end }}{{ if or .empty .nosuch }}one{{ end }}", "both");
-  check("{{ if 0.0 }}t{{ else }}f{{ end }}{{ if fromJson `[]` }}t{{ else }}f{{ end }}", "ff");
+  expectOutput("{{ if .empty }}t{{ else }}f{{ end }}", "f");
+  expectOutput("{{ if .a }}t{{ else }}f{{ end }}", "t");
+  expectOutput("{{ if 0 }}a{{ else if .nosuch }}b{{ else if .b }}c{{ else }}d{{ end }}", "c");
+  expectOutput("{{ with .nosuch }}{{ . }}{{ else }}none{{ end }}", "none");
+  expectOutput("{{ if and .a .b }}both{{ end }}{{ if or .empty .nosuch }}one{{ end }}", "both");
+  expectOutput(
+    "{{ if 0.0 }}t{{ else }}f{{ end }}{{ if fromJson `[]` }}t{{ else }}f{{ end }}",
+    "ff",
+  );
 });
 
 test("range iterates over lists, maps and integers, with break and continue", () => {
-  check("{{ range (fromJson .json).k }}{{ . }};{{ end }}", "1;2;3;");
-  check("{{ range $i, $e := (fromJson .json).k }}{{ $i }}{{ $e }} {{ end }}", "01 12 23 ");
-  check(
+  expectOutput("{{ range (fromJson .json).k }}{{ . }};{{ end }}", "1;2;3;");
+  expectOutput("{{ range $i, $e := (fromJson .json).k }}{{ $i }}{{ $e }} {{ end }}", "01 12 23 ");
+  expectOutput(
     "{{ range $k, $v := fromJson .json }}{{ $k }}={{ $v }};{{ end }}",
     "k=[1 2 3];n=<no value>;",
   );
-  check("{{ range $k, $v := . }}{{ $k }} {{ end }}", "a b empty json ");
-  check("{{ range (fromJson .json).k }}{{ if eq . 2.0 }}{{ break }}{{ end }}{{ . }}{{ end }}", "1");
-  check(
+  expectOutput("{{ range $k, $v := . }}{{ $k }} {{ end }}", "a b empty json ");
+  expectOutput(
+    "{{ range (fromJson .json).k }}{{ if eq . 2.0 }}{{ break }}{{ end }}{{ . }}{{ end }}",
+    "1",
+  );
+  expectOutput(
     "{{ range (fromJson .json).k }}{{ if eq . 2.0 }}{{ continue }}{{ end }}{{ . }}{{ end }}",
     "13",
   );
-  check("{{ $x := 0 }}{{ range $x = (fromJson .json).k }}{{ end }}{{ $x }}", "3");
-  check("{{ range .empty | fromJson }}x{{ else }}none{{ end }}", "none");
-  check("{{ range 3 }}{{ . }},{{ end }}{{ range $i := 2 }}{{ $i }}{{ end }}", "0,1,2,01");
-  check("{{ range 0 }}x{{ else }}none{{ end }}", "none");
+  expectOutput("{{ $x := 0 }}{{ range $x = (fromJson .json).k }}{{ end }}{{ $x }}", "3");
+  expectOutput("{{ range .empty | fromJson }}x{{ else }}none{{ end }}", "none");
+  expectOutput("{{ range 3 }}{{ . }},{{ end }}{{ range $i := 2 }}{{ $i }}{{ end }}", "0,1,2,01");
+  expectOutput("{{ range 0 }}x{{ else }}none{{ end }}", "none");
   expectError(
     "{{ range 1.5 }}{{ end }}",
     `1:9: executing "line" at <1.5>: range can't iterate over 1.5`,
@@ -84,30 +90,36 @@ test("range iterates over lists, maps and integers, with break and continue", ()
 });
 
 test("define, template and block call named templates", () => {
-  check('{{ define "T" }}<{{ . }}>{{ end }}{{ template "T" .a }}{{ template "T" .b }}', "<1><x>");
-  check('{{ block "B" .a }}[{{ . }}]{{ end }}{{ template "B" .b }}', "[1][x]");
-  check('{{ define "T" }}{{ . }}{{ end }}{{ template "T" }}', "<no value>");
+  expectOutput(
+    '{{ define "T" }}<{{ . }}>{{ end }}{{ template "T" .a }}{{ template "T" .b }}',
+    "<1><x>",
+  );
+  expectOutput('{{ block "B" .a }}[{{ . }}]{{ end }}{{ template "B" .b }}', "[1][x]");
+  expectOutput('{{ define "T" }}{{ . }}{{ end }}{{ template "T" }}', "<no value>");
 });
 
 test("values are printed like Go's %v", () => {
-  check("{{ . }}", 'map[a:1 b:x empty: json:{"k":[1,2,3],"n":null}]');
-  check("{{ fromJson .json }}", "map[k:[1 2 3] n:<nil>]");
-  check(
+  expectOutput("{{ . }}", 'map[a:1 b:x empty: json:{"k":[1,2,3],"n":null}]');
+  expectOutput("{{ fromJson .json }}", "map[k:[1 2 3] n:<nil>]");
+  expectOutput(
     "{{ 1000000.0 }} {{ 100000.0 }} {{ 1e21 }} {{ 1536.0 }} {{ 0.00001 }}",
     "1e+06 100000 1e+21 1536 1e-05",
   );
-  check("{{ true }} {{ 1 }} {{ 0x1F }} {{ 1_000 }} {{ 1.5 }} {{ 1e3 }}", "true 1 31 1000 1.5 1000");
-  check("{{ print 1 2 `a` 3.5 nil }}", "1 2a3.5 <nil>");
-  check("{{ println 1 `a` }}", "1 a\n");
+  expectOutput(
+    "{{ true }} {{ 1 }} {{ 0x1F }} {{ 1_000 }} {{ 1.5 }} {{ 1e3 }}",
+    "true 1 31 1000 1.5 1000",
+  );
+  expectOutput("{{ print 1 2 `a` 3.5 nil }}", "1 2a3.5 <nil>");
+  expectOutput("{{ println 1 `a` }}", "1 a\n");
 });
 
 test("comparisons are typed", () => {
-  check(
+  expectOutput(
     "{{ eq .a `1` }} {{ eq .a `2` `1` }} {{ ne .a .b }} {{ lt 1 2 }} {{ le 2 2 }}",
     "true true true true true",
   );
   // Indexing a string gives a byte, and 49 is the code of "1".
-  check(
+  expectOutput(
     "{{ gt 1.5 1.0 }} {{ ge 1.0 1.5 }} {{ lt `a` `b` }} {{ eq (index .a 0) 49 }}",
     "true false true true",
   );
@@ -131,17 +143,17 @@ test("comparisons are typed", () => {
 
 test("`and` and `or` do not evaluate arguments after the deciding one", () => {
   // The `urldecode` call would fail if it were evaluated.
-  check("{{ or .a (urldecode `%zz`) }}", "1");
-  check("{{ and .empty (urldecode `%zz`) }}|", "|");
-  check("{{ .b | and .a }}{{ .b | or .empty }}", "xx");
+  expectOutput("{{ or .a (urldecode `%zz`) }}", "1");
+  expectOutput("{{ and .empty (urldecode `%zz`) }}|", "|");
+  expectOutput("{{ .b | and .a }}{{ .b | or .empty }}", "xx");
 });
 
 test("len, index and slice work on bytes and collections, and check bounds", () => {
-  check("{{ len `é` }} {{ len . }} {{ len (fromJson `[1]`) }}", "2 4 1");
-  check("{{ index . `a` }}{{ index . `nosuch` }}", "1");
-  check("{{ index (fromJson .json) `k` 1 }}", "2");
-  check("{{ index `abc` 1 }}", "98");
-  check(
+  expectOutput("{{ len `é` }} {{ len . }} {{ len (fromJson `[1]`) }}", "2 4 1");
+  expectOutput("{{ index . `a` }}{{ index . `nosuch` }}", "1");
+  expectOutput("{{ index (fromJson .json) `k` 1 }}", "2");
+  expectOutput("{{ index `abc` 1 }}", "98");
+  expectOutput(
     "{{ slice `abcdef` 2 4 }} {{ slice `abc` 1 }} {{ slice (fromJson `[1,2,3]`) 1 2 }}",
     "cd bc [2]",
   );
@@ -164,9 +176,9 @@ test("len, index and slice work on bytes and collections, and check bounds", () 
 });
 
 test("html, js and urlquery escape like Go", () => {
-  check(`{{ html "<a href='x'>\\"&" }}`, "&lt;a href=&#39;x&#39;&gt;&#34;&amp;");
-  check(`{{ js "it's <b> = \\n é" }}`, "it\\'s \\u003Cb\\u003E \\u003D \\u000A é");
-  check("{{ urlquery `a b/é` }}", "a+b%2F%C3%A9");
+  expectOutput(`{{ html "<a href='x'>\\"&" }}`, "&lt;a href=&#39;x&#39;&gt;&#34;&amp;");
+  expectOutput(`{{ js "it's <b> = \\n é" }}`, "it\\'s \\u003Cb\\u003E \\u003D \\u000A é");
+  expectOutput("{{ urlquery `a b/é` }}", "a+b%2F%C3%A9");
 });
 
 test("execution errors name the location and the node", () => {
@@ -288,9 +300,12 @@ test("Template.fields lists the labels that the template references", () => {
 });
 
 test("escaped bytes that form a rune equal that rune", () => {
-  check('{{ len "\\xc3\\xa9" }} {{ eq "\\xc3\\xa9" "é" }} {{ upper "\\303\\251" }}', "2 true É");
-  check('{{ printf "%q %q" (trunc 1 "é") "\\xff" }}', '"\\xc3" "\\xff"');
-  check('{{ "\\xff" }}', "\ufffd");
+  expectOutput(
+    '{{ len "\\xc3\\xa9" }} {{ eq "\\xc3\\xa9" "é" }} {{ upper "\\303\\251" }}',
+    "2 true É",
+  );
+  expectOutput('{{ printf "%q %q" (trunc 1 "é") "\\xff" }}', '"\\xc3" "\\xff"');
+  expectOutput('{{ "\\xff" }}', "\ufffd");
 });
 
 test("a random template gives output, a template error or a limit error", () => {

@@ -1,8 +1,10 @@
 /**
- * Counts distinct strings in bounded memory: exactly up to 4,096, then with HyperLogLog (Flajolet
- * et al., 2007), whose error here is 0.8 %. HyperLogLog hashes each string to one of 2^14
- * registers. A register keeps the highest "rank" it has seen: the number of leading zeros of a
- * second hash, plus one.
+ * Counts distinct strings in bounded memory: exactly up to 4,096, and beyond that with the
+ * HyperLogLog estimate (Flajolet et al., 2007), whose error here is 0.8 %.
+ *
+ * The estimate relies on about one hash in 2^n starting with n zero bits, so the longest such run
+ * shows how many distinct strings there were. To reduce the error, the strings are spread over many
+ * registers. Each keeps its longest run plus one (the "rank"), and these are averaged.
  */
 
 const MAX_EXACT_COUNT = 4096;

@@ -11,7 +11,9 @@ export function nearest(name: string, candidates: Iterable<string>): string | un
   let bestDistance = Math.floor(Math.max(normalized.length, 3) / 3) + 1;
   for (const candidate of candidates) {
     const distance = editDistance(normalized, normalize(candidate), bestDistance);
-    if (distance < bestDistance) [best, bestDistance] = [candidate, distance];
+    if (distance >= bestDistance) continue;
+    best = candidate;
+    bestDistance = distance;
   }
   return best;
 }
@@ -40,7 +42,8 @@ function editDistance(left: string, right: string, max: number): number {
       if (i > 1 && j > 1 && swapped) row[j] = Math.min(row[j]!, rowBeforePrevious[j - 2]! + 1);
     }
     if (Math.min(...row) >= max) return max;
-    [rowBeforePrevious, previousRow] = [previousRow, row];
+    rowBeforePrevious = previousRow;
+    previousRow = row;
   }
   return previousRow[right.length]!;
 }

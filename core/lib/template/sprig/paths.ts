@@ -4,10 +4,7 @@ import { define, type FunctionTable } from "../functions.ts";
 import { isObject, type Value } from "../values.ts";
 
 export const SPRIG_PATHS: FunctionTable = {
-  // Returns the last element of the path: "." for an empty path, and "/" for one of only slashes.
-  base: define(["string"], ([path]) =>
-    path === "" ? "." : (path.replace(/\/+$/, "").split("/").at(-1) ?? "") || "/",
-  ),
+  base: define(["string"], ([path]) => baseName(path)),
   dir: define(["string"], ([path]) => cleanPath(path.slice(0, path.lastIndexOf("/") + 1))),
   clean: define(["string"], ([path]) => cleanPath(path)),
   ext: define(["string"], ([path]) => /\.[^./]*$/.exec(path)?.[0] ?? ""),
@@ -34,6 +31,12 @@ export const SPRIG_PATHS: FunctionTable = {
     return scheme + authority + field("path") + query + fragment;
   }),
 };
+
+/** Returns the last element of the path: "." for an empty path, and "/" for one of only slashes. */
+function baseName(path: string): string {
+  if (path === "") return ".";
+  return path.split("/").findLast((element) => element !== "") ?? "/";
+}
 
 function stringOrEmpty(value: Value): string {
   return typeof value === "string" ? value : "";
