@@ -4,11 +4,11 @@ import { test } from "node:test";
 import { RulerHarness } from "../../fixtures/ruler/harness.ts";
 import { utf8 } from "../lib/bytes/text.ts";
 
-const RULES = "/api/prom/rules";
-const WRITABLE = { ruler: { storage: { local: { writable: true } } } };
+const RULES_PATH = "/api/prom/rules";
+const WRITABLE_FOLDER = { ruler: { storage: { local: { writable: true } } } };
 
 /** Builds a request whose body is a rule group with `length` rules. */
-function group(name: string, length = 1): { body: string } {
+function groupRequest(name: string, length = 1): { body: string } {
   return {
     body: JSON.stringify({
       name,
@@ -20,14 +20,15 @@ function group(name: string, length = 1): { body: string } {
 test("limits hold under concurrent requests, and a group may be replaced at the limit", async () => {
   const overrides = { ruler_max_rules_per_rule_group: 1, ruler_max_rule_groups_per_tenant: 1 };
   const { request } = await new RulerHarness().start({ inBucket: true, overrides });
-  const post = async (sent: { body: string }) => (await request("POST", `${RULES}/n`, sent)).body;
+  const post = async (sent: { body: string }) =>
+    (await request("POST", `${RULES_PATH}/n`, sent)).body;
   assert.equal(
-    await post(group("a", 2)),
+    await post(groupRequest("a", 2)),
     "per-user rules per rule group limit (limit: 1 actual: 2) exceeded\n",
   );
-  const [, second] = await Promise.all([post(group("a")), post(group("b"))]);
+  const [, second] = await Promise.all([post(groupRequest("a")), post(groupRequest("b"))]);
   assert.equal(second, "per-user rule groups limit (limit: 1 actual: 2) exceeded\n");
-  assert.match(await post(group("a")), /success/);
+  assert.match(await post(groupRequest("a")), /success/);
 });
 
 test("a read-only folder rejects edits with Loki's messages", async () => {
@@ -35,8 +36,8 @@ test("a read-only folder rejects edits with Loki's messages", async () => {
   const send = async (method: string, path: string) => {
     const { status, body } = await request(
       method,
-      RULES + path,
-      method === "POST" ? group("g") : {},
+      RULES_PATH + path,
+      method === "POST" ? groupRequest("g") : {},
     );
     return `${status} ${body}`;
   };
@@ -56,23 +57,25 @@ test("concurrent writes to a folder lose no group and never overwrite an unparsa
   const harness = new RulerHarness();
   // Files are keyed by tenant and namespace. The harness sends requests as the tenant `t`.
   harness.files.set("t/broken", "groups: [");
-  const { request } = await harness.start(WRITABLE);
-  await Promise.all(["a", "b", "c/d"].map((name) => request("POST", `${RULES}/n`, group(name))));
+  const { request } = await harness.start(WRITABLE_FOLDER);
+  await Promise.all(
+    ["a", "b", "c/d"].map((name) => request("POST", `${RULES_PATH}/n`, groupRequest(name))),
+  );
   // This deletes the group `c/d`. Names in the path are URL-decoded twice.
-  await request("DELETE", `${RULES}/n/c%252Fd`);
-  const again = await harness.start(WRITABLE);
-  assert.deepEqual((await again.request("GET", `${RULES}/n`)).body.match(/name: .*/g), [
+  await request("DELETE", `${RULES_PATH}/n/c%252Fd`);
+  const again = await harness.start(WRITABLE_FOLDER);
+  assert.deepEqual((await again.request("GET", `${RULES_PATH}/n`)).body.match(/name: .*/g), [
     "name: a",
     "name: b",
   ]);
-  assert.equal((await request("POST", `${RULES}/broken`, group("a"))).status, 400);
-  await request("DELETE", `${RULES}/n`);
+  assert.equal((await request("POST", `${RULES_PATH}/broken`, groupRequest("a"))).status, 400);
+  await request("DELETE", `${RULES_PATH}/n`);
   assert.deepEqual([...harness.files], [["t/broken", "groups: ["]]);
 });
 
 test("a namespace that is not a valid file name is rejected, however often it is escaped", async () => {
   const harness = new RulerHarness();
-  const { request } = await harness.start(WRITABLE);
+  const { request } = await harness.start(WRITABLE_FOLDER);
   for (const name of [
     "..%252Fu%252Fr",
     "..%25252Fu",
@@ -91,8 +94,8 @@ test("a namespace that is not a valid file name is rejected, however often it is
     ] as const) {
       const { status, body } = await request(
         method,
-        `${RULES}/${name}${end}`,
-        method === "POST" ? group("g") : {},
+        `${RULES_PATH}/${name}${end}`,
+        method === "POST" ? groupRequest("g") : {},
       );
       assert.match(`${status} ${body}`, /^400 invalid namespace/, `${method} ${name}`);
     }
@@ -105,11 +108,11 @@ test("a corrupt object is reported and affects only its own group", async () => 
   // The key holds the namespace `n` and the group name `g` in base64.
   await harness.objects.put("rules/t/bg==/Zw==", utf8("no protobuf"));
   const { request } = await harness.start({ inBucket: true });
-  await request("POST", `${RULES}/other`, group("a"));
+  await request("POST", `${RULES_PATH}/other`, groupRequest("a"));
   await harness.advanceTo(2);
   assert.equal(harness.alerts().length, 1);
   assert.match(
-    (await request("GET", RULES)).body,
+    (await request("GET", RULES_PATH)).body,
     /^failed to unmarshal rule group g of namespace n/,
   );
 });
@@ -125,15 +128,15 @@ test("rule files with a BOM, CRLF or UTF-16 are read", async () => {
   const { request } = await harness.start();
   const printed =
     "    - name: ü\n      rules:\n        - record: r\n          expr: |\n            vector(1)\n";
-  assert.equal((await request("GET", RULES)).body, `a:\n${printed}b:\n${printed}`);
+  assert.equal((await request("GET", RULES_PATH)).body, `a:\n${printed}b:\n${printed}`);
 });
 
 test("an oversized or binary body is rejected", async () => {
-  const { request } = await new RulerHarness().start(WRITABLE);
-  const large = await request("POST", `${RULES}/n`, { body: " ".repeat(2 ** 20 + 1) });
+  const { request } = await new RulerHarness().start(WRITABLE_FOLDER);
+  const large = await request("POST", `${RULES_PATH}/n`, { body: " ".repeat(2 ** 20 + 1) });
   assert.match(`${large.status} ${large.body}`, /^413 rule group too large/);
   assert.equal(
-    (await request("POST", `${RULES}/n`, { body: "\0\x01" })).body,
+    (await request("POST", `${RULES_PATH}/n`, { body: "\0\x01" })).body,
     "unable to decoded rule group\n",
   );
 });
@@ -151,11 +154,23 @@ test("an unquoted selector or template is logged with a hint", async () => {
   assert.equal(harness.log.filter(({ advice }) => /single quotes/.test(`${advice}`)).length, 3);
 });
 
+test("a group with a slash in its name can be read and deleted", async () => {
+  const { request } = await new RulerHarness().start({ inBucket: true });
+  const path = "/loki/api/v1/rules/ns";
+  const body = "name: a/b\nrules: [{alert: A, expr: vector(1)}]";
+  for (const name of ["a%2Fb", "a%252Fb"]) {
+    assert.equal((await request("POST", path, { body })).status, 202);
+    assert.match((await request("GET", `${path}/${name}`)).body, /^name: a\/b/);
+    assert.equal((await request("DELETE", `${path}/${name}`)).status, 202);
+    assert.equal((await request("GET", `${path}/${name}`)).status, 404);
+  }
+});
+
 test("strict=true rejects an unknown field and names its line", async () => {
   const { request } = await new RulerHarness().start({ inBucket: true });
   const body = "name: g\nrules:\n  - alert: A\n    expr: vector(1)\n    fro: 5m\n";
-  const strict = await request("POST", `${RULES}/n?strict=true`, { body });
+  const strict = await request("POST", `${RULES_PATH}/n?strict=true`, { body });
   assert.equal(strict.status, 400);
   assert.match(strict.body, /^line 5: field fro not found/);
-  assert.equal((await request("POST", `${RULES}/n`, { body })).status, 202);
+  assert.equal((await request("POST", `${RULES_PATH}/n`, { body })).status, 202);
 });

@@ -1,6 +1,7 @@
 /**
- * Implements `base.Ruler/Rules`. Each ruler knows only its own groups, so the one serving a request
- * collects the status of the others.
+ * Exchanges the status of rule groups between rulers, over Loki's gRPC method `base.Ruler/Rules`.
+ * Each ruler evaluates only some of the groups, so the one that serves a status request has to ask
+ * the others.
  */
 
 import { callUnary } from "../cluster/rpc/call.ts";
@@ -34,6 +35,7 @@ export interface PeerDeps extends Pick<Sharding, "ring" | "instanceId"> {
   readonly signal: AbortSignal;
 }
 
+/** Merges this ruler's groups with those of all others. An unreachable ruler adds a warning. */
 export async function collectStatus(
   tenant: Tenant,
   local: readonly GroupStatus[],
@@ -76,6 +78,7 @@ function mergeGroups(groups: readonly GroupStatus[]): GroupStatus[] {
   return [...byKey.values()];
 }
 
+/** Responds to another ruler with this ruler's groups of the tenant `user`. */
 export function buildRulesResponse(
   user: Tenant,
   local: readonly GroupStatus[],
@@ -125,9 +128,9 @@ export function buildRulesResponse(
 }
 
 function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): GroupStatus[] {
-  const ms = (ns = ZERO_TIME) => (ns === ZERO_TIME ? undefined : nsToMs(ns));
+  const fromProtoTime = (ns = ZERO_TIME) => (ns === ZERO_TIME ? undefined : nsToMs(ns));
   const convertTiming = (timing: Omit<(typeof groups)[number], "group" | "activeRules">) => ({
-    evaluatedAtMs: ms(timing.evaluationTimestamp),
+    evaluatedAtMs: fromProtoTime(timing.evaluationTimestamp),
     tookMs: Number(timing.evaluationDuration ?? 0n) / 1e6,
   });
   return groups.map(({ group, activeRules, ...rest }) => ({
@@ -144,8 +147,8 @@ function parseRulesResponse({ groups }: MessageOf<typeof RULES_RESPONSE>): Group
         labels: labelsFromProto(alert.labels),
         annotations: labelsFromProto(alert.annotations),
         value: alert.value,
-        activeAtMs: ms(alert.activeAt) ?? 0,
-        firedAtMs: ms(alert.firedAt),
+        activeAtMs: fromProtoTime(alert.activeAt) ?? 0,
+        firedAtMs: fromProtoTime(alert.firedAt),
       })),
     })),
   }));

@@ -19,7 +19,8 @@ import { corpus } from "../../scripts/bench/corpus.ts";
 import { fromUtf8 } from "../lib/bytes/text.ts";
 import { createLabels } from "../lib/labels/labels.ts";
 
-interface Recorded {
+interface RecordedRun {
+  /** What the rule files exercise. */
   readonly name: string;
   readonly files: Record<string, string>;
   /** The POSTs that Loki sent. `body_as` is the index of another POST with the same body. */
@@ -34,6 +35,7 @@ interface Recorded {
   }[];
   /** The responses of the status API, keyed by the second at which they were requested. */
   readonly api: Record<string, { rules: string; alerts: string }>;
+  /** Loki's response to a request for the list of all rules. */
   readonly loki_api: RecordedResponse;
   readonly log?: string[];
 }
@@ -44,7 +46,12 @@ const LINES_PUSHED_AT = -9.2;
 const ENDED_AT = 45.5;
 /** Loki had not discovered an Alertmanager before this time. */
 const DISCOVERED_AT = RULES_LOADED_AT + 5;
+/** Enough time for an evaluation to finish. */
+const EVALUATION_SECONDS = 0.015;
+/** Each alert writes the series ALERTS and ALERTS_FOR_STATE. */
+const SERIES_PER_ALERT = 2;
 
+/** The lines that Loki received: generated logs, plus one error a second from two hosts. */
 const LINES = [
   ...[...corpus({ seed: 41, lines: 300, pods: 1, span: 240 })].map((entry) => ({
     ...entry,
@@ -69,50 +76,61 @@ const SENT_ALERT = /\{"labels":.*?%5D%7D"\}/g;
 /** Matches one alert in a response of the status API. */
 const API_ALERT = /\{"labels":\{"alertname".*?"value":"[^"]*"\}/g;
 
-for (const record of loadRecording<Recorded[]>("files")) {
-  test(`evaluation matches Loki: ${record.name}`, async () => {
+for (const recorded of loadRecording<RecordedRun[]>("files")) {
+  test(`evaluation matches Loki: ${recorded.name}`, async () => {
     const harness = new RulerHarness({ from: RULES_LOADED_AT });
-    for (const [name, text] of Object.entries(record.files)) harness.files.set(`t/${name}`, text);
+    for (const [name, text] of Object.entries(recorded.files)) harness.files.set(`t/${name}`, text);
     const { request, stop } = await harness.start({
       ruler: { evaluation_interval: "2s", poll_interval: "1m", resend_delay: "10s" },
-      getOffsetMs: ({ group }) => Math.round(findEvaluationTime(record, group.name) * 1000),
+      getOffsetMs: ({ group }) => Math.round(findEvaluationTime(recorded, group.name) * 1000),
     });
     await harness.advanceTo(LINES_PUSHED_AT);
     harness.setLines(LINES);
-    for (const [at, responses] of Object.entries(record.api)) {
-      // Loki was queried slightly after the second under which its response is recorded.
-      const seen = responses.rules.match(/(?<="lastEvaluation":"\{\{)[^}]+/g) ?? [at];
-      await harness.advanceTo(Math.max(...seen.map(Number)) + 0.015);
+    for (const [second, responses] of Object.entries(recorded.api)) {
+      // Loki was queried slightly after that second, so wait for the last evaluation that it shows.
+      const evaluatedAt = responses.rules.match(/(?<="lastEvaluation":"\{\{)[^}]+/g) ?? [second];
+      await harness.advanceTo(Math.max(...evaluatedAt.map(Number)) + EVALUATION_SECONDS);
       for (const [path, expected] of Object.entries(responses)) {
         const { body } = await request("GET", `/prometheus/api/v1/${path}`);
-        // Only the size of a large response was recorded, so compare counts. Each alert writes two
-        // series: ALERTS and ALERTS_FOR_STATE.
-        if (/^\{\{\d+ bytes/.test(expected))
-          assert.equal(body.match(API_ALERT)!.length * 2, record.remote_write_series);
-        else
-          assert.equal(
-            withPlaceholders(sortAlerts(body), sortAlerts(expected)),
-            sortAlerts(expected),
-            `${path} at ${at}`,
-          );
+        assertSameStatus(body, expected, recorded, `${path} at ${second}`);
       }
     }
-    const { status, type, body } = record.loki_api;
+    const { status, type, body } = recorded.loki_api;
     for (const path of ["/loki/api/v1/rules", "/api/prom/rules"])
       assert.deepEqual(await request("GET", path), { status, type, body });
     await harness.advanceTo(51);
     await stop();
-    assertSameAlerts(harness, record);
-    assertSameSeries(harness, record);
-    const failures = (record.log ?? []).flatMap(
-      (line) => /Evaluating rule failed.* err="(.*)"$/.exec(line)?.[1] ?? [],
-    );
-    assert.deepEqual(harness.log.flatMap(({ err }) => err ?? []).sort(), failures.sort());
+    assertSameAlerts(harness, recorded);
+    assertSameSeries(harness, recorded);
+    assertSameErrors(harness, recorded);
   });
 }
 
+function assertSameStatus(
+  body: string,
+  expected: string,
+  recorded: RecordedRun,
+  message: string,
+): void {
+  const isOnlySizeRecorded = /^\{\{\d+ bytes/.test(expected);
+  if (isOnlySizeRecorded) {
+    assert.equal(body.match(API_ALERT)!.length * SERIES_PER_ALERT, recorded.remote_write_series);
+    return;
+  }
+  const sortedExpected = sortAlerts(expected);
+  assert.equal(withPlaceholders(sortAlerts(body), sortedExpected), sortedExpected, message);
+}
+
+function assertSameErrors(harness: RulerHarness, { log = [] }: RecordedRun): void {
+  const lokiErrors = log.flatMap(
+    (line) => /Evaluating rule failed.* err="(.*)"$/.exec(line)?.[1] ?? [],
+  );
+  const errors = harness.log.flatMap(({ err }) => err ?? []);
+  assert.deepEqual(errors.sort(), lokiErrors.sort());
+}
+
 /** Returns a time at which Loki evaluated the group. */
-function findEvaluationTime({ api, remote_write }: Recorded, group: string): number {
+function findEvaluationTime({ api, remote_write }: RecordedRun, group: string): number {
   const [, groupJson = ""] = api["+11"]!.rules.split(`{"name":${JSON.stringify(group)},"file"`);
   return Number(
     /"limit":\d+,"lastEvaluation":"\{\{(.*?)\}\}/.exec(groupJson)?.[1] ?? remote_write[0]!.from,
@@ -125,7 +143,7 @@ function sortAlerts(json: string): string {
   return json.replace(API_ALERT, () => sorted.shift()!);
 }
 
-function assertSameAlerts(harness: RulerHarness, { alertmanager }: Recorded): void {
+function assertSameAlerts(harness: RulerHarness, { alertmanager }: RecordedRun): void {
   const actual = harness.postsTo("am.test").filter(({ at }) => at > DISCOVERED_AT && at < ENDED_AT);
   const expected = alertmanager.filter(({ at }) => Number(at) < ENDED_AT);
   const alerts = actual.flatMap(({ at, url, body }) =>
@@ -151,18 +169,16 @@ function assertSameAlerts(harness: RulerHarness, { alertmanager }: Recorded): vo
   assert.ok(actual.every(({ body }) => fromUtf8(body).match(SENT_ALERT)!.length <= 64));
 }
 
-function assertSameSeries(harness: RulerHarness, record: Recorded): void {
+function assertSameSeries(harness: RulerHarness, recorded: RecordedRun): void {
   const samples = harness
     .samples()
     .map((sample) => ({ ...sample, key: JSON.stringify(sample.labels) }));
-  assert.equal(new Set(samples.map(({ key }) => key)).size, record.remote_write_series);
-  for (const { labels, from, to, values } of record.remote_write) {
+  assert.equal(new Set(samples.map(({ key }) => key)).size, recorded.remote_write_series);
+  for (const { labels, from, to, values } of recorded.remote_write) {
     const key = JSON.stringify(labels);
     // Loki writes no series of alerts for its first two evaluations.
-    const first =
-      Number(from) < DISCOVERED_AT + 2 && "alertname" in labels
-        ? Number(from) - 0.1
-        : RULES_LOADED_AT;
+    const lacksFirstSamples = "alertname" in labels && Number(from) < DISCOVERED_AT + 2;
+    const first = lacksFirstSamples ? Number(from) - 0.1 : RULES_LOADED_AT;
     const last = values.at(-1)![0] === "stale" ? ENDED_AT : Number(to) + 0.1;
     const actual = samples.filter(
       (sample) => sample.key === key && sample.at > first && sample.at < last,

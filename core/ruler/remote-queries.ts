@@ -1,6 +1,6 @@
 /**
- * Implements `evaluation.mode: remote`: sends rule queries to a frontend through
- * `httpgrpc.HTTP/Handle`.
+ * Runs the ruler's queries on a query frontend instead of in the ruler's own process
+ * (`ruler.evaluation.mode: remote`). As in Loki, each is an HTTP request wrapped in a gRPC call.
  */
 
 import { callUnary } from "../cluster/rpc/call.ts";

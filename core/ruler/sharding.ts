@@ -1,4 +1,7 @@
-/** Assigns rule groups to rulers, and picks each group's offset within its interval. */
+/**
+ * Divides the rule groups among the rulers of a cluster, using the hash ring. Also picks the moment
+ * within its interval at which each group is evaluated, so that the groups do not all run at once.
+ */
 
 import { TokenTable } from "../cluster/ring/token-table.ts";
 import { fnv1, fnv1a } from "../lib/bytes/fnv1.ts";

@@ -1,5 +1,6 @@
 /**
- * Tests restarts and ring changes by comparing notifications with those of an undisturbed ruler.
+ * Tests that alerts are neither lost nor repeated when a ruler restarts or takes over another
+ * ruler's groups. The notifications are compared with those of an undisturbed ruler.
  */
 
 import assert from "node:assert/strict";
@@ -162,16 +163,24 @@ const SAVED_ALERTS_JSON = readFileSync(
 const SAVED_ALERTS_KEY = "lokits/alerts/t/3e0ea82b8e6c40701209513be25848e1";
 
 // An alert that is not restored starts anew at second 11, the first evaluation.
-for (const [name, text, startsAt] of [
-  ["of version 1 are restored", SAVED_ALERTS_JSON, 1],
-  [
-    "that are damaged are logged and reset",
+const SAVED_ALERT_CASES = [
+  { name: "of version 1 are restored", text: SAVED_ALERTS_JSON, startsAt: 1, isRewritten: false },
+  {
+    name: "that are damaged are logged and reset",
     // The edit invalidates the checksum.
-    SAVED_ALERTS_JSON.replace('"value":"1"', '"value":"2"'),
-    11,
-  ],
-  ["of a later version are logged and left unchanged", '{"version":2}', 11],
-] as const) {
+    text: SAVED_ALERTS_JSON.replace('"value":"1"', '"value":"2"'),
+    startsAt: 11,
+    isRewritten: true,
+  },
+  {
+    name: "of a later version are logged and left unchanged",
+    text: '{"version":2}',
+    startsAt: 11,
+    isRewritten: false,
+  },
+];
+
+for (const { name, text, startsAt, isRewritten } of SAVED_ALERT_CASES) {
   test(`saved alerts ${name}`, async () => {
     const harness = new RulerHarness({ from: 10 }).setRules({ alert: "A", expr: "vector(1)" });
     await harness.objects.put(SAVED_ALERTS_KEY, utf8(text));
@@ -185,10 +194,7 @@ for (const [name, text, startsAt] of [
       harness.log.some(({ level }) => level === "warn"),
       text !== SAVED_ALERTS_JSON,
     );
-    assert.equal(
-      fromUtf8((await harness.objects.get(SAVED_ALERTS_KEY))!) !== text,
-      name.includes("damaged"),
-    );
+    assert.equal(fromUtf8((await harness.objects.get(SAVED_ALERTS_KEY))!) !== text, isRewritten);
   });
 }
 

@@ -67,6 +67,7 @@ export function updatePending(alerts: Alerts, matches: Matches, timeMs: number):
   }
 }
 
+/** Applies one evaluation's query result: starts, fires, resolves and removes alerts. */
 export function updateAlerts(
   alerts: Alerts,
   matches: Matches,
@@ -86,6 +87,7 @@ export function updateAlerts(
   }
 }
 
+/** Whether an alert has newly fired or resolved, or is due to be sent again. */
 export function needsSending(
   alert: Alert,
   { timeMs, resendMs }: { timeMs: number; resendMs: number },

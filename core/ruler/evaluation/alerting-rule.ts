@@ -24,7 +24,7 @@ import {
   updatePending,
 } from "./alert-state.ts";
 import type { AlertNotification, EvaluationContext } from "./context.ts";
-import { grafanaLink, pageLink } from "./links.ts";
+import { grafanaLink, webUiLink } from "./links.ts";
 import { instantQuery, type Sample, toSamples } from "./queries.ts";
 import {
   addMissingLabels,
@@ -33,7 +33,7 @@ import {
   LINES_ANNOTATION,
   type LineQuery,
   lineQueries,
-  PAGE_ANNOTATION,
+  WEB_UI_ANNOTATION,
 } from "./sample-lines.ts";
 import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 
@@ -80,19 +80,20 @@ export class AlertEvaluator {
 
   /**
    * Updates the rule's alerts from the query result and returns the notifications that are due.
-   * After a restart or takeover, `unseenSinceMs` is the last known evaluation time. A thrown error
-   * marks the rule as unhealthy.
+   * After a restart or takeover, `unevaluatedSinceMs` is the last known evaluation time. A thrown
+   * error marks the rule as unhealthy.
    */
   async evaluate(
     samples: readonly Sample[],
-    unseenSinceMs: number | undefined,
+    unevaluatedSinceMs: number | undefined,
   ): Promise<AlertNotification[]> {
     const { rule, alerts } = this.#alertingRule;
     const { group, timeMs, settings } = this.#context;
     const matches = await this.#labelSamples(samples);
     // Work on a copy, so that concurrent readers never see an alert without its annotations.
     const updatedAlerts = new Map(alerts);
-    if (unseenSinceMs !== undefined) await this.#catchUp(updatedAlerts, matches, unseenSinceMs);
+    if (unevaluatedSinceMs !== undefined)
+      await this.#catchUp(updatedAlerts, matches, unevaluatedSinceMs);
     updateAlerts(updatedAlerts, matches, { rule, timeMs });
     // Alerts that no longer match keep their old text, which still counts toward the memory limit.
     for (const [key, alert] of updatedAlerts)
@@ -224,7 +225,7 @@ export class AlertEvaluator {
     const lastHour = { query: rule.expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
     const webUiUrl =
       settings.pageUrl &&
-      pageLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);
+      webUiLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);
     const annotations = new Map(
       await this.#expander.expand(rule.annotations, sample, {
         Lines: lines,
@@ -233,7 +234,7 @@ export class AlertEvaluator {
       }),
     );
     this.#alertingRule.account?.charge(webUiUrl.length + lines.length);
-    if (webUiUrl !== "") annotations.set(PAGE_ANNOTATION, webUiUrl);
+    if (webUiUrl !== "") annotations.set(WEB_UI_ANNOTATION, webUiUrl);
     if (getSampleLineOptions(rule, settings.sampleLines).addsAnnotation) {
       if (lines === "") annotations.delete(LINES_ANNOTATION);
       else annotations.set(LINES_ANNOTATION, lines);
@@ -244,7 +245,7 @@ export class AlertEvaluator {
   #buildNotification(alert: Alert, link: string): AlertNotification {
     const { timeMs, intervalMs, settings } = this.#context;
     const { labels, annotations } = alert;
-    const webUiUrl = annotations.find(([name]) => name === PAGE_ANNOTATION)?.[1];
+    const webUiUrl = annotations.find(([name]) => name === WEB_UI_ANNOTATION)?.[1];
     return {
       alert,
       labels,

@@ -1,11 +1,10 @@
 /**
- * Evaluates a rule group and holds its alerts and series between evaluations. The caller decides
- * when to evaluate; see scheduled-group.ts.
+ * Evaluates a rule group, and holds its alerts and series from one evaluation to the next. The
+ * caller, scheduled-group.ts, decides when to evaluate.
  *
- * A rule's "identity" is its name and labels. When the group is edited or restored, each rule
- * inherits the state of the old rule with the same identity. Fired alerts that no rule inherits are
- * "abandoned", and the next evaluation reports them as resolved. A series that disappears gets a
- * stale marker, which tells Prometheus that it has ended.
+ * The state survives edits and restarts: each rule inherits that of the old rule with the same name
+ * and labels. Fired alerts that no rule inherits are reported as resolved. A series that disappears
+ * gets a stale marker, which tells Prometheus that it has ended.
  */
 
 import { labelsKey } from "../../lib/labels/labels.ts";
@@ -48,7 +47,7 @@ export interface RuleState extends EvaluationTiming {
   /** The error of the last evaluation, or "" on success. */
   error: string;
   /** After a restart or takeover, the start of the period without evaluations. */
-  unseenSinceMs?: number | undefined;
+  unevaluatedSinceMs?: number | undefined;
 }
 
 /** The state that is persisted across restarts. */
@@ -67,7 +66,7 @@ export class GroupState implements EvaluationTiming {
   /** The series of removed rules, which still need stale markers. */
   #removedSeries: readonly Sample[] = [];
   /** Fired alerts that no longer belong to a rule. */
-  #abandoned: readonly Alert[] = [];
+  #abandonedAlerts: readonly Alert[] = [];
 
   constructor(group: StoredGroup, deps: EvaluationDeps) {
     this.group = group;
@@ -107,8 +106,8 @@ export class GroupState implements EvaluationTiming {
       ...this.#removedSeries,
       ...unmatchedRules.flatMap(({ state }) => state.series),
     ];
-    this.#abandoned = [
-      ...this.#abandoned,
+    this.#abandonedAlerts = [
+      ...this.#abandonedAlerts,
       ...unmatchedRules.flatMap(({ state }) => listFired(state)),
     ];
   }
@@ -124,9 +123,9 @@ export class GroupState implements EvaluationTiming {
       for (const alert of savedRule?.alerts ?? [])
         state.alerts.set(labelsKey(alert.labels), { ...alert });
       state.series = alertSeries(state.alerts);
-      state.unseenSinceMs = isRecent ? saved.atMs : oldestMs;
+      state.unevaluatedSinceMs = isRecent ? saved.atMs : oldestMs;
     }
-    this.#abandoned = unmatchedRules.flatMap(listFired);
+    this.#abandonedAlerts = unmatchedRules.flatMap(listFired);
   }
 
   /**
@@ -198,7 +197,7 @@ export class GroupState implements EvaluationTiming {
 
   /** Returns stale markers for all series and resolutions for all fired alerts. */
   finish(timeMs: number, { delayMs }: { delayMs: number }): EvaluationResult {
-    this.#abandoned = [...this.#abandoned, ...this.rules.flatMap(listFired)];
+    this.#abandonedAlerts = [...this.#abandonedAlerts, ...this.rules.flatMap(listFired)];
     return {
       notifications: this.#resolveAbandoned(timeMs),
       points: buildPoints([], this.#listSeries(), timeMs - (this.group.queryOffsetMs || delayMs)),
@@ -213,7 +212,10 @@ export class GroupState implements EvaluationTiming {
   async #dropDeletedLines(): Promise<string | undefined> {
     const generation = await this.#deps.deletes?.generation([this.group.tenant]).catch(() => "");
     if (!generation) return undefined;
-    for (const { rule, alerts } of [...this.rules, { rule: undefined, alerts: this.#abandoned }]) {
+    for (const { rule, alerts } of [
+      ...this.rules,
+      { rule: undefined, alerts: this.#abandonedAlerts },
+    ]) {
       for (const alert of alerts.values()) {
         if (alert.deleteGeneration !== generation) dropSampleLines(alert, rule);
       }
@@ -222,8 +224,8 @@ export class GroupState implements EvaluationTiming {
   }
 
   #resolveAbandoned(timeMs: number): AlertNotification[] {
-    const alerts = this.#abandoned;
-    this.#abandoned = [];
+    const alerts = this.#abandonedAlerts;
+    this.#abandonedAlerts = [];
     return alerts.map((alert) => ({
       alert,
       state: "resolved",
@@ -249,29 +251,29 @@ export class GroupState implements EvaluationTiming {
     const { group, timeMs, delayMs, evaluateExpression, clock, logger } = context;
     const { rule, alerts, account } = state;
     const fired = listFired(state);
-    // The characters that a recording rule adds to each series. An empty `alert` marks a recording
-    // rule.
-    const recordedSize = rule.alert === "" ? rule.record.length + textSize(rule.labels) : 0;
+    const isRecordingRule = rule.alert === "";
+    const charsPerSeries = isRecordingRule ? rule.record.length + textSize(rule.labels) : 0;
     const startMs = clock.ticksMs();
     try {
       const expression = state.expression ?? parseExpression(rule.expr);
       const samples = await evaluateExpression(group.tenant, expression, timeMs - delayMs);
-      account?.charge(samples.length * recordedSize);
-      const hasNoAlerts = rule.alert === "" || (samples.length === 0 && alerts.size === 0);
+      account?.charge(samples.length * charsPerSeries);
+      const hasNoAlerts = isRecordingRule || (samples.length === 0 && alerts.size === 0);
       const notifications = hasNoAlerts
         ? []
         : await new AlertEvaluator({ rule, expression, alerts, account }, context).evaluate(
             samples,
-            state.unseenSinceMs,
+            state.unevaluatedSinceMs,
           );
-      state.series =
-        rule.alert === "" ? recordedSeries(rule, samples, group.limit) : alertSeries(alerts);
+      state.series = isRecordingRule
+        ? recordedSeries(rule, samples, group.limit)
+        : alertSeries(alerts);
       state.error = "";
-      state.unseenSinceMs = undefined;
+      state.unevaluatedSinceMs = undefined;
       return notifications;
     } catch (error) {
       // A rule over its limit loses its alerts.
-      if (alerts.size === 0) this.#abandoned = [...this.#abandoned, ...fired];
+      if (alerts.size === 0) this.#abandonedAlerts = [...this.#abandonedAlerts, ...fired];
       const err = publicErrorMessage(error);
       const fields = {
         user: group.tenant,
@@ -286,7 +288,7 @@ export class GroupState implements EvaluationTiming {
       return undefined;
     } finally {
       const alertsSize = [...alerts.values()].reduce((sum, alert) => sum + alertSize(alert), 0);
-      account?.settle(alertsSize + state.series.length * recordedSize);
+      account?.settle(alertsSize + state.series.length * charsPerSeries);
       state.evaluatedAtMs = timeMs;
       state.tookMs = clock.ticksMs() - startMs;
     }

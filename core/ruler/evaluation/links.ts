@@ -19,7 +19,7 @@ export function grafanaLink(query: string, { externalUrl, datasourceUid }: LinkS
   return `${externalUrl}/explore?left=${escapeQuery(`{"queries":[${queryJson}]}`)}`;
 }
 
-export function pageLink(
+export function webUiLink(
   tenant: string,
   { query, start, end }: LineQuery,
   { pageUrl }: LinkSettings,

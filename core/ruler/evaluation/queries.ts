@@ -1,4 +1,7 @@
-/** The query interface of rules, backed by the local querier, a frontend or a unit test's lines. */
+/**
+ * How the ruler runs the LogQL queries of its rules and reads their results. `RunQuery` hides where
+ * a query runs: on the local querier, on a remote frontend, or over a rule test's lines.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";

@@ -14,7 +14,7 @@ import type { Rule } from "../rules/group.ts";
 import type { Alert } from "./alert-state.ts";
 
 export const LINES_ANNOTATION = "lokits_sample_lines";
-export const PAGE_ANNOTATION = "lokits_url";
+export const WEB_UI_ANNOTATION = "lokits_url";
 
 const DEFAULT_LINE_COUNT = 5;
 const MAX_LINE_COUNT = 50;
@@ -73,7 +73,7 @@ export function dropSampleLines(alert: Alert, rule: Rule | undefined): void {
     const template = templates.get(name);
     const mayContainLines =
       template === undefined
-        ? name !== PAGE_ANNOTATION
+        ? name !== WEB_UI_ANNOTATION
         : name === LINES_ANNOTATION || usesLines(template);
     return [name, mayContainLines ? "(removed after a delete request)" : text];
   });

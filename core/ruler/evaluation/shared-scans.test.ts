@@ -21,7 +21,7 @@ const LINES = [...corpus({ seed: 3, lines: 1200, pods: 2, span: 60 })].map((entr
 
 const SHOP = '{namespace="shop"}';
 const COUNT = `sum by (app) (count_over_time(${SHOP}[1m]))`;
-const VALID = [
+const VALID_RULES = [
   ...[
     "",
     "> 200",
@@ -36,7 +36,7 @@ const VALID = [
     "> 200 # not > 5",
     "# all\n > 200",
     "/ 0 != 1",
-  ].map((end) => `${COUNT} ${end}`),
+  ].map((suffix) => `${COUNT} ${suffix}`),
   `sum(rate(${SHOP} |= "error" [1m])) / sum(rate(${SHOP}[1m])) > 0.0000001`,
   `sum(rate(${SHOP} |= "nothing such" [1m])) or vector(0.0000001)`,
   `absent_over_time(${SHOP} |= "nothing such" [1m])`,
@@ -44,7 +44,7 @@ const VALID = [
   `sort(${COUNT})`,
   `quantile_over_time(0.9, ${SHOP} | logfmt | unwrap duration(took) | __error__="" [1m]) by (level) > 0`,
 ];
-const FAILING = `sum by (level) (count_over_time(${SHOP} | json [1m])) > 0`;
+const FAILING_RULE = `sum by (level) (count_over_time(${SHOP} | json [1m])) > 0`;
 /** This exceeds the series limit unless a threshold filters it. */
 const HIGH_CARDINALITY = `sum by (l) (count_over_time(${SHOP} | regexp "(?P<l>.*)" [1m]))`;
 
@@ -84,18 +84,18 @@ async function countQueries(texts: readonly string[]): Promise<number[]> {
 }
 
 test("rules over the same streams share one query and get the same results as alone", async () => {
-  assert.deepEqual(await countQueries(VALID), [1, 1]);
+  assert.deepEqual(await countQueries(VALID_RULES), [1, 1]);
 });
 
 test("a failing rule gets its own error and is queried separately afterwards", async () => {
-  const [, secondRoundQueries] = await countQueries([...VALID, FAILING]);
+  const [, secondRoundQueries] = await countQueries([...VALID_RULES, FAILING_RULE]);
   // There is one shared query, and one for the failing rule.
   assert.equal(secondRoundQueries, 2);
 });
 
 test("the series limit applies after the threshold", async () => {
   const [, secondRoundQueries] = await countQueries([
-    ...VALID,
+    ...VALID_RULES,
     `${HIGH_CARDINALITY} > 1`,
     `${HIGH_CARDINALITY} > 2`,
   ]);

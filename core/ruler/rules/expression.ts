@@ -1,6 +1,7 @@
 /**
- * Parses and caches a summary of each rule expression. Syntax trees are not kept, since there may
- * be thousands of rules.
+ * Analyses a rule's LogQL expression for the ruler: which streams it reads, and whether it ends in
+ * a threshold. Rules that read the same streams can then share a query. Only these facts are
+ * cached, and not the syntax trees, since there may be thousands of rules.
  */
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { Expr } from "../../logql/syntax/ast.ts";

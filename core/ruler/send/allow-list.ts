@@ -1,8 +1,8 @@
 /**
  * Enforces `ruler.allowed_targets`. A target is an Alertmanager, webhook or remote write endpoint.
- * The operator configures the default targets, and per-tenant overrides may
- * change them. When the allow list is set, overrides are untrusted: any new URL must be on the
- * list, and does not receive the operator's secrets.
+ * The operator configures the default targets, and per-tenant overrides may change them. When the
+ * allow list is set, overrides are untrusted: any new URL must be on the list, and does not receive
+ * the operator's secrets.
  */
 import { sameValue } from "../../config/value.ts";
 import { BadRequest } from "../../model/errors.ts";

@@ -1,6 +1,6 @@
 /**
- * Validates the keys of a remote write client. An unknown key is rejected, since it could be meant
- * for authentication.
+ * Validates the settings of a remote write client, with which the ruler sends samples to
+ * Prometheus. An unknown key is rejected, since it could be meant for authentication.
  */
 
 import type { Item } from "../../config/value.ts";
@@ -9,11 +9,11 @@ import { BadRequest } from "../../model/errors.ts";
 import { hasBlock, type UntypedBlock } from "./untyped-block.ts";
 
 const prefixed = (block: string, keys: readonly string[]) => keys.map((key) => `${block}.${key}`);
-const orFile = (...keys: string[]) => keys.flatMap((key) => [key, `${key}_file`]);
+const withFileVariants = (...keys: string[]) => keys.flatMap((key) => [key, `${key}_file`]);
 
-const CONNECTION = [
+const CONNECTION_KEYS = [
   ...prefixed("tls_config", [
-    ...orFile("ca", "cert", "key"),
+    ...withFileVariants("ca", "cert", "key"),
     "server_name",
     "insecure_skip_verify",
   ]),
@@ -21,22 +21,22 @@ const CONNECTION = [
   "no_proxy",
   "proxy_from_environment",
 ];
-const SUPPORTED = new Set([
+const SUPPORTED_KEYS = new Set([
   "url",
   "name",
   "remote_timeout",
   "write_relabel_configs",
-  ...CONNECTION,
-  ...orFile("bearer_token"),
-  ...prefixed("basic_auth", orFile("username", "password")),
-  ...prefixed("authorization", ["type", ...orFile("credentials")]),
+  ...CONNECTION_KEYS,
+  ...withFileVariants("bearer_token"),
+  ...prefixed("basic_auth", withFileVariants("username", "password")),
+  ...prefixed("authorization", ["type", ...withFileVariants("credentials")]),
   ...prefixed("oauth2", [
     "client_id",
-    ...orFile("client_secret"),
+    ...withFileVariants("client_secret"),
     "token_url",
     "scopes",
     "endpoint_params",
-    ...CONNECTION,
+    ...CONNECTION_KEYS,
   ]),
   "sigv4",
   ...prefixed("sigv4", [
@@ -74,7 +74,7 @@ const AUTH_METHODS = [
   "basic_auth",
   "authorization",
   "oauth2",
-  ...orFile("bearer_token"),
+  ...withFileVariants("bearer_token"),
 ];
 
 /** The sign-in endpoint and the Azure Monitor resource URL of each Azure cloud. */
@@ -99,6 +99,7 @@ export function checkWriteKeys({ path, values }: UntypedBlock): void {
   if (problem !== undefined) throw new BadRequest(`${path}: ${problem}`);
 }
 
+/** Returns the keys that are accepted but not implemented, for a warning. */
 export function keysWithoutEffect(values: Item): string[] {
   return Object.keys(values).filter(
     (key) => WITHOUT_EFFECT.test(key) || (key === "follow_redirects" && values[key] === true),
@@ -108,10 +109,11 @@ export function keysWithoutEffect(values: Item): string[] {
 function unknownKey(values: Item): string | undefined {
   const key = Object.keys(values).find(
     (key) =>
-      !SUPPORTED.has(key) && ![HEADER, TUNING, WITHOUT_EFFECT].some((pattern) => pattern.test(key)),
+      !SUPPORTED_KEYS.has(key) &&
+      ![HEADER, TUNING, WITHOUT_EFFECT].some((pattern) => pattern.test(key)),
   );
   if (key === undefined) return undefined;
-  const suggestion = nearest(key, SUPPORTED);
+  const suggestion = nearest(key, SUPPORTED_KEYS);
   return `${key} is unknown or not supported${suggestion === undefined ? "" : `; did you mean ${suggestion}?`}`;
 }
 

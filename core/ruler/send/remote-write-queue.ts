@@ -133,21 +133,22 @@ export class WriteQueue {
     );
   }
 
+  /** Sends the spooled requests in order, retrying each until it is accepted or dropped. */
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
     for (let failures = 0; this.#spool.pending.size > 0; ) {
-      const first: SpooledRequest = this.#spool.pending.values().next().value!;
+      const oldest: SpooledRequest = this.#spool.pending.values().next().value!;
       const { minBackoffMs, maxBackoffMs, retriesOn429 } = this.target;
-      const failure = await this.#post(first).catch((error) => ({
+      const failure = await this.#post(oldest).catch((error) => ({
         status: 0,
         text: publicErrorMessage(error),
         isRetryable: false,
       }));
-      const fields = { ...this.#labels, count: first.samples, err: failure?.text };
+      const fields = { ...this.#labels, count: oldest.samples, err: failure?.text };
       if (failure !== undefined && isRetried(failure, retriesOn429)) {
         if (this.#closing.signal.aborted) break;
         if (failures === 0) logger.log("warn", "Failed to send batch, retrying", fields);
-        meter.count(`${SAMPLES_METRIC_PREFIX}_retried_total`, first.samples, this.#labels);
+        meter.count(`${SAMPLES_METRIC_PREFIX}_retried_total`, oldest.samples, this.#labels);
         failures++;
         const delayMs = backoffMs({ minMs: minBackoffMs, maxMs: maxBackoffMs }, failures);
         await clock.sleep(delayMs, this.#closing.signal);
@@ -156,17 +157,17 @@ export class WriteQueue {
         else
           meter.gauge(
             `${STORAGE_METRIC_PREFIX}_queue_highest_sent_timestamp_seconds`,
-            first.atMs / 1000,
+            oldest.atMs / 1000,
             this.#labels,
           );
         meter.count(
           `${SAMPLES_METRIC_PREFIX}${failure === undefined ? "" : "_failed"}_total`,
-          first.samples,
+          oldest.samples,
           this.#labels,
         );
         // Status 0 means that the request was dropped without a response, so the backoff is kept.
         if (failure?.status !== 0) failures = 0;
-        await this.#spool.remove(first).catch((err) => this.#logDiskError(err));
+        await this.#spool.remove(oldest).catch((err) => this.#logDiskError(err));
       }
       this.#reportBacklog();
     }

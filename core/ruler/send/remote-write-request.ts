@@ -1,7 +1,6 @@
 /**
- * Remote write 1.0, https://prometheus.io/docs/specs/prw/remote_write_spec/: a snappy block of
- *
- *   WriteRequest { 1: TimeSeries { 1: Label { 1: name, 2: value }…, 2: Sample { 1: double, 2: milliseconds }… }… }
+ * Encodes the samples of recording rules as a Prometheus remote write 1.0 request, which is a
+ * snappy-compressed protobuf message: https://prometheus.io/docs/specs/prw/remote_write_spec/
  */
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
@@ -14,6 +13,12 @@ export const WRITE_HEADERS = {
   "x-prometheus-remote-write-version": "0.1.0",
 };
 
+/** Protobuf field numbers, by message. */
+const REQUEST = { timeSeries: 1 };
+const SERIES = { label: 1, sample: 2 };
+const LABEL = { name: 1, value: 2 };
+const SAMPLE = { value: 1, timeMs: 2 };
+
 /** The NaN that marks a series as stale. A JavaScript number would not preserve its bits. */
 const STALE_BITS = 0x7ff0000000000002n;
 
@@ -22,11 +27,15 @@ export function encodeWriteRequest(points: readonly Point[]): Uint8Array {
   for (const { labels, value, timeMs } of points) {
     const series = new ProtoWriter();
     const sample = new ProtoWriter();
-    for (const [name, text] of labels)
-      series.message(1, new ProtoWriter().string(1, name).string(2, text));
-    if (value === "stale") sample.fixed64(1, STALE_BITS);
-    else sample.double(1, value);
-    request.message(1, series.message(2, sample.int64(2, BigInt(timeMs))));
+    for (const [name, text] of labels) {
+      const label = new ProtoWriter().string(LABEL.name, name).string(LABEL.value, text);
+      series.message(SERIES.label, label);
+    }
+    if (value === "stale") sample.fixed64(SAMPLE.value, STALE_BITS);
+    else sample.double(SAMPLE.value, value);
+    sample.int64(SAMPLE.timeMs, BigInt(timeMs));
+    series.message(SERIES.sample, sample);
+    request.message(REQUEST.timeSeries, series);
   }
   return snappyEncodeBlock(request.take());
 }

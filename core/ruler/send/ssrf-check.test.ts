@@ -3,19 +3,19 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadRulerConfig, RulerHarness } from "../../../fixtures/ruler/harness.ts";
 import { readTenantSettings } from "../settings.ts";
-import { isAllowed, isMetadata } from "./ssrf-check.ts";
+import { isAllowed, isMetadataHost } from "./ssrf-check.ts";
 
 const ALWAYS_FIRING_RULE = { alert: "A", expr: "vector(1)" };
 
-test("isMetadata() recognises every form of a metadata address, and allows private networks", () => {
+test("isMetadataHost() recognises every form of a metadata address, and allows private networks", () => {
   const blocked =
     "169.254.169.254 2852039166 0xa9.254.1 ::ffff:169.254.170.2 [FD00:EC2:0::254] fe80::1%eth0 100.100.100.200 Metadata.Google.Internal.";
   assert.deepEqual(
-    blocked.split(" ").filter((host) => !isMetadata(host)),
+    blocked.split(" ").filter((host) => !isMetadataHost(host)),
     [],
   );
   assert.deepEqual(
-    "127.0.0.1 ::1 10.0.0.1 fd00::1 169.25.4.1 alertmanager".split(" ").filter(isMetadata),
+    "127.0.0.1 ::1 10.0.0.1 fd00::1 169.25.4.1 alertmanager".split(" ").filter(isMetadataHost),
     [],
   );
 });

@@ -1,12 +1,13 @@
 /**
- * Keeps the ruler from contacting cloud metadata services, which hand out the machine's
- * credentials.
+ * Checks the URLs to which the ruler sends alerts and samples, against server-side request forgery
+ * (SSRF). Above all, the ruler must not contact a cloud metadata service, which hands out the
+ * machine's credentials.
  */
 import { BadRequest } from "../../model/errors.ts";
 import type { Resolver } from "../../ports/resolver.ts";
 
 /** These match hosts as normalised by URL, which gives each address a single form. */
-const METADATA = [
+const METADATA_HOSTS = [
   /^169\.254\.\d+\.\d+$/,
   /^\[(::|::ffff:|64:ff9b::)(a9fe:[\da-f]+|6464:64c8|a83f:8110|c000:c0)\]$/, // IPv4 within IPv6
   /^\[fe[89ab][\da-f]:/, // Link-local
@@ -16,12 +17,12 @@ const METADATA = [
 ];
 
 /** Returns whether a host name, IPv4 address or IPv6 address belongs to a metadata service. */
-export function isMetadata(host: string): boolean {
+export function isMetadataHost(host: string): boolean {
   const isBareIpv6 = /^[^[].*:/.test(host);
   // A URL needs brackets around an IPv6 address, and does not allow a zone such as `%eth0`.
   const urlHost = isBareIpv6 ? `[${host.replace(/%.*/, "")}]` : host;
   const { hostname } = new URL(`http://${urlHost}`);
-  return METADATA.some((pattern) => pattern.test(hostname));
+  return METADATA_HOSTS.some((pattern) => pattern.test(hostname));
 }
 
 /** Throws BadRequest without quoting the URL, which may contain a password. */
@@ -29,7 +30,7 @@ export function parseTargetUrl(text: string): URL {
   if (!/^https?:\/\//i.test(text) || !URL.canParse(text))
     throw new BadRequest("want an address that begins with http:// or https://");
   const url = new URL(text);
-  if (isMetadata(url.hostname))
+  if (isMetadataHost(url.hostname))
     throw new BadRequest(`${url.hostname} is a cloud metadata address and is not allowed`);
   return url;
 }
@@ -41,7 +42,7 @@ export function parseTargetUrl(text: string): URL {
 export async function checkResolved(text: string, resolver: Resolver): Promise<void> {
   const { hostname } = parseTargetUrl(text);
   const addresses = await resolver.addresses(hostname.replace(/^\[|\]$/g, "")).catch(() => []);
-  const found = addresses.find(isMetadata);
+  const found = addresses.find(isMetadataHost);
   if (found !== undefined)
     throw new BadRequest(`${hostname} resolves to ${found}, a cloud metadata address`);
 }

@@ -1,4 +1,7 @@
-/** Reads a Prometheus-style configuration block that was loaded as untyped YAML. */
+/**
+ * Reads a Prometheus-style configuration block, such as a remote write client. The configuration
+ * loader passes these blocks on as plain YAML values, so their types are checked here.
+ */
 
 import type { Item, Value } from "../../config/value.ts";
 import { parsePromDuration } from "../../lib/go/duration.ts";

@@ -29,10 +29,8 @@ export interface SavedAlertsDeps {
 export class SavedAlerts {
   readonly #key: string;
   readonly #deps: SavedAlertsDeps;
-  /**
-   * The hash (`states`) and time of the alerts now in the bucket, or undefined if they are unknown.
-   */
-  #stored: { readonly states: string; readonly atMs: number } | undefined;
+  /** Describes what the bucket holds now, to skip needless writes. Undefined if that is unknown. */
+  #stored: { readonly stateHash: string; readonly atMs: number } | undefined;
   /** The next state to write. An undefined `group` deletes the object. */
   #pending: { readonly group: SavedGroup | undefined } | undefined;
   #writing: Promise<void> = Promise.resolve();
@@ -51,7 +49,7 @@ export class SavedAlerts {
     try {
       const bytes = await this.#deps.objects.get(this.#key);
       const group = bytes && decodeSaved(bytes);
-      this.#stored = { states: hashStates(group), atMs: group?.atMs ?? 0 };
+      this.#stored = { stateHash: hashStates(group), atMs: group?.atMs ?? 0 };
       return group;
     } catch (err) {
       this.#isNewerVersion = err instanceof UnknownVersion;
@@ -74,18 +72,18 @@ export class SavedAlerts {
     const { objects, logger, renewMs } = this.#deps;
     const { group } = this.#pending!;
     this.#pending = undefined;
-    const states = hashStates(group);
+    const stateHash = hashStates(group);
     const atMs = group?.atMs ?? 0;
     if (
       this.#isNewerVersion ||
-      (states === this.#stored?.states && atMs - this.#stored.atMs <= renewMs)
+      (stateHash === this.#stored?.stateHash && atMs - this.#stored.atMs <= renewMs)
     )
       return;
     this.#stored = undefined;
     try {
       if (group === undefined) await objects.delete(this.#key);
       else await objects.put(this.#key, encodeSaved(group));
-      this.#stored = { states, atMs };
+      this.#stored = { stateHash, atMs };
     } catch (err) {
       logger.log("warn", "failed to save a group's alerts", { key: this.#key, err });
     }

@@ -77,10 +77,12 @@ export const FUNCTIONS: FunctionTable = {
   tableLink: define(["string"], ([expr]) => `/graph?g0.expr=${escapeQuery(expr)}&g0.tab=1`),
 };
 
+/** Converts a sample to the object that templates read as `.Labels` and `.Value`. */
 export function sampleValue({ labels, value }: Sample): { Labels: LabelMap; Value: number } {
   return { Labels: labelMap(labels), Value: value };
 }
 
+/** Converts labels to the map that templates read, as in `$labels.app`. */
 export function labelMap(labels: Labels): LabelMap {
   const all = new Map(labels);
   return new LabelMap({ get: (name) => all.get(name), all: () => all });

@@ -1,4 +1,7 @@
-/** The `humanize` functions of Prometheus' template reference. */
+/**
+ * Prometheus' `humanize` template functions, which make numbers readable in an alert's text, as in
+ * `{{ $value | humanize }}`.
+ */
 import { sprintf } from "../../lib/template/printf.ts";
 
 /** Formats a number with an SI prefix, such as `60.49k` or `123u`. */

@@ -1,4 +1,7 @@
-/** Runs the real querier over the in-memory lines of a rule test. */
+/**
+ * Answers the queries of a rule's unit test. It runs the real query engine over the test's input
+ * lines, held in memory, so that no server or storage is needed.
+ */
 
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";

@@ -132,16 +132,16 @@ async function runCheck(
   );
 }
 
-function diffError({ error: expected }: Check, got: string): string | undefined {
-  return expected !== "" && got.includes(expected)
+function diffError({ error: expected }: Check, actual: string): string | undefined {
+  return expected !== "" && actual.includes(expected)
     ? undefined
-    : formatDiff("error", [expected], [got]);
+    : formatDiff("error", [expected], [actual]);
 }
 
-function diffSamples(check: Check, got: readonly Sample[]): string | undefined {
+function diffSamples(check: Check, actual: readonly Sample[]): string | undefined {
   const format = ({ labels, value }: Sample) =>
     `${printWithout(labels, METRIC_NAME)} ${Number(value.toPrecision(9))}`;
-  return formatDiff("samples", check.samples.map(format), got.map(format));
+  return formatDiff("samples", check.samples.map(format), actual.map(format));
 }
 
 function diffAlerts(check: Check, rules: readonly RuleState[]): string | undefined {
@@ -158,14 +158,14 @@ function diffAlerts(check: Check, rules: readonly RuleState[]): string | undefin
           : "";
       return `labels ${labelText} annotations ${printLabels(annotations)}${since}`;
     };
-    const got = rules
+    const actual = rules
       .flatMap(({ alerts }) =>
         [...alerts.values()].filter((alert) => getAlertState(alert) === state),
       )
       .map((alert) =>
         format({ ...alert, firedAtMs: alert.firedAtMs && alert.firedAtMs - TEST_START_MS }),
       );
-    const difference = formatDiff(`${state} alerts`, expected.map(format), got);
+    const difference = formatDiff(`${state} alerts`, expected.map(format), actual);
     if (difference !== undefined) return difference;
   }
   return undefined;
@@ -174,9 +174,9 @@ function diffAlerts(check: Check, rules: readonly RuleState[]): string | undefin
 function formatDiff(
   what: string,
   expected: readonly string[],
-  got: readonly string[],
+  actual: readonly string[],
 ): string | undefined {
-  const [left, right] = [expected, got].map(
+  const [left, right] = [expected, actual].map(
     (list) => list.toSorted().join("\n              ") || "none",
   );
   return left === right ? undefined : `${what}\n    expected: ${left}\n         got: ${right}`;
