@@ -9,7 +9,7 @@ import { Faults, faultError } from "./faults.ts";
 import { Random } from "./random.ts";
 
 interface SimFile {
-  // A buffer with spare capacity. The content is its first `size` bytes.
+  /** A buffer with spare capacity. The content is its first `size` bytes. */
   bytes: Uint8Array<ArrayBuffer>;
   size: number;
   /**

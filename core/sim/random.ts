@@ -14,7 +14,7 @@ export class Random implements RandomPort {
     // The state starts as the seed's low and high 32 bits and a constant. The first outputs are
     // discarded to mix it.
     this.#a = seed | 0;
-    this.#b = Math.floor(seed / 4294967296) | 0;
+    this.#b = Math.floor(seed / 2 ** 32) | 0;
     this.#c = 0x9e3779b9 | 0;
     for (let round = 0; round < 15; round++) this.#next();
   }
@@ -32,7 +32,7 @@ export class Random implements RandomPort {
 
   /** A number in [0, 1). */
   fraction(): number {
-    return this.#next() / 4294967296;
+    return this.#next() / 2 ** 32;
   }
 
   /** Returns true with the given probability. */

@@ -252,7 +252,7 @@ class SimListener implements RpcListener {
     this.#shutdown.abort(new RpcFailure(RPC_CODES.unavailable, "connection reset"));
   }
 
-  // Any positive `waitMs` waits for all calls in flight. The time limit itself is not simulated.
+  /** Any positive `waitMs` waits for all calls in flight. The limit itself is not simulated. */
   async stop(waitMs: number): Promise<void> {
     this.#unregister();
     if (waitMs > 0) await Promise.all(this.#calls);

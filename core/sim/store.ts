@@ -49,8 +49,8 @@ export class MemoryObjectStore implements ObjectStore {
   }
 
   /**
-   * An injected fault normally leaves the object unchanged. With `writtenFraction: 1`, the object is written
-   * and the call still fails, as if the response were lost.
+   * An injected fault normally leaves the object unchanged. With `writtenFraction: 1`, the object
+   * is written and the call still fails, as if the response were lost.
    */
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
