@@ -7,7 +7,7 @@ import type { Config } from "../../core/config/config.ts";
 import { unsupportedProblems } from "../../core/config/ignored.ts";
 import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
-import { flagsPage } from "../../core/config/reference.ts";
+import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { splitTargets, targetWarnings } from "../../core/config/targets.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
@@ -218,7 +218,7 @@ function handleVersionAndHelp(args: readonly string[]): void {
     process.exit(0);
   }
   if (hasFlag("-help", "--help", "-h")) {
-    console.log(flagsPage());
+    console.log(renderFlagsHelp());
     process.exit(2);
   }
 }

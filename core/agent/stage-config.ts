@@ -4,7 +4,7 @@
  * once. The messages are promtail's, which is why they name Go types.
  */
 
-import { freeScalar } from "../config/scalars.ts";
+import { toFreeFormScalar } from "../config/scalars.ts";
 import type { YamlNode } from "../config/yaml.ts";
 import { compareText } from "../lib/bytes/text.ts";
 import { GoError } from "../lib/go/go-error.ts";
@@ -20,7 +20,7 @@ export function toYamlValue(node: YamlNode): YamlValue {
   if (node.kind === "map") {
     return Object.fromEntries(node.entries.map(({ key, value }) => [key, toYamlValue(value)]));
   }
-  return node.tag === "null" ? null : (freeScalar(node) as string | number | boolean);
+  return node.tag === "null" ? null : (toFreeFormScalar(node) as string | number | boolean);
 }
 
 export function isMap(value: YamlValue | undefined): value is YamlValueMap {

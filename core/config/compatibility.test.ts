@@ -1,4 +1,8 @@
-/** Tests which Loki release's defaults apply, with and without the `compatibility` setting. */
+/**
+ * Loki 2 and Loki 3 have different defaults, notably for the features that Grafana's Logs Drilldown
+ * app needs. These tests check which apply: the `compatibility` setting chooses, and without it
+ * they are inferred from the file's schema version and keys.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { describeMissingDrilldownFeatures } from "./compatibility.ts";

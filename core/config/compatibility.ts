@@ -16,7 +16,7 @@ const VOLUMES_KEY = "limits_config.volume_enabled";
 const DISCOVERY_KEYS = ["limits_config.discover_service_name", "limits_config.discover_log_levels"];
 
 /** The Drilldown feature that each key enables. */
-const DRILLDOWN: Readonly<Record<string, string>> = {
+const DRILLDOWN_FEATURES: Readonly<Record<string, string>> = {
   "limits_config.discover_service_name": "service names",
   "limits_config.discover_log_levels": "levels",
   [VOLUMES_KEY]: "volumes",
@@ -29,7 +29,7 @@ const DRILLDOWN: Readonly<Record<string, string>> = {
  * Patterns have no such default, but Loki's sample files enable them.
  */
 export const DRILLDOWN_LAYER: Layer = new Map(
-  Object.keys(DRILLDOWN).map((path) => [path, KEYS.get(path)?.loki3Default ?? true]),
+  Object.keys(DRILLDOWN_FEATURES).map((path) => [path, KEYS.get(path)?.loki3Default ?? true]),
 );
 
 /** Applies the defaults of Loki 3 if `compatibility` selects them. */
@@ -89,9 +89,9 @@ export function inferDefaults(
 
   // Loki 3 starts on an older schema only if metadata is turned off.
   const suitsLoki3 = schemas.includes("v13") || isSet(METADATA_KEY);
-  // A file is ambiguous if it has keys specific to both releases, or to neither while it suits Loki
-  // 3.
-  const isAmbiguous = loki2Key === undefined ? !isLoki3 && suitsLoki3 : loki3Key !== undefined;
+  const hasKeysOfBoth = loki2Key !== undefined && loki3Key !== undefined;
+  const hasKeysOfNeither = loki2Key === undefined && loki3Key === undefined;
+  const isAmbiguous = hasKeysOfBoth || (hasKeysOfNeither && suitsLoki3);
   if (!isAmbiguous || DISCOVERY_KEYS.every(isSet)) return { layer, warnings: [] };
   const reason =
     loki2Key === undefined
@@ -152,7 +152,7 @@ export function describeMissingDrilldownFeatures(
   config: Config,
   isSet: (path: string) => boolean,
 ): string | undefined {
-  const missing = Object.entries(DRILLDOWN).filter(([path]) => {
+  const missing = Object.entries(DRILLDOWN_FEATURES).filter(([path]) => {
     const value = config.value(path);
     return !isSet(path) && (value === false || (Array.isArray(value) && value.length === 0));
   });

@@ -18,7 +18,7 @@ function load(file: string | undefined, args: string[] = [], env = {}): Promise<
   });
 }
 
-const store = ({ config }: LoadedConfig) =>
+const objectStoreName = ({ config }: LoadedConfig) =>
   config.items("schema_config.configs")[0]!["object_store"];
 
 test("a file without a schema, shortcut flags and environment variables give the same configuration", async () => {
@@ -59,7 +59,7 @@ test("the default server uses the bucket that is configured", async () => {
   ]);
   assert.deepEqual(
     [
-      store(s3),
+      objectStoreName(s3),
       ...["aws.bucketnames", "object_prefix", "aws.s3forcepathstyle"].map((key) =>
         s3.config.value(`storage_config.${key}`),
       ),
@@ -67,12 +67,12 @@ test("the default server uses the bucket that is configured", async () => {
     ["s3", "b", "x/y/", true],
   );
   assert.deepEqual(s3.warnings, []);
-  assert.equal(store(await load(undefined, ["--store=gs://b?endpoint=http://e"])), "gcs");
-  assert.equal(store(await load(undefined, ["--store=azure://c?account=a"])), "azure");
-  assert.equal(store(await load("common: {storage: {s3: {bucketnames: b}}}")), "s3");
-  assert.equal(store(await load("storage_config: {gcs: {bucket_name: b}}")), "gcs");
+  assert.equal(objectStoreName(await load(undefined, ["--store=gs://b?endpoint=http://e"])), "gcs");
+  assert.equal(objectStoreName(await load(undefined, ["--store=azure://c?account=a"])), "azure");
+  assert.equal(objectStoreName(await load("common: {storage: {s3: {bucketnames: b}}}")), "s3");
+  assert.equal(objectStoreName(await load("storage_config: {gcs: {bucket_name: b}}")), "gcs");
   // Loki's own bucket flag does not change the default server's store.
-  assert.equal(store(await load(undefined, ["-s3.buckets=b"])), "filesystem");
+  assert.equal(objectStoreName(await load(undefined, ["-s3.buckets=b"])), "filesystem");
   await assert.rejects(
     load("storage_config: {gcs: {bucket_name: b}}", ["--store=dir"]),
     /several stores/,

@@ -7,7 +7,7 @@ import { quote } from "../lib/go/quote.ts";
 import { nearest } from "../lib/text/nearest.ts";
 import { ConfigError } from "./config-error.ts";
 import type { Environment } from "./expand.ts";
-import { PROCESS_FLAGS, type ProcessFlag, TEXT_FLAGS } from "./flags.ts";
+import { FLAGS_WITH_VALUE, PROCESS_FLAGS, type ProcessFlag } from "./flags.ts";
 import { FLAGS, isScalar, KEYS, type Key } from "./keys.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Layer, Value } from "./value.ts";
@@ -23,7 +23,8 @@ const NON_CONFIG_VARIABLES: ReadonlySet<string> = new Set([
 ]);
 
 /** Variables that Kubernetes injects for a service whose name starts with lokits. */
-const KUBERNETES = /_(SERVICE_(HOST|PORT(_\w+)?)|PORT(_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)?)$/;
+const KUBERNETES_VARIABLE =
+  /_(SERVICE_(HOST|PORT(_\w+)?)|PORT(_\d+_(TCP|UDP)(_(PROTO|PORT|ADDR))?)?)$/;
 
 export function toVariableName(flag: string): string {
   return PREFIX + flag.toUpperCase().replace(/[.-]/g, "_");
@@ -37,12 +38,12 @@ export function getKeyVariable({ flag, path, type }: Key): string | undefined {
   if (!isScalar(type) && type !== "strings") return undefined;
   if (flag !== "") return toVariableName(flag);
   const name = toVariableName(path);
-  return flagNames().has(name) ? undefined : name;
+  return getFlagVariables().has(name) ? undefined : name;
 }
 
 let flagVariables: ReadonlySet<string> | undefined;
 
-function flagNames(): ReadonlySet<string> {
+function getFlagVariables(): ReadonlySet<string> {
   flagVariables ??= new Set([...FLAGS.keys()].map(toVariableName));
   return flagVariables;
 }
@@ -51,10 +52,10 @@ function flagNames(): ReadonlySet<string> {
 const ONE_SHOT_FLAGS: ReadonlySet<string> = new Set(["version", "help", "h", "health"]);
 
 /** Built lazily, since most processes have no such variable. */
-let byVariable: ReadonlyMap<string, Key | ProcessFlag> | undefined;
+let settingsByVariable: ReadonlyMap<string, Key | ProcessFlag> | undefined;
 
-function variables(): ReadonlyMap<string, Key | ProcessFlag> {
-  byVariable ??= new Map<string, Key | ProcessFlag>([
+function getSettingsByVariable(): ReadonlyMap<string, Key | ProcessFlag> {
+  settingsByVariable ??= new Map<string, Key | ProcessFlag>([
     ...(Object.keys(PROCESS_FLAGS) as ProcessFlag[])
       .filter((flag) => !ONE_SHOT_FLAGS.has(flag))
       .map((flag) => [toVariableName(flag), flag] as const),
@@ -63,11 +64,13 @@ function variables(): ReadonlyMap<string, Key | ProcessFlag> {
       return name === undefined ? [] : [[name, key] as const];
     }),
   ]);
-  return byVariable;
+  return settingsByVariable;
 }
 
 export interface EnvironmentSettings {
+  /** The configuration values, by key path. */
   readonly layer: Layer;
+  /** The flags that control the process itself, such as `config.file`. */
   readonly process: Readonly<Partial<Record<ProcessFlag, string>>>;
   readonly warnings: readonly string[];
 }
@@ -80,14 +83,14 @@ export function readEnvironment(environment: Environment): EnvironmentSettings {
   const problems: string[] = [];
   for (const [name, text] of Object.entries(environment)) {
     if (!name.startsWith(PREFIX) || text === undefined) continue;
-    const setting = variables().get(name);
+    const setting = getSettingsByVariable().get(name);
     // Treat an empty variable as unset, because deployment manifests often leave values blank.
     if (text === "" && setting !== undefined) continue;
     try {
       if (setting === undefined) warnings.push(...unknownVariableWarnings(name));
       // A string is the name of a process flag, such as `config.file`.
-      else if (typeof setting === "string") process[setting] = processValue(setting, text);
-      else layer.set(setting.path, variableValue(setting, text));
+      else if (typeof setting === "string") process[setting] = checkProcessFlagValue(setting, text);
+      else layer.set(setting.path, parseKeyValue(setting, text));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       problems.push(`invalid value for the variable ${name}: ${reason}`);
@@ -101,19 +104,19 @@ export function readEnvironment(environment: Environment): EnvironmentSettings {
   );
 }
 
-function variableValue({ type }: Key, text: string): Value {
+function parseKeyValue({ type }: Key, text: string): Value {
   return isScalar(type) ? SCALARS[type].parseFlag(text) : text.split(",");
 }
 
-function processValue(flag: ProcessFlag, text: string): string {
+function checkProcessFlagValue(flag: ProcessFlag, text: string): string {
   // Parse only to validate: this throws for an invalid boolean.
-  if (!TEXT_FLAGS.has(flag)) SCALARS.bool.parseFlag(text);
+  if (!FLAGS_WITH_VALUE.has(flag)) SCALARS.bool.parseFlag(text);
   return text;
 }
 
 function unknownVariableWarnings(name: string): readonly string[] {
-  if (NON_CONFIG_VARIABLES.has(name) || KUBERNETES.test(name)) return [];
-  const suggestion = nearest(name, variables().keys());
+  if (NON_CONFIG_VARIABLES.has(name) || KUBERNETES_VARIABLE.test(name)) return [];
+  const suggestion = nearest(name, getSettingsByVariable().keys());
   const hint = suggestion === undefined ? "" : `, did you mean ${suggestion}?`;
   return [`the variable ${quote(name)} sets nothing${hint}`];
 }

@@ -70,15 +70,15 @@ class Expander {
   }
 
   expandAll(): string {
-    let out = "";
+    let expanded = "";
     while (this.#offset < this.#text.length) {
       const next = this.#text.indexOf("$", this.#offset);
       const stop = next < 0 ? this.#text.length : next;
-      out += this.#text.slice(this.#offset, stop);
+      expanded += this.#text.slice(this.#offset, stop);
       this.#offset = stop;
-      out += this.#expandDollar();
+      expanded += this.#expandDollar();
     }
-    return out;
+    return expanded;
   }
 
   /** Expands `$$`, `${…}` or a literal dollar sign. */
@@ -91,8 +91,8 @@ class Expander {
     const value = this.#tryExpand();
     const sourceText = this.#text.slice(start, this.#offset);
     // Do not expand a multi-line value in a comment: its later lines would be parsed as YAML.
-    if (value !== undefined && !(/[\r\n]/.test(value + sourceText) && this.#isComment(start)))
-      return value;
+    const wouldEndComment = /[\r\n]/.test(value + sourceText) && this.#isComment(start);
+    if (value !== undefined && !wouldEndComment) return value;
     if (!this.#isComment(start)) throw unclosedBraceError(this.#text, start);
     // Inside a comment, keep the text unexpanded.
     this.#offset = start + 2;
@@ -120,16 +120,16 @@ class Expander {
 
   /** Reads an argument up to its closing brace or slash, which is not consumed. */
   #readUntil(end: "}" | "/"): string {
-    let out = "";
+    let expanded = "";
     while (this.#offset < this.#text.length) {
-      const rest = this.#text.slice(this.#offset, this.#offset + 2);
-      if (rest[0] === "}" || rest[0] === end) return out;
-      if (rest === "${") out += this.#expandVariable();
-      else if (rest === "$$" || (rest === "\\/" && end === "/")) {
-        out += rest[1];
+      const nextTwoChars = this.#text.slice(this.#offset, this.#offset + 2);
+      if (nextTwoChars[0] === "}" || nextTwoChars[0] === end) return expanded;
+      if (nextTwoChars === "${") expanded += this.#expandVariable();
+      else if (nextTwoChars === "$$" || (nextTwoChars === "\\/" && end === "/")) {
+        expanded += nextTwoChars[1];
         this.#offset += 2;
       } else {
-        out += rest[0];
+        expanded += nextTwoChars[0];
         this.#offset++;
       }
     }
@@ -145,11 +145,11 @@ class Expander {
     this.#consumePattern(/ *(?=\})/y);
     if (name === "") throw INVALID_SYNTAX;
     const value = this.#environment[name];
-    const out = isLengthQuery
+    const expanded = isLengthQuery
       ? String([...(value ?? "")].length)
       : this.#applyOperator(name, value);
     if (!this.#consume("}")) throw INVALID_SYNTAX;
-    return out;
+    return expanded;
   }
 
   #applyOperator(name: string, rawValue: string | undefined): string {
@@ -306,20 +306,18 @@ function suffixStart(value: string, pattern: string, mode: MatchMode): number {
 function matchesPattern(text: string, pattern: string): boolean {
   let textIndex = 0;
   let patternIndex = 0;
-  // `star` is the index of the last `*`, and `resume` is where its match currently ends in the
-  // text.
-  let star = -1;
-  let resume = 0;
+  let lastStarIndex = -1;
+  let starMatchEnd = 0;
   while (textIndex < text.length) {
     if (pattern[patternIndex] === "*") {
-      star = patternIndex++;
-      resume = textIndex;
+      lastStarIndex = patternIndex++;
+      starMatchEnd = textIndex;
     } else if (pattern[patternIndex] === "?" || pattern[patternIndex] === text[textIndex]) {
       patternIndex++;
       textIndex++;
-    } else if (star >= 0) {
-      patternIndex = star + 1;
-      textIndex = ++resume;
+    } else if (lastStarIndex >= 0) {
+      patternIndex = lastStarIndex + 1;
+      textIndex = ++starMatchEnd;
     } else return false;
   }
   // The text is used up, so only stars may remain in the pattern.

@@ -211,12 +211,13 @@ testParses("CR line endings", "server:\r  log_level: warn\rtarget: a\r", {
   "server.log_level": "warn",
   target: "a",
 });
-const SPECIAL = "unexpected Unicode space, such as a no-break space; replace it with a plain space";
+const UNICODE_SPACE_MESSAGE =
+  "unexpected Unicode space, such as a no-break space; replace it with a plain space";
 testRejects(
   "a no-break space after a colon",
   "server:\n  log_level:\u00a0warn\n  log_format: json\n",
-  [`line 2: ${SPECIAL}`],
+  [`line 2: ${UNICODE_SPACE_MESSAGE}`],
 );
 testRejects("a no-break space in front of a key", "server:\n\u00a0 log_level: warn\n", [
-  `line 2: ${SPECIAL}`,
+  `line 2: ${UNICODE_SPACE_MESSAGE}`,
 ]);

@@ -6,13 +6,13 @@ import { quote } from "../lib/go/quote.ts";
 import { nearest } from "../lib/text/nearest.ts";
 import type { SourcePosition } from "../model/source-position.ts";
 import { type BlockKeys, buildKeyTree, isScalar, KEYS, type Key, keysIn, TREE } from "./keys.ts";
-import { freeScalar, mismatch, SCALARS } from "./scalars.ts";
+import { mismatch, SCALARS, toFreeFormScalar } from "./scalars.ts";
 import type { Item, Layer, Value } from "./value.ts";
 import {
   findDuplicateKeys,
-  ODD_SPACE,
-  ODD_SPACE_MESSAGE,
   readYaml,
+  UNICODE_SPACE,
+  UNICODE_SPACE_MESSAGE,
   type YamlEntry,
   type YamlNode,
 } from "./yaml.ts";
@@ -104,7 +104,7 @@ class BlockParser {
     const { type } = key;
     if (type === "free") {
       this.#rejectNestedDuplicates(node);
-      return freeValue(node);
+      return toFreeFormValue(node);
     }
     if (key.metadata.acceptsCommas && node.kind === "scalar")
       return node.text.split(/[\s,]+/).filter((item) => item !== "");
@@ -188,7 +188,7 @@ class BlockParser {
 }
 
 function unknownFieldMessage(name: string, block: BlockKeys): string {
-  if (ODD_SPACE.test(name)) return ODD_SPACE_MESSAGE;
+  if (UNICODE_SPACE.test(name)) return UNICODE_SPACE_MESSAGE;
   const text = `field ${name} not found in type ${goTypeName(block)}`;
   const suggestion = nearest(name, block.children.keys());
   if (suggestion !== undefined) return `${text}, did you mean \`${suggestion}\`?`;
@@ -209,8 +209,8 @@ function typeMismatchMessage(node: YamlNode, goType: string): string {
 }
 
 /** Converts free-form YAML, which has no key definitions, to plain values. */
-export function freeValue(node: YamlNode): Value {
-  if (node.kind === "scalar") return freeScalar(node);
-  if (node.kind === "list") return node.items.map(freeValue);
-  return Object.fromEntries(node.entries.map(({ key, value }) => [key, freeValue(value)]));
+export function toFreeFormValue(node: YamlNode): Value {
+  if (node.kind === "scalar") return toFreeFormScalar(node);
+  if (node.kind === "list") return node.items.map(toFreeFormValue);
+  return Object.fromEntries(node.entries.map(({ key, value }) => [key, toFreeFormValue(value)]));
 }

@@ -6,7 +6,7 @@
 import { nearestFlag } from "../lib/text/nearest.ts";
 import { ConfigError } from "./config-error.ts";
 import { FLAGS, isScalar, type Key } from "./keys.ts";
-import { flagError, SCALARS } from "./scalars.ts";
+import { invalidFlagValueMessage, SCALARS } from "./scalars.ts";
 import type { Layer, Value } from "./value.ts";
 
 /** The flags that do not map directly to one configuration key, with their help texts. */
@@ -39,7 +39,7 @@ export const VALUE_HINTS: Readonly<Record<string, string>> = {
   "config.file": "FILE",
   "health.url": "URL",
 };
-export const TEXT_FLAGS: ReadonlySet<string> = new Set(Object.keys(VALUE_HINTS));
+export const FLAGS_WITH_VALUE: ReadonlySet<string> = new Set(Object.keys(VALUE_HINTS));
 
 /** The flags that a program accepts. */
 export interface KnownFlags<Name extends string> {
@@ -52,7 +52,7 @@ export interface KnownFlags<Name extends string> {
 const SERVER_FLAGS: KnownFlags<ProcessFlag> = {
   keys: FLAGS,
   process: PROCESS_FLAGS,
-  valueFlags: TEXT_FLAGS,
+  valueFlags: FLAGS_WITH_VALUE,
 };
 
 /**
@@ -65,7 +65,7 @@ export interface ParsedFlags<Name extends string = ProcessFlag> {
 }
 
 /** The legacy prefix of the compactor's flags, which is accepted in place of `compactor.`. */
-const OLD_COMPACTOR = /^boltdb\.shipper\.compactor\./;
+const LEGACY_COMPACTOR_PREFIX = /^boltdb\.shipper\.compactor\./;
 
 /**
  * Parses the server's command line. Throws a ConfigError of kind "flag", with the messages of Go's
@@ -87,8 +87,8 @@ export function readProgramFlags<Name extends string>(
     const arg = args[index]!;
     // Match one or two dashes, the name, and an optional `=value`.
     const [, name, inlineValue] = /^--?([^-=][^=]*)(?:=([\s\S]*))?$/.exec(arg) ?? [];
-    if (name === undefined) throw createFlagError(badSyntax(arg));
-    const key = keys.get(name) ?? keys.get(name.replace(OLD_COMPACTOR, "compactor."));
+    if (name === undefined) throw createFlagError(badSyntaxMessage(arg));
+    const key = keys.get(name) ?? keys.get(name.replace(LEGACY_COMPACTOR_PREFIX, "compactor."));
     if (key === undefined && !Object.hasOwn(flagSet.process, name))
       throw unknownFlagError(name, arg.startsWith("--") ? "--" : "-", flagSet);
     const isBoolean = key === undefined ? !flagSet.valueFlags.has(name) : key.type === "bool";
@@ -103,20 +103,25 @@ export function readProgramFlags<Name extends string>(
   return { layer, process };
 }
 
+/** Whether a boolean flag was given and is true. */
 export function isOn(value: string | undefined): boolean {
   return value !== undefined && SCALARS.bool.parseFlag(value) === true;
 }
 
 /**
  * Parses a flag's value. A list flag may be repeated or comma-separated; its items are appended to
- * those in `before`.
+ * those in `previousItems`.
  */
-function parseFlagValue({ flag, type }: Key, text: string, before: Value | undefined): Value {
-  if (!isScalar(type)) return [...((before ?? []) as readonly string[]), ...splitList(text)];
+function parseFlagValue(
+  { flag, type }: Key,
+  text: string,
+  previousItems: Value | undefined,
+): Value {
+  if (!isScalar(type)) return [...((previousItems ?? []) as readonly string[]), ...splitList(text)];
   try {
     return SCALARS[type].parseFlag(text);
   } catch (error) {
-    throw createFlagError(flagError(flag, type, text, error));
+    throw createFlagError(invalidFlagValueMessage(flag, type, text, error));
   }
 }
 
@@ -128,11 +133,11 @@ function checkBoolean(name: string, text: string): void {
   try {
     SCALARS.bool.parseFlag(text);
   } catch (error) {
-    throw createFlagError(flagError(name, "bool", text, error));
+    throw createFlagError(invalidFlagValueMessage(name, "bool", text, error));
   }
 }
 
-function badSyntax(arg: string): string {
+function badSyntaxMessage(arg: string): string {
   return arg.startsWith("-") ? `bad flag syntax: ${arg}` : `unexpected argument: ${arg}`;
 }
 

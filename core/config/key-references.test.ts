@@ -11,13 +11,17 @@ import { KEYS, keysIn } from "./keys.ts";
 
 const ROOT = resolve(import.meta.dirname, "../..");
 
+/** Returns "a", "a.b" and "a.b.c" for "a.b.c". */
+function listPathPrefixes(path: string): string[] {
+  const names = path.split(".");
+  return names.map((_, index) => names.slice(0, index + 1).join("."));
+}
+
 test("every setting mentioned in the source exists", () => {
   const keys = [...KEYS.keys()];
   // The agent's configuration shares some block names with Loki's.
   const definedPaths = new Set(
-    [...keys, ...[...keysIn(AGENT)].map(({ path }) => path)].flatMap((path) =>
-      path.split(".").map((_, at, parts) => parts.slice(0, at + 1).join(".")),
-    ),
+    [...keys, ...[...keysIn(AGENT)].map(({ path }) => path)].flatMap(listPathPrefixes),
   );
   const blocks = [
     ...new Set(keys.filter((path) => path.includes(".")).map((path) => path.split(".")[0])),

@@ -1,6 +1,7 @@
 /**
- * Checks every key's type, defaults and flag against the specification of Loki's settings, a
- * Markdown document with numbered sections in fixtures/config/key-tables.md.gz.
+ * Checks that lokits defines Loki's settings correctly. fixtures/config/key-tables.md.gz lists them
+ * in Markdown tables, one numbered section per YAML block. These tests parse the tables, and
+ * compare each row's type, defaults and flag with our definition of that key.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -32,7 +33,10 @@ interface BlockLocation {
   readonly flagPrefix?: string;
 }
 
-/** For each table of each section, the blocks that contain its keys. */
+/**
+ * Where each table's keys are in the configuration, by section number and then by table. A table of
+ * a reusable block, such as a cache, applies in several places.
+ */
 const LOCATIONS: Readonly<Record<string, readonly (readonly BlockLocation[])[]>> = {
   "6.1": [[{ path: "server" }]],
   "6.2": [[{ path: "common" }]],
@@ -136,25 +140,25 @@ function readTables(text: string): ReadonlyMap<string, readonly (readonly SpecRo
   for (const line of text.split("\n")) {
     section = /^### (6\.\d+)/.exec(line)?.[1] ?? (line.startsWith("## ") ? "" : section);
     if (section === "") continue;
-    const list = tables.get(section) ?? [];
-    tables.set(section, list);
-    if (line.startsWith("| Key | Type |")) list.push([]);
+    const sectionTables = tables.get(section) ?? [];
+    tables.set(section, sectionTables);
+    if (line.startsWith("| Key | Type |")) sectionTables.push([]);
     const cells = line.split("|").map((cell) => cell.trim());
     const key = /^`([^`]+)`$/.exec(cells[1] ?? "")?.[1];
     // A row of five columns splits into seven cells, because it begins and ends with `|`.
     if (key === undefined || cells.length !== 7) continue;
-    const [, , type = "", defaultValue = "", last = "", flagCell = ""] = cells;
+    const [, , type = "", defaultValue = "", loki3Cell = "", flagCell = ""] = cells;
     // A few rows give the flag in parentheses after the Loki 3 default.
-    const [, loki3Default = "", inlineFlag] = /^(.*?)(?: \(flag (-.*)\))?$/.exec(last) ?? [];
+    const [, loki3Default = "", inlineFlag] = /^(.*?)(?: \(flag (-.*)\))?$/.exec(loki3Cell) ?? [];
     // Strip the backticks and the leading dash.
     const flag = (inlineFlag ?? flagCell).replace(/^`?-?(.*?)`?$/, "$1");
-    list.at(-1)?.push({ key, type, defaultValue, loki3Default, flag });
+    sectionTables.at(-1)?.push({ key, type, defaultValue, loki3Default, flag });
   }
   return tables;
 }
 
 /** The key types that are accepted for each type in the specification. */
-const TYPES: Readonly<Record<string, readonly ScalarType[]>> = {
+const ACCEPTED_TYPES: Readonly<Record<string, readonly ScalarType[]>> = {
   string: ["string", "secret", "url", "size", "day", "strings"],
   url: ["url", "string"],
   daytime: ["day"],
@@ -181,7 +185,7 @@ function describeMismatch(row: SpecRow, { path, flagPrefix = "" }: BlockLocation
   const key = isListItem
     ? itemKeys(path.replace("[]", "")).find((item) => item.path === row.key)
     : KEYS.get(fullPath);
-  const types = TYPES[row.type];
+  const types = ACCEPTED_TYPES[row.type];
   // For other types, such as nested blocks, check only that the key exists.
   if (types === undefined) {
     const known = key ?? (isListItem ? undefined : keysBelow(fullPath)[0]);
@@ -203,29 +207,31 @@ function describeMismatch(row: SpecRow, { path, flagPrefix = "" }: BlockLocation
 /** Compares which Loki releases have the key, and its default in each of them. */
 function defaultMismatches(row: SpecRow, key: Key, fullPath: string): string[] {
   const mismatches: string[] = [];
-  const absent = row.defaultValue === "absent";
-  const defaultCell = absent ? row.loki3Default : row.defaultValue;
+  const isAddedInLoki3 = row.defaultValue === "absent";
+  const defaultCell = isAddedInLoki3 ? row.loki3Default : row.defaultValue;
   const defaultValue = DIFFERENT_DEFAULTS.has(fullPath) ? undefined : specifiedValue(defaultCell);
-  if (defaultValue !== undefined && formatDefault(key) !== canonical(key, defaultValue))
+  if (defaultValue !== undefined && formatDefault(key) !== normalizeValue(key, defaultValue))
     mismatches.push(`default ${formatDefault(key)}, want ${defaultValue}`);
-  if ((key.metadata.addedInLoki3 ?? false) !== absent)
-    mismatches.push(`added ${key.metadata.addedInLoki3}, want ${absent}`);
+  if ((key.metadata.addedInLoki3 ?? false) !== isAddedInLoki3)
+    mismatches.push(`added ${key.metadata.addedInLoki3}, want ${isAddedInLoki3}`);
   const removed = row.loki3Default === "removed";
   if ((key.metadata.removedInLoki3 ?? false) !== removed)
     mismatches.push(`removed ${key.metadata.removedInLoki3}, want ${removed}`);
-  const specifiedNewer = unquote(row.loki3Default);
+  const specifiedForLoki3 = unquote(row.loki3Default);
   // For a key that Loki 3 added, its Loki 3 default was already checked above as the main default.
-  const hasNoNewerDefault =
+  const hasNoSeparateLoki3Default =
     removed ||
-    specifiedNewer === "=" ||
-    specifiedNewer === "—" ||
-    (absent && !DIFFERENT_DEFAULTS.has(fullPath));
+    specifiedForLoki3 === "=" ||
+    specifiedForLoki3 === "—" ||
+    (isAddedInLoki3 && !DIFFERENT_DEFAULTS.has(fullPath));
   const loki3Default =
-    hasNoNewerDefault || specifiedNewer === formatDefault(key) ? undefined : specifiedNewer;
-  const definedNewer =
+    hasNoSeparateLoki3Default || specifiedForLoki3 === formatDefault(key)
+      ? undefined
+      : specifiedForLoki3;
+  const definedForLoki3 =
     key.metadata.loki3Default === undefined ? undefined : unquote(key.metadata.loki3Default);
-  if (definedNewer !== loki3Default)
-    mismatches.push(`loki3Default ${definedNewer}, want ${loki3Default}`);
+  if (definedForLoki3 !== loki3Default)
+    mismatches.push(`loki3Default ${definedForLoki3}, want ${loki3Default}`);
   return mismatches;
 }
 
@@ -247,7 +253,7 @@ function unquote(text: string): string {
 }
 
 /** Normalizes a value, so that `10m` and `10m0s` compare as equal. */
-function canonical({ type }: Key, text: string): string {
+function normalizeValue({ type }: Key, text: string): string {
   return isScalar(type) ? String(SCALARS[type].print(SCALARS[type].parseFlag(text))) : text;
 }
 
@@ -260,9 +266,10 @@ function formatDefault({ type, defaultValue }: Key): string {
 const tables = readTables(SPEC);
 
 test("the specification has tables for exactly the sections that are compared", () => {
-  for (const [section, list] of tables) {
-    assert.equal(list.length, LOCATIONS[section]?.length ?? 0, `tables of ${section}`);
-    for (const rows of list) assert.ok(rows.length > 0, `a table of ${section} has no rows`);
+  for (const [section, sectionTables] of tables) {
+    assert.equal(sectionTables.length, LOCATIONS[section]?.length ?? 0, `tables of ${section}`);
+    for (const rows of sectionTables)
+      assert.ok(rows.length > 0, `a table of ${section} has no rows`);
   }
 });
 
@@ -298,7 +305,7 @@ test("every root key exists, with the specified default and flag", () => {
       if (flag !== undefined && key?.flag !== flag) mismatches.push(`${name}: flag ${key?.flag}`);
       const value = /^`?([\w]+)`?/.exec(defaultValue!)?.[1];
       if (type === "blocks" || names === "3.x only" || value === undefined) continue;
-      if (formatDefault(key!) !== canonical(key!, value))
+      if (formatDefault(key!) !== normalizeValue(key!, value))
         mismatches.push(`${name}: default ${formatDefault(key!)}`);
     }
   }

@@ -1,9 +1,12 @@
-/** Maps legacy keys to their replacements. */
+/**
+ * Keeps older configuration files working, by mapping legacy keys to their replacements. Values are
+ * passed as layers: maps from key paths to the values of one source, such as the file.
+ */
 import { printGoDuration } from "../lib/go/duration.ts";
 import { readCompatibilityRelease } from "./compatibility.ts";
 import type { Config } from "./config.ts";
 import { KEYS } from "./keys.ts";
-import { objectStoreLayer } from "./thanos-objstore.ts";
+import { translateThanosSettings } from "./thanos-objstore.ts";
 import type { Layer, Value } from "./value.ts";
 
 const TIMEOUT_KEY = "limits_config.query_timeout";
@@ -42,7 +45,7 @@ export function resolveLegacyAliases(config: Config): {
   layer: Layer;
   warnings: readonly string[];
 } {
-  const layer = new Map<string, Value>(objectStoreLayer(config));
+  const layer = new Map<string, Value>(translateThanosSettings(config));
   const warnings: string[] = [];
   // Loki 3.x has no engine timeout.
   const ignoresEngineTimeout =

@@ -20,20 +20,18 @@ async function load(text: string, ...args: string[]): Promise<LoadedConfig> {
   });
 }
 
-/**
- * Registers a test that, given the YAML `text` and the flags `args`, the setting at `path` has the
- * expected value. `name` describes where that value comes from.
- */
-function testValue(
-  name: string,
-  text: string,
-  path: string,
-  expected: unknown,
-  ...args: string[]
-): void {
-  test(`${name}: ${path} is ${expected}`, async () => {
-    const { config } = await load(SCHEMA + text, ...args);
-    assert.deepEqual(config.value(path), expected);
+interface ValueCase {
+  readonly yaml?: string;
+  readonly flags?: readonly string[];
+  readonly key: string;
+  readonly expected: unknown;
+}
+
+/** Registers a test of one setting's loaded value. `origin` describes where it comes from. */
+function testValue(origin: string, { yaml = "", flags = [], key, expected }: ValueCase): void {
+  test(`${origin}: ${key} is ${expected}`, async () => {
+    const { config } = await load(SCHEMA + yaml, ...flags);
+    assert.deepEqual(config.value(key), expected);
   });
 }
 
@@ -58,238 +56,224 @@ function testRejects(
 const IDLE_PERIOD_KEY = "ingester.chunk_idle_period";
 const MINUTE = 60_000_000_000n;
 const HOUR = 60n * MINUTE;
-testValue("by default", "", IDLE_PERIOD_KEY, 30n * MINUTE);
-testValue("the file sets it", "ingester: {chunk_idle_period: 1h}", IDLE_PERIOD_KEY, HOUR);
-testValue("a flag sets it", "", IDLE_PERIOD_KEY, 2n * HOUR, "-ingester.chunks-idle-period=2h");
-testValue(
-  "a flag overrides the file",
-  "ingester: {chunk_idle_period: 1h}",
-  IDLE_PERIOD_KEY,
-  2n * HOUR,
-  "-ingester.chunks-idle-period=2h",
-);
-testValue("the path prefix", "common: {path_prefix: /loki/}", "ingester.wal.dir", "/loki/wal");
-testValue(
-  "the file overrides the path prefix",
-  "common: {path_prefix: /loki}\ningester: {wal: {dir: /w}}",
-  "ingester.wal.dir",
-  "/w",
-);
-testValue(
-  "an explicit default overrides the path prefix",
-  "common: {path_prefix: /loki}\ningester: {wal: {dir: wal}}",
-  "ingester.wal.dir",
-  "wal",
-);
-testValue(
-  "a flag overrides the path prefix",
-  "common: {path_prefix: /loki}",
-  "ingester.wal.dir",
-  "/f",
-  "-ingester.wal-dir=/f",
-);
-testValue("the path prefix", "common: {path_prefix: /loki}", "ruler.rule_path", "/loki/rules-temp");
-testValue(
-  "the path prefix",
-  "common: {path_prefix: /loki}",
-  "compactor.working_directory",
-  "/loki/compactor",
-);
-testValue(
-  "the path prefix",
-  "common: {path_prefix: /loki}",
-  "storage_config.filesystem.directory",
-  "/loki/chunks",
-);
-testValue(
-  "the path prefix with tsdb",
-  "common: {path_prefix: /loki}",
-  "storage_config.tsdb_shipper.active_index_directory",
-  "/loki/tsdb-shipper-active",
-);
-testValue(
-  "the path prefix without boltdb-shipper",
-  "common: {path_prefix: /loki}",
-  "storage_config.boltdb_shipper.cache_location",
-  "",
-);
+testValue("by default", { key: IDLE_PERIOD_KEY, expected: 30n * MINUTE });
+testValue("the file sets it", {
+  yaml: "ingester: {chunk_idle_period: 1h}",
+  key: IDLE_PERIOD_KEY,
+  expected: HOUR,
+});
+testValue("a flag sets it", {
+  key: IDLE_PERIOD_KEY,
+  expected: 2n * HOUR,
+  flags: ["-ingester.chunks-idle-period=2h"],
+});
+testValue("a flag overrides the file", {
+  yaml: "ingester: {chunk_idle_period: 1h}",
+  key: IDLE_PERIOD_KEY,
+  expected: 2n * HOUR,
+  flags: ["-ingester.chunks-idle-period=2h"],
+});
+testValue("the path prefix", {
+  yaml: "common: {path_prefix: /loki/}",
+  key: "ingester.wal.dir",
+  expected: "/loki/wal",
+});
+testValue("the file overrides the path prefix", {
+  yaml: "common: {path_prefix: /loki}\ningester: {wal: {dir: /w}}",
+  key: "ingester.wal.dir",
+  expected: "/w",
+});
+testValue("an explicit default overrides the path prefix", {
+  yaml: "common: {path_prefix: /loki}\ningester: {wal: {dir: wal}}",
+  key: "ingester.wal.dir",
+  expected: "wal",
+});
+testValue("a flag overrides the path prefix", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "ingester.wal.dir",
+  expected: "/f",
+  flags: ["-ingester.wal-dir=/f"],
+});
+testValue("the path prefix", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "ruler.rule_path",
+  expected: "/loki/rules-temp",
+});
+testValue("the path prefix", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "compactor.working_directory",
+  expected: "/loki/compactor",
+});
+testValue("the path prefix", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "storage_config.filesystem.directory",
+  expected: "/loki/chunks",
+});
+testValue("the path prefix with tsdb", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "storage_config.tsdb_shipper.active_index_directory",
+  expected: "/loki/tsdb-shipper-active",
+});
+testValue("the path prefix without boltdb-shipper", {
+  yaml: "common: {path_prefix: /loki}",
+  key: "storage_config.boltdb_shipper.cache_location",
+  expected: "",
+});
 
-testValue(
-  "the replication factor",
-  "common: {replication_factor: 1}",
-  "ingester.lifecycler.ring.replication_factor",
-  1,
-);
-testValue(
-  "the replication factor",
-  "common: {replication_factor: 1}",
-  "index_gateway.ring.replication_factor",
-  1,
-);
+testValue("the replication factor", {
+  yaml: "common: {replication_factor: 1}",
+  key: "ingester.lifecycler.ring.replication_factor",
+  expected: 1,
+});
+testValue("the replication factor", {
+  yaml: "common: {replication_factor: 1}",
+  key: "index_gateway.ring.replication_factor",
+  expected: 1,
+});
 
 const IN_MEMORY_RING = "ring: {kvstore: {store: inmemory}}";
-testValue(
-  "common.ring",
-  `common: {${IN_MEMORY_RING}}`,
-  "ingester.lifecycler.ring.kvstore.store",
-  "inmemory",
-);
-testValue(
-  "common.ring",
-  `common: {${IN_MEMORY_RING}}`,
-  "compactor.compactor_ring.kvstore.store",
-  "inmemory",
-);
-testValue("common.ring", `common: {${IN_MEMORY_RING}}`, "ruler.ring.kvstore.prefix", "rulers/");
-testValue(
-  "common.ring",
-  "common: {ring: {heartbeat_timeout: 5m}}",
-  "ingester.lifecycler.ring.heartbeat_timeout",
-  5n * MINUTE,
-);
-testValue("common.ring", "common: {ring: {instance_port: 9}}", "ingester.lifecycler.port", 9);
-testValue(
-  "a component's ring overrides common.ring",
-  `common: {${IN_MEMORY_RING}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
-  "distributor.ring.kvstore.store",
-  "etcd",
-);
-testValue(
-  "with join_members",
-  "memberlist: {join_members: [a]}",
-  "ruler.ring.kvstore.store",
-  "memberlist",
-);
-testValue(
-  "common.ring overrides join_members",
-  `common: {${IN_MEMORY_RING}}\nmemberlist: {join_members: [a]}`,
-  "ruler.ring.kvstore.store",
-  "inmemory",
-);
-testValue(
-  "the ingester's ring",
-  `ingester: {lifecycler: {${IN_MEMORY_RING}}}`,
-  "query_scheduler.scheduler_ring.kvstore.store",
-  "inmemory",
-);
-testValue(
-  "the ingester's ring is not copied to a configured ring",
-  `ingester: {lifecycler: {${IN_MEMORY_RING}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
-  "distributor.ring.kvstore.store",
-  "consul",
-);
-testValue(
-  "the instance's address",
-  "common: {instance_addr: 10.0.0.1}",
-  "ingester.lifecycler.address",
-  "10.0.0.1",
-);
-testValue(
-  "the instance's address",
-  "common: {instance_addr: 10.0.0.1}",
-  "memberlist.advertise_addr",
-  "10.0.0.1",
-);
-testValue(
-  "the common ring's address takes precedence over the instance's",
-  "common: {instance_addr: 10.0.0.1, ring: {instance_addr: 10.0.0.2}}",
-  "ingester.lifecycler.address",
-  "10.0.0.2",
-);
-testValue(
-  "the common ring's interfaces take precedence over the instance's",
-  "common: {instance_interface_names: [eth1], ring: {instance_interface_names: [eth2]}}",
-  "ingester.lifecycler.interface_names",
-  ["eth2"],
-);
-testValue(
-  "persisted tokens",
-  "common: {path_prefix: /l, persist_tokens: true}",
-  "ingester.lifecycler.tokens_file_path",
-  "/l/ingester.tokens",
-);
+testValue("common.ring", {
+  yaml: `common: {${IN_MEMORY_RING}}`,
+  key: "ingester.lifecycler.ring.kvstore.store",
+  expected: "inmemory",
+});
+testValue("common.ring", {
+  yaml: `common: {${IN_MEMORY_RING}}`,
+  key: "compactor.compactor_ring.kvstore.store",
+  expected: "inmemory",
+});
+testValue("common.ring", {
+  yaml: `common: {${IN_MEMORY_RING}}`,
+  key: "ruler.ring.kvstore.prefix",
+  expected: "rulers/",
+});
+testValue("common.ring", {
+  yaml: "common: {ring: {heartbeat_timeout: 5m}}",
+  key: "ingester.lifecycler.ring.heartbeat_timeout",
+  expected: 5n * MINUTE,
+});
+testValue("common.ring", {
+  yaml: "common: {ring: {instance_port: 9}}",
+  key: "ingester.lifecycler.port",
+  expected: 9,
+});
+testValue("a component's ring overrides common.ring", {
+  yaml: `common: {${IN_MEMORY_RING}}\ndistributor: {ring: {kvstore: {store: etcd}}}`,
+  key: "distributor.ring.kvstore.store",
+  expected: "etcd",
+});
+testValue("with join_members", {
+  yaml: "memberlist: {join_members: [a]}",
+  key: "ruler.ring.kvstore.store",
+  expected: "memberlist",
+});
+testValue("common.ring overrides join_members", {
+  yaml: `common: {${IN_MEMORY_RING}}\nmemberlist: {join_members: [a]}`,
+  key: "ruler.ring.kvstore.store",
+  expected: "inmemory",
+});
+testValue("the ingester's ring", {
+  yaml: `ingester: {lifecycler: {${IN_MEMORY_RING}}}`,
+  key: "query_scheduler.scheduler_ring.kvstore.store",
+  expected: "inmemory",
+});
+testValue("the ingester's ring is not copied to a configured ring", {
+  yaml: `ingester: {lifecycler: {${IN_MEMORY_RING}}}\ndistributor: {ring: {heartbeat_period: 1s}}`,
+  key: "distributor.ring.kvstore.store",
+  expected: "consul",
+});
+testValue("the instance's address", {
+  yaml: "common: {instance_addr: 10.0.0.1}",
+  key: "ingester.lifecycler.address",
+  expected: "10.0.0.1",
+});
+testValue("the instance's address", {
+  yaml: "common: {instance_addr: 10.0.0.1}",
+  key: "memberlist.advertise_addr",
+  expected: "10.0.0.1",
+});
+testValue("the common ring's address takes precedence over the instance's", {
+  yaml: "common: {instance_addr: 10.0.0.1, ring: {instance_addr: 10.0.0.2}}",
+  key: "ingester.lifecycler.address",
+  expected: "10.0.0.2",
+});
+testValue("the common ring's interfaces take precedence over the instance's", {
+  yaml: "common: {instance_interface_names: [eth1], ring: {instance_interface_names: [eth2]}}",
+  key: "ingester.lifecycler.interface_names",
+  expected: ["eth2"],
+});
+testValue("persisted tokens", {
+  yaml: "common: {path_prefix: /l, persist_tokens: true}",
+  key: "ingester.lifecycler.tokens_file_path",
+  expected: "/l/ingester.tokens",
+});
 
-testValue(
-  "common.storage on disk",
-  "common: {storage: {filesystem: {chunks_directory: /c}}}",
-  "storage_config.filesystem.directory",
-  "/c",
-);
-testValue(
-  "common.storage on disk",
-  "common: {storage: {filesystem: {rules_directory: /r}}}",
-  "ruler.storage.local.directory",
-  "/r",
-);
-testValue(
-  "common.storage in S3",
-  "common: {storage: {s3: {bucketnames: b}}}",
-  "storage_config.aws.bucketnames",
-  "b",
-);
-testValue(
-  "common.storage in S3",
-  "common: {storage: {s3: {bucketnames: b}}}",
-  "ruler.storage.type",
-  "s3",
-);
-testValue(
-  "storage_config overrides common.storage",
-  "common: {storage: {s3: {bucketnames: b}}}\nstorage_config: {aws: {bucketnames: own}}",
-  "storage_config.aws.bucketnames",
-  "own",
-);
-testValue("the newest period", "", "compactor.delete_request_store", "filesystem");
-testValue(
-  "without a frontend or scheduler address",
-  "",
-  "query_scheduler.use_scheduler_ring",
-  true,
-);
-testValue(
-  "with a frontend address",
-  "frontend_worker: {frontend_address: a:1}",
-  "query_scheduler.use_scheduler_ring",
-  false,
-);
-testValue(
-  "without a chunk cache",
-  "",
-  "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
-  true,
-);
-testValue(
-  "memcached for chunks",
-  "chunk_store_config: {chunk_cache_config: {memcached_client: {host: m}}}",
-  "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
-  false,
-);
-testValue(
-  "a cache of index queries",
-  "storage_config: {index_queries_cache_config: {memcached_client: {host: m}}}",
-  "ingester.chunk_retain_period",
-  6n * MINUTE, // The default `index_cache_validity` plus one minute.
-);
+testValue("common.storage on disk", {
+  yaml: "common: {storage: {filesystem: {chunks_directory: /c}}}",
+  key: "storage_config.filesystem.directory",
+  expected: "/c",
+});
+testValue("common.storage on disk", {
+  yaml: "common: {storage: {filesystem: {rules_directory: /r}}}",
+  key: "ruler.storage.local.directory",
+  expected: "/r",
+});
+testValue("common.storage in S3", {
+  yaml: "common: {storage: {s3: {bucketnames: b}}}",
+  key: "storage_config.aws.bucketnames",
+  expected: "b",
+});
+testValue("common.storage in S3", {
+  yaml: "common: {storage: {s3: {bucketnames: b}}}",
+  key: "ruler.storage.type",
+  expected: "s3",
+});
+testValue("storage_config overrides common.storage", {
+  yaml: "common: {storage: {s3: {bucketnames: b}}}\nstorage_config: {aws: {bucketnames: own}}",
+  key: "storage_config.aws.bucketnames",
+  expected: "own",
+});
+testValue("the newest period", { key: "compactor.delete_request_store", expected: "filesystem" });
+testValue("without a frontend or scheduler address", {
+  key: "query_scheduler.use_scheduler_ring",
+  expected: true,
+});
+testValue("with a frontend address", {
+  yaml: "frontend_worker: {frontend_address: a:1}",
+  key: "query_scheduler.use_scheduler_ring",
+  expected: false,
+});
+testValue("without a chunk cache", {
+  key: "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
+  expected: true,
+});
+testValue("memcached for chunks", {
+  yaml: "chunk_store_config: {chunk_cache_config: {memcached_client: {host: m}}}",
+  key: "chunk_store_config.chunk_cache_config.embedded_cache.enabled",
+  expected: false,
+});
+testValue("a cache of index queries", {
+  yaml: "storage_config: {index_queries_cache_config: {memcached_client: {host: m}}}",
+  key: "ingester.chunk_retain_period",
+  expected: 6n * MINUTE, // The default `index_cache_validity` plus one minute.
+});
 // Without a query timeout, the default of `querier.engine.timeout` applies.
-testValue("no timeout", "", "limits_config.query_timeout", 5n * MINUTE);
-testValue(
-  "the engine's timeout",
-  "querier: {engine: {timeout: 2h}}",
-  "limits_config.query_timeout",
-  2n * HOUR,
-);
-testValue(
-  "the limits' timeout",
-  "limits_config: {query_timeout: 1h}\nquerier: {engine: {timeout: 2h}}",
-  "limits_config.query_timeout",
-  HOUR,
-);
-testValue(
-  "with the legacy max_look_back_period",
-  "chunk_store_config: {max_look_back_period: 48h}\nlimits_config: {max_query_lookback: 1h}",
-  "limits_config.max_query_lookback",
-  48n * HOUR,
-);
+testValue("no timeout", { key: "limits_config.query_timeout", expected: 5n * MINUTE });
+testValue("the engine's timeout", {
+  yaml: "querier: {engine: {timeout: 2h}}",
+  key: "limits_config.query_timeout",
+  expected: 2n * HOUR,
+});
+testValue("the limits' timeout", {
+  yaml: "limits_config: {query_timeout: 1h}\nquerier: {engine: {timeout: 2h}}",
+  key: "limits_config.query_timeout",
+  expected: HOUR,
+});
+testValue("with the legacy max_look_back_period", {
+  yaml: "chunk_store_config: {max_look_back_period: 48h}\nlimits_config: {max_query_lookback: 1h}",
+  key: "limits_config.max_query_lookback",
+  expected: 48n * HOUR,
+});
 
 testRejects("an empty schema", "schema_config: {}", [
   "invalid schema config: must specify at least one schema configuration",
@@ -385,7 +369,7 @@ function fixture(name: string): string {
   return readFileSync(new URL(`../../fixtures/config/${name}`, import.meta.url), "utf8");
 }
 
-test("the chart's configuration is valid, with two Loki warnings and two no-effect warnings", async () => {
+test("the Helm chart's configuration is valid, with two Loki warnings and two no-effect warnings", async () => {
   const { config, verify, warnings } = await load(fixture("seed-rendered.yaml"), "-verify-config");
   assert.ok(verify);
   // The two other warnings are about a deprecated key and the query timeout.
@@ -398,7 +382,7 @@ test("the chart's configuration is valid, with two Loki warnings and two no-effe
   assert.equal(config.bytes("ingester.wal.replay_memory_ceiling"), 800 * 2 ** 20);
 });
 
-test("the chart's configuration is valid for each of its roles", async () => {
+test("the Helm chart's configuration is valid for each of its roles", async () => {
   const roles = [
     "distributor",
     "ingester",

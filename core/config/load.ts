@@ -47,7 +47,7 @@ export interface LoadOptions {
    */
   readonly isNewDataDir?: (folder: string) => Promise<boolean>;
   /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
-  readonly locateData?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
+  readonly locateData?: (dataDir: string, fileName: "chunks" | "rules") => Promise<DataLocation>;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config) => readonly string[];
 }
@@ -68,6 +68,8 @@ export interface LoadedConfig {
   readonly isDefaultServer: boolean;
   readonly warnings: readonly string[];
   readonly target: string;
+  // The next four are the flags -verify-config, -print-config-stderr, -log-config-reverse-order
+  // and -list-targets.
   readonly verify: boolean;
   readonly print: boolean;
   readonly logReversed: boolean;
@@ -89,23 +91,23 @@ export interface LoadedConfig {
  * invalid.
  */
 export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
-  const { process, layer: flags } = readFlags(options.args);
+  const { process: commandLineFlags, layer: flags } = readFlags(options.args);
   const environment = readEnvironment(options.env);
-  const processFlags = { ...environment.process, ...process };
-  const { name, text } =
+  const processFlags = { ...environment.process, ...commandLineFlags };
+  const { name: fileName, text } =
     (await readFirstExistingFile(processFlags["config.file"], options.readFile)) ?? {};
   const verify = isOn(processFlags["verify-config"]);
   const expand = isOn(processFlags["config.expand-env"]);
   const file =
     text === undefined ? NO_FILE : await parseFileText(text, { expand, env: options.env });
   const overrideLayers = [
-    withShortcuts(flags, process),
+    withShortcuts(flags, commandLineFlags),
     withShortcuts(environment.layer, environment.process),
   ];
   // The text is checked too, because an empty or invalid `schema_config` sets no key.
   const isDefaultServer = !file.layer.has(PERIODS_KEY) && !/^schema_config\s*:/m.test(text ?? "");
   if (!isDefaultServer && processFlags.store !== undefined) {
-    const message = `--store cannot be combined with ${name}: its schema_config chooses the store`;
+    const message = `--store cannot be combined with ${fileName}: its schema_config chooses the store`;
     throw new ConfigError("flag", message, [{ text: message }]);
   }
   const explicitLayers = [...overrideLayers, file.layer];
@@ -122,8 +124,10 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     ? NOTHING_INFERRED
     : inferDefaults(file.layer, overrideLayers, options.nowMs);
 
-  const unexpanded =
-    name === undefined || text === undefined || expand ? [] : unexpandedWarnings(name, text);
+  const variableWarnings =
+    fileName === undefined || text === undefined || expand
+      ? []
+      : unexpandedWarnings(fileName, text);
 
   const resolveWithFile = (layer: Layer) =>
     resolveLayers(
@@ -134,28 +138,24 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   const { config, explicit, layers, warnings, problems } = resolveWithFile(file.layer);
   // Validation problems may be consequences of parse errors, so only -verify-config reports both.
   if (file.problems.length > 0 && (!verify || file.hasSyntaxError))
-    throw createParseError(name, file, expand);
+    throw createParseError(fileName, file, expand);
   if (problems.length > 0 || file.problems.length > 0) {
     const located = locateProblems(problems, file, (layer) => resolveWithFile(layer).problems);
-    if (verify) throw createVerifyError(name, [...file.problems, ...located], unexpanded);
+    if (verify) throw createVerifyError(fileName, [...file.problems, ...located], variableWarnings);
     throw new ConfigError("values", problems.join("\n"), located);
   }
 
-  const overrideFiles = [
-    config.text("runtime_config.file"),
-    config.text("limits_config.per_tenant_override_config"),
-  ].find((list) => list !== "");
   return {
     config,
-    file: name,
+    file: fileName,
     isDefaultServer,
     warnings: [
       ...environment.warnings,
-      ...unexpanded,
-      ...file.warnings.map((warning) => `${name}: ${warning}`),
+      ...variableWarnings,
+      ...file.warnings.map((warning) => `${fileName}: ${warning}`),
       ...defaults.warnings,
-      ...secondDocumentWarnings(name, file),
-      ...(name === undefined ? await ignoredFileWarnings(options.readFile) : []),
+      ...secondDocumentWarnings(fileName, file),
+      ...(fileName === undefined ? await ignoredFileWarnings(options.readFile) : []),
       ...ignoredAndDeprecatedWarnings(explicit),
       ...ineffectiveRetentionWarnings(config),
       ...unusedObjectStoreWarnings(config),
@@ -168,11 +168,18 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     logReversed: isOn(processFlags["log-config-reverse-order"]),
     listTargets: isOn(processFlags["list-targets"]),
     healthUrl: isOn(processFlags.health) ? (processFlags["health.url"] ?? "") : undefined,
-    overrideFiles: splitFileList(overrideFiles ?? ""),
+    overrideFiles: listOverrideFiles(config),
     isSet: (path) => explicit.some((layer) => layer.has(path)),
     withOverrides: (overrides) => new Config([overrides, ...layers]),
     text: (mode) => printConfig(config, mode),
   };
+}
+
+/** Returns the files of per-tenant overrides, from the current key or else from its older name. */
+function listOverrideFiles(config: Config): readonly string[] {
+  const list =
+    config.text("runtime_config.file") || config.text("limits_config.per_tenant_override_config");
+  return splitFileList(list);
 }
 
 /**
@@ -180,20 +187,20 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
  * instead.
  */
 async function ignoredFileWarnings(readFile: LoadOptions["readFile"]): Promise<readonly string[]> {
-  for (const name of ["config.yaml", "config/config.yaml"]) {
-    const text = await readFile(name).catch(() => undefined);
+  for (const fileName of ["config.yaml", "config/config.yaml"]) {
+    const text = await readFile(fileName).catch(() => undefined);
     if (text === undefined || !/^schema_config:/m.test(text)) continue;
-    return [`${name} was found but not loaded; use -config.file=${name}`];
+    return [`${fileName} was found but not loaded; use -config.file=${fileName}`];
   }
   return [];
 }
 
 function secondDocumentWarnings(
-  name = "built in",
+  fileName = "built in",
   { secondDocument }: FileLayer,
 ): readonly string[] {
   if (secondDocument === undefined) return [];
-  return [`${name} has a second document at line ${secondDocument.line}, which is not read`];
+  return [`${fileName} has a second document at line ${secondDocument.line}, which is not read`];
 }
 
 interface ResolvedConfig {
@@ -274,9 +281,9 @@ async function readFirstExistingFile(
   readFile: LoadOptions["readFile"],
 ): Promise<{ name: string; text: string } | undefined> {
   if (list === undefined) return undefined;
-  for (const name of splitFileList(list)) {
-    const text = await readFile(name).catch((error) => undefinedWhenAbsent(name, error));
-    if (text !== undefined) return { name, text };
+  for (const fileName of splitFileList(list)) {
+    const text = await readFile(fileName).catch((error) => undefinedWhenAbsent(fileName, error));
+    if (text !== undefined) return { name: fileName, text };
   }
   const message = `failed parsing config: ${list} does not exist, set config.file for custom config path`;
   throw new ConfigError("file", message, [{ text: message }]);
@@ -285,15 +292,15 @@ async function readFirstExistingFile(
 function splitFileList(list: string): readonly string[] {
   return list
     .split(",")
-    .map((name) => name.trim())
-    .filter((name) => name !== "");
+    .map((fileName) => fileName.trim())
+    .filter((fileName) => fileName !== "");
 }
 
-function undefinedWhenAbsent(name: string, error: unknown): undefined {
+function undefinedWhenAbsent(fileName: string, error: unknown): undefined {
   if (error instanceof Error && "code" in error && error.code === "ENOENT") return undefined;
   const reason = error instanceof Error ? error.message : String(error);
   // The system's error for a directory does not name the path.
-  const text = reason.includes(name) ? reason : `${name}: ${reason}`;
+  const text = reason.includes(fileName) ? reason : `${fileName}: ${reason}`;
   throw new ConfigError("file", `failed parsing config: ${text}`, [{ text }]);
 }
 
@@ -318,24 +325,28 @@ async function parseFileText(
 
 /** Lists all problems as `file:line:column`, for `-verify-config`. */
 function createVerifyError(
-  name = "built in",
+  fileName = "built in",
   problems: readonly ConfigProblem[],
-  unexpanded: readonly string[],
+  variableWarnings: readonly string[],
 ): ConfigError {
   const lines = problems.map(({ line, column, text }) => {
     const position = line === undefined ? "" : `:${line}:${column}`;
-    return `  ${name}${position}: ${text}`;
+    return `  ${fileName}${position}: ${text}`;
   });
   const count = problems.length === 1 ? "a problem" : `${problems.length} problems`;
   return new ConfigError(
     "file",
-    [`${name} has ${count}:`, ...lines, ...unexpanded].join("\n"),
+    [`${fileName} has ${count}:`, ...lines, ...variableWarnings].join("\n"),
     problems,
   );
 }
 
 /** Formats the problems as Go's YAML library does. */
-function createParseError(name: string | undefined, file: FileLayer, expand: boolean): ConfigError {
+function createParseError(
+  fileName: string | undefined,
+  file: FileLayer,
+  expand: boolean,
+): ConfigError {
   const problems = file.problems.map(({ line, column, text }) => {
     return { line, column, text: `line ${line}: ${text}` };
   });
@@ -344,7 +355,7 @@ function createParseError(name: string | undefined, file: FileLayer, expand: boo
     ? `yaml: ${problems.map(({ text, column }) => `${text} (column ${column})`).join("; ")}`
     : `yaml: unmarshal errors:\n${lines.map((line) => `  ${line}`).join("\n")}`;
   const hint = expand ? "" : EXPAND_HINT;
-  const message = `failed parsing config: ${name ?? "built in"}: ${details}${hint}`;
+  const message = `failed parsing config: ${fileName ?? "built in"}: ${details}${hint}`;
   return new ConfigError("file", message, problems);
 }
 

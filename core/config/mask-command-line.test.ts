@@ -6,26 +6,29 @@ import { maskCommandLine } from "./mask-command-line.ts";
 
 const MASK = "********";
 
-function check(args: readonly string[], want: readonly string[]): void {
+function assertMaskedAs(args: readonly string[], want: readonly string[]): void {
   assert.deepEqual(maskCommandLine(args), want);
 }
 
 test("secret flag values are masked in every flag syntax, and other values are kept", () => {
-  check(["bun", "lokits.ts", "serve"], ["bun", "lokits.ts", "serve"]);
-  check(["-target=all", "-config.expand-env", "x"], ["-target=all", "-config.expand-env", "x"]);
-  check(["-s3.secret-access-key=a=b"], [`-s3.secret-access-key=${MASK}`]);
-  check(["--s3.secret-access-key=a"], [`--s3.secret-access-key=${MASK}`]);
-  check(
+  assertMaskedAs(["bun", "lokits.ts", "serve"], ["bun", "lokits.ts", "serve"]);
+  assertMaskedAs(
+    ["-target=all", "-config.expand-env", "x"],
+    ["-target=all", "-config.expand-env", "x"],
+  );
+  assertMaskedAs(["-s3.secret-access-key=a=b"], [`-s3.secret-access-key=${MASK}`]);
+  assertMaskedAs(["--s3.secret-access-key=a"], [`--s3.secret-access-key=${MASK}`]);
+  assertMaskedAs(
     ["-s3.secret-access-key", "a", "-target", "all"],
     ["-s3.secret-access-key", MASK, "-target", "all"],
   );
-  check(["-s3.secret-access-key", "-a=b"], ["-s3.secret-access-key", MASK]);
-  check(["-s3.secret-access-key="], ["-s3.secret-access-key="]);
+  assertMaskedAs(["-s3.secret-access-key", "-a=b"], ["-s3.secret-access-key", MASK]);
+  assertMaskedAs(["-s3.secret-access-key="], ["-s3.secret-access-key="]);
 });
 
 test("URL passwords are masked in both flag forms", () => {
-  check(["-s3.url=s3://key:pass@host/b"], [`-s3.url=s3://key:${MASK}@host/b`]);
-  check(["-s3.url", "s3://key:pass@host/b"], ["-s3.url", `s3://key:${MASK}@host/b`]);
+  assertMaskedAs(["-s3.url=s3://key:pass@host/b"], [`-s3.url=s3://key:${MASK}@host/b`]);
+  assertMaskedAs(["-s3.url", "s3://key:pass@host/b"], ["-s3.url", `s3://key:${MASK}@host/b`]);
 });
 
 test("no secret flag of the schema shows its value", () => {

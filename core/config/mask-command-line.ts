@@ -1,4 +1,4 @@
-/** Masks secrets in the command line, as in `/config`. */
+/** Replaces secret flag values and URL passwords, so that the command line can be displayed. */
 import { FLAGS } from "./keys.ts";
 import { maskSecret, maskUrls } from "./mask.ts";
 

@@ -1,11 +1,14 @@
-/** Tests masking in free-form blocks and URLs. */
+/**
+ * Tests that a printed configuration hides the secrets in URLs and in free-form YAML: blocks
+ * without a schema, where only a key's name shows that its value is secret.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MASK, maskFree, maskUrls } from "./mask.ts";
+import { MASK, maskFreeForm, maskUrls } from "./mask.ts";
 
-test("maskFree() masks only the values of secret-looking keys, at any depth", () => {
+test("maskFreeForm() masks only the values of secret-looking keys, at any depth", () => {
   assert.deepEqual(
-    maskFree({
+    maskFreeForm({
       account_name: "n",
       account_key: "s",
       bearer_token_file: "/f",

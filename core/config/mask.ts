@@ -48,12 +48,12 @@ function holdsSecrets(keyName: string): boolean {
  * Masks secrets in free-form YAML, where they can be recognised only by their key names. `isSecret`
  * is true below such a key, and masks every value.
  */
-export function maskFree(value: Value, isSecret = false): Value {
-  if (Array.isArray(value)) return value.map((item) => maskFree(item, isSecret));
+export function maskFreeForm(value: Value, isSecret = false): Value {
+  if (Array.isArray(value)) return value.map((item) => maskFreeForm(item, isSecret));
   if (typeof value === "object") {
     const entries = Object.entries(value as { readonly [key: string]: Value });
     return Object.fromEntries(
-      entries.map(([name, item]) => [name, maskFree(item, isSecret || holdsSecrets(name))]),
+      entries.map(([name, item]) => [name, maskFreeForm(item, isSecret || holdsSecrets(name))]),
     );
   }
   if (isSecret) return maskSecret(String(value));

@@ -7,7 +7,7 @@ import { assert } from "../model/errors.ts";
 import type { SourcePosition } from "../model/source-position.ts";
 import { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
-import { freeValue, type Problem, readBlock } from "./file.ts";
+import { type Problem, readBlock, toFreeFormValue } from "./file.ts";
 import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { buildKeyTree, KEYS, TREE } from "./keys.ts";
 import {
@@ -48,21 +48,23 @@ export function readOverrides(files: readonly { name: string; text: string }[]):
   const warnings: string[] = [];
   let defaultPushLogging = DEFAULT_PUSH_LOG_OPTIONS;
   for (const { name, text } of files) {
-    const reader = new OverridesParser(merged, warnings);
-    reader.parseFile(text);
-    defaultPushLogging = reader.defaultPushLogging ?? defaultPushLogging;
-    if (reader.problems.length === 0) continue;
-    const problems = reader.problems.map(({ line, column, text }) => {
+    const parser = new OverridesParser(merged, warnings);
+    parser.parseFile(text);
+    defaultPushLogging = parser.defaultPushLogging ?? defaultPushLogging;
+    if (parser.problems.length === 0) continue;
+    const problems = parser.problems.map(({ line, column, text }) => {
       return { line, column, text: `line ${line}: ${text}` };
     });
     const list = problems.map(({ text }) => `  ${text}`).join("\n");
     throw new ConfigError("values", `${name}: yaml: unmarshal errors:\n${list}`, problems);
   }
   warnings.push(...ignoredKeyWarnings(merged.limits));
-  const logging = [...merged.pushLogging].filter(([, item]) => enablesLogging(item));
-  if (logging.length > 0 || enablesLogging(defaultPushLogging)) {
+  const loggingTenants = [...merged.pushLogging].filter(([, item]) => enablesLogging(item));
+  if (loggingTenants.length > 0 || enablesLogging(defaultPushLogging)) {
     const owners =
-      logging.length === 0 ? "default" : formatTenants(logging.map(([tenant]) => tenant));
+      loggingTenants.length === 0
+        ? "default"
+        : formatTenants(loggingTenants.map(([tenant]) => tenant));
     warnings.push(`push logging (${owners}) has no effect: lokits does not log pushes`);
   }
   return { ...merged, defaultPushLogging, warnings };
@@ -127,7 +129,7 @@ class OverridesParser {
       } else if (name === "default") this.defaultPushLogging = this.#parsePushLogOptions(node);
       // This block migrates a ring between stores. It is accepted and ignored.
       else if (name === "multi_kv_config") {
-        freeValue(node);
+        toFreeFormValue(node);
         this.#warnings.push("multi_kv_config has no effect: a ring has only one key-value store");
       } else this.#addProblem(node, `field ${name} not found in type runtime.Config`);
     }
@@ -145,8 +147,8 @@ class OverridesParser {
       for (const problem of limitsProblems(new Config([layer]))) {
         this.#addProblem(item, `invalid override for tenant ${tenant}: ${problem}`);
       }
-      const before = this.#merged.limits.get(tenant) ?? [];
-      this.#merged.limits.set(tenant, new Map([...before, ...layer]));
+      const earlierOverrides = this.#merged.limits.get(tenant) ?? [];
+      this.#merged.limits.set(tenant, new Map([...earlierOverrides, ...layer]));
       for (const path of layer.keys()) this.#warnIfGlobalOnly(tenant, path);
     }
   }

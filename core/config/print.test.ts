@@ -10,7 +10,7 @@ import { isScalar, KEYS } from "./keys.ts";
 import { configTree, printConfig, type Tree } from "./print.ts";
 import { sameValue, type Value } from "./value.ts";
 
-function reread(config: Config, mode: "all" | "diff"): Config {
+function printAndParse(config: Config, mode: "all" | "diff"): Config {
   const { layer, problems } = readFileLayer(printConfig(config, mode));
   assert.deepEqual(problems, []);
   return new Config([layer]);
@@ -23,7 +23,7 @@ function assertSame(left: Config, right: Config): void {
 }
 
 test("defaults survive printing and reading", () => {
-  assertSame(new Config([]), reread(new Config([]), "all"));
+  assertSame(new Config([]), printAndParse(new Config([]), "all"));
 });
 
 /** The built-in configuration as a user would write it. */
@@ -68,11 +68,11 @@ ruler:
 test("the built-in configuration equals its YAML form and round-trips through printing", () => {
   assert.deepEqual(DEFAULT_SERVER_LAYER, readFileLayer(DEFAULT_SERVER_YAML).layer);
   const config = new Config([DEFAULT_SERVER_LAYER]);
-  assertSame(config, reread(config, "all"));
-  assertSame(config, reread(config, "diff"));
+  assertSame(config, printAndParse(config, "all"));
+  assertSame(config, printAndParse(config, "diff"));
 });
 
-const TEXT = fc.oneof(
+const TRICKY_TEXT = fc.oneof(
   fc.constantFrom(
     "yes",
     "null",
@@ -92,8 +92,8 @@ const TEXT = fc.oneof(
 );
 
 /** Generators of the representable values of each type, except secrets. */
-const VALUES: Readonly<Partial<Record<ScalarType, fc.Arbitrary<Value>>>> = {
-  string: TEXT,
+const VALUES_BY_TYPE: Readonly<Partial<Record<ScalarType, fc.Arbitrary<Value>>>> = {
+  string: TRICKY_TEXT,
   bool: fc.boolean(),
   int: fc.maxSafeInteger(),
   // Adding 0 turns -0 into 0.
@@ -102,12 +102,12 @@ const VALUES: Readonly<Partial<Record<ScalarType, fc.Arbitrary<Value>>>> = {
   span: fc.bigInt({ min: 0n, max: 10n ** 12n }).map((ms) => ms * 1_000_000n),
   size: fc.maxSafeInteger().map(Math.abs),
   window: fc.maxSafeInteger().map(Math.abs),
-  strings: fc.array(TEXT, { maxLength: 4 }),
+  strings: fc.array(TRICKY_TEXT, { maxLength: 4 }),
 };
 
 test("any values survive printing and reading", () => {
   const keys = [...KEYS.values()].flatMap(({ path, type }) => {
-    const values = typeof type === "string" ? VALUES[type] : undefined;
+    const values = typeof type === "string" ? VALUES_BY_TYPE[type] : undefined;
     return values === undefined ? [] : [{ path, values }];
   });
   const layers = fc
@@ -122,10 +122,10 @@ test("any values survive printing and reading", () => {
   fc.assert(
     fc.property(layers, (entries) => {
       const config = new Config([new Map<string, Value>(entries)]);
-      const again = readFileLayer(printConfig(config, "diff"));
-      assert.deepEqual(again.problems, []);
-      const other = new Config([again.layer]);
-      for (const [path, value] of entries) assert.deepEqual(other.value(path), value, path);
+      const parsed = readFileLayer(printConfig(config, "diff"));
+      assert.deepEqual(parsed.problems, []);
+      const parsedConfig = new Config([parsed.layer]);
+      for (const [path, value] of entries) assert.deepEqual(parsedConfig.value(path), value, path);
     }),
     { seed: 20231031, numRuns: 300 },
   );
@@ -186,6 +186,8 @@ function clearRecursively(tree: object): void {
 
 test("the round-trip test generates every scalar type except the masked ones", () => {
   const types = new Set([...KEYS.values()].map(({ type }) => type));
-  const left = [...types].filter((type) => isScalar(type) && VALUES[type] === undefined);
-  assert.deepEqual(left.sort(), ["secret", "url"]);
+  const uncoveredTypes = [...types].filter(
+    (type) => isScalar(type) && VALUES_BY_TYPE[type] === undefined,
+  );
+  assert.deepEqual(uncoveredTypes.sort(), ["secret", "url"]);
 });

@@ -1,7 +1,7 @@
 /** Prints a configuration as YAML, in definition order and with secrets masked. */
 import type { Config } from "./config.ts";
 import { buildKeyTree, isScalar, KEYS, type Key, keysIn } from "./keys.ts";
-import { HEADERS, maskFree } from "./mask.ts";
+import { HEADERS, maskFreeForm } from "./mask.ts";
 import { SCALARS } from "./scalars.ts";
 import type { Item, Value } from "./value.ts";
 import { writeYaml } from "./write-yaml.ts";
@@ -38,8 +38,8 @@ function setPath(root: Tree, path: string, value: Value): void {
 }
 
 function toPrintable({ path, type }: Pick<Key, "path" | "type">, value: Value): Value {
-  if (type === "free") return maskFree(value, HEADERS.test(path));
-  if (type === "strings") return maskFree(value);
+  if (type === "free") return maskFreeForm(value, HEADERS.test(path));
+  if (type === "strings") return maskFreeForm(value);
   if (isScalar(type)) return SCALARS[type].print(value);
   const definitions = "list" in type ? type.list : type.map;
   const keys = [...keysIn(buildKeyTree(definitions))];

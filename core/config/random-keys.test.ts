@@ -1,4 +1,7 @@
-/** Property test: random known keys with well-typed values load with those values. */
+/**
+ * Generates configuration files that set random settings to random values of the right type, and
+ * checks that loading them gives back those values.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -41,9 +44,12 @@ function valueArbitrary(type: KeyType): fc.Arbitrary<Value> {
 /** Generates a nested object that sets a random subset of the keys. */
 function blockArbitrary(
   keys: readonly Key[],
-  size = 4,
+  maxKeys = 4,
 ): fc.Arbitrary<{ readonly [name: string]: Value }> {
-  const subset = fc.subarray([...keys], { minLength: 1, maxLength: Math.min(size, keys.length) });
+  const subset = fc.subarray([...keys], {
+    minLength: 1,
+    maxLength: Math.min(maxKeys, keys.length),
+  });
   return subset.chain((chosen) =>
     fc.tuple(...chosen.map(({ type }) => valueArbitrary(type))).map((values) => {
       const root = {};
@@ -61,6 +67,13 @@ function setPath(block: Record<string, unknown>, names: readonly string[], value
   else setPath((block[name] ??= {}) as Record<string, unknown>, rest, value);
 }
 
+function getPath(root: object, path: string): unknown {
+  let value: unknown = root;
+  for (const name of path.split("."))
+    value = (value as Record<string, unknown> | undefined)?.[name];
+  return value;
+}
+
 const SCHEMA = `schema_config:
   configs:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
@@ -69,28 +82,26 @@ const SCHEMA = `schema_config:
 const NON_SCHEMA_KEYS = [...KEYS.values()].filter(({ path }) => !path.startsWith("schema_config."));
 
 test("random known keys are read, and have the values that were written", async () => {
-  let loaded = 0;
+  let validCount = 0;
   const runs = 300;
   await fc.assert(
     fc.asyncProperty(blockArbitrary(NON_SCHEMA_KEYS, 12), async (root) => {
       const text = writeYaml(root) + SCHEMA;
       const options = { args: ["-config.file=x"], readFile: async () => text, env: {} };
-      const found = await loadConfig(options).catch((error: unknown) => {
+      const loaded = await loadConfig(options).catch((error: unknown) => {
         // Validation may reject a value or a combination, but parsing must succeed.
         assert.ok(error instanceof ConfigError && error.kind === "values", String(error));
       });
-      if (found === undefined) return;
-      loaded++;
+      if (loaded === undefined) return;
+      validCount++;
       for (const { path, type } of NON_SCHEMA_KEYS) {
-        const written = path.split(".").reduce<unknown>((at, name) => {
-          return (at as Record<string, unknown> | undefined)?.[name];
-        }, root);
-        if (written === undefined || !isScalar(type) || !found.isSet(path)) continue;
+        const written = getPath(root, path);
+        if (written === undefined || !isScalar(type) || !loaded.isSet(path)) continue;
         const expected = typeof written === "string" ? SCALARS[type].parseFlag(written) : written;
-        assert.ok(sameValue(found.config.value(path), expected as Value), path);
+        assert.ok(sameValue(loaded.config.value(path), expected as Value), path);
       }
     }),
     { seed: 20261218, numRuns: runs },
   );
-  assert.ok(loaded > runs / 3, `only ${loaded} of ${runs} were valid`);
+  assert.ok(validCount > runs / 3, `only ${validCount} of ${runs} were valid`);
 });

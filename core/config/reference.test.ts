@@ -3,7 +3,13 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { FLAGS } from "./keys.ts";
-import { allSettings, describe, flagsPage, ignoredPage, referencePage } from "./reference.ts";
+import {
+  allSettings,
+  describe,
+  renderFlagsHelp,
+  renderIgnoredSettingsPage,
+  renderSettingsPage,
+} from "./reference.ts";
 
 const readReferencePage = (name: string) =>
   readFileSync(new URL(`../../docs/reference/${name}.md`, import.meta.url), "utf8");
@@ -11,8 +17,8 @@ const settings = allSettings();
 const effective = settings.filter((key) => key.metadata.ignored === undefined);
 
 test("the settings reference is up to date: run scripts/generate/config-reference.ts", () => {
-  assert.equal(readReferencePage("settings"), referencePage());
-  assert.equal(readReferencePage("ignored-settings"), ignoredPage());
+  assert.equal(readReferencePage("settings"), renderSettingsPage());
+  assert.equal(readReferencePage("ignored-settings"), renderIgnoredSettingsPage());
 });
 
 test("every setting with an effect has a description, and every description is used", () => {
@@ -43,8 +49,8 @@ test("every setting is on exactly one of the two pages", () => {
   }
 });
 
-test("flagsPage() names every flag", () => {
-  const page = flagsPage();
+test("renderFlagsHelp() names every flag", () => {
+  const page = renderFlagsHelp();
   for (const flag of FLAGS.keys()) assert.ok(page.includes(`  -${flag} `), flag);
   assert.match(page, /\n {2}-server\.http-listen-port integer\n {4}\tHTTP port/);
 });

@@ -11,11 +11,11 @@ schema_config:
   configs:
     - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: index_, period: 24h}}
 `;
-const STREAM = "retention_stream: [{selector: '{a=\"b\"}', period: 24h}]";
-const OFF = "compactor.retention_enabled is false";
+const STREAM_RETENTION = "retention_stream: [{selector: '{a=\"b\"}', period: 24h}]";
+const DISABLED_REASON = "compactor.retention_enabled is false";
 
 function testWarnings(text: string, expected: readonly string[]): void {
-  test(`${text} causes a warning: ${expected.length > 0}`, async () => {
+  test(`${text} causes ${expected.length > 0 ? "a" : "no"} warning`, async () => {
     const readFile = async () => text + SCHEMA;
     const { warnings } = await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
     assert.deepEqual(
@@ -26,27 +26,27 @@ function testWarnings(text: string, expected: readonly string[]): void {
 }
 
 testWarnings("limits_config: {retention_period: 720h}", [
-  `limits_config.retention_period 720h deletes nothing: ${OFF}`,
+  `limits_config.retention_period 720h deletes nothing: ${DISABLED_REASON}`,
 ]);
 testWarnings("limits_config: {retention_period: 4w}", [
-  `limits_config.retention_period 672h deletes nothing: ${OFF}`,
+  `limits_config.retention_period 672h deletes nothing: ${DISABLED_REASON}`,
 ]);
-testWarnings(`limits_config: {${STREAM}}`, [
-  `limits_config.retention_stream deletes nothing: ${OFF}`,
+testWarnings(`limits_config: {${STREAM_RETENTION}}`, [
+  `limits_config.retention_stream deletes nothing: ${DISABLED_REASON}`,
 ]);
-testWarnings(`limits_config: {retention_period: 1d, ${STREAM}}`, [
-  `limits_config.retention_period 24h, limits_config.retention_stream delete nothing: ${OFF}`,
+testWarnings(`limits_config: {retention_period: 1d, ${STREAM_RETENTION}}`, [
+  `limits_config.retention_period 24h, limits_config.retention_stream delete nothing: ${DISABLED_REASON}`,
 ]);
 testWarnings("limits_config: {retention_period: 0s}", []);
 testWarnings("limits_config: {retention_period: 1d}\ncompactor: {retention_enabled: true}", []);
 
 test("ineffective retention overrides cause a single warning", () => {
-  const text = `overrides: {a: {retention_period: 48h}, b: {ingestion_rate_mb: 1}, c: {${STREAM}}}`;
+  const text = `overrides: {a: {retention_period: 48h}, b: {ingestion_rate_mb: 1}, c: {${STREAM_RETENTION}}}`;
   const { limits } = readOverrides([{ name: "o.yaml", text }]);
-  const off = new Config([]);
-  assert.deepEqual(ineffectiveOverrideWarnings(off, limits), [
-    `limits_config.retention_period 48h of tenant a and of 1 more deletes nothing: ${OFF}`,
+  const retentionDisabled = new Config([]);
+  assert.deepEqual(ineffectiveOverrideWarnings(retentionDisabled, limits), [
+    `limits_config.retention_period 48h of tenant a and of 1 more deletes nothing: ${DISABLED_REASON}`,
   ]);
-  const on = new Config([new Map([["compactor.retention_enabled", true]])]);
-  assert.deepEqual(ineffectiveOverrideWarnings(on, limits), []);
+  const retentionEnabled = new Config([new Map([["compactor.retention_enabled", true]])]);
+  assert.deepEqual(ineffectiveOverrideWarnings(retentionEnabled, limits), []);
 });

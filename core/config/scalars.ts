@@ -18,7 +18,7 @@ import { NS_PER_MS } from "../model/time.ts";
 import { parseDay } from "./day.ts";
 import type { ScalarType } from "./key-definition.ts";
 import { maskSecret, maskUrls } from "./mask.ts";
-import { parseSize, parseWindow, printSize, printWindow } from "./sizes.ts";
+import { parseGrpcWindowSize, parseSize, printGrpcWindowSize, printSize } from "./sizes.ts";
 import type { Value } from "./value.ts";
 
 /** The type of a scalar by the rules of YAML 1.1. Flag values have no tag. */
@@ -133,9 +133,9 @@ export const SCALARS: Readonly<Record<Exclude<ScalarType, "strings" | "free">, S
   },
   window: {
     goTypeName: "flagext.Bytes",
-    parseYaml: ({ text }) => parseWindow(text),
-    parseFlag: parseWindow,
-    print: (value) => printWindow(value as number),
+    parseYaml: ({ text }) => parseGrpcWindowSize(text),
+    parseFlag: parseGrpcWindowSize,
+    print: (value) => printGrpcWindowSize(value as number),
   },
   day: {
     goTypeName: "string",
@@ -173,7 +173,7 @@ function parseNumber(text: string): number {
 }
 
 /** Converts a scalar in a free-form block. */
-export function freeScalar({ text, tag }: ScalarText): Value {
+export function toFreeFormScalar({ text, tag }: ScalarText): Value {
   switch (tag) {
     case "null":
       return "";
@@ -191,7 +191,12 @@ export function freeScalar({ text, tag }: ScalarText): Value {
 }
 
 /** Formats an invalid flag value as Go's flag package does. */
-export function flagError(name: string, type: ScalarType, value: string, error: unknown): string {
+export function invalidFlagValueMessage(
+  name: string,
+  type: ScalarType,
+  value: string,
+  error: unknown,
+): string {
   const reason = error instanceof Error ? error.message : String(error);
   const what = type === "bool" ? "boolean value" : "value";
   const flagText = type === "bool" ? `for -${name}` : `for flag -${name}`;

@@ -1,4 +1,7 @@
-/** Tests the translation of `use_thanos_objstore` settings to the per-provider blocks. */
+/**
+ * Loki 3 can also configure storage in a Thanos-style `object_store` block. These tests check that
+ * it is translated to the per-provider blocks that lokits reads, such as `storage_config.aws`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Config } from "./config.ts";
@@ -14,7 +17,7 @@ schema_config:
   return await loadConfig({ args: ["-config.file=x"], readFile, env: {} });
 }
 
-function aws(config: Config, ...names: string[]): unknown[] {
+function readAwsSettings(config: Config, ...names: string[]): unknown[] {
   return names.map((name) => config.value(`storage_config.aws.${name}`));
 }
 
@@ -38,14 +41,14 @@ test("an S3 bucket maps to storage_config.aws and overrides it", async () => {
       sse: {type: SSE-KMS, kms_key_id: k}
 `,
   );
-  assert.deepEqual(aws(config, "bucketnames", "endpoint", "region", "insecure", "sse.kms_key_id"), [
-    "logs",
-    "minio:9000",
-    "",
+  assert.deepEqual(
+    readAwsSettings(config, "bucketnames", "endpoint", "region", "insecure", "sse.kms_key_id"),
+    ["logs", "minio:9000", "", true, "k"],
+  );
+  assert.deepEqual(readAwsSettings(config, "backoff_config.max_retries", "s3forcepathstyle"), [
+    3,
     true,
-    "k",
   ]);
-  assert.deepEqual(aws(config, "backoff_config.max_retries", "s3forcepathstyle"), [3, true]);
   assert.equal(config.text("storage_config.object_prefix"), "loki/");
 });
 
@@ -56,15 +59,15 @@ test("the block under common applies when storage_config has none", async () => 
 storage_config: {use_thanos_objstore: true}
 `,
   );
-  assert.deepEqual(aws(config, "bucketnames", "s3forcepathstyle"), ["logs", false]);
+  assert.deepEqual(readAwsSettings(config, "bucketnames", "s3forcepathstyle"), ["logs", false]);
   assert.equal(warnings.filter((text) => text.includes("object_store")).length, 0);
 });
 
 test("the storage prefix is appended to the filesystem directory", async () => {
-  const text = (rest: string) =>
-    `common: {path_prefix: /p}\nstorage_config: {use_thanos_objstore: true, object_store: {filesystem: {dir: /data}${rest}}}\n`;
-  const folder = async (rest: string) =>
-    (await load("filesystem", text(rest))).config.text("storage_config.filesystem.directory");
+  const text = (extraKeys: string) =>
+    `common: {path_prefix: /p}\nstorage_config: {use_thanos_objstore: true, object_store: {filesystem: {dir: /data}${extraKeys}}}\n`;
+  const folder = async (extraKeys: string) =>
+    (await load("filesystem", text(extraKeys))).config.text("storage_config.filesystem.directory");
   assert.equal(await folder(""), "/data");
   assert.equal(await folder(", storage_prefix: a1"), "/data/a1");
 });
@@ -110,7 +113,7 @@ test("a missing bucket, an invalid prefix and an invalid lookup type are rejecte
 });
 
 test("GCS, Azure, Alibaba and Baidu stores are translated", async () => {
-  const check = async (name: string, block: string, want: Record<string, unknown>) => {
+  const assertTranslated = async (name: string, block: string, want: Record<string, unknown>) => {
     const text = `storage_config: {use_thanos_objstore: true, object_store: {storage_prefix: loki, ${block}}}`;
     const { config, warnings } = await load(name, text);
     const found = Object.keys(want).map((key) => config.value(`storage_config.${name}.${key}`));
@@ -121,29 +124,41 @@ test("GCS, Azure, Alibaba and Baidu stores are translated", async () => {
       [],
     );
   };
-  await check("gcs", "gcs: {bucket_name: logs, service_account: '{}'}", {
+  await assertTranslated("gcs", "gcs: {bucket_name: logs, service_account: '{}'}", {
     bucket_name: "logs",
     service_account: "{}",
   });
-  await check("azure", "azure: {account_name: a, account_key: k, container_name: logs}", {
-    account_name: "a",
-    account_key: "k",
-    container_name: "logs",
-    use_managed_identity: false,
-  });
-  await check("azure", "azure: {account_name: a, container_name: logs, user_assigned_id: u}", {
-    use_managed_identity: true,
-    user_assigned_id: "u",
-  });
-  await check("azure", "azure: {account_name: a, container_name: logs}", {
+  await assertTranslated(
+    "azure",
+    "azure: {account_name: a, account_key: k, container_name: logs}",
+    {
+      account_name: "a",
+      account_key: "k",
+      container_name: "logs",
+      use_managed_identity: false,
+    },
+  );
+  await assertTranslated(
+    "azure",
+    "azure: {account_name: a, container_name: logs, user_assigned_id: u}",
+    {
+      use_managed_identity: true,
+      user_assigned_id: "u",
+    },
+  );
+  await assertTranslated("azure", "azure: {account_name: a, container_name: logs}", {
     use_managed_identity: false,
     use_default_credentials: true,
   });
-  await check("alibabacloud", "alibaba: {bucket: logs, endpoint: e, access_key_secret: s}", {
-    bucket: "logs",
-    secret_access_key: "s",
-  });
-  await check("bos", "bos: {bucket: logs, endpoint: e, access_key: i, secret_key: s}", {
+  await assertTranslated(
+    "alibabacloud",
+    "alibaba: {bucket: logs, endpoint: e, access_key_secret: s}",
+    {
+      bucket: "logs",
+      secret_access_key: "s",
+    },
+  );
+  await assertTranslated("bos", "bos: {bucket: logs, endpoint: e, access_key: i, secret_key: s}", {
     bucket_name: "logs",
     access_key_id: "i",
     secret_access_key: "s",

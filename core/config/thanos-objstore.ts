@@ -35,19 +35,16 @@ const S3_KEY_NAMES: Readonly<Record<string, string>> = {
   sts_endpoint: "sts_endpoint",
 };
 
-/**
- * The providers other than S3. `kind` names the Thanos block, `block` names the older block, and
- * `names` maps each older key to its Thanos key.
- */
+/** The providers other than S3. Each has a Thanos block and an older `block`. */
 const OTHER_PROVIDERS = [
   {
-    kind: "gcs",
+    thanosBlock: "gcs",
     block: "gcs",
     bucket: "bucket_name",
     names: { bucket_name: "bucket_name", service_account: "service_account" },
   },
   {
-    kind: "azure",
+    thanosBlock: "azure",
     block: "azure",
     bucket: "container_name",
     names: Object.fromEntries(
@@ -64,7 +61,7 @@ const OTHER_PROVIDERS = [
     ),
   },
   {
-    kind: "alibaba",
+    thanosBlock: "alibaba",
     block: "alibabacloud",
     bucket: "bucket",
     names: {
@@ -75,7 +72,7 @@ const OTHER_PROVIDERS = [
     },
   },
   {
-    kind: "bos",
+    thanosBlock: "bos",
     block: "bos",
     bucket: "bucket",
     names: {
@@ -86,10 +83,11 @@ const OTHER_PROVIDERS = [
     },
   },
 ] as const satisfies readonly {
-  readonly kind: string;
+  readonly thanosBlock: string;
   readonly block: string;
   /** The key that marks this store as configured. */
   readonly bucket: string;
+  /** Maps each key of the older block to its Thanos key. */
   readonly names: Readonly<Record<string, string>>;
 }[];
 
@@ -100,14 +98,16 @@ const NAMED_STORE_BLOCKS = { s3: "aws", gcs: "gcs", azure: "azure" };
 const VIRTUAL_HOSTED_ENDPOINT = /\.(amazonaws|googleapis|aliyuncs)\.com(\.cn)?(:\d+)?$/;
 
 /** Returns the translated settings. The result is empty unless `use_thanos_objstore` is on. */
-export function objectStoreLayer(config: Config): Layer {
+export function translateThanosSettings(config: Config): Layer {
   const layer = new Map<string, Value>();
   if (!config.bool(ENABLED_KEY)) return layer;
   const blockPath = activeBlockPath(config);
   const prefix = config.text(`${blockPath}.storage_prefix`);
   const appendPrefix = (folder: string) => (prefix === "" ? folder : `${folder}/${prefix}`);
-  const translateBlock = (kind: string, block: string) => {
-    const values = toProviderBlock(kind, (name) => config.value(`${blockPath}.${kind}.${name}`));
+  const translateBlock = (thanosBlock: string, block: string) => {
+    const values = toProviderBlock(thanosBlock, (name) =>
+      config.value(`${blockPath}.${thanosBlock}.${name}`),
+    );
     for (const [key, value] of Object.entries(values))
       layer.set(`storage_config.${block}.${key}`, value);
   };
@@ -116,17 +116,17 @@ export function objectStoreLayer(config: Config): Layer {
   const folder = config.text(`${blockPath}.filesystem.dir`);
   if (folder !== "") layer.set("storage_config.filesystem.directory", appendPrefix(folder));
   const configuredProviders = OTHER_PROVIDERS.filter(
-    ({ kind, bucket }) => config.text(`${blockPath}.${kind}.${bucket}`) !== "",
+    ({ thanosBlock, bucket }) => config.text(`${blockPath}.${thanosBlock}.${bucket}`) !== "",
   );
-  for (const { kind, block } of configuredProviders) translateBlock(kind, block);
+  for (const { thanosBlock, block } of configuredProviders) translateBlock(thanosBlock, block);
 
   const hasBucket =
     config.text(`${blockPath}.s3.bucket_name`) !== "" || configuredProviders.length > 0;
   layer.set("storage_config.object_prefix", hasBucket && prefix !== "" ? `${prefix}/` : "");
 
-  for (const [kind, block] of Object.entries(NAMED_STORE_BLOCKS)) {
-    const stores = mapNamedStores(config, kind, (store) =>
-      toProviderBlock(kind, (name) => store[name]),
+  for (const [thanosBlock, block] of Object.entries(NAMED_STORE_BLOCKS)) {
+    const stores = mapNamedStores(config, thanosBlock, (store) =>
+      toProviderBlock(thanosBlock, (name) => store[name]),
     );
     layer.set(`storage_config.named_stores.${block}`, stores);
   }
@@ -138,17 +138,27 @@ export function objectStoreLayer(config: Config): Layer {
 }
 
 /** Translates a store's keys to the older block. The result is empty for an unknown store. */
-export function toProviderBlock(kind: string, read: (name: string) => Value | undefined): Item {
-  if (kind === "s3") return translateS3(read);
+export function toProviderBlock(
+  thanosBlock: string,
+  read: (name: string) => Value | undefined,
+): Item {
+  if (thanosBlock === "s3") return translateS3(read);
   return translateProvider(
-    kind,
-    OTHER_PROVIDERS.find((other) => other.kind === kind)?.names ?? {},
+    thanosBlock,
+    OTHER_PROVIDERS.find((other) => other.thanosBlock === thanosBlock)?.names ?? {},
     read,
   );
 }
 
-function mapNamedStores(config: Config, kind: string, translate: (store: Item) => Item): Item {
-  const stores = (config.value(`${STORAGE}.named_stores.${kind}`) ?? {}) as Record<string, Item>;
+function mapNamedStores(
+  config: Config,
+  thanosBlock: string,
+  translate: (store: Item) => Item,
+): Item {
+  const stores = (config.value(`${STORAGE}.named_stores.${thanosBlock}`) ?? {}) as Record<
+    string,
+    Item
+  >;
   return Object.fromEntries(
     Object.entries(stores).map(([name, store]) => [name, translate(store)]),
   );
@@ -160,13 +170,13 @@ function activeBlockPath(config: Config): string {
 }
 
 function translateProvider(
-  kind: string,
+  thanosBlock: string,
   names: Readonly<Record<string, string>>,
   read: (name: string) => Value | undefined,
 ): Item {
   const item: Record<string, Value> = {};
   for (const [key, name] of Object.entries(names)) item[key] = read(name) ?? "";
-  if (kind !== "azure") return item;
+  if (thanosBlock !== "azure") return item;
   // These two authentication modes take effect only if no account key is set.
   const isAssigned = Boolean(item["user_assigned_id"]);
   return { ...item, use_managed_identity: isAssigned, use_default_credentials: !isAssigned };

@@ -11,7 +11,7 @@ storage_config: {filesystem: {directory: d}}
 const HASH = `$2b$10$${"a".repeat(53)}`;
 const SHA = "ab".repeat(32);
 
-async function problems(text: string): Promise<readonly string[]> {
+async function findProblems(text: string): Promise<readonly string[]> {
   try {
     await loadConfig({ args: ["-config.file=f"], readFile: async () => SCHEMA + text, env: {} });
     return [];
@@ -24,9 +24,12 @@ async function problems(text: string): Promise<readonly string[]> {
 const JWT = "issuer: https://i.example, audience: [a]";
 const TLS =
   "server: {http_tls_config: {cert_file: c, key_file: k, client_ca_file: a, client_auth_type: RequireAndVerifyClientCert}}";
-const IF_GIVEN = TLS.replace("RequireAndVerifyClientCert", "VerifyClientCertIfGiven");
+const TLS_WITH_OPTIONAL_CLIENT_CERT = TLS.replace(
+  "RequireAndVerifyClientCert",
+  "VerifyClientCertIfGiven",
+);
 
-for (const text of [
+const validConfigs = [
   "",
   `auth: {users: [{name: a, password_hash: ${HASH}, read: ['*']}]}`,
   "auth: {users: [{name: a, password_hash_file: f, read: ['*']}]}",
@@ -37,12 +40,13 @@ for (const text of [
   "auth: {jwt: {issuer: some name, audience: [a], jwks_file: f}}",
   `${TLS}\nauth: {client_certificate: {write: [t]}}`,
   `${TLS}\nauth: {certificates: [{common_name: agent, write: [t]}, {alt_name: 'URI:spiffe://x/y', read: [t]}]}`,
-  `${IF_GIVEN}\nauth: {certificates: [{sha256: '${"AB:".repeat(31)}AB', admin: ['*']}]}`,
+  `${TLS_WITH_OPTIONAL_CLIENT_CERT}\nauth: {certificates: [{sha256: '${"AB:".repeat(31)}AB', admin: ['*']}]}`,
   "server: {tls_min_version: VersionTLS13, tls_cipher_suites: 'TLS_AES_128_GCM_SHA256, TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256'}",
   "server: {admin_routes: open, trusted_proxies: [10.0.0.0/8, '::1']}",
-]) {
+];
+for (const text of validConfigs) {
   test(`${text || "an empty configuration"} is accepted`, async () =>
-    assert.deepEqual(await problems(text), []));
+    assert.deepEqual(await findProblems(text), []));
 }
 
 const invalidCases: [string, RegExp][] = [
@@ -101,7 +105,7 @@ const invalidCases: [string, RegExp][] = [
 ];
 for (const [text, message] of invalidCases) {
   test(`${text} is rejected`, async () => {
-    const found = await problems(text);
+    const found = await findProblems(text);
     assert.ok(
       found.some((problem) => message.test(problem)),
       found.join("\n"),

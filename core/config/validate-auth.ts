@@ -1,6 +1,7 @@
 /**
- * Validates `auth` and the access control keys of `server`. A mistake in them must never grant
- * access.
+ * Validates `auth` and the access control keys of `server`, so that a mistake in them stops the
+ * start instead of granting access. Each `…Problems` function returns one area's error messages.
+ * The exported predicates tell the server which authentication methods are configured.
  */
 
 import { quote } from "../lib/go/quote.ts";
@@ -312,15 +313,15 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
   const text = (key: string) => config.text(`${block}.http_tls_config.${key}`);
   const problems: string[] = [];
   // Each result says whether the item is set, either inline or as a file.
-  const [cert, key, hasClientCa] = ["cert", "key", "client_ca"].map((name) => {
+  const [hasCert, hasKey, hasClientCa] = ["cert", "key", "client_ca"].map((name) => {
     const inline = text(name) !== "";
     if (inline && text(`${name}_file`) !== "") {
       problems.push(`${block}.http_tls_config has ${name} and ${name}_file, want one`);
     }
     return inline || text(`${name}_file`) !== "";
   });
-  if (cert !== key) {
-    const missing = cert ? "key" : "cert";
+  if (hasCert !== hasKey) {
+    const missing = hasCert ? "key" : "cert";
     problems.push(
       `${block}.http_tls_config has no ${missing}_file: TLS needs cert_file and key_file`,
     );
@@ -331,7 +332,7 @@ function tlsProblems(config: Config, block: ListenerBlock): string[] {
       `${block}.http_tls_config.client_auth_type is ${quote(type)}, want NoClientCert, VerifyClientCertIfGiven or RequireAndVerifyClientCert: unverified certificates are not supported`,
     );
   }
-  if (VERIFYING_AUTH_TYPES.includes(type) && (!cert || !hasClientCa)) {
+  if (VERIFYING_AUTH_TYPES.includes(type) && (!hasCert || !hasClientCa)) {
     problems.push(
       `${block}.http_tls_config.client_auth_type ${type} needs cert_file, key_file and client_ca_file`,
     );

@@ -30,7 +30,7 @@ f:
   );
 });
 
-const TEXT = fc.oneof(
+const TRICKY_TEXT = fc.oneof(
   fc.string({ unit: "grapheme" }),
   fc.string({ unit: fc.constantFrom(..."-?:,[]{}#&*!|>'\"%@`~=<. \n\t\\0179ynTZ") }),
   fc.constantFrom(
@@ -50,11 +50,18 @@ const TEXT = fc.oneof(
   ),
 );
 const TREE = fc.letrec((tie) => ({
-  value: fc.oneof({ maxDepth: 4 }, TEXT, fc.integer(), fc.boolean(), tie("list"), tie("block")),
+  value: fc.oneof(
+    { maxDepth: 4 },
+    TRICKY_TEXT,
+    fc.integer(),
+    fc.boolean(),
+    tie("list"),
+    tie("block"),
+  ),
   list: fc.array(tie("value"), { maxLength: 4 }),
   block: fc.dictionary(
     // These two keys are special: the prototype in JavaScript, and the merge key in YAML.
-    TEXT.filter((key) => key !== "__proto__" && key !== "<<"),
+    TRICKY_TEXT.filter((key) => key !== "__proto__" && key !== "<<"),
     tie("value"),
     { maxKeys: 4, noNullPrototype: true },
   ),

@@ -65,9 +65,9 @@ export interface ParsedYaml {
 }
 
 /** Unicode spaces that come from editors and web pages. YAML does not treat them as whitespace. */
-export const ODD_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
+export const UNICODE_SPACE = /[\u00a0\u2000-\u200b\u202f\u3000\ufeff]/;
 
-export const ODD_SPACE_MESSAGE =
+export const UNICODE_SPACE_MESSAGE =
   "unexpected Unicode space, such as a no-break space; replace it with a plain space";
 
 export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
@@ -89,7 +89,7 @@ export function readYaml(source: string, limits = FILE_LIMITS): ParsedYaml {
   // Later parser errors are consequences of the first.
   const problems = (document?.errors ?? []).slice(0, 1).map(({ message, pos }) => {
     const position = positionAt(lines, pos[0]);
-    const spaceProblem = findOddSpace(text, position.line);
+    const spaceProblem = findUnicodeSpace(text, position.line);
     if (spaceProblem !== undefined) return spaceProblem;
     const description = stripSourceText(message.charAt(0).toLowerCase() + message.slice(1));
     return { ...position, text: replaceTokenName(description) };
@@ -151,13 +151,13 @@ function parseTokens(
 }
 
 /** Finds a special space in the line, which is the likely cause of a parser error there. */
-function findOddSpace(text: string, line: number): YamlProblem | undefined {
-  const index = text.split("\n")[line - 1]?.search(ODD_SPACE) ?? -1;
+function findUnicodeSpace(text: string, line: number): YamlProblem | undefined {
+  const index = text.split("\n")[line - 1]?.search(UNICODE_SPACE) ?? -1;
   if (index < 0) return undefined;
   return {
     line,
     column: index + 1,
-    text: ODD_SPACE_MESSAGE,
+    text: UNICODE_SPACE_MESSAGE,
   };
 }
 
@@ -225,7 +225,7 @@ class NodeConverter {
   #aliasedNodeCount = 0;
   /** The number of aliases being expanded at this point; 0 outside any alias. */
   #aliasDepth = 0;
-  #aliasedText = 0;
+  #aliasedCharCount = 0;
   readonly #limits: YamlLimits;
 
   constructor(lines: LineCounter, limits: YamlLimits) {
@@ -259,8 +259,8 @@ class NodeConverter {
     if (!isScalar(node)) return { kind: "scalar", text: "", tag: "null", ...position };
     const text = String(node.value ?? "");
     const { maxAliasedChars } = this.#limits;
-    if (this.#aliasDepth > 0) this.#aliasedText += text.length;
-    if (this.#aliasedText > maxAliasedChars)
+    if (this.#aliasDepth > 0) this.#aliasedCharCount += text.length;
+    if (this.#aliasedCharCount > maxAliasedChars)
       return this.#abort(
         position,
         `${EXCESSIVE_ALIASING}: the limit is ${maxAliasedChars} characters`,

@@ -1,9 +1,12 @@
 /** Writes the settings reference in docs/reference/. A test fails when it is out of date. */
 import { writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import { ignoredPage, referencePage } from "../../core/config/reference.ts";
+import { renderIgnoredSettingsPage, renderSettingsPage } from "../../core/config/reference.ts";
 
-const pages = { "settings.md": referencePage(), "ignored-settings.md": ignoredPage() };
+const pages = {
+  "settings.md": renderSettingsPage(),
+  "ignored-settings.md": renderIgnoredSettingsPage(),
+};
 for (const [name, text] of Object.entries(pages)) {
   const file = resolve(import.meta.dirname, "../../docs/reference", name);
   writeFileSync(file, text);

@@ -1,6 +1,6 @@
 /** Describes commands and their options as plain data, for help, completions and the manual page. */
 import type { ArgsDef, CommandDef } from "citty";
-import { PROCESS_FLAGS, TEXT_FLAGS, VALUE_HINTS } from "../../../core/config/flags.ts";
+import { FLAGS_WITH_VALUE, PROCESS_FLAGS, VALUE_HINTS } from "../../../core/config/flags.ts";
 
 export interface CommandDescription {
   /** A subcommand's name includes its parent: `compact verify`. */
@@ -77,7 +77,7 @@ async function resolveDescription({ meta }: CommandDef): Promise<string> {
 const SERVE_OPTIONS = Object.entries(PROCESS_FLAGS)
   .filter(([name]) => name !== "h" && name !== "help")
   .map(([name, description]) => {
-    const type = TEXT_FLAGS.has(name) ? "string" : "boolean";
+    const type = FLAGS_WITH_VALUE.has(name) ? "string" : "boolean";
     const valueHint = VALUE_HINTS[name] ?? "";
     return describeOption([name, { type, description, valueHint }]);
   });

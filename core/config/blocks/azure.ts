@@ -1,4 +1,7 @@
-/** A container of Azure Blob Storage: `storage_config.azure`, `common.storage.azure`. */
+/**
+ * Declares the settings of an Azure Blob Storage container. They appear in `storage_config`,
+ * `common.storage` and `ruler.storage`, each time with a different prefix for the flags.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const OWN_BUFFERS = "lokits limits requests in flight itself";

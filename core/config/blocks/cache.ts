@@ -1,4 +1,7 @@
-/** The keys of a cache block, which occurs in many places. */
+/**
+ * Declares the settings of a cache, in memcached or in the process. The same block configures the
+ * caches of chunks, of the index and of query results.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 

@@ -1,4 +1,4 @@
-/** `chunk_store_config`: caches of chunks. */
+/** Declares the settings of `chunk_store_config`, which configures the caches of stored chunks. */
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { cache } from "./cache.ts";
 

@@ -1,4 +1,7 @@
-/** `cluster_auth`: how members authenticate each other on gRPC and gossip without certificates. */
+/**
+ * Declares the settings of `cluster_auth`: a shared secret by which the processes of a cluster
+ * authenticate each other on gRPC and gossip, without certificates.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const CLUSTER_AUTH: readonly KeyDefinition[] = [

@@ -1,4 +1,7 @@
-/** `common`: settings from which the defaults of many other blocks are derived. */
+/**
+ * Declares the settings of the `common` block. Users set storage, paths and the ring here once, and
+ * the defaults of the individual components are derived from them.
+ */
 import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";
 import { gcs } from "./gcs.ts";

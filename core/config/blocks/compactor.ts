@@ -1,4 +1,7 @@
-/** `compactor`: merging index files, retention, deletes. */
+/**
+ * Declares the settings of the compactor, which merges index files, applies retention and carries
+ * out delete requests.
+ */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { ring } from "./kvstore.ts";
 import { UNUSED_BY_BACKEND_CLIENTS } from "./shared-reasons.ts";

@@ -1,4 +1,6 @@
-/** `distributor`: receiving and forwarding pushes. */
+/**
+ * Declares the settings of the distributor, which validates pushes and forwards them to ingesters.
+ */
 import { OTLP_INDEX_LABELS } from "../../model/default-limits.ts";
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { kvstore, undocumentedInstanceKeys } from "./kvstore.ts";

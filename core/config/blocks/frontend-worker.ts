@@ -1,4 +1,7 @@
-/** `frontend_worker`: how a querier finds its queue. */
+/**
+ * Declares the settings of `frontend_worker`: how a querier connects to the query frontend or
+ * scheduler from which it takes queries.
+ */
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";

@@ -1,4 +1,7 @@
-/** `frontend`: the query frontend. */
+/**
+ * Declares the settings of the query frontend, which receives queries and divides them among the
+ * queriers.
+ */
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient, tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";

@@ -1,4 +1,7 @@
-/** `gateway`: the upstream URLs of `-target=gateway`, which replaces the nginx of Loki's chart. */
+/**
+ * Declares the settings of the gateway, a reverse proxy that replaces the nginx of Loki's Helm
+ * chart. They give the URL of each component behind it.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const GATEWAY: readonly KeyDefinition[] = [

@@ -1,4 +1,7 @@
-/** A bucket of Google Cloud Storage: `storage_config.gcs`, `common.storage.gcs`. */
+/**
+ * Declares the settings of a Google Cloud Storage bucket. They appear in `storage_config`,
+ * `common.storage` and `ruler.storage`, each time with a different prefix for the flags.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const OWN_CLIENT = "lokits uses HTTP/1.1 and its own retry policy";

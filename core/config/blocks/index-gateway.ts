@@ -1,4 +1,6 @@
-/** `index_gateway`: index queries for queriers. */
+/**
+ * Declares the settings of the index gateway, which reads the stored index on behalf of queriers.
+ */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { ring } from "./kvstore.ts";
 

@@ -1,4 +1,7 @@
-/** `ingester_client`: connections to ingesters. */
+/**
+ * Declares the settings of `ingester_client`: the gRPC connections from distributors and queriers
+ * to ingesters.
+ */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 

@@ -1,4 +1,7 @@
-/** `ingester`: in-memory chunks, the write-ahead log and ring membership. */
+/**
+ * Declares the settings of the ingester, which holds recent lines in memory: how it builds and
+ * flushes chunks, its write-ahead log (WAL), and how it joins the ring.
+ */
 import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { kvstore } from "./kvstore.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";

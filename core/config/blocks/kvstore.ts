@@ -1,4 +1,7 @@
-/** The keys of a ring: its key-value store and this member's identity. */
+/**
+ * Declares the settings of a hash ring, through which the processes of one component find each
+ * other: the key-value store that holds the ring, and this process's identity in it.
+ */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 import { IPV6_ALWAYS_ON } from "./shared-reasons.ts";

@@ -1,4 +1,7 @@
-/** `limits_config`: tenant limits, which can be overridden per tenant. */
+/**
+ * Declares the settings of `limits_config`: the limits on each tenant's pushes, queries and
+ * retention. `ignored` gives the reason why a Loki setting has no effect in lokits.
+ */
 
 import { LEVEL_FIELDS } from "../../model/levels.ts";
 import { type KeyDefinition, setting } from "../key-definition.ts";

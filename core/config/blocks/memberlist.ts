@@ -1,4 +1,7 @@
-/** `memberlist`: gossip between members. */
+/**
+ * Declares the settings of `memberlist`, the gossip protocol by which the processes of a cluster
+ * share their hash rings without Consul or etcd.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const UNUSED_BY_MEMBERLIST = "memberlist does not use it";

@@ -1,4 +1,6 @@
-/** `page`: the web UI, a lokits extension. */
+/**
+ * Declares the settings of the web UI, a lokits extension. Its block in the file is named `page`.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const QUERY: readonly KeyDefinition[] = [

@@ -1,4 +1,7 @@
-/** `pattern_ingester` of Loki 3.x: pattern detection during ingestion. */
+/**
+ * Declares the settings of `pattern_ingester`, the Loki 3 feature that groups similar log lines
+ * into patterns as they are ingested.
+ */
 import { ignored, type KeyDefinition, setting } from "../key-definition.ts";
 
 const IN_MEMORY_ONLY =

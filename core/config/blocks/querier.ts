@@ -1,4 +1,6 @@
-/** `querier`: query execution. */
+/**
+ * Declares the settings of the querier, which runs queries on the ingesters' and the store's lines.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 import { UNUSED_BY_SCHEDULING } from "./shared-reasons.ts";
 

@@ -1,4 +1,7 @@
-/** `query_range`: splitting and caching of queries. */
+/**
+ * Declares the settings of `query_range`: how the query frontend splits queries and caches their
+ * results.
+ */
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { cache } from "./cache.ts";
 

@@ -1,4 +1,4 @@
-/** `query_scheduler`: the queue between frontends and queriers. */
+/** Declares the settings of the query scheduler, the queue between query frontends and queriers. */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";
 import { ring } from "./kvstore.ts";

@@ -1,4 +1,7 @@
-/** The keys at the top of the file, and the list of blocks below them. */
+/**
+ * Declares the settings of the whole configuration file: its top-level keys, and the blocks that
+ * the other files of this folder declare, each nested under its name.
+ */
 
 import { ignoreAll, ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { AUTH } from "./auth.ts";

@@ -1,4 +1,6 @@
-/** `ruler`: recording and alerting rules. */
+/**
+ * Declares the settings of the ruler, which periodically evaluates recording and alerting rules.
+ */
 
 import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";

@@ -1,4 +1,4 @@
-/** `runtime_config`: the file of per-tenant overrides. */
+/** Declares the settings of `runtime_config`, which names the file of per-tenant overrides. */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const RUNTIME: readonly KeyDefinition[] = [

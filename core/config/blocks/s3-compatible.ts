@@ -1,14 +1,14 @@
 /**
- * Stores that are accessed through their S3 API: Baidu BOS, IBM Cloud Object Storage and Alibaba
- * OSS.
+ * Declares the settings of the object stores that lokits reaches through their S3 API: Baidu BOS,
+ * IBM Cloud Object Storage (COS) and Alibaba OSS.
  */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
-const KEYS: readonly KeyDefinition[] = [
+const ACCESS_KEY_SETTINGS: readonly KeyDefinition[] = [
   setting("access_key_id", "string", { default: "", description: "Access key ID" }),
   setting("secret_access_key", "secret", { default: "", description: "Secret of the access key" }),
 ];
-const KEYS_ONLY = "the S3 API accepts only access_key_id and secret_access_key";
+const ONLY_ACCESS_KEYS = "the S3 API accepts only access_key_id and secret_access_key";
 
 export const BOS: readonly KeyDefinition[] = [
   setting("bucket_name", "string", { default: "", description: "Name of the bucket" }),
@@ -16,7 +16,7 @@ export const BOS: readonly KeyDefinition[] = [
     default: "bj.bcebos.com",
     description: "Address of the storage service, if not the provider's default",
   }),
-  ...KEYS,
+  ...ACCESS_KEY_SETTINGS,
 ];
 
 export const ALIBABA: readonly KeyDefinition[] = [
@@ -25,7 +25,7 @@ export const ALIBABA: readonly KeyDefinition[] = [
     default: "",
     description: "Address of the storage service, if not the provider's default",
   }),
-  ...KEYS,
+  ...ACCESS_KEY_SETTINGS,
   setting("conn_timeout_sec", "int", {
     default: "30",
     addedInLoki3: true,
@@ -54,7 +54,7 @@ export const COS: readonly KeyDefinition[] = [
     description: "Address of the storage service, if not the provider's default",
   }),
   setting("region", "string", { default: "", description: "Region of the bucket" }),
-  ...KEYS,
+  ...ACCESS_KEY_SETTINGS,
   setting("http_config.idle_conn_timeout", "duration", {
     default: "1m30s",
     description: "How long an idle connection is kept, where the client supports it",
@@ -75,13 +75,13 @@ export const COS: readonly KeyDefinition[] = [
     default: "5",
     description: "Maximum number of attempts for a request",
   }),
-  setting("api_key", "secret", { default: "", ignored: KEYS_ONLY }),
-  setting("service_instance_id", "string", { default: "", ignored: KEYS_ONLY }),
+  setting("api_key", "secret", { default: "", ignored: ONLY_ACCESS_KEYS }),
+  setting("service_instance_id", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
   setting("auth_endpoint", "string", {
     default: "https://iam.cloud.ibm.com/identity/token",
-    ignored: KEYS_ONLY,
+    ignored: ONLY_ACCESS_KEYS,
   }),
-  setting("cr_token_file_path", "string", { default: "", ignored: KEYS_ONLY }),
-  setting("trusted_profile_name", "string", { default: "", ignored: KEYS_ONLY }),
-  setting("trusted_profile_id", "string", { default: "", ignored: KEYS_ONLY }),
+  setting("cr_token_file_path", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
+  setting("trusted_profile_name", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
+  setting("trusted_profile_id", "string", { default: "", ignored: ONLY_ACCESS_KEYS }),
 ];

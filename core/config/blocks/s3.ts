@@ -1,4 +1,7 @@
-/** An S3 bucket: `storage_config.aws`, `common.storage.s3`, `ruler.storage.s3`. */
+/**
+ * Declares the settings of an S3 bucket. They appear in `storage_config.aws`, `common.storage.s3`
+ * and `ruler.storage.s3`, each time with a different prefix for the command-line flags.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export function s3(flagPrefix: string): readonly KeyDefinition[] {

@@ -1,4 +1,7 @@
-/** `schema_config`: the periods, each an item of `configs`. */
+/**
+ * Declares the settings of one item of `schema_config.configs`. Each item is a period: it says how
+ * and where logs are stored from its start date until the next period begins.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 export const PERIOD: readonly KeyDefinition[] = [

@@ -1,4 +1,7 @@
-/** `server`: listeners, time and size limits of requests, the log. */
+/**
+ * Declares the settings of the `server` block: the HTTP and gRPC listeners, their TLS and request
+ * limits, and the server's own log. `ignored` gives the reason why a Loki setting has no effect.
+ */
 import { type KeyDefinition, setting } from "../key-definition.ts";
 
 const GRPC_DEFAULTS = "gRPC connections use the library's defaults";

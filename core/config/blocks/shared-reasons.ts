@@ -1,4 +1,7 @@
-/** Reasons for ignoring a setting that several blocks share. Warnings are grouped by reason. */
+/**
+ * lokits accepts some Loki settings without acting on them, and warns that they have no effect.
+ * These are the explanations that the warnings of several configuration blocks share.
+ */
 
 export const NO_HEDGING = "requests to the store are retried, not hedged";
 export const UNUSED_BY_BACKEND_CLIENTS = "calls to index gateways and the compactor do not use it";

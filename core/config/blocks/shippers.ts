@@ -1,6 +1,6 @@
 /**
- * `boltdb_shipper` and `tsdb_shipper` of `storage_config`: index directories, caching and index
- * gateway clients.
+ * Declares the settings of `boltdb_shipper` and `tsdb_shipper` in `storage_config`. A shipper
+ * uploads index files to the object store, and downloads and caches them for queries.
  */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 import { grpcClient } from "./grpc-client.ts";

@@ -1,4 +1,7 @@
-/** `storage_config`: where chunks and index files are stored. */
+/**
+ * Declares the settings of `storage_config`: the object stores that hold chunks and index files,
+ * and the caches in front of them. `ignored` gives the reason why a Loki setting has no effect.
+ */
 
 import { ignored, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { azure } from "./azure.ts";

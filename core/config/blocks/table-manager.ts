@@ -1,4 +1,7 @@
-/** `table_manager`: accepted but ignored, since TSDB tables need no manager. */
+/**
+ * Declares the settings of Loki's table manager. lokits has none, and accepts them only so that
+ * existing files load. Changing one logs a warning.
+ */
 import { ignored, type KeyDefinition, setting } from "../key-definition.ts";
 
 const NO_TABLE_MANAGER = "TSDB tables need no manager; see compactor and retention";

@@ -1,4 +1,4 @@
-/** `tracing` and `analytics`: trace export and usage reporting. */
+/** Declares the settings of `tracing` (trace export) and `analytics` (Loki's usage reports). */
 import { ignoreAll, type KeyDefinition, setting, under } from "../key-definition.ts";
 import { tls } from "./grpc-client.ts";
 
