@@ -171,8 +171,8 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   };
   const routes = deleteRoutes({
     requests: deleteRequests,
-    active: (tenant) => activeDeletes.listActive(tenant),
-    changed: () => activeDeletes.changed(),
+    listActive: (tenant) => activeDeletes.listActive(tenant),
+    onChange: () => activeDeletes.changed(),
     maxIntervalMs: config.ms("compactor.delete_max_interval"),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
     services: sharedDeps,

@@ -47,7 +47,7 @@ export interface LoadOptions {
    */
   readonly isNewDataDir?: (folder: string) => Promise<boolean>;
   /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
-  readonly locateData?: (dataDir: string, fileName: "chunks" | "rules") => Promise<DataLocation>;
+  readonly locateData?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config) => readonly string[];
 }

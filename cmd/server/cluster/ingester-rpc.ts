@@ -40,10 +40,10 @@ export function createIngesterHandlers(
   const readsStore =
     target.includes("all") || config.ms("ingester.query_store_max_look_back_period") !== 0;
   const store = readsStore ? buckets.source : undefined;
-  const hashesLabels = createSampleHashPolicy(config, logger);
+  const includesLabelsInHash = createSampleHashPolicy(config, logger);
   return serveIngester(
     ingester,
-    { source, store, schema, limits, search, clock, uploaded, hashesLabels },
+    { source, store, schema, limits, search, clock, uploaded, includesLabelsInHash },
     snapshots,
   );
 }

@@ -105,8 +105,8 @@ export async function openDeletes(
   await importPeriodically(importOnce, logger, closing.signal);
   const routes = deleteRoutes({
     requests,
-    active: (tenant) => active.listActive(tenant),
-    changed: () => active.changed(),
+    listActive: (tenant) => active.listActive(tenant),
+    onChange: () => active.changed(),
     maxIntervalMs: config.ms("compactor.delete_max_interval"),
     cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
     services: { limits, clock, logger, metrics },

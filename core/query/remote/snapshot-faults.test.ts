@@ -37,7 +37,7 @@ type Fault = (name: string, ingesters: TestIngesters) => unknown;
  */
 async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
   let faultInjected = false;
-  const workersOf = (name: string, workers: TaskWorkers): TaskWorkers => ({
+  const wrapWorkers = (name: string, workers: TaskWorkers): TaskWorkers => ({
     width: workers.width,
     run: async (...task) => {
       const isFirst = !faultInjected;
@@ -46,7 +46,7 @@ async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
       return await workers.run(...task);
     },
   });
-  const { querier, ingesters } = await createReplicaCluster(replicas, { workersOf, ...options });
+  const { querier, ingesters } = await createReplicaCluster(replicas, { wrapWorkers, ...options });
   const { clock, traffic } = ingesters;
   let tookMs: number | undefined;
   const result = runRangeQuery(querier, QUERY).finally(() => (tookMs = clock.ticksMs()));

@@ -1,4 +1,7 @@
-/** Converts the claims of a verified JWT to grants. */
+/**
+ * Derives a user's name and grants (the tenants they may read, write and administer) from the
+ * claims of a verified JWT.
+ */
 
 import type { Claims } from "../../ports/authentication.ts";
 import { createGrants, type Grants, type Permission } from "./grants.ts";

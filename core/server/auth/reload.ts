@@ -14,7 +14,7 @@ import type { Meter } from "../../ports/meter.ts";
 export type ReadText = (path: string) => Promise<string>;
 
 /** Reads its files through `read` and applies them. Throws if they are invalid. */
-export type Load = (read: ReadText) => Promise<void>;
+export type LoadFiles = (read: ReadText) => Promise<void>;
 
 export interface ReloadDeps {
   readonly clock: Clock;
@@ -38,7 +38,7 @@ async function hashContents(texts: FileContents): Promise<Digests> {
 /** Reloads a group of files that must be applied together, such as a certificate and its key. */
 export class FileReloader {
   readonly #name: string;
-  readonly #load: Load;
+  readonly #load: LoadFiles;
   readonly #deps: ReloadDeps;
   /**
    * The digest of every requested file at the last attempt, or undefined if it was unreadable. The
@@ -47,7 +47,7 @@ export class FileReloader {
   #lastDigests: Digests = new Map();
 
   /** `name` appears in logs and metrics. */
-  constructor(name: string, load: Load, deps: ReloadDeps) {
+  constructor(name: string, load: LoadFiles, deps: ReloadDeps) {
     this.#name = name;
     this.#load = load;
     this.#deps = deps;

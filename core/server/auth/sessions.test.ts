@@ -39,7 +39,7 @@ async function accepts(
   return (await sessions.authenticate(request)) !== undefined;
 }
 
-test("a session ends with its duration, its secret, its site and its last group", async () => {
+test("a session is rejected after it expires, or if the secret, site URL or group name changes", async () => {
   const cookie = await issueCookie();
   assert.equal(await accepts(createSessions({ nowMs: DURATION_MS - 1 }), cookie), true);
   for (const change of [
@@ -64,7 +64,7 @@ test("a changed or truncated cookie is rejected", async () => {
   }
 });
 
-test("a session does not count for requests and WebSockets of other pages", async () => {
+test("a session cookie is ignored on requests and WebSockets from other origins", async () => {
   const cookie = await issueCookie();
   const cases: [Record<string, string>, boolean][] = [
     [{ "Sec-Fetch-Site": "none" }, true],

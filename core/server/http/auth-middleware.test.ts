@@ -165,12 +165,12 @@ test("open paths need no credentials, and other pages accept any valid one", asy
 
 test("operator routes need admin rights on all tenants and a local peer", async () => {
   for (const path of ["/flush", "/ingester/shutdown", "/config", "/debug/pprof/"]) {
-    const remote = await setup({ authenticator: await createAuthenticator() });
-    assert.equal(await getOutcome(remote(path, { token: "root" })), 403, path);
-    const local = await setup({ authenticator: await createAuthenticator() }, "127.0.0.1");
-    assert.equal(await getOutcome(local(path)), 401, path);
-    assert.equal(await getOutcome(local(path, { token: "tenant-admin" })), 403, path);
-    assert.equal(await getOutcome(local(path, { token: "root" })), "admitted", path);
+    const sendRemotely = await setup({ authenticator: await createAuthenticator() });
+    assert.equal(await getOutcome(sendRemotely(path, { token: "root" })), 403, path);
+    const sendLocally = await setup({ authenticator: await createAuthenticator() }, "127.0.0.1");
+    assert.equal(await getOutcome(sendLocally(path)), 401, path);
+    assert.equal(await getOutcome(sendLocally(path, { token: "tenant-admin" })), 403, path);
+    assert.equal(await getOutcome(sendLocally(path, { token: "root" })), "admitted", path);
     const open = await setup({
       authenticator: await createAuthenticator(),
       adminRoutes: "signed-in",
@@ -181,10 +181,10 @@ test("operator routes need admin rights on all tenants and a local peer", async 
 });
 
 test("without authentication, operator routes are still restricted to loopback", async () => {
-  const remote = await setup();
-  assert.equal(await getOutcome(remote(QUERY, { tenant: "x" })), "admitted x");
-  assert.equal(await getOutcome(remote("/log_level")), "admitted");
-  assert.equal(await getOutcome(remote("/ring")), "admitted");
+  const sendRemotely = await setup();
+  assert.equal(await getOutcome(sendRemotely(QUERY, { tenant: "x" })), "admitted x");
+  assert.equal(await getOutcome(sendRemotely("/log_level")), "admitted");
+  assert.equal(await getOutcome(sendRemotely("/ring")), "admitted");
   for (const [path, method] of [
     ["/flush", "GET"],
     ["/flush", "POST"],
@@ -194,7 +194,7 @@ test("without authentication, operator routes are still restricted to loopback",
     ["/compactor/ring", "POST"],
     ["/config", "GET"],
   ] as const) {
-    const reply = await remote(path, { method });
+    const reply = await sendRemotely(path, { method });
     assert.ok(reply instanceof Response, path);
     assert.equal(reply.status, 403);
     assert.match(await reply.text(), /server\.admin_routes/);
@@ -209,16 +209,22 @@ test("without authentication, operator routes are still restricted to loopback",
 
 test("a proxied request is local only if a trusted proxy reports a loopback client", async () => {
   const headers = { "X-Forwarded-For": "127.0.0.1" };
-  const plain = await setup({}, "127.0.0.1");
-  assert.equal(await getOutcome(plain("/flush", { headers })), 403);
-  assert.equal(await getOutcome(plain("/flush", { headers: { Forwarded: "for=127.0.0.1" } })), 403);
-  const trusting = await setup({ trustedProxies: [parseNetwork("127.0.0.1")!] }, "127.0.0.1");
+  const sendViaUntrustedProxy = await setup({}, "127.0.0.1");
+  assert.equal(await getOutcome(sendViaUntrustedProxy("/flush", { headers })), 403);
   assert.equal(
-    await getOutcome(trusting("/flush", { headers: { "X-Forwarded-For": "8.8.8.8" } })),
+    await getOutcome(sendViaUntrustedProxy("/flush", { headers: { Forwarded: "for=127.0.0.1" } })),
+    403,
+  );
+  const sendViaTrustedProxy = await setup(
+    { trustedProxies: [parseNetwork("127.0.0.1")!] },
+    "127.0.0.1",
+  );
+  assert.equal(
+    await getOutcome(sendViaTrustedProxy("/flush", { headers: { "X-Forwarded-For": "8.8.8.8" } })),
     403,
   );
   assert.equal(
-    await getOutcome(trusting("/flush", { headers: { "X-Forwarded-For": "::1" } })),
+    await getOutcome(sendViaTrustedProxy("/flush", { headers: { "X-Forwarded-For": "::1" } })),
     "admitted",
   );
   const spoofed = await setup({ trustedProxies: [parseNetwork("10.0.0.1")!] });
@@ -226,14 +232,14 @@ test("a proxied request is local only if a trusted proxy reports a loopback clie
 });
 
 test("a cross-site page in a local browser cannot reach operator routes", async () => {
-  const local = await setup({}, "127.0.0.1");
+  const sendLocally = await setup({}, "127.0.0.1");
   const site = (value: string) => ({ headers: { "Sec-Fetch-Site": value } });
-  assert.equal(await getOutcome(local("/flush", site("cross-site"))), 403);
-  assert.equal(await getOutcome(local("/flush", site("same-site"))), 403);
-  assert.equal(await getOutcome(local("/flush", site("same-origin"))), "admitted");
-  assert.equal(await getOutcome(local("/flush", { host: "rebound.example" })), 403);
-  assert.equal(await getOutcome(local("/flush", { host: "127.0.0.1" })), "admitted");
-  assert.equal(await getOutcome(local("/flush", { host: "[::1]" })), "admitted");
+  assert.equal(await getOutcome(sendLocally("/flush", site("cross-site"))), 403);
+  assert.equal(await getOutcome(sendLocally("/flush", site("same-site"))), 403);
+  assert.equal(await getOutcome(sendLocally("/flush", site("same-origin"))), "admitted");
+  assert.equal(await getOutcome(sendLocally("/flush", { host: "rebound.example" })), 403);
+  assert.equal(await getOutcome(sendLocally("/flush", { host: "127.0.0.1" })), "admitted");
+  assert.equal(await getOutcome(sendLocally("/flush", { host: "[::1]" })), "admitted");
 });
 
 test("rejections carry the authentication challenge and reveal no tenant", async () => {
@@ -266,9 +272,9 @@ test("the access that a route requires can depend on the method", () => {
 test("the `onAdminRejected` callback reports only the operator requests that were rejected as remote", async () => {
   const reported: string[] = [];
   const onAdminRejected = (path: string, peer: string) => void reported.push(`${path} ${peer}`);
-  const remote = await setup({ onAdminRejected });
-  await remote("/ingester/shutdown", { method: "POST" });
-  await remote("/ready");
+  const sendRemotely = await setup({ onAdminRejected });
+  await sendRemotely("/ingester/shutdown", { method: "POST" });
+  await sendRemotely("/ready");
   await (await setup({ onAdminRejected }, "127.0.0.1"))("/flush");
   await (await setup({ onAdminRejected, adminRoutes: "open" }))("/flush");
   assert.deepEqual(reported, ["/ingester/shutdown 9.9.9.9"]);

@@ -79,17 +79,17 @@ test("values never have an exponent", () => {
 
 test("stream labels, structured metadata and tail labels use the same escaping", () => {
   const labels = [["k", "a<b&c"]] as const;
-  const raw = '{"k":"a<b&c"}';
+  const unescapedLabels = '{"k":"a<b&c"}';
   const entry = { time: 1n, line: "<", metadata: [["m", "<&>"]], parsed: [["p", "<&>"]] } as const;
   const streams = [{ labels, entries: [entry] }];
   const flat = [...encodeQueryResponse(fakeQueryResponse({ kind: "streams", streams }))].join("");
-  assert.ok(flat.includes(`{"stream":${raw},"values":[["1","\\u003c"]]}`), flat);
+  assert.ok(flat.includes(`{"stream":${unescapedLabels},"values":[["1","\\u003c"]]}`), flat);
   const categorized = [
     ...encodeQueryResponse(fakeQueryResponse({ kind: "streams", streams }), { categorize: true }),
   ].join("");
   const categories = '{"structuredMetadata":{"m":"<&>"},"parsed":{"p":"<&>"}}';
   assert.ok(
-    categorized.includes(`{"stream":${raw},"values":[["1","\\u003c",${categories}]]}`),
+    categorized.includes(`{"stream":${unescapedLabels},"values":[["1","\\u003c",${categories}]]}`),
     categorized,
   );
   const frame = encodeTailFrame({
@@ -98,7 +98,7 @@ test("stream labels, structured metadata and tail labels use the same escaping",
   });
   assert.equal(
     frame,
-    `{"streams":[{"stream":${raw},"values":[["1","\\u003c"]]}],"dropped_entries":[{"timestamp":"2","labels":${raw}}]}`,
+    `{"streams":[{"stream":${unescapedLabels},"values":[["1","\\u003c"]]}],"dropped_entries":[{"timestamp":"2","labels":${unescapedLabels}}]}`,
   );
 });
 
@@ -108,9 +108,9 @@ test("HTML characters are escaped in lines and metric labels, but not in stream 
   assert.equal(jsonStreamLabels([["k", 'a<b>&"\n']]), '{"k":"a<b>&\\"\\n"}');
   assert.equal(jsonLabels([["k", "<"]]), '{"k":"\\u003c"}');
   fc.assert(
-    fc.property(fc.string({ unit: "binary" }), (any) => {
-      const json = quoteJson(any);
-      assert.equal(JSON.parse(json), any);
+    fc.property(fc.string({ unit: "binary" }), (input) => {
+      const json = quoteJson(input);
+      assert.equal(JSON.parse(json), input);
       assert.doesNotMatch(json, /[<>&\u2028\u2029]/);
     }),
     { seed: 5 },
@@ -185,7 +185,7 @@ test("encoded query statistics have every key in Loki's order", () => {
     { scan, execMs: 500, queueMs: 2, subqueries: 0, splits: 3, shards: 0 },
     7,
   );
-  const store = ({
+  const storeJson = ({
     headBytes = 0,
     headLines = 0,
     chunkBytes = 0,
@@ -193,14 +193,14 @@ test("encoded query statistics have every key in Loki's order", () => {
     downloadNs = 0,
   }) =>
     `{"totalChunksRef":0,"totalChunksDownloaded":0,"chunksDownloadTime":${downloadNs},"chunk":{"headChunkBytes":${headBytes},"headChunkLines":${headLines},"decompressedBytes":${chunkBytes},"decompressedLines":${chunkLines},"compressedBytes":0,"totalDuplicates":0,"postFilterLines":0,"headChunkStructuredMetadataBytes":0,"decompressedStructuredMetadataBytes":0}}`;
-  const cache =
+  const cacheJson =
     '{"entriesFound":0,"entriesRequested":0,"entriesStored":0,"bytesReceived":0,"bytesSent":0,"requests":0,"downloadTime":0}';
   assert.equal(
     text,
     '{"summary":{"bytesProcessedPerSecond":2000,"linesProcessedPerSecond":20,"totalBytesProcessed":1000,"totalLinesProcessed":10,"execTime":0.5,"queueTime":0.002,"subqueries":0,"totalEntriesReturned":7,"splits":3,"shards":0,"totalPostFilterLines":0,"totalStructuredMetadataBytesProcessed":0},' +
-      `"querier":{"store":${store({ chunkBytes: 900, chunkLines: 6, downloadNs: 1_500_000 })}},` +
-      `"ingester":{"totalReached":0,"totalChunksMatched":0,"totalBatches":0,"totalLinesSent":0,"store":${store({ headBytes: 100, headLines: 4 })}},` +
-      `"cache":{"chunk":${cache},"index":${cache},"result":${cache},"statsResult":${cache}}}`,
+      `"querier":{"store":${storeJson({ chunkBytes: 900, chunkLines: 6, downloadNs: 1_500_000 })}},` +
+      `"ingester":{"totalReached":0,"totalChunksMatched":0,"totalBatches":0,"totalLinesSent":0,"store":${storeJson({ headBytes: 100, headLines: 4 })}},` +
+      `"cache":{"chunk":${cacheJson},"index":${cacheJson},"result":${cacheJson},"statsResult":${cacheJson}}}`,
   );
 });
 

@@ -47,14 +47,16 @@ export function* encodeQueryResponse(
   let piece = `{"status":"success",${warningsJson}"data":{"resultType":"${result.kind}",${flags}"result":`;
   for (const fragment of encodeResult(result, options)) {
     piece += fragment;
-    if (piece.length < PIECE_CHARS) continue;
-    yield piece;
-    piece = "";
+    if (piece.length >= PIECE_CHARS) {
+      yield piece;
+      piece = "";
+    }
   }
   // As in Loki, only log results end with a newline.
   const end = result.kind === "streams" ? "\n" : "";
   const cursorJson = cursor === undefined ? "" : `,"cursor":${quoteJson(cursor)}`;
-  yield `${piece},"stats":${encodeQueryStats(stats, countResultEntries(result), warnings)}${cursorJson}}}${end}`;
+  const statsJson = encodeQueryStats(stats, countResultEntries(result), warnings);
+  yield `${piece},"stats":${statsJson}${cursorJson}}}${end}`;
 }
 
 function* encodeResult(result: QueryResult, options: EncodeOptions): Generator<string> {

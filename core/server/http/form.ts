@@ -60,8 +60,8 @@ export function leavesBodyUnread(error: unknown): boolean {
  * size.
  */
 export async function readForm(request: Request, { clock, settings }: BodyReadDeps): Promise<Form> {
-  const url = parseParameters(parseRequestUrl(request).search.slice(1));
-  if (request.method !== "POST") return new Form(url);
+  const urlParameters = parseParameters(parseRequestUrl(request).search.slice(1));
+  if (request.method !== "POST") return new Form(urlParameters);
   const type = request.headers.get("content-type") ?? "";
   if (type === "" || parseMediaType(type) !== "application/x-www-form-urlencoded") {
     await readBodyWithTimeout(request, settings.maxQueryBodyBytes, {
@@ -69,14 +69,14 @@ export async function readForm(request: Request, { clock, settings }: BodyReadDe
       ms: settings.readTimeoutMs,
       tooLargeError: () => new BadRequest("http: request body too large", { status: 413 }),
     });
-    return new Form(url);
+    return new Form(urlParameters);
   }
   const bytes = await readBodyWithTimeout(request, MAX_FORM_BYTES, {
     clock,
     ms: settings.readTimeoutMs,
     tooLargeError: () => new BadRequest("http: POST too large"),
   });
-  return new Form(parseParameters(new TextDecoder().decode(bytes)), url);
+  return new Form(parseParameters(new TextDecoder().decode(bytes)), urlParameters);
 }
 
 /**
@@ -117,7 +117,7 @@ export interface ReadBytesOptions {
   /** Creates the error for a body that is too large. */
   readonly tooLargeError?: (bytes: number) => Error;
   /** Reserves memory before this many more bytes are buffered. It may throw to reject the body. */
-  readonly hold?: (bytes: number) => void;
+  readonly reserveBody?: (bytes: number) => void;
 }
 
 /**
@@ -147,10 +147,10 @@ async function readBytes(
   maxBytes: number,
   options: ReadBytesOptions = {},
 ): Promise<Uint8Array<ArrayBuffer>> {
-  const { tooLargeError = (bytes) => tooLarge(bytes, maxBytes), hold } = options;
+  const { tooLargeError = (bytes) => createTooLargeError(bytes, maxBytes), reserveBody } = options;
   const contentLength = Number(request.headers.get("content-length") ?? Number.NaN);
   if (contentLength > maxBytes) throw tooLargeError(contentLength);
-  if (contentLength > 0) hold?.(contentLength);
+  if (contentLength > 0) reserveBody?.(contentLength);
   // Fast path: a body of known size needs no joining of pieces.
   if (!Number.isNaN(contentLength)) return new Uint8Array(await request.arrayBuffer());
   if (request.body === null) return new Uint8Array(0);
@@ -159,7 +159,7 @@ async function readBytes(
   for await (const piece of readPieces(request.body)) {
     size += piece.length;
     if (size > maxBytes) throw tooLargeError(size);
-    hold?.(piece.length);
+    reserveBody?.(piece.length);
     pieces.push(piece);
   }
   return concatPieces(pieces, size);
@@ -190,7 +190,7 @@ function concatPieces(pieces: readonly Uint8Array[], size: number): Uint8Array<A
   return bytes;
 }
 
-function tooLarge(bytes: number, maxBytes: number): LimitExceeded {
+function createTooLargeError(bytes: number, maxBytes: number): LimitExceeded {
   return new LimitExceeded(
     "max_recv_msg_size",
     `request body too large: ${bytes} bytes, limit ${maxBytes} (distributor.max_recv_msg_size)`,

@@ -45,14 +45,16 @@ export function createGatewayAuth(authMiddleware: AuthMiddleware, settings: Tena
       if (grants !== undefined && !settings.authEnabled && isTenantAccess(access)) {
         replaceForbiddenTenant(request, { grants, access }, settings);
       }
-      // The upstream server knows which read routes support a policy, and rejects the others.
+      // The upstream server knows which routes can be limited to certain streams (a label
+      // policy), and rejects a limited caller on the others.
       resolveLabelPolicy(request, { access, supportsLabelPolicy: true }, settings);
       if (!settings.authEnabled && request.headers.has(POLICY_HEADER)) {
         // The policy covers only this tenant, so the upstream server must not read another.
         request.headers.set(TENANT_HEADER, resolveTenant(null, settings));
       }
       // The cross-site check applies only to callers with a credential.
-      return grants && rejectCrossSite(request, access);
+      if (grants === undefined) return undefined;
+      return rejectCrossSite(request, access);
     } catch (error) {
       const { status, text } = toHttpError(error);
       return textResponse(status, `${text.trimEnd()}\n`);

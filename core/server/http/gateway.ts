@@ -1,6 +1,8 @@
 /**
- * The gateway's routing of paths to roles. It follows the nginx routes of Loki's Helm charts, old
- * and new; docs/examples/nginx.conf is the nginx equivalent.
+ * The gateway: a reverse proxy that gives a cluster one HTTP address. It forwards each request to
+ * the component that serves its path, such as pushes to the distributor.
+ *
+ * It follows the nginx routes of Loki's Helm charts; docs/examples/nginx.conf is the equivalent.
  */
 
 import type { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
@@ -16,21 +18,21 @@ interface GatewayRoute {
   readonly to: Upstream;
 }
 
-const TAIL = /^\/(api\/prom|loki\/api\/v1)\/tail$/;
+const TAIL_PATH = /^\/(api\/prom|loki\/api\/v1)\/tail$/;
 
 /** The first match wins. */
 const ROUTES: readonly GatewayRoute[] = [
   { path: /^\/(api\/prom|loki\/api\/v1)\/push$/, to: "distributor" },
   { path: /^\/otlp\/v1\/logs$/, to: "distributor" },
-  { path: TAIL, to: "querier" },
+  { path: TAIL_PATH, to: "querier" },
   { path: /^\/prometheus\/api\/v1\/(alerts|rules)/, to: "ruler" },
   { path: /^\/(api\/prom|loki\/api\/v1)\/(alerts|rules)/, to: "ruler" },
   { path: /^\/loki\/api\/v1\/(delete|retention|cache\/generation_numbers)$/, to: "compactor" },
   { path: /^\/(api\/prom|loki\/api)\//, to: "query-frontend" },
 ];
 
-/** Forwards a request to the same path under `base`. */
-export type ProxyHandler = (base: string, request: Request, env: unknown) => Promise<Response>;
+/** Forwards a request to the same path under `baseUrl`. */
+export type ProxyHandler = (baseUrl: string, request: Request, env: unknown) => Promise<Response>;
 
 export interface GatewayDeps {
   /** Returns a URL such as `http://distributor:3100`, or "" if none is configured. */
@@ -54,13 +56,13 @@ export function createGateway(deps: GatewayDeps) {
     if (path === "/") return textResponse(200, "OK");
     const role = findUpstream(path);
     if (role === undefined) return textResponse(404, `the gateway has no route for ${path}\n`);
-    const base = deps.getUpstreamUrl(role);
-    if (base === "")
+    const baseUrl = deps.getUpstreamUrl(role);
+    if (baseUrl === "")
       return textResponse(404, `the gateway knows no ${role}: set ${URL_KEYS[role]}\n`);
     const proxy =
-      TAIL.test(path) && request.headers.has("upgrade") ? deps.proxyWebSocket : deps.proxyHttp;
+      TAIL_PATH.test(path) && request.headers.has("upgrade") ? deps.proxyWebSocket : deps.proxyHttp;
     const memory = deps.memory.holder(role === "distributor" ? "pushes" : "queries");
-    const forward = () => proxy(base, request, env);
+    const forward = () => proxy(baseUrl, request, env);
     try {
       return await forwardWithinMemory(request, forward, { memory, clock: deps.clock });
     } catch (error) {

@@ -21,7 +21,7 @@ function setUp() {
   });
   const receive = (bodyBytes: number) => {
     const permit = limiter.acquire(clock);
-    permit.hold(bodyBytes);
+    permit.reserveBody(bodyBytes);
     return permit;
   };
   return { clock, budget, receive };

@@ -11,16 +11,16 @@ import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
 
 /** Bodies may take this fraction of the memory for pushes. The rest is needed to decode them. */
-const BODIES_FRACTION = 1 / 2;
+const MAX_BODIES_FRACTION = 1 / 2;
 /** Bodies are always accepted up to this fraction. */
-const QUEUE_FRACTION = 1 / 4;
+const GUARANTEED_BODIES_FRACTION = 1 / 4;
 /**
  * A push waits for at most this fraction of the memory, and takes the rest regardless. Otherwise a
  * large push would wait in vain for the bodies that are queued behind it.
  */
 const MAX_WAIT_FRACTION = 1 / 3;
 /** How long after its arrival a push may wait for memory. */
-const WAIT_MS = 5000;
+const MAX_WAIT_MS = 5000;
 const RETRY_AFTER_SECONDS = 1;
 
 export interface InflightPushLimiterOptions {
@@ -57,16 +57,16 @@ export class InflightPushLimiter {
         `too many pushes in flight: ${this.#pushCount}, limit ${maxPushes} (distributor.max_inflight_pushes)`,
       );
     }
-    if (this.#totalBodyBytes > BODIES_FRACTION * this.#memory.limitBytes)
+    if (this.#totalBodyBytes > MAX_BODIES_FRACTION * this.#memory.limitBytes)
       throw this.#recordMemoryRejection();
     this.#pushCount++;
     this.#updateGauges();
     let bodyBytes = 0;
     let decodedBytes = 0;
     let isReleased = false;
-    const deadlineMs = clock.ticksMs() + WAIT_MS;
+    const deadlineMs = clock.ticksMs() + MAX_WAIT_MS;
     return {
-      hold: (bytes) => {
+      reserveBody: (bytes) => {
         // A body may go on arriving after its request has timed out.
         if (isReleased) throw new Unavailable("the push has ended");
         this.#reserveBody(bytes);
@@ -121,7 +121,8 @@ export class InflightPushLimiter {
       );
     }
     // Decoded pushes may fill the memory for a moment. Bodies must still be able to queue behind them.
-    const fitsQueue = this.#totalBodyBytes + bytes <= QUEUE_FRACTION * this.#memory.limitBytes;
+    const fitsQueue =
+      this.#totalBodyBytes + bytes <= GUARANTEED_BODIES_FRACTION * this.#memory.limitBytes;
     if (this.#pushCount > 1 && !fitsQueue && bytes > this.#memory.availableBytes)
       throw this.#recordMemoryRejection();
     this.#memory.forceReserve(bytes);
@@ -148,12 +149,10 @@ export class InflightPushLimiter {
   }
 }
 
+/** The memory reservations of one admitted push. */
 export interface PushPermit {
-  /**
-   * Reserves additional bytes for this push. Throws LimitExceeded (503) if that would exceed the
-   * limit.
-   */
-  readonly hold: (bytes: number) => void;
+  /** Reserves memory for more of the body. Throws LimitExceeded (503) if it does not fit. */
+  readonly reserveBody: (bytes: number) => void;
   /** Reserves memory for the decoded form. It waits briefly before it throws LimitExceeded. */
   readonly reserveDecoded: (bytes: number) => Promise<void>;
   readonly release: () => void;

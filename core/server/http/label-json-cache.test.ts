@@ -6,20 +6,20 @@ import { jsonLabels } from "../../lib/go/json-text.ts";
 import { LabelJsonCache } from "./label-json-cache.ts";
 
 const RUNS = { seed: 20231201, numRuns: 300 };
-const text = fc.oneof(
+const arbitraryText = fc.oneof(
   fc.string({ unit: "binary", maxLength: 8 }),
   fc.constantFrom("app", "<b>&", '"', "\u2028"),
 );
-const labels = fc.array(fc.tuple(text, text), { maxLength: 5 });
+const arbitraryLabels = fc.array(fc.tuple(arbitraryText, arbitraryText), { maxLength: 5 });
 
 test("the cache returns the right JSON on a miss, on a hit and after eviction", () => {
   fc.assert(
     fc.property(
-      fc.array(labels, { maxLength: 10 }),
+      fc.array(arbitraryLabels, { maxLength: 10 }),
       fc.integer({ min: 0, max: 200 }),
-      (all, max) => {
-        const cache = new LabelJsonCache(max);
-        for (const labelSet of [...all, ...all])
+      (labelSets, capacity) => {
+        const cache = new LabelJsonCache(capacity);
+        for (const labelSet of [...labelSets, ...labelSets])
           assert.equal(cache.encode(labelSet), jsonLabels(labelSet));
       },
     ),

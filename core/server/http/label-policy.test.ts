@@ -1,4 +1,7 @@
-/** Tests how a credential's selectors and the policy header combine into a request's policy. */
+/**
+ * Tests label policies, which limit a reader to the streams that match certain selectors. The
+ * selectors come from the reader's credential, from the `X-Prom-Label-Policy` header, or from both.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";

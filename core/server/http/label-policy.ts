@@ -1,8 +1,10 @@
 /**
- * Determines the label policy of a request: the streams that it may read. Limits come from the
- * credential's selectors and from the policy header. Both apply, so a client that sends the header
- * can only narrow its own view. The result is written back to the header, where routes read it and
- * from where the gateway forwards it.
+ * Limits a reader to some of a tenant's streams, such as `{env="dev"}`. The permitted selectors are
+ * the request's label policy.
+ *
+ * Selectors come from the credential and from the `X-Prom-Label-Policy` header. Both apply, so a
+ * client that sends the header can only narrow its own view. The result is written back to the
+ * header, where routes read it and from where the gateway forwards it.
  */
 import { quote } from "../../lib/go/quote.ts";
 import { isCoveredBy, printLabelPolicy } from "../../lib/labels/label-policy.ts";

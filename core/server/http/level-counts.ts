@@ -23,7 +23,7 @@ export async function* countLevelsByStep(
   batches: AsyncIterable<readonly LineEntry[]>,
   { step, names }: { readonly step: bigint; readonly names: LevelFieldSettings },
 ): AsyncGenerator<readonly LevelStep[]> {
-  const levelCache = new WeakMap<EntryLabels, string>();
+  const levelByLabels = new WeakMap<EntryLabels, string>();
   let current: { time: bigint; levels: Map<string, number> } | undefined;
   for await (const batch of batches) {
     const completed: LevelStep[] = [];
@@ -33,10 +33,10 @@ export async function* countLevelsByStep(
         if (current !== undefined) completed.push(current);
         current = { time: time - (time % step), levels: new Map() };
       }
-      let labelLevel = levelCache.get(labels);
+      let labelLevel = levelByLabels.get(labels);
       if (labelLevel === undefined) {
         labelLevel = levelFromLabels(labels, names);
-        levelCache.set(labels, labelLevel);
+        levelByLabels.set(labels, labelLevel);
       }
       const level = labelLevel === "" ? detectLevel(line, names) : labelLevel;
       current.levels.set(level, (current.levels.get(level) ?? 0) + 1);

@@ -42,8 +42,8 @@ const document = buildOpenApi(createAllRoutes(), {
   version: "1",
   prefix: "",
 }) as unknown as Document;
-const operations = Object.entries(document.paths).flatMap(([path, all]) =>
-  Object.entries(all).map(([method, operation]) => ({ path, method, operation })),
+const operations = Object.entries(document.paths).flatMap(([path, operationsByMethod]) =>
+  Object.entries(operationsByMethod).map(([method, operation]) => ({ path, method, operation })),
 );
 
 test("every route is described, with all of its methods", () => {

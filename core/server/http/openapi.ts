@@ -85,9 +85,9 @@ function buildOperation(route: Route, method: Method): JsonObject {
   const hasFormBody = takesForm && parameters.length > pathParameterNames.length;
   const nonPathParameters = parameters.filter(({ name }) => !pathParameterNames.includes(name));
   const tenantHeaderRef = `#/components/parameters/${tenants === "many" ? "tenants" : "tenant"}`;
-  const listed: Json[] = [
+  const parameterObjects: Json[] = [
     ...(tenants === "none" ? [] : [{ $ref: tenantHeaderRef }]),
-    ...pathParameterNames.map((name) => inPathParameter(name, parameters)),
+    ...pathParameterNames.map((name) => pathParameter(name, parameters)),
     // A form body can supply any parameter, so none is required in the URL.
     ...nonPathParameters.map((parameter) => queryParameter(parameter, hasFormBody)),
   ];
@@ -97,13 +97,13 @@ function buildOperation(route: Route, method: Method): JsonObject {
     tags: [group],
     ...(deprecated === undefined ? {} : { deprecated: true, description: deprecated }),
     ...(isExtension === undefined ? {} : { "x-lokits": true }),
-    ...(listed.length === 0 ? {} : { parameters: listed }),
-    ...requestBody(hasFormBody ? nonPathParameters : [], method === "GET" ? undefined : body),
+    ...(parameterObjects.length === 0 ? {} : { parameters: parameterObjects }),
+    ...buildRequestBody(hasFormBody ? nonPathParameters : [], method === "GET" ? undefined : body),
     responses: buildResponses(responses, tenants, requiredAccess(route, method)),
   };
 }
 
-function requestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): JsonObject {
+function buildRequestBody(form: readonly ParameterDoc[], body: RouteDoc["body"]): JsonObject {
   if (body !== undefined) {
     const content = Object.fromEntries(body.types.map((type) => [type, {}]));
     return { requestBody: { description: body.text, required: true, content } };
@@ -129,11 +129,11 @@ function buildResponses(
   tenants: RouteDoc["tenants"],
   access: RouteAccess,
 ): JsonObject {
-  const all: Record<string, Json> = {};
-  for (const [status, doc] of Object.entries(responses)) all[status] = buildResponse(doc);
+  const byStatus: Record<string, Json> = {};
+  for (const [status, doc] of Object.entries(responses)) byStatus[status] = buildResponse(doc);
   if (tenants !== "none") {
-    all["401"] ??= buildResponse({ text: "The tenant is missing.", type: "text/plain" });
-    all["400"] ??= buildResponse({
+    byStatus["401"] ??= buildResponse({ text: "The tenant is missing.", type: "text/plain" });
+    byStatus["400"] ??= buildResponse({
       text: "Invalid tenant or parameter.",
       type: "text/plain",
     });
@@ -141,9 +141,9 @@ function buildResponses(
   if (access === "operate") {
     const text =
       "The request came from another machine, and `server.admin_routes` does not open the route.";
-    all["403"] ??= buildResponse({ text, type: "text/plain" });
+    byStatus["403"] ??= buildResponse({ text, type: "text/plain" });
   }
-  return all;
+  return byStatus;
 }
 
 function buildResponse({ text, type, example }: ResponseDoc): JsonObject {
@@ -162,7 +162,7 @@ function tenantParameter(description: string): JsonObject {
   return { name: TENANT_HEADER, in: "header", description, schema: { type: "string" } };
 }
 
-function inPathParameter(name: string, parameters: readonly ParameterDoc[]): JsonObject {
+function pathParameter(name: string, parameters: readonly ParameterDoc[]): JsonObject {
   const doc = parameters.find((parameter) => parameter.name === name);
   const description = doc?.text ?? "";
   return { name, in: "path", required: true, description, schema: { type: "string" } };

@@ -62,7 +62,7 @@ export type QueryLog = <T>(
 ) => Promise<T>;
 
 export function createQueryLog(deps: QueryLogDeps): QueryLog {
-  const { clock, logger, meter, slowMs = 0 } = deps;
+  const { clock, meter, slowMs = 0 } = deps;
   let running = 0;
   const adjustRunning = (change: number) => {
     running += change;
@@ -72,36 +72,14 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
     meter.gauge("loki_querier_worker_inflight_queries", running);
   };
   return async (info, run, summarize) => {
-    const { http, tenants, request, kind: type } = info;
     const startMs = clock.ticksMs();
     adjustRunning(1);
-    const record = (status: number, response?: QuerySummary) => {
+    const record = (status: number, summary?: QuerySummary) => {
       const tookMs = clock.ticksMs() - startMs;
-      const fields = {
-        caller: "metrics.go",
-        component: "querier",
-        org_id: tenants.join("|"),
-        ...traceField(http.headers.get("traceparent")),
-        latency: tookMs >= SLOW_MS ? "slow" : "fast",
-        ...requestFields(request, clock.now()),
-        query_type: type,
-        duration: formatMs(tookMs),
-        status,
-        ...responseFields(response, tookMs),
-      };
-      logger.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
+      const outcome = { status, tookMs, summary };
+      logQuery(info, outcome, deps);
       if (slowMs !== 0 && tookMs > slowMs) void logSlowQuery(info, tookMs, deps);
-      const range = request.kind;
-      meter.observe("logql_query_duration_seconds", tookMs / 1000, { query_type: type });
-      const labels = { type, range, status_code: String(status) };
-      meter.observe("loki_logql_querystats_latency_seconds", tookMs / 1000, labels);
-      const method = range === "range" ? "query_range" : "query";
-      const requestLabels = { method, status_code: String(status) };
-      meter.observe("cortex_frontend_query_range_duration_seconds", tookMs / 1000, requestLabels);
-      // Report each query as one partition without retries, which is how a single process runs it.
-      meter.observe("loki_query_frontend_partitions", 1);
-      meter.observe("cortex_query_frontend_retries", 0);
-      if (response !== undefined) recordScanMetrics(meter, response, { tookMs, labels });
+      recordQueryMetrics(info, outcome, meter);
     };
     try {
       const response = await run();
@@ -114,6 +92,50 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
       adjustRunning(-1);
     }
   };
+}
+
+interface QueryOutcome {
+  readonly status: number;
+  readonly tookMs: number;
+  readonly summary: QuerySummary | undefined;
+}
+
+function logQuery(
+  { http, tenants, request, kind }: QueryInfo,
+  { status, tookMs, summary }: QueryOutcome,
+  { clock, logger }: QueryLogDeps,
+): void {
+  const fields = {
+    caller: "metrics.go",
+    component: "querier",
+    org_id: tenants.join("|"),
+    ...traceField(http.headers.get("traceparent")),
+    latency: tookMs >= SLOW_MS ? "slow" : "fast",
+    ...requestFields(request, clock.now()),
+    query_type: kind,
+    duration: formatMs(tookMs),
+    status,
+    ...responseFields(summary, tookMs),
+  };
+  logger.log("info", "query", withTags(fields, http.headers.get("x-query-tags")));
+}
+
+function recordQueryMetrics(
+  { request, kind }: QueryInfo,
+  { status, tookMs, summary }: QueryOutcome,
+  meter: Meter,
+): void {
+  const seconds = tookMs / 1000;
+  meter.observe("logql_query_duration_seconds", seconds, { query_type: kind });
+  const labels = { type: kind, range: request.kind, status_code: String(status) };
+  meter.observe("loki_logql_querystats_latency_seconds", seconds, labels);
+  const method = request.kind === "range" ? "query_range" : "query";
+  const requestLabels = { method, status_code: String(status) };
+  meter.observe("cortex_frontend_query_range_duration_seconds", seconds, requestLabels);
+  // Report each query as one partition without retries, which is how a single process runs it.
+  meter.observe("loki_query_frontend_partitions", 1);
+  meter.observe("cortex_query_frontend_retries", 0);
+  if (summary !== undefined) recordScanMetrics(meter, summary, { tookMs, labels });
 }
 
 /** Logs a slow query as Loki's frontend does, and adds its plan. */
@@ -224,7 +246,7 @@ export function withTags(
   fields: Readonly<Record<string, unknown>>,
   header: string | null,
 ): Readonly<Record<string, unknown>> {
-  const all: Record<string, unknown> = { ...fields };
+  const taggedFields: Record<string, unknown> = { ...fields };
   // The logger itself writes `level`, `ts` and `msg`.
   const reserved = new Set([...Object.keys(fields), "level", "ts", "msg", "__proto__"]);
   for (const tag of (header ?? "").split(",").slice(0, MAX_TAGS)) {
@@ -232,10 +254,10 @@ export function withTags(
     if (separator <= 0) continue;
     const name = tag.slice(0, separator).trim().toLowerCase().replace(/\W/g, "_");
     if (name === "" || reserved.has(name)) continue;
-    all[name] = tag.slice(separator + 1, separator + 1 + MAX_TAG_CHARS).trim();
+    taggedFields[name] = tag.slice(separator + 1, separator + 1 + MAX_TAG_CHARS).trim();
     reserved.add(name);
   }
-  return all;
+  return taggedFields;
 }
 
 function formatMs(ms: number): string {

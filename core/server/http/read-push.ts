@@ -23,13 +23,13 @@ export async function withPushBody<T>(
     const bytes = await readBodyWithTimeout(request, settings.maxPushBytes, {
       clock,
       ms: settings.readTimeoutMs,
-      hold: permit.hold,
+      reserveBody: permit.reserveBody,
     });
     return await store({
       bytes,
       contentType: request.headers.get("content-type") ?? "",
       contentEncoding: request.headers.get("content-encoding") ?? "",
-      hold: permit.hold,
+      hold: permit.reserveBody,
       reserveDecoded: permit.reserveDecoded,
     });
   } finally {

@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { parseRequestUrl } from "./request-url.ts";
 
-const testCase = (url: string, expected: string) =>
+const testParsesAs = (url: string, expected: string) =>
   test(`parseRequestUrl() of ${url} is ${expected}`, () =>
     assert.equal(parseRequestUrl({ url }).href, expected));
 
-testCase("http://loki:3100/ready?a=b", "http://loki:3100/ready?a=b");
-testCase("/ready?a=b", "http://localhost/ready?a=b");
-testCase("//evil/ready", "http://localhost//evil/ready");
+testParsesAs("http://loki:3100/ready?a=b", "http://loki:3100/ready?a=b");
+testParsesAs("/ready?a=b", "http://localhost/ready?a=b");
+testParsesAs("//evil/ready", "http://localhost//evil/ready");

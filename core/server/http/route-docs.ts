@@ -1,6 +1,7 @@
 /**
- * Route metadata that several routes share: groups (a documentation heading with default tenancy
- * and access rules), parameter descriptions and response descriptions.
+ * The building blocks from which routes describe themselves for the API reference and
+ * `/openapi.json`: descriptions of common parameters and responses, and route groups. A group is a
+ * documentation heading together with the access rules that its routes share.
  */
 import type { ParameterDoc, ResponseDoc, RouteDoc } from "./route.ts";
 

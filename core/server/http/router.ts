@@ -1,5 +1,6 @@
 /**
- * Dispatches requests to routes. As in Loki, an unknown path gets 404 with Go's text, and an
+ * Dispatches HTTP requests to routes, and does what every route needs: authentication, request
+ * metrics and error responses. As in Loki, an unknown path gets 404 with Go's text, and an
  * unsupported method an empty 405.
  */
 import { type Context, Hono } from "hono";
@@ -31,9 +32,9 @@ export function mountRoutes(routes: readonly Route[], options: MountOptions): Ho
   const { prefix, observer } = options;
   const app = new Hono({ getPath: normalizeRequestPath });
   for (const route of routes) {
-    const label = routeLabel(route.path);
+    const metricLabel = routeLabel(route.path);
     app.all(prefix + route.path, async (context) =>
-      recordSize(await serve(route, label, context, options), context, label),
+      recordSize(await handleRequest(route, metricLabel, context, options), context, metricLabel),
     );
   }
   app.notFound((context) => {
@@ -52,14 +53,14 @@ function notFound(): Response {
   return textResponse(404, "404 page not found\n");
 }
 
-async function serve(
+async function handleRequest(
   route: Route,
-  label: string,
+  metricLabel: string,
   context: Context,
   { observer, authMiddleware, tenantSettings, listTenants }: MountOptions,
 ): Promise<Response> {
   const request = context.req.raw;
-  const recordOutcome = observer.begin(request, label);
+  const recordOutcome = observer.begin(request, metricLabel);
   const params = context.req.param();
   // An escaped slash (%2F) counts as a path separator. A parameter that contains one therefore
   // gives 404, unless the route allows it.
@@ -101,8 +102,11 @@ async function serve(
     const { status, text, level, retryAfter } = toHttpError(error);
     recordOutcome(status, { cause: unwrapDownstreamError(error), level });
     // Loki's 401 messages end with a newline on every route.
-    const newline = route.errorsEndWithNewline || status === 401;
-    const response = textResponse(status, newline && !text.endsWith("\n") ? `${text}\n` : text);
+    const needsNewline = route.errorsEndWithNewline || status === 401;
+    const response = textResponse(
+      status,
+      needsNewline && !text.endsWith("\n") ? `${text}\n` : text,
+    );
     if (retryAfter !== undefined) response.headers.set("Retry-After", `${retryAfter}`);
     if (leavesBodyUnread(error)) response.headers.set("Connection", "close");
     return isRestricted ? confirmLabelPolicy(response) : response;
@@ -129,8 +133,8 @@ function findHandler(
 
 /** Converts a route's path to its metric label, such as `loki_api_v1_label_name_values`. */
 function routeLabel(path: string): string {
-  const label = path.replaceAll("/", "_").replaceAll(":", "").replace(/^_/, "").toLowerCase();
-  return label === "" ? "root" : label;
+  const metricLabel = path.replaceAll("/", "_").replaceAll(":", "").replace(/^_/, "").toLowerCase();
+  return metricLabel === "" ? "root" : metricLabel;
 }
 
 const ESCAPED = /%[\da-f]{2}/gi;

@@ -9,9 +9,9 @@ import { SimClock } from "../../sim/clock.ts";
 import { createHttpApp } from "../routes/app.ts";
 import { DEFAULT_HTTP_SETTINGS } from "./services.ts";
 
-const LIST = "/lokits/api/v1/queries";
+const LIST_PATH = "/lokits/api/v1/queries";
 /** The query is `{a="b"}`. */
-const QUERY = "/loki/api/v1/query_range?query=%7Ba%3D%22b%22%7D";
+const QUERY_PATH = "/loki/api/v1/query_range?query=%7Ba%3D%22b%22%7D";
 
 interface ListResponse {
   readonly data: readonly { readonly id: string; readonly [name: string]: unknown }[];
@@ -34,12 +34,12 @@ function setup(query: Partial<QueryService>, logger?: Logger) {
       }),
     );
   const listQueries = async (tenant: string) =>
-    ((await (await send(tenant, LIST)).json()) as ListResponse).data;
+    ((await (await send(tenant, LIST_PATH)).json()) as ListResponse).data;
   return { clock, send, listQueries };
 }
 
 /** A query that runs until it is aborted. */
-const ENDLESS: Partial<QueryService> = {
+const ENDLESS_QUERY_SERVICE: Partial<QueryService> = {
   prepare: () => ({
     kind: "limited",
     run: (signal) =>
@@ -50,8 +50,8 @@ const ENDLESS: Partial<QueryService> = {
 };
 
 test("a running query is listed for its tenant alone, and ends when it is cancelled", async () => {
-  const { clock, send, listQueries } = setup(ENDLESS);
-  const running = send("one", QUERY);
+  const { clock, send, listQueries } = setup(ENDLESS_QUERY_SERVICE);
+  const running = send("one", QUERY_PATH);
   // Poll until the query has started.
   while ((await listQueries("one")).length === 0);
   await clock.advance(250);
@@ -71,9 +71,9 @@ test("a running query is listed for its tenant alone, and ends when it is cancel
     },
   );
   assert.deepEqual(await listQueries("two"), []);
-  assert.equal((await send("two", `${LIST}/${found!.id}`, "DELETE")).status, 404);
+  assert.equal((await send("two", `${LIST_PATH}/${found!.id}`, "DELETE")).status, 404);
 
-  assert.equal((await send("one", `${LIST}/${found!.id}`, "DELETE")).status, 204);
+  assert.equal((await send("one", `${LIST_PATH}/${found!.id}`, "DELETE")).status, 204);
   const ended = await running;
   assert.equal(ended.status, 499);
   assert.match(await ended.text(), /the query was cancelled/);
@@ -102,10 +102,10 @@ test("a query that exceeds the slow query threshold is logged with its plan", as
     },
     logger,
   );
-  await send("one", QUERY);
+  await send("one", QUERY_PATH);
   assert.deepEqual(logged, []);
   tookMs = 1001;
-  await send("one", QUERY);
+  await send("one", QUERY_PATH);
   // The slow query is explained and logged in the background.
   await new Promise(setImmediate);
   assert.deepEqual(logged, [
@@ -154,13 +154,13 @@ function setupStream() {
   return { send, listQueries, assertEnded };
 }
 
-for (const path of [`${QUERY}&stream=true`, QUERY.replace("query_range", "histogram")]) {
+for (const path of [`${QUERY_PATH}&stream=true`, QUERY_PATH.replace("query_range", "histogram")]) {
   test(`${path} is listed, and can be cancelled while its client is not reading`, async () => {
     const { send, listQueries, assertEnded } = setupStream();
     const response = await send("one", path);
     const [found] = await listQueries("one");
     assert.equal(found?.["query"], '{a="b"}');
-    await send("one", `${LIST}/${found.id}`, "DELETE");
+    await send("one", `${LIST_PATH}/${found.id}`, "DELETE");
     await assertEnded(499);
     assert.equal(await response.text(), '{"error":"the query was cancelled"}\n');
   });

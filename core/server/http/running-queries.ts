@@ -20,7 +20,7 @@ interface RunningQuery {
 
 interface Caller {
   readonly tenants: readonly Tenant[];
-  /** The value of the label policy header, or null for an unrestricted caller. */
+  /** The header value that limits the caller to certain streams, or null if it may read all. */
   readonly policy: string | null;
 }
 
@@ -109,10 +109,10 @@ export function runningQueryRoutes(
     return new Response(null, { status: 204 });
   }
 
-  const info = { ...READ_GROUP, isExtension: true } as const;
+  const sharedDoc = { ...READ_GROUP, isExtension: true } as const;
   return [
     route(["GET"], "/lokits/api/v1/queries", list, {
-      ...info,
+      ...sharedDoc,
       summary: "Running queries, oldest first.",
       responses: {
         200: jsonResponseDoc(
@@ -122,7 +122,7 @@ export function runningQueryRoutes(
       },
     }),
     route(["DELETE"], "/lokits/api/v1/queries/:id", cancel, {
-      ...info,
+      ...sharedDoc,
       summary: "Cancels a query; its client gets status 499.",
       parameters: [ID_PARAMETER],
       responses: {

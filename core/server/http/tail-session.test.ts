@@ -1,4 +1,7 @@
-/** Tests a tail session's frames, pings, dropped entries and termination. */
+/**
+ * Tests how a live tail sends new log entries over a WebSocket: its messages (frames), its pings,
+ * the entries that it drops for a slow client, and how it ends.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -8,6 +11,7 @@ import { SimClock, settle } from "../../sim/clock.ts";
 import { encodeLegacyTailFrame, encodeTailFrame } from "../routes/tail-routes.ts";
 import { runTailSession } from "./tail-session.ts";
 
+const SERVER_ERROR_CLOSE_CODE = 1011;
 const LABELS = createLabels({ g: "x" });
 
 function createEntries(first: number, count: number): TailEntry[] {
@@ -20,12 +24,11 @@ function createEntries(first: number, count: number): TailEntry[] {
 
 /**
  * Starts a session with a fake socket and source. `emit` makes the source yield a batch, throw an
- * error or end. With `slow`, each send blocks until the test calls `takeFrame`. Aborting `gone`
- * simulates a client disconnect.
+ * error or end. With `slow`, each send blocks until the test calls `takeFrame`.
  */
 function startSession(options: { slow?: boolean; maxDurationMs?: number } = {}) {
   const clock = new SimClock();
-  const gone = new AbortController();
+  const connection = new AbortController();
   const sent: string[] = [];
   const closed: [number, string][] = [];
   let pings = 0;
@@ -38,7 +41,7 @@ function startSession(options: { slow?: boolean; maxDurationMs?: number } = {}) 
     maxDurationMs: options.maxDurationMs ?? 3_600_000,
     encode: encodeTailFrame,
     socket: {
-      gone: gone.signal,
+      gone: connection.signal,
       ping: () => void pings++,
       close: (code, reason) => void closed.push([code, reason]),
       send: (text) => {
@@ -63,12 +66,12 @@ function startSession(options: { slow?: boolean; maxDurationMs?: number } = {}) 
   });
   return {
     clock,
-    gone,
+    disconnectClient: () => connection.abort(),
     sent,
     closed,
     done,
     pings: () => pings,
-    aborted: () => sourceAborted,
+    isSourceAborted: () => sourceAborted,
     async emit(batch: TailBatch | Error | "end") {
       batches.push(batch);
       wake();
@@ -92,10 +95,10 @@ test("each entry is sent as a separate stream, with at most 100 entries per fram
     tail.sent.slice(1).map((text) => JSON.parse(text).streams.length),
     [100, 100, 50],
   );
-  tail.gone.abort();
+  tail.disconnectClient();
   await tail.done;
   // After a disconnect the source is aborted, and no close frame is sent.
-  assert.deepEqual([tail.closed, tail.aborted()], [[], true]);
+  assert.deepEqual([tail.closed, tail.isSourceAborted()], [[], true]);
 });
 
 test("a slow client gets entries in order and a report of the dropped ones", async () => {
@@ -116,7 +119,7 @@ test("a slow client gets entries in order and a report of the dropped ones", asy
   );
   assert.deepEqual(frames[1].dropped_entries[0].labels, { g: "x" });
   assert.ok(frames.slice(2).every((frame) => frame.dropped_entries === undefined));
-  tail.gone.abort();
+  tail.disconnectClient();
   await tail.done;
 });
 
@@ -138,7 +141,7 @@ test("the initial history is complete, and every dropped entry is listed or coun
   // At most 50,000 drops are listed. The other 20,000 and the source's 7 are only counted.
   assert.deepEqual([listedCount, unlistedCount], [50_000, 20_007]);
   assert.ok(frames.every(({ dropped_entries = [] }) => dropped_entries.length <= 1000));
-  tail.gone.abort();
+  tail.disconnectClient();
   await tail.done;
 });
 
@@ -148,10 +151,9 @@ test("the client is pinged every second and disconnected after the maximum durat
   assert.equal(tail.pings(), 4);
   await tail.clock.advance(2000);
   await tail.done;
-  // 1011 is the WebSocket close code for a server error.
   assert.deepEqual(
-    [tail.closed, tail.aborted()],
-    [[[1011, "reached tail max duration limit"]], true],
+    [tail.closed, tail.isSourceAborted()],
+    [[[SERVER_ERROR_CLOSE_CODE, "reached tail max duration limit"]], true],
   );
   assert.equal(tail.clock.sleepers, 0);
 });
@@ -162,14 +164,14 @@ test("a failing query sends its pending entries, then closes with the error", as
   await tail.emit(new BadRequest("only log selector is supported"));
   await tail.done;
   assert.equal(tail.sent.length, 1);
-  assert.deepEqual(tail.closed, [[1011, "only log selector is supported"]]);
+  assert.deepEqual(tail.closed, [[SERVER_ERROR_CLOSE_CODE, "only log selector is supported"]]);
 });
 
 test("a source that ends by itself closes the tail", async () => {
   const tail = startSession();
   await tail.emit("end");
   await tail.done;
-  assert.deepEqual(tail.closed, [[1011, "all ingesters closed the connection"]]);
+  assert.deepEqual(tail.closed, [[SERVER_ERROR_CLOSE_CODE, "all ingesters closed the connection"]]);
 });
 
 test("a long close reason is truncated to fit a close frame", async () => {
@@ -177,14 +179,14 @@ test("a long close reason is truncated to fit a close frame", async () => {
   await tail.emit(new BadRequest("é".repeat(100)));
   await tail.done;
   // A close reason has at most 123 bytes, and each "é" takes two.
-  assert.deepEqual(tail.closed, [[1011, "é".repeat(61)]]);
+  assert.deepEqual(tail.closed, [[SERVER_ERROR_CLOSE_CODE, "é".repeat(61)]]);
 });
 
 test("entries that the source dropped are reported in the next frame", async () => {
   const tail = startSession();
   await tail.emit({ entries: [], dropped: [{ time: 7n, labels: LABELS }] });
   assert.deepEqual(tail.sent, ['{"dropped_entries":[{"timestamp":"7","labels":{"g":"x"}}]}']);
-  tail.gone.abort();
+  tail.disconnectClient();
   await tail.done;
 });
 

@@ -28,8 +28,8 @@ async function setup(
     );
     await server.flush();
   }
-  const all = await Array.fromAsync(server.objects.list(""));
-  const keys = all.map(({ key }) => key).filter((key) => isIndex(key) === (target === "index"));
+  const objects = await Array.fromAsync(server.objects.list(""));
+  const keys = objects.map(({ key }) => key).filter((key) => isIndex(key) === (target === "index"));
   const damagedKey = keys[0]!;
   const bytes = corrupt((await server.objects.get(damagedKey))!);
   if (bytes === undefined) await server.objects.delete(damagedKey);
@@ -54,9 +54,9 @@ function flipBit(bytes: Uint8Array, offset: number): Uint8Array {
   return copy;
 }
 
-const RANGE = { query: '{app=~".+"}', limit: "1000" };
-const COUNT = 'sum by (app) (count_over_time({app=~".+"}[1h]))';
-const INSTANT = { query: COUNT, time: String(START + 3_600_000_000_000n) };
+const LOG_PARAMS = { query: '{app=~".+"}', limit: "1000" };
+const COUNT_QUERY = 'sum by (app) (count_over_time({app=~".+"}[1h]))';
+const INSTANT_PARAMS = { query: COUNT_QUERY, time: String(START + 3_600_000_000_000n) };
 
 interface Body {
   readonly warnings?: string[];
@@ -70,9 +70,9 @@ for (const [name, corrupt] of CORRUPTIONS) {
   test(`a damaged chunk (${name}) is skipped and reported in the header, body and stats`, async () => {
     const { server, damagedKey } = await setup(corrupt, "chunk");
     for (const [path, params] of [
-      ["query_range", RANGE],
-      ["query", INSTANT],
-      ["query_range", { query: COUNT, step: "3600" }],
+      ["query_range", LOG_PARAMS],
+      ["query", INSTANT_PARAMS],
+      ["query_range", { query: COUNT_QUERY, step: "3600" }],
     ] as const) {
       const response = await server.get(path, params);
       assert.equal(response.status, 200);
@@ -90,9 +90,9 @@ for (const [name, corrupt] of CORRUPTIONS) {
   test(`strict=true fails on a damaged chunk (${name})`, async () => {
     const { server, damagedKey } = await setup(corrupt, "chunk");
     for (const [path, params] of [
-      ["query_range", RANGE],
-      ["query", INSTANT],
-      ["query_range", { ...RANGE, limit: "0", stream: "true" }],
+      ["query_range", LOG_PARAMS],
+      ["query", INSTANT_PARAMS],
+      ["query_range", { ...LOG_PARAMS, limit: "0", stream: "true" }],
     ] as const) {
       const response = await server.get(path, { ...params, strict: "true" });
       const text = await response.text();
@@ -109,7 +109,7 @@ for (const [name, corrupt] of CORRUPTIONS) {
 
   test(`a streamed response ends with a warning about a damaged chunk (${name})`, async () => {
     const { server, damagedKey } = await setup(corrupt, "chunk");
-    const response = await server.get("query_range", { ...RANGE, limit: "0", stream: "true" });
+    const response = await server.get("query_range", { ...LOG_PARAMS, limit: "0", stream: "true" });
     const lines = (await response.text()).trimEnd().split("\n");
     const last = JSON.parse(lines.at(-1)!) as { warnings: string[] };
     assert.ok(last.warnings[0]?.includes(damagedKey));
@@ -122,13 +122,13 @@ for (const [name, corrupt] of CORRUPTIONS.filter(([name]) => name !== "missing")
   test(`a damaged index file (${name}) is reported by every endpoint that reads it`, async () => {
     const { server, damagedKey } = await setup(corrupt, "index");
     for (const [path, params] of [
-      ["query_range", RANGE],
-      ["query", INSTANT],
+      ["query_range", LOG_PARAMS],
+      ["query", INSTANT_PARAMS],
       ["labels", {}],
       ["label/app/values", {}],
-      ["series", { match: RANGE.query }],
-      ["index/stats", RANGE],
-      ["index/volume", RANGE],
+      ["series", { match: LOG_PARAMS.query }],
+      ["index/stats", LOG_PARAMS],
+      ["index/volume", LOG_PARAMS],
     ] as const) {
       const response = await server.get(path, params);
       assert.equal(response.status, 200, path);
@@ -148,7 +148,7 @@ for (const [name, corrupt] of CORRUPTIONS.filter(([name]) => name !== "missing")
 test("a complete response has no warnings, strict or not", async () => {
   const { server } = await setup((bytes) => bytes, "chunk");
   for (const strict of ["", "true"]) {
-    const response = await server.get("query_range", { ...RANGE, strict });
+    const response = await server.get("query_range", { ...LOG_PARAMS, strict });
     assert.equal(response.headers.get(WARNINGS_HEADER), null);
     const text = await response.text();
     assert.ok(!text.includes("warnings"), text);

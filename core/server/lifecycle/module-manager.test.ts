@@ -9,52 +9,60 @@ import { ModuleManager, type ModuleManagerOptions } from "./module-manager.ts";
 const OPTIONS: ModuleManagerOptions = { logger: NOOP_LOGGER, runShutdown: (stop) => stop(500) };
 
 /**
- * Creates modules that take one second to start and two to stop. `needs` maps each module's name to
- * its space-separated dependencies. In `log`, "1 +disk" means that disk finished starting at second
- * 1, and "16 -disk" that it finished stopping at second 16. `createManager("a b")` creates a manager for
- * the modules a and b.
+ * Creates modules that take one second to start and two to stop, and that log when they have done
+ * so. `dependencies` lists the modules that each one needs.
  */
 function setUp(
-  needs: Readonly<Record<string, string>>,
+  dependencies: Readonly<Record<string, string[]>>,
   overrides: readonly Partial<Module>[] = [],
 ) {
   const clock = new SimClock();
   const log: string[] = [];
-  const record = (event: string) => void log.push(`${clock.ticksMs() / 1000} ${event}`);
-  const modules = Object.entries(needs).map(
-    ([name, needed]): Module => ({
+  const record = (event: string) => void log.push(`${event} at ${clock.ticksMs() / 1000}s`);
+  const modules = Object.entries(dependencies).map(
+    ([name, needs]): Module => ({
       name,
-      needs: needed.split(" ").filter((item) => item !== ""),
-      start: () => clock.sleep(1000).then(() => record(`+${name}`)),
-      stop: () => clock.sleep(2000).then(() => record(`-${name}`)),
+      needs,
+      start: () => clock.sleep(1000).then(() => record(`${name} started`)),
+      stop: () => clock.sleep(2000).then(() => record(`${name} stopped`)),
       ...overrides.find((item) => item.name === name),
     }),
   );
-  const createManager = (names: string) => new ModuleManager(names.split(" "), modules, OPTIONS);
+  const createManager = (...names: string[]) => new ModuleManager(names, modules, OPTIONS);
   const formatStates = (manager: ModuleManager) =>
     manager.states().map(({ name, state }) => `${name} ${state}`);
   return { clock, log, createManager, formatStates };
 }
 
 const DEPENDENCIES = {
-  api: "disk memory",
-  memory: "disk",
-  disk: "",
-  sweeper: "disk",
-  unused: "disk",
+  api: ["disk", "memory"],
+  memory: ["disk"],
+  disk: [],
+  sweeper: ["disk"],
+  unused: ["disk"],
 };
 
 test("modules start after their dependencies, and stop as soon as their dependents have", async () => {
   const { clock, log, createManager } = setUp(DEPENDENCIES);
-  const manager = createManager("sweeper api");
+  const manager = createManager("sweeper", "api");
   const started = manager.start();
   await clock.advance(10_000);
   await started;
-  assert.deepEqual(log.splice(0), ["1 +disk", "2 +sweeper", "3 +memory", "4 +api"]);
+  assert.deepEqual(log.splice(0), [
+    "disk started at 1s",
+    "sweeper started at 2s",
+    "memory started at 3s",
+    "api started at 4s",
+  ]);
   const stopped = manager.stop();
   await clock.advance(10_000);
   await stopped;
-  assert.deepEqual(log, ["12 -api", "12 -sweeper", "14 -memory", "16 -disk"]);
+  assert.deepEqual(log, [
+    "api stopped at 12s",
+    "sweeper stopped at 12s",
+    "memory stopped at 14s",
+    "disk stopped at 16s",
+  ]);
 });
 
 test("a failed start stops the earlier modules and skips the later ones", async () => {
@@ -62,11 +70,16 @@ test("a failed start stops the earlier modules and skips the later ones", async 
   const { clock, log, createManager, formatStates } = setUp(DEPENDENCIES, [
     { name: "memory", start },
   ]);
-  const manager = createManager("disk sweeper memory api");
+  const manager = createManager("disk", "sweeper", "memory", "api");
   const failed = assert.rejects(manager.start(), /out of memory/);
   await clock.advance(10_000);
   await failed;
-  assert.deepEqual(log, ["1 +disk", "2 +sweeper", "4 -sweeper", "6 -disk"]);
+  assert.deepEqual(log, [
+    "disk started at 1s",
+    "sweeper started at 2s",
+    "sweeper stopped at 4s",
+    "disk stopped at 6s",
+  ]);
   assert.deepEqual(formatStates(manager), [
     "disk Terminated",
     "sweeper Terminated",
@@ -86,12 +99,12 @@ test("a failed stop does not prevent other modules from stopping", async () => {
   await clock.advance(10_000);
   await failed;
   // The first three entries are the starts.
-  assert.deepEqual(log.slice(3), ["5 -api", "7 -disk"]);
+  assert.deepEqual(log.slice(3), ["api stopped at 5s", "disk stopped at 7s"]);
 });
 
 test("shutdown aborts the start signal at once and passes the grace period to stop()", async () => {
   const events: string[] = [];
-  const { clock, createManager } = setUp({ watcher: "", api: "watcher" }, [
+  const { clock, createManager } = setUp({ watcher: [], api: ["watcher"] }, [
     {
       name: "watcher",
       start: (signal) => signal.addEventListener("abort", () => events.push("ending")),
@@ -113,7 +126,7 @@ test("states() lists the target's modules, and ready() checks all modules", asyn
   let state: "Terminated" | undefined;
   const memory = { name: "memory", getNotReadyReason: () => reason, state: () => state };
   const { clock, createManager, formatStates } = setUp(DEPENDENCIES, [memory]);
-  const manager = createManager("memory api");
+  const manager = createManager("memory", "api");
   assert.deepEqual(manager.ready(), { ok: false, text: "replaying" });
   const started = manager.start();
   // At 1.5 s, disk has started and memory is starting. Disk is only a dependency, so it is not
@@ -135,7 +148,7 @@ test("states() lists the target's modules, and ready() checks all modules", asyn
 });
 
 test("an unknown module and a dependency cycle are rejected", () => {
-  const { createManager } = setUp({ a: "b", b: "a", c: "d" });
+  const { createManager } = setUp({ a: ["b"], b: ["a"], c: ["d"] });
   assert.throws(() => createManager("a"), /circular module dependency: a, b, a/);
   assert.throws(() => createManager("c"), /unknown module d/);
 });

@@ -72,7 +72,9 @@ test("the ingester routes flush, shut down and set the shutdown marker", async (
     shutdown: async (options: object) => {
       calls.push(options);
       // Only the first shutdown succeeds.
-      return stopped ? false : (stopped = true);
+      if (stopped) return false;
+      stopped = true;
+      return true;
     },
   };
   const app = createTestApp({ ingester });
@@ -110,12 +112,12 @@ test("the ingester routes flush, shut down and set the shutdown marker", async (
     set: async () => void (set = true),
     clear: async () => void (set = false),
   };
-  const marked = createTestApp({ ingester: { ...ingester, shutdownMarker } });
+  const appWithMarker = createTestApp({ ingester: { ...ingester, shutdownMarker } });
   const path = "/ingester/prepare_shutdown";
-  assert.equal((await sendRequest(marked, path)).text, "unset");
-  assert.equal((await sendRequest(marked, path, { method: "POST" })).status, 204);
-  assert.equal((await sendRequest(marked, path)).text, "set");
-  assert.equal((await sendRequest(marked, path, { method: "DELETE" })).status, 204);
+  assert.equal((await sendRequest(appWithMarker, path)).text, "unset");
+  assert.equal((await sendRequest(appWithMarker, path, { method: "POST" })).status, 204);
+  assert.equal((await sendRequest(appWithMarker, path)).text, "set");
+  assert.equal((await sendRequest(appWithMarker, path, { method: "DELETE" })).status, 204);
 });
 
 test("a ring page lists the members and can forget one", async () => {

@@ -83,7 +83,7 @@ test("the tenant header is validated according to the tenancy mode", async () =>
     return [status, status === 200 ? receivedArguments.pop() : text];
   };
   const auth = { authEnabled: true };
-  const multi = { ...auth, multiTenantQueries: true };
+  const multiTenant = { ...auth, multiTenantQueries: true };
   assert.deepEqual(await check({}, "a/b"), [200, ["fake"]]);
   assert.deepEqual(await check(auth, undefined), [401, "no org id\n"]);
   // Without multi-tenant queries, the header is one literal ID and the 150-character limit does not
@@ -91,17 +91,17 @@ test("the tenant header is validated according to the tenancy mode", async () =>
   assert.deepEqual(await check(auth, "a|b"), [200, ["a|b"]]);
   assert.deepEqual(await check(auth, "x".repeat(160)), [200, ["x".repeat(160)]]);
   assert.deepEqual(await check(auth, "ü"), [400, "invalid tenant ID"]);
-  assert.deepEqual(await check(multi, "b|a|b"), [200, ["a", "b"]]);
-  assert.deepEqual(await check(multi, "a/b"), [
+  assert.deepEqual(await check(multiTenant, "b|a|b"), [200, ["a", "b"]]);
+  assert.deepEqual(await check(multiTenant, "a/b"), [
     400,
     "tenant ID 'a/b' contains unsupported character '/'",
   ]);
-  assert.deepEqual(await check(multi, "x".repeat(151)), [
+  assert.deepEqual(await check(multiTenant, "x".repeat(151)), [
     400,
     "tenant ID is too long: max 150 characters",
   ]);
-  assert.deepEqual(await check(multi, "a|.."), [400, "invalid tenant ID"]);
-  assert.deepEqual(await check(multi, "a|b", "/loki/api/v1/push"), [
+  assert.deepEqual(await check(multiTenant, "a|.."), [400, "invalid tenant ID"]);
+  assert.deepEqual(await check(multiTenant, "a|b", "/loki/api/v1/push"), [
     400,
     "multiple org IDs present\n",
   ]);
@@ -162,15 +162,15 @@ test("execution errors end with a newline and validation errors do not", async (
   const createFailingApp = (prepare: QueryService["prepare"]) =>
     createTestApp({ query: testQuery({ prepare }) });
   const path = "/loki/api/v1/query_range?query=x";
-  const parse = createFailingApp(() => {
+  const failsToParse = createFailingApp(() => {
     throw new BadRequest("parse error at line 1, col 2: nope");
   });
-  assert.deepEqual(await sendRequest(parse, path), {
+  assert.deepEqual(await sendRequest(failsToParse, path), {
     status: 400,
     type: TEXT_CONTENT_TYPE,
     text: "parse error at line 1, col 2: nope",
   });
-  assert.deepEqual(await sendRequest(parse, "/loki/api/v1/query_range?limit=0"), {
+  assert.deepEqual(await sendRequest(failsToParse, "/loki/api/v1/query_range?limit=0"), {
     status: 400,
     type: TEXT_CONTENT_TYPE,
     text: "limit must be a positive value",
@@ -187,11 +187,11 @@ test("execution errors end with a newline and validation errors do not", async (
     type: TEXT_CONTENT_TYPE,
     text: "maximum of series (500) reached for a single query\n",
   });
-  const broken = createFailingApp(() => ({
+  const failsInternally = createFailingApp(() => ({
     kind: "limited",
     run: () => Promise.reject(new Error("key=secret")),
   }));
-  assert.deepEqual(await sendRequest(broken, path), {
+  assert.deepEqual(await sendRequest(failsInternally, path), {
     status: 500,
     type: TEXT_CONTENT_TYPE,
     text: "internal error, see the log of this server\n",
@@ -234,7 +234,7 @@ test("a query is aborted when it times out or its client disconnects", async () 
 
 test("label endpoints leave out empty data; series do not", async () => {
   const receivedArguments: unknown[] = [];
-  const full = testQuery({
+  const queryWithData = testQuery({
     labelNames: async () => ["a<", "b"],
     labelValues: async (_, name, request) => {
       receivedArguments.push([name, request.matchers]);
@@ -245,7 +245,7 @@ test("label endpoints leave out empty data; series do not", async () => {
       return [createLabels({ b: "2", a: "1" })];
     },
   });
-  const appWithData = createTestApp({ query: full });
+  const appWithData = createTestApp({ query: queryWithData });
   const emptyApp = createTestApp();
   const check = async (app: ReturnType<typeof createTestApp>, path: string, expected: string) =>
     assert.deepEqual(
@@ -402,12 +402,12 @@ test("tail checks its parameters, then upgrades", async () => {
     });
     return new Response(null);
   };
-  const waiting = async function* (_: unknown, __: unknown, signal: AbortSignal) {
+  const idleTail = async function* (_: unknown, __: unknown, signal: AbortSignal) {
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     yield { entries: [] };
   };
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxConcurrentTailRequests: 1 }) };
-  const app = createTestApp({ upgrade, limits, query: testQuery({ tail: waiting }) });
+  const app = createTestApp({ upgrade, limits, query: testQuery({ tail: idleTail }) });
   const headers = { upgrade: "websocket" };
   const path = "/loki/api/v1/tail?query=x";
   assert.deepEqual(await sendRequest(app, `${path}&delay_for=6`, { headers }), {

@@ -16,29 +16,33 @@ function createRequest(method: string, headers: Record<string, string>): Request
 }
 
 test("cross-site writes are rejected, based on Sec-Fetch-Site or Origin", () => {
-  const cases: [method: string, headers: Record<string, string>, refused: boolean][] = [
-    ["POST", {}, false],
-    ["POST", { "sec-fetch-site": "cross-site" }, true],
-    ["POST", { "sec-fetch-site": "same-site" }, true],
-    ["POST", { "sec-fetch-site": "same-site", "content-type": "application/json" }, false],
-    ["DELETE", { "sec-fetch-site": "cross-site" }, true],
-    ["POST", { "sec-fetch-site": "same-origin", origin: "http://behind.example" }, false],
-    ["POST", { origin: HOST, "content-type": FORM }, false],
-    ["POST", { origin: "http://evil.example", "content-type": FORM }, true],
-    ["POST", { origin: "null", "content-type": "text/plain;charset=utf-8" }, true],
+  const cases: [
+    method: string,
+    headers: Record<string, string>,
+    expected: "allowed" | "rejected",
+  ][] = [
+    ["POST", {}, "allowed"],
+    ["POST", { "sec-fetch-site": "cross-site" }, "rejected"],
+    ["POST", { "sec-fetch-site": "same-site" }, "rejected"],
+    ["POST", { "sec-fetch-site": "same-site", "content-type": "application/json" }, "allowed"],
+    ["DELETE", { "sec-fetch-site": "cross-site" }, "rejected"],
+    ["POST", { "sec-fetch-site": "same-origin", origin: "http://behind.example" }, "allowed"],
+    ["POST", { origin: HOST, "content-type": FORM }, "allowed"],
+    ["POST", { origin: "http://evil.example", "content-type": FORM }, "rejected"],
+    ["POST", { origin: "null", "content-type": "text/plain;charset=utf-8" }, "rejected"],
     // These requests are allowed: from another site they would need a CORS preflight, which the
     // server never approves.
-    ["POST", { origin: "http://evil.example", "content-type": "application/json" }, false],
-    ["POST", { origin: "http://proxy.example", "x-requested-with": "lokits" }, false],
-    ["POST", { origin: "http://proxy.example", "x-forwarded-host": "proxy.example" }, false],
+    ["POST", { origin: "http://evil.example", "content-type": "application/json" }, "allowed"],
+    ["POST", { origin: "http://proxy.example", "x-requested-with": "lokits" }, "allowed"],
+    ["POST", { origin: "http://proxy.example", "x-forwarded-host": "proxy.example" }, "allowed"],
   ];
-  for (const [method, headers, rejected] of cases) {
+  for (const [method, headers, expected] of cases) {
     for (const access of ["write", "admin", "operate"] as const) {
-      const what = `${method} ${access} ${JSON.stringify(headers)}`;
+      const description = `${method} ${access} ${JSON.stringify(headers)}`;
       assert.equal(
         rejectCrossSite(createRequest(method, headers), access)?.status === 403,
-        rejected,
-        what,
+        expected === "rejected",
+        description,
       );
     }
     assert.equal(rejectCrossSite(createRequest(method, headers), "read"), undefined);
@@ -46,12 +50,12 @@ test("cross-site writes are rejected, based on Sec-Fetch-Site or Origin", () => 
 });
 
 test("a cross-origin tail is rejected", () => {
-  const tail = (headers: Record<string, string>) =>
+  const tailRejectionStatus = (headers: Record<string, string>) =>
     rejectCrossSite(createRequest("GET", { upgrade: "websocket", ...headers }), "read")?.status;
-  assert.equal(tail({}), undefined);
-  assert.equal(tail({ origin: HOST }), undefined);
-  assert.equal(tail({ origin: "http://evil.example" }), 403);
-  assert.equal(tail({ origin: HOST, "sec-fetch-site": "same-site" }), 403);
+  assert.equal(tailRejectionStatus({}), undefined);
+  assert.equal(tailRejectionStatus({ origin: HOST }), undefined);
+  assert.equal(tailRejectionStatus({ origin: "http://evil.example" }), 403);
+  assert.equal(tailRejectionStatus({ origin: HOST, "sec-fetch-site": "same-site" }), 403);
 });
 
 test("every route that writes, deletes or operates rejects other sites", async () => {
@@ -88,9 +92,9 @@ test("WebSocket subprotocols carry the tenant and authorization headers", () => 
     return [request.headers.get("x-scope-orgid"), request.headers.get("authorization")];
   };
   const tenant = `lokits.tenant.${base64url("a|b")}`;
-  const name = `lokits.authorization.${base64url("Basic YTo/Pz8+")}`;
-  assert.deepEqual(extractHeaders(["lokits.v1", tenant, name]), ["a|b", "Basic YTo/Pz8+"]);
-  assert.deepEqual(extractHeaders([tenant, name]), [null, null]);
+  const authorization = `lokits.authorization.${base64url("Basic YTo/Pz8+")}`;
+  assert.deepEqual(extractHeaders(["lokits.v1", tenant, authorization]), ["a|b", "Basic YTo/Pz8+"]);
+  assert.deepEqual(extractHeaders([tenant, authorization]), [null, null]);
   assert.deepEqual(extractHeaders(["lokits.v1", tenant], { "x-scope-orgid": "mine" }), [
     "mine",
     null,

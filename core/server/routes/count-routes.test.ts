@@ -1,6 +1,7 @@
 /**
- * Tests `line_counts`, `field_counts` and `top_values` against counts computed from the generated
- * input. The tests cover both ways of counting: with metric queries and by scanning lines.
+ * Tests the routes that count a log query's lines: per time step (`line_counts`), per field name
+ * (`field_counts`) and per field value (`top_values`). Expected counts are computed from the
+ * generated input. The server counts with metric queries or by scanning lines; both are covered.
  */
 
 import assert from "node:assert/strict";
@@ -52,7 +53,7 @@ async function startServerWithRows(maxQuerySeries: number): Promise<InMemoryServ
   return server;
 }
 
-function tally(keys: readonly string[]): Record<string, number> {
+function countOccurrences(keys: readonly string[]): Record<string, number> {
   const counts: Record<string, number> = {};
   for (const key of keys) counts[key] = (counts[key] ?? 0) + 1;
   return counts;
@@ -70,7 +71,7 @@ for (const maxQuerySeries of [500, 2]) {
       [15, 45],
     ] as const) {
       const rows = ROWS.slice(from, to);
-      const get = async (path: string, extraParams: Record<string, string> = {}) => {
+      const getData = async (path: string, extraParams: Record<string, string> = {}) => {
         const time = (second: number) => String(START + BigInt(second * 1e9));
         const response = await server.get(path, {
           query: PARSING_QUERY,
@@ -83,19 +84,22 @@ for (const maxQuerySeries of [500, 2]) {
         return JSON.parse(text).data;
       };
 
-      const { series, storedLevels } = await get("line_counts", { by: "user", step: "20" });
+      const { series, storedLevels } = await getData("line_counts", { by: "user", step: "20" });
       // START is a multiple of 1000 seconds, so the remainder is the step's offset from it.
-      const cells = (series as CountSeries[]).flatMap(({ value, level, counts }) =>
-        counts.map(([ms, lines]) => [`${value} ${level} ${(ms / 1000) % 1000}`, lines]),
+      const linesPerUserLevelAndStep = (series as CountSeries[]).flatMap(
+        ({ value, level, counts }) =>
+          counts.map(([ms, lines]) => [`${value} ${level} ${(ms / 1000) % 1000}`, lines]),
       );
       assert.equal(storedLevels, false);
       assert.deepEqual(
-        Object.fromEntries(cells),
-        tally(rows.map(({ user, level, second }) => `${user} ${level} ${second - (second % 20)}`)),
+        Object.fromEntries(linesPerUserLevelAndStep),
+        countOccurrences(
+          rows.map(({ user, level, second }) => `${user} ${level} ${second - (second % 20)}`),
+        ),
       );
 
-      const linesByUser = tally(rows.map(({ user }) => user));
-      const top = await get("top_values", { field: "user", limit: "3" });
+      const linesByUser = countOccurrences(rows.map(({ user }) => user));
+      const top = await getData("top_values", { field: "user", limit: "3" });
       assert.deepEqual([top.lines, top.distinct], [rows.length, Object.keys(linesByUser).length]);
       const descendingCounts = Object.values(linesByUser).sort((a, b) => b - a);
       for (const [rank, expectedLines] of descendingCounts.slice(0, 3).entries()) {
@@ -104,13 +108,14 @@ for (const maxQuerySeries of [500, 2]) {
         assert.equal(linesByUser[value], expectedLines);
       }
 
-      const { fields, lines } = await get("field_counts");
+      const { fields, lines } = await getData("field_counts");
       assert.deepEqual(
         [lines, fields[0].name, fields[0].lines],
         [rows.length, "user", rows.length],
       );
       assert.equal(
-        (await get("top_values", { query: `${PARSING_QUERY}\n| first 4`, field: "user" })).lines,
+        (await getData("top_values", { query: `${PARSING_QUERY}\n| first 4`, field: "user" }))
+          .lines,
         4,
       );
     }

@@ -25,6 +25,7 @@ import { deleteRoutes } from "./delete-routes.ts";
 const PATH = "/loki/api/v1/delete";
 const NOW_SECONDS = 1_700_000_000;
 const TENANT = "t" as Tenant;
+const NO_DELETION_TENANT = "off";
 const RECEIPT = {
   processedMs: 1_700_000_100_500,
   linesMatched: 5,
@@ -39,7 +40,8 @@ function setup(options: { maxIntervalMs?: number; logger?: Logger } = {}) {
   const limits = {
     of: (tenant: Tenant) => ({
       ...DEFAULT_LIMITS,
-      deletionMode: tenant === "off" ? ("disabled" as const) : ("filter-only" as const),
+      deletionMode:
+        tenant === NO_DELETION_TENANT ? ("disabled" as const) : ("filter-only" as const),
     }),
   };
   const requests = new BucketDeleteRequests({
@@ -54,8 +56,8 @@ function setup(options: { maxIntervalMs?: number; logger?: Logger } = {}) {
     services,
     settings: DEFAULT_HTTP_SETTINGS,
     // This stub treats only the first stored part as active.
-    active: async (tenant) => (await requests.list(tenant)).slice(0, 1),
-    changed: () => changes++,
+    listActive: async (tenant) => (await requests.list(tenant)).slice(0, 1),
+    onChange: () => changes++,
     maxIntervalMs: options.maxIntervalMs ?? 0,
     cancelPeriodMs: 86_400_000,
   });
@@ -158,7 +160,7 @@ test("a missing tenant gets 401, and a tenant with deletion disabled 403", async
       type: TEXT_CONTENT_TYPE,
       text: "no org id\n",
     });
-    assert.deepEqual(await send(method, {}, "off"), {
+    assert.deepEqual(await send(method, {}, NO_DELETION_TENANT), {
       status: 403,
       type: TEXT_CONTENT_TYPE,
       text: "deletion is not available for this tenant\n",
@@ -168,8 +170,8 @@ test("a missing tenant gets 401, and a tenant with deletion disabled 403", async
   const generation = "/loki/api/v1/cache/generation_numbers";
   assert.equal((await sendRequest(app, generation)).status, 401);
   assert.equal((await sendRequest(app, generation, { method: "POST" })).status, 405);
-  const bare = createHttpApp(testServices(), DEFAULT_HTTP_SETTINGS);
-  assert.deepEqual(await sendRequest(bare, PATH), {
+  const appWithoutDeletes = createHttpApp(testServices(), DEFAULT_HTTP_SETTINGS);
+  assert.deepEqual(await sendRequest(appWithoutDeletes, PATH), {
     status: 404,
     type: TEXT_CONTENT_TYPE,
     text: "404 page not found\n",
@@ -286,8 +288,11 @@ test("for_querytime_filtering lists active requests, and colliding ids are regen
   // The clock stands still, so both requests would get the same ID.
   await send("POST", DELETE_PARAMS);
   await send("POST", DELETE_PARAMS);
-  const all = JSON.parse((await send("GET")).text);
-  assert.equal(new Set(all.map((one: { request_id: string }) => one.request_id)).size, 2);
+  const listed = JSON.parse((await send("GET")).text);
+  assert.equal(
+    new Set(listed.map((request: { request_id: string }) => request.request_id)).size,
+    2,
+  );
   assert.equal(JSON.parse((await send("GET", { for_querytime_filtering: "true" })).text).length, 1);
 });
 

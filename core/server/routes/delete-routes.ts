@@ -39,9 +39,9 @@ const PARAMETERS: readonly ParameterDoc[] = [
 export interface DeleteRouteDeps {
   readonly requests: DeleteRequests;
   /** Returns the requests that filter the tenant's queries. */
-  readonly active: (tenant: Tenant) => Promise<readonly DeleteRequest[]>;
+  readonly listActive: (tenant: Tenant) => Promise<readonly DeleteRequest[]>;
   /** Called after every change, so that the next query sees it. */
-  readonly changed: () => void;
+  readonly onChange: () => void;
   /** `compactor.delete_max_interval`: the longest time range of one part. */
   readonly maxIntervalMs: number;
   /**
@@ -135,14 +135,14 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       }
     } finally {
       // A write that failed may still have reached the store.
-      deps.changed();
+      deps.onChange();
     }
   }
 
   async function list(call: RouteCall): Promise<Response> {
     const { tenant, params } = authorize(call);
     const forQueries = params.get("for_querytime_filtering") === "true";
-    const parts = await (forQueries ? deps.active(tenant) : requests.list(tenant));
+    const parts = await (forQueries ? deps.listActive(tenant) : requests.list(tenant));
     const items = groupByRequest(parts).map((group) => formatRequest(group, deps.cancelPeriodMs));
     return jsonResponse(`[${items.join(",")}]\n`, JSON_TYPE.upperCaseCharset);
   }
@@ -172,7 +172,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
         );
       }
     } finally {
-      deps.changed();
+      deps.onChange();
     }
     logger.log("info", "delete request cancelled", { user: tenant, id });
     return new Response(null, { status: 204 });
@@ -214,11 +214,11 @@ function formatRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number):
   const receipts = parts.flatMap(({ receipt }) => receipt ?? []);
   const status = formatStatus(parts);
   // `cancel_until` is a lokits extension: no line is removed before that time.
-  const until =
+  const cancelUntilMember =
     status === "received" ? `,"cancel_until":${(createdMs + cancelPeriodMs) / 1000}` : "";
   return (
     `{"request_id":${quoteJson(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
-    `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${until}` +
+    `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${cancelUntilMember}` +
     `${receipts.length === 0 ? "" : `,"receipt":${formatReceipt(receipts)}`}}`
   );
 }

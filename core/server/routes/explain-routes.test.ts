@@ -1,4 +1,7 @@
-/** Tests the estimates and measurements of `explain` against an in-memory server. */
+/**
+ * Tests the `explain` route, which prints a query's plan and estimated cost and, with
+ * `analyze=true`, runs the query and adds what it actually read.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
@@ -36,8 +39,8 @@ async function explainLines(
 test("explain prints the plan and index estimates without running the query", async () => {
   const server = await setup({ flushed: true });
   const query = '{app="a"} |= "error" | logfmt';
-  const [head, ...lines] = await explainLines(server, { query, limit: "5" });
-  assert.equal(head, "5 lines backward");
+  const [heading, ...lines] = await explainLines(server, { query, limit: "5" });
+  assert.equal(heading, "5 lines backward");
   assert.deepEqual(lines.slice(0, 3), [
     "  | logfmt",
     '  |= "error"',
@@ -52,14 +55,17 @@ test("analyze prints the number of lines after each stage and the size of the re
     const server = await setup({ flushed });
     const query = '{app=~".+"} |= "error" | logfmt | n >= 80';
     const lines = await explainLines(server, { query, analyze: "true" });
-    const seen = lines.map((line) => line.replace(/\d+\.\d+ms/g, "_ms"));
+    const withoutTimings = lines.map((line) => line.replace(/\d+\.\d+ms/g, "_ms"));
     // The measurements follow six lines: the heading, three stages, the scan and its estimate.
-    assert.match(seen[6]!, /^ {4}actual: 2 streams, [1-9]\d* chunks?, \d+ blocks, 200 lines, /);
+    assert.match(
+      withoutTimings[6]!,
+      /^ {4}actual: 2 streams, [1-9]\d* chunks?, \d+ blocks, 200 lines, /,
+    );
     assert.equal(
-      seen[7],
+      withoutTimings[7],
       '    200 lines in the time range, 50 after |= "error", 50 after | logfmt, 10 after | n>=80',
     );
-    assert.equal(seen.at(-1), "returned 10 lines in _ms");
+    assert.equal(withoutTimings.at(-1), "returned 10 lines in _ms");
   }
 });
 
@@ -76,7 +82,10 @@ test("each scan of a metric query is reported separately", async () => {
       "estimated: 1 stream",
       "actual: 1 stream",
       '59 lines in the time range, 14 after |= "error"',
-    ].concat(["estimated: 1 stream", "actual: 1 stream", "59 lines in the time range"]),
+      "estimated: 1 stream",
+      "actual: 1 stream",
+      "59 lines in the time range",
+    ],
   );
 });
 
@@ -119,8 +128,12 @@ test("an invalid query gets a parse error", async () => {
 
 test("explain names the regex filters that Loki evaluates differently", async () => {
   const server = await setup({ flushed: false });
-  const log = '{app=~"a.*"} |~ "level" !~ "GET.*(404|500)" | logfmt | level=~"info" or n=~"5.*"';
-  for (const params of [{ query: log }, { query: `rate(${log} [1m])`, analyze: "true" }]) {
+  const logQuery =
+    '{app=~"a.*"} |~ "level" !~ "GET.*(404|500)" | logfmt | level=~"info" or n=~"5.*"';
+  for (const params of [
+    { query: logQuery },
+    { query: `rate(${logQuery} [1m])`, analyze: "true" },
+  ]) {
     const lines = await explainLines(server, params);
     assert.deepEqual(
       lines.filter((line) => line.includes("Loki")),

@@ -42,8 +42,7 @@ interface Body {
   };
 }
 
-/** `push` has the bodies that are pushed before each case. */
-const { push, cases } = JSON.parse(
+const { push: pushBodies, cases } = JSON.parse(
   readFileSync(new URL("../../../fixtures/http/grafana.json", import.meta.url), "utf8"),
 ) as { push: readonly unknown[]; cases: readonly Case[] };
 
@@ -63,7 +62,7 @@ async function setup(): Promise<InMemoryServer> {
   };
   const server = await new InMemoryServer(options).start();
   await server.clock.advance(60_000);
-  for (const body of push) {
+  for (const body of pushBodies) {
     const response = await server.request("/loki/api/v1/push", {
       method: "POST",
       headers: { "Content-Type": "application/json" },
@@ -74,7 +73,10 @@ async function setup(): Promise<InMemoryServer> {
   return server;
 }
 
-async function check(server: InMemoryServer, { name, request, want }: Case): Promise<void> {
+async function replayAndCheck(
+  server: InMemoryServer,
+  { name, request, want }: Case,
+): Promise<void> {
   const { url, ...init } = request;
   const response = await server.request(url, init);
   const encoding = response.headers.get("content-encoding") ?? "";
@@ -107,9 +109,9 @@ async function readBodyText(response: Response, encoding: string): Promise<strin
 
 function assertSubset(value: unknown, part: object, name: string): void {
   for (const [key, want] of Object.entries(part)) {
-    const got = (value as Record<string, unknown>)[key];
-    if (typeof want === "object") assertSubset(got, want, name);
-    else assert.equal(got, want, `${name}: ${key}`);
+    const actual = (value as Record<string, unknown>)[key];
+    if (typeof want === "object") assertSubset(actual, want, name);
+    else assert.equal(actual, want, `${name}: ${key}`);
   }
 }
 
@@ -118,9 +120,9 @@ for (const testCase of cases) {
     const server = await setup();
     // Each case has its own server, so replay the earlier writes first.
     const index = cases.indexOf(testCase);
-    for (const before of cases.slice(0, index)) {
-      if (before.request.method === "POST") await check(server, before);
+    for (const earlierCase of cases.slice(0, index)) {
+      if (earlierCase.request.method === "POST") await replayAndCheck(server, earlierCase);
     }
-    await check(server, testCase);
+    await replayAndCheck(server, testCase);
   });
 }

@@ -13,7 +13,13 @@ const SELECTOR = { query: '{app="a"}' };
  * Starts a server with one unflushed stream that has the given number of 40-byte lines, one per
  * second.
  */
-async function setup(lines: number, maxQueryBytesRead = 0): Promise<InMemoryServer> {
+async function setup({
+  lines,
+  maxQueryBytesRead = 0,
+}: {
+  lines: number;
+  maxQueryBytesRead?: number;
+}): Promise<InMemoryServer> {
   const server = await new InMemoryServer({
     limits: { volumeEnabled: true, maxQueryBytesRead },
   }).start();
@@ -37,7 +43,7 @@ async function getJson(
 }
 
 test("the size of a small in-memory stream is the size of its lines", async () => {
-  const server = await setup(2);
+  const server = await setup({ lines: 2 });
   const stats: unknown = await getJson(server, "index/stats");
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 80, entries: 2 });
   const [sample] = (await getJson(server, "index/volume")).data.result as { value: unknown[] }[];
@@ -48,13 +54,14 @@ test("a stream that is partly outside the range is counted proportionally", asyn
   // Three lines span two seconds, and the request covers the first second.
   const end = String(1_700_000_001_000_000_000n);
   const start = String(1_699_999_000_000_000_000n);
-  const stats: unknown = await getJson(await setup(3), "index/stats", { start, end });
+  const stats: unknown = await getJson(await setup({ lines: 3 }), "index/stats", { start, end });
   // Half of the 120 bytes and of the three entries is counted, rounded down.
   assert.deepEqual(stats, { streams: 1, chunks: 1, bytes: 60, entries: 1 });
 });
 
 test("max_query_bytes_read counts the bytes of small streams", async () => {
-  const send = async (limit: number) => (await setup(2, limit)).get("query_range", SELECTOR);
+  const send = async (limit: number) =>
+    (await setup({ lines: 2, maxQueryBytesRead: limit })).get("query_range", SELECTOR);
   const rejected = await send(79);
   assert.equal(rejected.status, 400);
   assert.match(
@@ -66,10 +73,14 @@ test("max_query_bytes_read counts the bytes of small streams", async () => {
 
 test("volume_range returns an empty vector without data, and a matrix with data", async () => {
   const range = { step: "60" };
-  const { data: none } = await getJson(await setup(0), "index/volume_range", range);
-  assert.deepEqual([none.resultType, none.result], ["vector", []]);
-  const { data: some } = await getJson(await setup(2), "index/volume_range", range);
-  assert.deepEqual([some.resultType, some.result.length], ["matrix", 1]);
+  const { data: withoutData } = await getJson(
+    await setup({ lines: 0 }),
+    "index/volume_range",
+    range,
+  );
+  assert.deepEqual([withoutData.resultType, withoutData.result], ["vector", []]);
+  const { data: withData } = await getJson(await setup({ lines: 2 }), "index/volume_range", range);
+  assert.deepEqual([withData.resultType, withData.result.length], ["matrix", 1]);
 });
 
 /** Returns the byte counts of each app. */
@@ -109,12 +120,12 @@ test("volumes of small streams are accurate before and after a flush", async () 
   }
   for (const location of ["memory", "bucket"]) {
     if (location === "bucket") await server.flush();
-    const whole = await fetchVolumesByApp(server, "index/volume", { targetLabels: "app" });
+    const totals = await fetchVolumesByApp(server, "index/volume", { targetLabels: "app" });
     const steps = await fetchVolumesByApp(server, "index/volume_range", { step: "10m" });
     for (const [app, bytes] of Object.entries(sizes)) {
       assert.ok(
-        isWithinFivePercent(whole[app]![0]!, bytes),
-        `${location} ${app}: ${whole[app]}, want ${bytes}`,
+        isWithinFivePercent(totals[app]![0]!, bytes),
+        `${location} ${app}: ${totals[app]}, want ${bytes}`,
       );
       assert.equal(steps[app]!.length, 3);
       for (const step of steps[app]!) {
@@ -140,7 +151,7 @@ test("volumes of short steps add up to the total", async () => {
 });
 
 test("the first point is at the start time, and later points are aligned to the step", async () => {
-  const server = await setup(3000);
+  const server = await setup({ lines: 3000 });
   const start = String(1_700_000_005_000_000_000n);
   const end = String(1_700_000_607_000_000_000n);
   const { data } = await getJson(server, "index/volume_range", { start, end, step: "10m" });
@@ -153,7 +164,7 @@ test("the first point is at the start time, and later points are aligned to the 
 });
 
 test("volume counts only streams with all target labels, and {} matches every stream", async () => {
-  const server = await setup(2);
+  const server = await setup({ lines: 2 });
   await server.push({ app: "b", env: "x" }, [[1, LINE]]);
   const countSeries = async (params: Record<string, string>) =>
     (await getJson(server, "index/volume", params)).data.result.length;
@@ -164,7 +175,7 @@ test("volume counts only streams with all target labels, and {} matches every st
 });
 
 test("index routes reject queries with more than a selector", async () => {
-  const server = await setup(2);
+  const server = await setup({ lines: 2 });
   for (const path of ["index/stats", "index/volume", "index/volume_range"]) {
     for (const query of ['{app="a"} |= "login"', '{app="a"} | json', 'rate({app="a"}[1m])']) {
       const response = await server.get(path, { query });

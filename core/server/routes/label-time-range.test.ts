@@ -19,6 +19,14 @@ async function setup(): Promise<InMemoryServer> {
   return server;
 }
 
+/** Time ranges in seconds, named after the streams that they cover. */
+const RANGES = {
+  newStream: { from: 9500, to: 10_600 },
+  oldStream: { from: -60, to: 60 },
+  bothStreams: { from: -60, to: 20_000 },
+  noStream: { from: 100, to: 200 },
+};
+
 test("label results for a time range are the same before and after a flush", async () => {
   const server = await setup();
   const send = async (path: string, from: number, to: number, params = {}) => {
@@ -34,30 +42,24 @@ test("label results for a time range are the same before and after a flush", asy
   const queryAll = async () => {
     const results: Record<string, unknown> = {};
     for (const path of PATHS) {
-      // The ranges cover the new stream, the old stream, both and neither.
-      for (const [from, to] of [
-        [9500, 10_600],
-        [-60, 60],
-        [-60, 20_000],
-        [100, 200],
-      ] as const) {
-        for (const params of [{}, SELECTOR_PARAMS]) {
-          results[`${path} ${from} ${to} ${Object.keys(params)}`] = await send(
-            path,
-            from,
-            to,
-            params,
-          );
-        }
+      for (const [rangeName, { from, to }] of Object.entries(RANGES)) {
+        results[`${path} of ${rangeName}`] = await send(path, from, to);
+        results[`${path} of ${rangeName} by selector`] = await send(
+          path,
+          from,
+          to,
+          SELECTOR_PARAMS,
+        );
       }
     }
     return results;
   };
   const before = await queryAll();
-  // A key ends with the names of the extra parameters. These requests have none, hence the trailing
-  // space.
-  assert.equal(before["label/version/values 9500 10600 "], '{"status":"success","data":["new"]}\n');
-  assert.equal(before["labels 9500 10600 "], '{"status":"success","data":["app","version"]}\n');
+  assert.equal(
+    before["label/version/values of newStream"],
+    '{"status":"success","data":["new"]}\n',
+  );
+  assert.equal(before["labels of newStream"], '{"status":"success","data":["app","version"]}\n');
   await server.flush();
   assert.deepEqual(await queryAll(), before);
 });

@@ -10,7 +10,7 @@ import type { Limits } from "../../model/limits.ts";
 const QUERY_TIME = String(START + 60n * 10n ** 9n);
 
 /** Returns two servers with the same lines, one unflushed and one flushed. */
-async function setup(limits: Partial<Limits> = {}): Promise<readonly InMemoryServer[]> {
+async function startServers(limits: Partial<Limits> = {}): Promise<readonly InMemoryServer[]> {
   return await Promise.all(
     [false, true].map(async (flushed) => {
       const server = await new InMemoryServer({ limits }).start();
@@ -67,8 +67,8 @@ async function streamLabelValues(
 }
 
 test("distinct, sort, first and last work in buffered and streamed responses", async () => {
-  const check = async (query: string, label: string, expected: string) => {
-    for (const server of await setup()) {
+  const assertLabelValues = async (query: string, label: string, expected: string) => {
+    for (const server of await startServers()) {
       assert.equal(await streamLabelValues(server, query, label), expected, query);
       const params = { query, limit: "100", direction: "forward" };
       const { result } = await readData(await server.get("query_range", params));
@@ -79,14 +79,14 @@ test("distinct, sort, first and last work in buffered and streamed responses", a
       assert.deepEqual(values.sort(), expected.split(" ").sort(), query);
     }
   };
-  await check('{app="shop"} | json | distinct user', "user", "ann bob cid");
-  await check('{app=~".+"} | json | distinct app', "app", "shop till");
-  await check('{app="shop"} | json | sort by cents', "cents", "5 7 30 110");
-  await check('{app="shop"} | json | sort by cents desc', "cents", "110 30 7 5");
-  await check('{app=~".+"} | json | sort by user desc, cents', "cents", "8 110 5 7 30");
-  await check('{app=~".+"} | json | first 2', "cents", "30 5");
-  await check('{app=~".+"} | json | last 2', "cents", "110 8");
-  await check(
+  await assertLabelValues('{app="shop"} | json | distinct user', "user", "ann bob cid");
+  await assertLabelValues('{app=~".+"} | json | distinct app', "app", "shop till");
+  await assertLabelValues('{app="shop"} | json | sort by cents', "cents", "5 7 30 110");
+  await assertLabelValues('{app="shop"} | json | sort by cents desc', "cents", "110 30 7 5");
+  await assertLabelValues('{app=~".+"} | json | sort by user desc, cents', "cents", "8 110 5 7 30");
+  await assertLabelValues('{app=~".+"} | json | first 2', "cents", "30 5");
+  await assertLabelValues('{app=~".+"} | json | last 2', "cents", "110 8");
+  await assertLabelValues(
     '{app=~".+"} | json | distinct user | sort by cents desc | first 2',
     "cents",
     "110 30",
@@ -94,7 +94,7 @@ test("distinct, sort, first and last work in buffered and streamed responses", a
 });
 
 test("json --arrays descends into arrays, plain json leaves them out", async () => {
-  for (const server of await setup()) {
+  for (const server of await startServers()) {
     const query = '{app="shop"} | json --arrays';
     assert.equal(await streamLabelValues(server, query, "items_0"), "pen pad - pen");
     assert.equal(await streamLabelValues(server, `${query} | items_2="ink"`, "user"), "cid");
@@ -103,11 +103,14 @@ test("json --arrays descends into arrays, plain json leaves them out", async () 
 });
 
 test("approx_count_distinct of a label counts its values", async () => {
-  for (const server of await setup()) {
-    const send = (rest: string) =>
-      server.get("query", { query: `approx_count_distinct${rest}`, time: QUERY_TIME });
-    const counts = async (rest: string) =>
-      (await readData(await send(rest))).result.map(({ metric, value }) => [metric, value[1]]);
+  for (const server of await startServers()) {
+    const send = (argumentsText: string) =>
+      server.get("query", { query: `approx_count_distinct${argumentsText}`, time: QUERY_TIME });
+    const counts = async (argumentsText: string) =>
+      (await readData(await send(argumentsText))).result.map(({ metric, value }) => [
+        metric,
+        value[1],
+      ]);
     const byApp = [
       [{ app: "shop" }, "3"],
       [{ app: "till" }, "1"],
@@ -125,7 +128,7 @@ test("approx_count_distinct of a label counts its values", async () => {
 });
 
 test("count_distinct and approx_count_distinct count series", async () => {
-  for (const server of await setup()) {
+  for (const server of await startServers()) {
     for (const op of ["count_distinct", "approx_count_distinct"]) {
       const inner = '(sum by (app, user) (count_over_time({app=~".+"} | json [1m])))';
       const { result } = await readData(
@@ -144,7 +147,7 @@ test("count_distinct and approx_count_distinct count series", async () => {
 
 test("approx_topk is available only if shard_aggregations lists it", async () => {
   const query = 'approx_topk(1, sum by (user) (count_over_time({app="shop"} | json [1m])))';
-  for (const server of await setup({ shardAggregations: ["approx_topk"] })) {
+  for (const server of await startServers({ shardAggregations: ["approx_topk"] })) {
     const { result } = await readData(await server.get("query", { query, time: QUERY_TIME }));
     assert.deepEqual(
       result.map(({ metric, value }) => [metric["user"], value[1]]),
@@ -156,7 +159,7 @@ test("approx_topk is available only if shard_aggregations lists it", async () =>
     });
     assert.equal(grouped.status, 400);
   }
-  for (const server of await setup()) {
+  for (const server of await startServers()) {
     const response = await server.get("query", { query, time: QUERY_TIME });
     assert.deepEqual(
       [response.status, await response.text()],
@@ -169,12 +172,12 @@ test("variants run only with enable_multi_variant_queries", async () => {
   const range = '({app="shop"} | json [1m])';
   const query = `variants(count_over_time${range}, sum(bytes_over_time${range})) of ${range}`;
 
-  for (const server of await setup({ enableMultiVariantQueries: true })) {
+  for (const server of await startServers({ enableMultiVariantQueries: true })) {
     const { result } = await readData(await server.get("query", { query, time: QUERY_TIME }));
     const names = new Set(result.map(({ metric }) => metric["__variant__"]));
     assert.deepEqual([...names].sort(), ["0", "1"]);
   }
-  for (const server of await setup()) {
+  for (const server of await startServers()) {
     const response = await server.get("query", { query, time: QUERY_TIME });
     assert.deepEqual(
       [response.status, (await response.text()).trimEnd()],

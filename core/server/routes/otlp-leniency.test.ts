@@ -1,4 +1,6 @@
-/** Tests OTLP input that Loki rejects or partly drops, but lokits stores in full. */
+/**
+ * Tests OpenTelemetry (OTLP) pushes that Loki rejects or partly drops, but lokits stores in full.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { queryAllEntries } from "../../../fixtures/api/replay-push.ts";

@@ -1,6 +1,6 @@
 /**
- * Tests the `patterns` route against an in-memory server, including that each returned pattern
- * works as a `|>` line filter.
+ * Tests the `patterns` route, which groups similar log lines into templates such as `job <_> done`
+ * and counts them over time. Each template must also work as a `|>` line filter.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ const LINES: readonly TestLine[] = [
 interface Pattern {
   readonly pattern: string;
   readonly level: string;
-  readonly samples: readonly (readonly [number, number])[];
+  readonly samples: readonly (readonly [unixSeconds: number, lineCount: number])[];
 }
 
 async function setup(): Promise<InMemoryServer> {

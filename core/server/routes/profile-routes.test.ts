@@ -1,4 +1,7 @@
-/** Tests the pprof routes, including the errors for unsupported profiles. */
+/**
+ * Tests the `/debug/pprof` routes with a fake profiler. The responses are gzipped protobuf in Go's
+ * pprof format, which the helpers below decode into readable stacks.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { gunzipSync } from "node:zlib";
@@ -9,12 +12,12 @@ import type { CpuProfile, Profiler } from "../../ports/profiler.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { encodePprof } from "../telemetry/pprof.ts";
 
-const INNER = { name: "parse", file: "/x/parse.ts", line: 12 };
-const OTHER = { name: "parse", file: "/x/parse.ts", line: 14 };
-const OUTER = { name: "serve", file: "/x/serve.ts", line: 3 };
+const PARSE_LINE_12 = { name: "parse", file: "/x/parse.ts", line: 12 };
+const PARSE_LINE_14 = { name: "parse", file: "/x/parse.ts", line: 14 };
+const SERVE_FRAME = { name: "serve", file: "/x/serve.ts", line: 3 };
 const STACKS = [
-  { frames: [INNER, OUTER], count: 2 },
-  { frames: [OTHER, OUTER], count: 300 },
+  { frames: [PARSE_LINE_12, SERVE_FRAME], count: 2 },
+  { frames: [PARSE_LINE_14, SERVE_FRAME], count: 300 },
 ];
 
 // The field numbers of profile.proto, repeated here so that the encoder's are checked.
@@ -251,7 +254,7 @@ test("Go-only profiles get 501 and unknown profiles 404", async () => {
 });
 
 test("encodePprof() deduplicates its string table", () => {
-  const samples = [{ frames: [OUTER], values: [1] }];
+  const samples = [{ frames: [SERVE_FRAME], values: [1] }];
   const bytes = encodePprof({ types: [["cpu", "cpu"]], samples, time: 1n });
   const strings = decodeFields(bytes).get(PROFILE.stringTable)!;
   const texts = strings.map((text) => new TextDecoder().decode(text as Uint8Array));

@@ -21,7 +21,7 @@ import { createHttpApp } from "./app.ts";
 
 const JSON_TYPE = "application/json";
 const PROTO_TYPE = "application/x-protobuf";
-const OTLP = "/otlp/v1/logs";
+const OTLP_PATH = "/otlp/v1/logs";
 
 interface PushInput {
   readonly path?: string;
@@ -222,22 +222,22 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     text: /^couldn't parse labels: 1:4: parse error: invalid UTF-8 rune/,
   },
   "otlp json: a negative timestamp": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody('{"timeUnixNano":"-1"}'),
     text: /decimal nanoseconds/,
   },
   "otlp json: an id that is not hexadecimal": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody('{"traceId":"xyz"}'),
     text: /a trace id in hexadecimal/,
   },
   "otlp json: a fractional intValue": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody('{"body":{"intValue":"1.5"}}'),
     text: /a whole number/,
   },
   "otlp json: invalid base64": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody('{"body":{"bytesValue":"*"}}'),
     text: /bytes in base64/,
   },
@@ -279,42 +279,42 @@ const INVALID_BODIES: Readonly<Record<string, PushInput & { readonly text: RegEx
     text: /^couldn't parse labels: /,
   },
   "otlp: an unknown content type": {
-    path: OTLP,
+    path: OTLP_PATH,
     type: "text/json",
     body: "{}",
     text: /^content type: text\/json is not supported/,
   },
   "otlp json: resourceLogs as an object": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: '{"resourceLogs":{"streams":[]}}',
     text: /expected \[ of resourceLogs/,
   },
   "otlp json: a record that is a string": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody('"x"'),
     text: /expected \{ of a log record/,
   },
   "otlp json: a truncated body": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: otlpBody("{").slice(0, -8),
     text: /the body ends there|expected/,
   },
-  "otlp protobuf: JSON": { path: OTLP, type: PROTO_TYPE, body: "{}", text: /^proto: / },
+  "otlp protobuf: JSON": { path: OTLP_PATH, type: PROTO_TYPE, body: "{}", text: /^proto: / },
   "otlp protobuf: snappy": {
-    path: OTLP,
+    path: OTLP_PATH,
     type: PROTO_TYPE,
     encoding: "snappy",
     body: "x",
     text: /^unsupported content encoding snappy: only gzip, lz4 and zstd are supported/,
   },
   "otlp: plain text declared as zstd": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: "{}",
     encoding: "zstd",
     text: /^zstd body: /,
   },
   "otlp: plain text declared as lz4": {
-    path: OTLP,
+    path: OTLP_PATH,
     body: "{}",
     encoding: "lz4",
     text: /^lz4 body: /,
@@ -339,7 +339,7 @@ for (const [name, { text, ...input }] of Object.entries(INVALID_BODIES)) {
 
 test("size limits apply to compressed and decompressed bodies in every encoding", async () => {
   const body = `{"x":"${"a".repeat(100_000)}"}`;
-  const otlp = { path: OTLP };
+  const otlp = { path: OTLP_PATH };
   const zstd = Uint8Array.from(ZSTD_OF_ZEROS);
   const cases: readonly (PushInput & { readonly size: number })[] = [
     { body: gzipSync(body), encoding: "gzip", size: body.length },
@@ -413,7 +413,7 @@ test("an OTLP record with 100,000 attributes is rejected, and the other record i
   const limits = { rejectOldSamples: false, allowStructuredMetadata: true };
   const { push, stored } = createPushApp({}, limits);
   const plain = '{"timeUnixNano":"2","body":{"stringValue":"y"}}';
-  const { status, text } = await push({ path: OTLP, body: otlpBody(`${record},${plain}`) });
+  const { status, text } = await push({ path: OTLP_PATH, body: otlpBody(`${record},${plain}`) });
   assert.equal(status, 200, text);
   assert.match(text, /"rejectedLogRecords":"1","errorMessage":"stream .* structured metadata/);
   assert.ok(text.length < 2000, `${text.length} characters`);
@@ -450,11 +450,11 @@ test("randomly corrupted bodies never cause a server error", async () => {
     { body: '{"streams":[{"stream":{"a":"b"},"values":[["1700000000000000000","x",{"k":"v"}]]}]}' },
     { type: PROTO_TYPE, body: snappy(encodePush(stream)) },
     {
-      path: OTLP,
+      path: OTLP_PATH,
       body: otlpBody('{"timeUnixNano":"1","body":{"kvlistValue":{"values":[]}},"traceId":"00ff"}'),
     },
     {
-      path: OTLP,
+      path: OTLP_PATH,
       type: PROTO_TYPE,
       body: new ProtoWriter().message(1, resourceLogs).take(),
     },
@@ -483,7 +483,7 @@ test("a client that stops sending is cut off, and its connection closed", async 
   const form = "application/x-www-form-urlencoded";
   for (const [path, type] of [
     ["/loki/api/v1/push", JSON_TYPE],
-    [OTLP, JSON_TYPE],
+    [OTLP_PATH, JSON_TYPE],
     ["/loki/api/v1/format_query", form],
     ["/loki/api/v1/format_query", JSON_TYPE],
     ["/log_level", form],
@@ -538,9 +538,9 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   const line = "x".repeat(1000);
   const body = `{"streams":[{"stream":{"a":"b"},"values":[["1","${line}"]]}]}`;
   // The limit fits two plain bodies, and the compressed form of a third.
-  const max = 2 * body.length + 100;
+  const maxBytes = 2 * body.length + 100;
   const { push, ingester } = createPushApp(
-    { maxInflightPushBytes: max },
+    { maxInflightPushBytes: maxBytes },
     { rejectOldSamples: false },
   );
   let release = () => {};
@@ -550,7 +550,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   const inFlight = [push({ body }), push({ body })];
   await new Promise((resolve) => setTimeout(resolve, 0));
   const rejected = new RegExp(
-    `^pushes in flight use too much memory: ${2 * body.length} bytes and \\d+ more, limit ${max} \\(distributor.max_inflight_push_bytes\\)`,
+    `^pushes in flight use too much memory: ${2 * body.length} bytes and \\d+ more, limit ${maxBytes} \\(distributor.max_inflight_push_bytes\\)`,
   );
   const chunkedBody = new ReadableStream<Uint8Array>({
     start: (controller) => {
@@ -560,7 +560,7 @@ test("in-flight bytes are limited for plain, compressed and chunked bodies", asy
   });
   const compressed = gzipSync(body);
   assert.ok(compressed.length < 100);
-  for (const input of [{ body }, { body: chunkedBody }, { path: OTLP, body }]) {
+  for (const input of [{ body }, { body: chunkedBody }, { path: OTLP_PATH, body }]) {
     const { status, text } = await push(input);
     assert.equal(status, 503, text);
     assert.match(text, rejected);

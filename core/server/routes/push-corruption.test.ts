@@ -53,13 +53,13 @@ function createPushApp() {
     );
     return { status: response.status, text: await response.text() };
   };
-  const lines = () =>
+  const storedLines = () =>
     stored.flatMap(({ rows }) =>
       Array.from({ length: rows.rows }, (_, row) =>
         fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!),
       ),
     );
-  return { push, lines };
+  return { push, storedLines };
 }
 
 /** Encodes an entry's timestamp (field 1, seconds and nanoseconds), line (2) and metadata (3). */
@@ -80,38 +80,44 @@ const JSON_BODY = utf8(
 const LEGACY_JSON_BODY = utf8(
   '{"streams":[{"labels":"{a=\\"b\\"}","entries":[{"ts":"2023-11-14T22:13:20.000000005Z","line":"first"}]},{"labels":"{a=\\"c\\"}","entries":[{"ts":"2023-11-14T22:13:20+01:00","line":"second"}]}]}',
 );
-const time = `"timeUnixNano":"${NOW_SECONDS}000000005"`;
+const OTLP_JSON_TIME = `"timeUnixNano":"${NOW_SECONDS}000000005"`;
 const OTLP_JSON_BODY = utf8(
-  `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"s"}}]},"scopeLogs":[{"scope":{"name":"n"},"logRecords":[{${time},"severityNumber":9,"body":{"stringValue":"first"},"attributes":[{"key":"m","value":{"kvlistValue":{"values":[{"key":"i","value":{"intValue":"7"}}]}}}]},{${time},"traceId":"00ff","body":{"arrayValue":{"values":[{"boolValue":true}]}}}]}]}]}`,
+  `{"resourceLogs":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"s"}}]},"scopeLogs":[{"scope":{"name":"n"},"logRecords":[{${OTLP_JSON_TIME},"severityNumber":9,"body":{"stringValue":"first"},"attributes":[{"key":"m","value":{"kvlistValue":{"values":[{"key":"i","value":{"intValue":"7"}}]}}}]},{${OTLP_JSON_TIME},"traceId":"00ff","body":{"arrayValue":{"values":[{"boolValue":true}]}}}]}]}]}`,
 );
-const attribute = (key: string, value: ProtoWriter) =>
-  new ProtoWriter().string(1, key).message(2, value);
+const OTLP_PROTOBUF_BODY = encodeOtlpRequest();
+
+/** Encodes one log record with many kinds of values. The numbers are OTLP's field numbers. */
+function encodeOtlpRequest(): Uint8Array {
+  const attribute = (key: string, value: ProtoWriter) =>
+    new ProtoWriter().string(1, key).message(2, value);
+  const stringValue = (text: string) => new ProtoWriter().string(1, text);
+  const intValue = new ProtoWriter().uint(3, 7);
+  const arrayValue = new ProtoWriter().message(5, new ProtoWriter().message(1, intValue));
+  const recordField = { severityText: 3, body: 5, attributes: 6, traceId: 9 };
+  const record = prependTimestamp(
+    new ProtoWriter()
+      .string(recordField.severityText, "INFO")
+      .message(recordField.body, stringValue("first"))
+      .message(recordField.attributes, attribute("m", arrayValue))
+      .bytes(recordField.traceId, Uint8Array.of(1, 2)),
+  );
+  const resource = new ProtoWriter().message(1, attribute("service.name", stringValue("s")));
+  const scope = new ProtoWriter().string(1, "n");
+  const scopeLogs = new ProtoWriter().message(1, scope).bytes(2, record);
+  const resourceLogs = new ProtoWriter().message(1, resource).message(2, scopeLogs);
+  return new ProtoWriter().message(1, resourceLogs).take();
+}
+
 /** Prepends an OTLP log record's timestamp, which is field 1 of type fixed64. */
-const withTimestampField = (writer: ProtoWriter) => {
+function prependTimestamp(record: ProtoWriter): Uint8Array {
+  const tag = (1 << 3) | 1;
   const bytes = new Uint8Array(8);
   new DataView(bytes.buffer).setBigUint64(0, BigInt(NOW_SECONDS) * 1_000_000_000n, true);
-  return Uint8Array.of((1 << 3) | 1, ...bytes, ...writer.take());
-};
-// The parts of an OTLP request. The numbers are the field numbers of its protobuf schema.
-const stringValue = (text: string) => new ProtoWriter().string(1, text);
-const intValue = new ProtoWriter().uint(3, 7);
-const arrayValue = new ProtoWriter().message(5, new ProtoWriter().message(1, intValue));
-const traceId = Uint8Array.of(1, 2);
-const record = withTimestampField(
-  new ProtoWriter()
-    .string(3, "INFO")
-    .message(5, stringValue("first"))
-    .message(6, attribute("m", arrayValue))
-    .bytes(9, traceId),
-);
-const resource = new ProtoWriter().message(1, attribute("service.name", stringValue("s")));
-const scope = new ProtoWriter().string(1, "n");
-const scopeLogs = new ProtoWriter().message(1, scope).bytes(2, record);
-const resourceLogs = new ProtoWriter().message(1, resource).message(2, scopeLogs);
-const OTLP_PROTOBUF_BODY = new ProtoWriter().message(1, resourceLogs).take();
+  return Uint8Array.of(tag, ...bytes, ...record.take());
+}
 
-const PUSH = "/loki/api/v1/push";
-const OTLP = "/otlp/v1/logs";
+const PUSH_PATH = "/loki/api/v1/push";
+const OTLP_PATH = "/otlp/v1/logs";
 const JSON_TYPE = "application/json";
 const PROTO_TYPE = "application/x-protobuf";
 const withEncoding = (format: BodyFormat, encoding: string, bytes: Uint8Array): BodyFormat => ({
@@ -121,7 +127,7 @@ const withEncoding = (format: BodyFormat, encoding: string, bytes: Uint8Array): 
   detectsTruncation: true,
 });
 const BASE_FORMATS: Readonly<Record<string, BodyFormat>> = {
-  json: { path: PUSH, type: JSON_TYPE, bytes: JSON_BODY, detectsTruncation: true },
+  json: { path: PUSH_PATH, type: JSON_TYPE, bytes: JSON_BODY, detectsTruncation: true },
   "legacy json": {
     path: "/api/prom/push",
     type: JSON_TYPE,
@@ -129,14 +135,14 @@ const BASE_FORMATS: Readonly<Record<string, BodyFormat>> = {
     detectsTruncation: true,
   },
   protobuf: {
-    path: PUSH,
+    path: PUSH_PATH,
     type: PROTO_TYPE,
     bytes: snappyEncodeBlock(PROTOBUF_BODY),
     detectsTruncation: true,
   },
-  "otlp json": { path: OTLP, type: JSON_TYPE, bytes: OTLP_JSON_BODY, detectsTruncation: true },
+  "otlp json": { path: OTLP_PATH, type: JSON_TYPE, bytes: OTLP_JSON_BODY, detectsTruncation: true },
   "otlp protobuf": {
-    path: OTLP,
+    path: OTLP_PATH,
     type: PROTO_TYPE,
     bytes: OTLP_PROTOBUF_BODY,
     detectsTruncation: false,
@@ -152,7 +158,7 @@ const FORMATS: Readonly<Record<string, BodyFormat>> = {
     // OTLP bodies use LZ4 as their second encoding. Its argument 4 selects blocks of 64 KiB.
     Object.entries(BASE_FORMATS).flatMap(([name, format]) => [
       [`gzip of ${name}`, withEncoding(format, "gzip", gzipSync(format.bytes))],
-      format.path === OTLP
+      format.path === OTLP_PATH
         ? [`lz4 of ${name}`, withEncoding(format, "lz4", lz4Frame(format.bytes, 4))]
         : [`deflate of ${name}`, withEncoding(format, "deflate", deflateRawSync(format.bytes))],
     ]),
@@ -161,19 +167,19 @@ const FORMATS: Readonly<Record<string, BodyFormat>> = {
 
 for (const [name, format] of Object.entries(FORMATS)) {
   test(`${name}, cut at every byte, is rejected and stores nothing`, async () => {
-    const { push, lines } = createPushApp();
+    const { push, storedLines } = createPushApp();
     for (let size = 0; size < format.bytes.length; size++) {
       const { status, text } = await push(format, format.bytes.subarray(0, size));
       if (!format.detectsTruncation && status === 204) continue;
       assert.equal(status, 400, `${size} of ${format.bytes.length} bytes: ${text}`);
-      assert.deepEqual(lines(), [], `${size} bytes`);
+      assert.deepEqual(storedLines(), [], `${size} bytes`);
     }
     assert.equal((await push(format, format.bytes)).status, 204);
-    assert.equal(lines()[0], "first");
+    assert.equal(storedLines()[0], "first");
   });
 
   test(`${name} with any byte changed causes no server error`, async () => {
-    const { push, lines } = createPushApp();
+    const { push, storedLines } = createPushApp();
     for (let offset = 0; offset < format.bytes.length; offset++) {
       // In text, these flips give a neighboring character, the other letter case and a non-ASCII
       // byte.
@@ -184,22 +190,22 @@ for (const [name, format] of Object.entries(FORMATS)) {
         assert.ok([204, 400, 413].includes(status), description);
         // A rejected push must store nothing, unless the error concerns a single stream.
         if (status !== 204 && !/stream '|required per stream/.test(text))
-          assert.deepEqual(lines(), [], description);
+          assert.deepEqual(storedLines(), [], description);
       }
     }
     assert.equal((await push(format, format.bytes)).status, 204);
-    assert.equal(lines().length, name.endsWith("otlp protobuf") ? 1 : 2);
+    assert.equal(storedLines().length, name.endsWith("otlp protobuf") ? 1 : 2);
   });
 }
 
 test("a body with the wrong content type is rejected or decoded as the declared type", async () => {
-  const { push, lines } = createPushApp();
-  const all = Object.values(FORMATS);
-  for (const format of all) {
-    for (const { bytes } of all) {
+  const { push, storedLines } = createPushApp();
+  const formats = Object.values(FORMATS);
+  for (const format of formats) {
+    for (const { bytes } of formats) {
       const { status, text } = await push(format, bytes);
       assert.ok([204, 400, 413].includes(status), `${status} ${text}`);
-      if (status !== 204) assert.deepEqual(lines(), []);
+      if (status !== 204) assert.deepEqual(storedLines(), []);
     }
   }
 });

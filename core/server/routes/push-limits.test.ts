@@ -28,7 +28,7 @@ const multiStreamPush = (count: number) =>
  * streams, seconds of age, missing labels, and so on) equals `size`. `status`, `text` and the
  * discard `reason` are expected at `maxAccepted + 1`.
  */
-interface Case {
+interface LimitCase {
   readonly limits: Partial<Limits>;
   readonly cluster?: Parameters<typeof createPushServer>[1];
   /** Runs before the push under test. */
@@ -43,8 +43,8 @@ interface Case {
   readonly discarded: { readonly lines: number; readonly bytes: number };
 }
 
-const rateLimitMessage = (limit: number, lines: number, bytes: number) =>
-  `Ingestion rate limit exceeded for user t (limit: ${limit} bytes/sec) while attempting to ingest '${lines}' lines totaling '${bytes}' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased`;
+const rateLimitMessage = ({ limit, bytes }: { limit: number; bytes: number }) =>
+  `Ingestion rate limit exceeded for user t (limit: ${limit} bytes/sec) while attempting to ingest '1' lines totaling '${bytes}' bytes, reduce log volume or contact your Loki administrator to see if the limit can be increased`;
 const STREAM_LIMIT_MESSAGE =
   "Maximum active stream limit exceeded, reduce the number of active streams (reduce labels or reduce label values), or contact your Loki administrator to see if the limit can be increased, user: 't'";
 const streamRateMessage = (size: number) =>
@@ -57,13 +57,13 @@ async function exhaustBurst({ push, clock }: PushServer): Promise<void> {
   await clock.advance(1000);
 }
 
-const CASES: Readonly<Record<string, Case>> = {
+const CASES: Readonly<Record<string, LimitCase>> = {
   ingestion_burst_size_mb: {
     limits: { ingestionRateBytes: 10, ingestionBurstBytes: 100 },
     push: singleLinePush,
     maxAccepted: 100,
     status: 429,
-    text: rateLimitMessage(10, 1, 101),
+    text: rateLimitMessage({ limit: 10, bytes: 101 }),
     reason: "rate_limited",
     discarded: { lines: 1, bytes: 101 },
   },
@@ -78,7 +78,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: singleLinePush,
     maxAccepted: 50,
     status: 429,
-    text: rateLimitMessage(50, 1, 51),
+    text: rateLimitMessage({ limit: 50, bytes: 51 }),
     reason: "rate_limited",
     discarded: { lines: 1, bytes: 51 },
   },
@@ -89,7 +89,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: singleLinePush,
     maxAccepted: 25,
     status: 429,
-    text: rateLimitMessage(25, 1, 26),
+    text: rateLimitMessage({ limit: 25, bytes: 26 }),
     reason: "rate_limited",
     discarded: { lines: 1, bytes: 26 },
   },
@@ -99,7 +99,7 @@ const CASES: Readonly<Record<string, Case>> = {
     push: (size) => [stream({ app: "x" }, [now, filler(90), { k: filler(size - 91) }])],
     maxAccepted: 100,
     status: 429,
-    text: rateLimitMessage(10, 1, 101),
+    text: rateLimitMessage({ limit: 10, bytes: 101 }),
     reason: "rate_limited",
     discarded: { lines: 1, bytes: 101 },
   },

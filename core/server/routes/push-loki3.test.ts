@@ -1,8 +1,8 @@
 /**
- * Tests the ingestion features of Loki 3.x. A stream policy is a named group of streams, chosen by
- * selector, that can be blocked or required to have certain labels. Field discovery copies values
- * into structured metadata. Time sharding moves old lines into separate hourly streams, so that
- * they are not rejected as out of order. Status 260 is Loki's default for blocked ingestion.
+ * Tests the ingestion features that Loki 3 added:
+ * - stream policies, which block the streams that match a selector, or require labels of them;
+ * - time sharding, which accepts old lines by moving them into separate hourly streams;
+ * - discovery, which copies a line's level and chosen fields into its structured metadata.
  */
 
 import assert from "node:assert/strict";
@@ -14,28 +14,24 @@ import { withFields } from "../../ingest/distributor/discover-fields.ts";
 import { shardByTime } from "../../ingest/distributor/shard-streams.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
-import type { Matcher } from "../../model/matcher.ts";
 
 const now = String(START);
 const MINUTE_MS = 60_000;
+/** Loki's default HTTP status for a blocked push. */
+const BLOCKED_STATUS = 260;
 
-const createPolicy = (name: string, priority: number, matcher: Partial<Matcher>): StreamPolicy => ({
-  name,
-  priority,
-  selector: [{ name: "team", op: "=", value: "", ...matcher }],
-});
-const MAPPING = [
-  createPolicy("finance", 1, { value: "money" }),
-  createPolicy("audit", 2, { name: "audit", value: "yes" }),
-  createPolicy("beta", 1, { op: "=~", value: "mon.*" }),
+const POLICIES: StreamPolicy[] = [
+  { name: "finance", priority: 1, selector: [{ name: "team", op: "=", value: "money" }] },
+  { name: "audit", priority: 2, selector: [{ name: "audit", op: "=", value: "yes" }] },
+  { name: "beta", priority: 1, selector: [{ name: "team", op: "=~", value: "mon.*" }] },
 ];
 /**
- * Returns limits with the policies of `MAPPING`. In `blockedUntilMs`, "*" blocks the streams
+ * Returns limits with these policies. In `blockedUntilMs`, "*" blocks the streams
  * without a policy. In `enforcedLabels`, it applies to all streams.
  */
 const limitsWithPolicies = (overrides: Partial<StreamPolicies>): Partial<Limits> => ({
   policies: {
-    mapping: MAPPING,
+    mapping: POLICIES,
     enforcedLabels: new Map(),
     blockedUntilMs: new Map(),
     ...overrides,
@@ -55,7 +51,7 @@ test("block_ingestion_policy_until rejects a policy's streams until that time, a
   ];
   const blocked =
     "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: 'audit')\n";
-  assert.deepEqual(await server.push(...streams), { status: 260, text: blocked });
+  assert.deepEqual(await server.push(...streams), { status: BLOCKED_STATUS, text: blocked });
   assert.deepEqual(server.stored(), { '{team="money"}': 1, '{team="other"}': 1 });
   assert.deepEqual(server.samples(/^loki_discarded/), [
     'loki_discarded_bytes_total{reason="blocked_ingestion_policy",tenant="t"} 6',
@@ -69,7 +65,7 @@ test("block_ingestion_policy_until rejects a policy's streams until that time, a
     /^1 errors like: ingestion blocked .*; 1 errors like: error at least one label/,
   );
   await server.clock.advance(MINUTE_MS - 1);
-  assert.equal((await server.push(streams[1]!)).status, 260);
+  assert.equal((await server.push(streams[1]!)).status, BLOCKED_STATUS);
   await server.clock.advance(1);
   assert.equal((await server.push(streams[1]!)).status, 204);
 });
@@ -119,11 +115,11 @@ test("with time sharding, old and new lines are accepted in any order", async ()
     timeShardsAfterMs: 40 * MINUTE_MS,
   };
   const minutesAgo = (minutes: number) => String(START - BigInt(minutes) * 60n * SECOND);
-  const order = [0, 300, 40, 41, 100, 5];
+  const agesInMinutes = [0, 300, 40, 41, 100, 5];
   const push = async (limits: Partial<Limits>) => {
     const server = createPushServer(limits);
     const statuses: number[] = [];
-    for (const minutes of order) {
+    for (const minutes of agesInMinutes) {
       statuses.push(
         (await server.push(stream({ app: "x" }, [minutesAgo(minutes), "line"]))).status,
       );
@@ -161,9 +157,9 @@ test("shardByTime() puts each line in one shard and leaves a stream without old 
     times.map((time, row) => [time, `l${row}`]),
   );
   const bounds = { recentMs: 9_000_000, lengthMs: 3_600_000 };
-  const divided = shardByTime(example, bounds);
+  const shards = shardByTime(example, bounds);
   assert.deepEqual(
-    divided.map((item) => [item.labelText, toRowTuples(item).map(([, line]) => line)]),
+    shards.map((item) => [item.labelText, toRowTuples(item).map(([, line]) => line)]),
     [
       ['{__time_shard__="0_3600", app="x"}', ["l0", "l1"]],
       ['{__time_shard__="3600_7200", app="x"}', ["l2"]],
@@ -275,25 +271,25 @@ test("OTLP pushes have the same limits and get OTLP error responses", async () =
     const discarded = server.samples(/^loki_discarded_samples/).join();
     return { status: response.status, text, discarded };
   };
-  const counted = (reason: string) =>
+  const discardMetric = (reason: string) =>
     `loki_discarded_samples_total{reason="${reason}",tenant="t"} 1`;
   assert.equal((await send({ maxLineSize: 4 }, "four")).status, 204);
   assert.deepEqual(await send({ maxLineSize: 4 }, "fives"), {
     status: 400,
     text: `Max entry size '4' bytes exceeded for stream '{service_name="shop"}' while adding an entry with length '5' bytes`,
-    discarded: counted("line_too_long"),
+    discarded: discardMetric("line_too_long"),
   });
   assert.deepEqual(await send({ blockIngestionUntilMs: until }, "line"), {
-    status: 260,
+    status: BLOCKED_STATUS,
     text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260'",
-    discarded: counted("blocked_ingestion"),
+    discarded: discardMetric("blocked_ingestion"),
   });
   assert.deepEqual(
     await send(limitsWithPolicies({ blockedUntilMs: new Map([["*", until]]) }), "line"),
     {
-      status: 260,
+      status: BLOCKED_STATUS,
       text: "ingestion blocked for user 't' until '2023-11-14T22:14:20Z' with status code '260' (policy: '')",
-      discarded: counted("blocked_ingestion_policy"),
+      discarded: discardMetric("blocked_ingestion_policy"),
     },
   );
   const rate = { ingestionRateBytes: 1, ingestionBurstBytes: 1 };

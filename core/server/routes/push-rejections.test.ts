@@ -141,18 +141,22 @@ test("discarded lines and bytes are counted by reason and tenant", async () => {
   ];
   assert.equal((await server.pushAs("t", ...streams)).status, 429);
   assert.equal((await server.pushAs("u", streams[1]!)).status, 400);
-  const counted = (reason: string, tenant: string, bytes: number, lines: number) => [
+  const discardMetrics = (
+    reason: string,
+    tenant: string,
+    { bytes, lines }: { bytes: number; lines: number },
+  ) => [
     `loki_discarded_bytes_total{reason="${reason}",tenant="${tenant}"} ${bytes}`,
     `loki_discarded_samples_total{reason="${reason}",tenant="${tenant}"} ${lines}`,
   ];
   assert.deepEqual(
     server.samples(/^loki_discarded/).sort(),
     [
-      ...counted("line_too_long", "t", 9, 1),
-      ...counted("greater_than_max_sample_age", "t", 3, 1),
-      ...counted("label_value_too_long", "t", 5, 2),
-      ...counted("stream_limit", "t", 3, 1),
-      ...counted("label_value_too_long", "u", 5, 2),
+      ...discardMetrics("line_too_long", "t", { bytes: 9, lines: 1 }),
+      ...discardMetrics("greater_than_max_sample_age", "t", { bytes: 3, lines: 1 }),
+      ...discardMetrics("label_value_too_long", "t", { bytes: 5, lines: 2 }),
+      ...discardMetrics("stream_limit", "t", { bytes: 3, lines: 1 }),
+      ...discardMetrics("label_value_too_long", "u", { bytes: 5, lines: 2 }),
     ].sort(),
   );
   assert.deepEqual([server.stored("t"), server.stored("u")], [{ '{app="a"}': 1 }, {}]);

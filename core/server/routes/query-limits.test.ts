@@ -26,7 +26,7 @@ interface TestRequest {
  * under. The meaning of `size` depends on the case: seconds, series, bytes over the limit, or 1 to
  * switch a feature off. `status` and `text` are expected at `maxAccepted + 1`.
  */
-interface Case {
+interface LimitCase {
   readonly buildRequest: (size: number) => TestRequest;
   /** The largest accepted size. */
   readonly maxAccepted: number;
@@ -73,7 +73,7 @@ const RANGE_TOO_LONG_MESSAGE =
   "the query time range exceeds the limit (query length: 1h0m1s, limit: 1h); shorten the range or raise limits_config.max_query_length";
 const ONE_HOUR_LIMITS = { maxQueryLengthMs: 3_600_000, volumeEnabled: true };
 /** Creates a max_query_length case for a route. The size is the range in seconds. */
-const queryLengthCase = (path: string, params = {}): Case => ({
+const queryLengthCase = (path: string, params = {}): LimitCase => ({
   buildRequest: (seconds) => ({
     path,
     limits: ONE_HOUR_LIMITS,
@@ -87,7 +87,7 @@ const TOTAL_BYTES = STREAM_COUNT * LINE.length;
 /** Returns a regex that matches the first `count` apps. */
 const appsRegex = (count: number) => Array.from({ length: count }, (_, i) => `a${i}`).join("|");
 
-const CASES: Readonly<Record<string, Case>> = {
+const CASES: Readonly<Record<string, LimitCase>> = {
   "max_query_length, query_range": queryLengthCase("query_range", { query: '{app="a1"}' }),
   "max_query_length, a metric query": queryLengthCase("query_range", {
     query: 'count_over_time({app="a1"}[1s])',
@@ -226,7 +226,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   required_labels: {
     buildRequest: (missing) =>
-      rangeRequest(['{app="a1", zone="z"}', '{app="a1"}'][missing]!, {
+      rangeRequest(missing === 0 ? '{app="a1", zone="z"}' : '{app="a1"}', {
         requiredLabels: ["zone", "app"],
       }),
     maxAccepted: 0,

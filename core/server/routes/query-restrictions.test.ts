@@ -1,6 +1,7 @@
 /**
- * Tests lookback, blocked queries, timeouts, tail concurrency, multi-tenant limits and limit
- * changes at run time.
+ * Tests, over HTTP, the limits that restrict what a tenant may query: how far back in time (the
+ * lookback), which queries are blocked, how long one may run, and how many live tails may be open.
+ * It also tests how the limits of several tenants combine.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -105,14 +106,14 @@ const LOOKBACK_CASES: readonly LookbackCase[] = [
 for (const { name, path, params, read, expected } of LOOKBACK_CASES) {
   test(`max_query_lookback: ${name}`, async () => {
     // At second 100, the lines are 10 to 100 seconds old. A lookback of 0 is unlimited.
-    for (const [lookbackMs, lines] of [
-      [0, 10],
-      [100_000, 10],
-      [99_999, 9],
-      [50_000, 5],
-      [49_999, 4],
-      [10_000, 1],
-    ] as const) {
+    for (const { lookbackMs, lines } of [
+      { lookbackMs: 0, lines: 10 },
+      { lookbackMs: 100_000, lines: 10 },
+      { lookbackMs: 99_999, lines: 9 },
+      { lookbackMs: 50_000, lines: 5 },
+      { lookbackMs: 49_999, lines: 4 },
+      { lookbackMs: 10_000, lines: 1 },
+    ]) {
       const server = await setup({ maxQueryLookbackMs: lookbackMs, volumeEnabled: true });
       const { status, text } = await server.getText(path, params);
       assert.equal(status, 200, text);
@@ -178,10 +179,10 @@ test("blocked_queries matches queries by text, regex, hash and kind", async () =
     }
     return found;
   };
-  const all = { pattern: ".*", regex: true };
-  assert.deepEqual(await blocked(all), [limited, filter, metric]);
-  assert.deepEqual(await blocked({ ...all, types: ["metric"] }), [metric]);
-  assert.deepEqual(await blocked({ ...all, types: ["filter", "limited"] }), [limited, filter]);
+  const anyQuery = { pattern: ".*", regex: true };
+  assert.deepEqual(await blocked(anyQuery), [limited, filter, metric]);
+  assert.deepEqual(await blocked({ ...anyQuery, types: ["metric"] }), [metric]);
+  assert.deepEqual(await blocked({ ...anyQuery, types: ["filter", "limited"] }), [limited, filter]);
   assert.deepEqual(await blocked({ pattern: limited }), [limited]);
   assert.deepEqual(await blocked({ pattern: '{app="a1"' }), []);
   assert.deepEqual(await blocked({ pattern: "^rate", regex: true }), [metric]);
@@ -233,9 +234,9 @@ test("a multi-tenant query gets the strictest non-zero limit", async () => {
     (await queryBoth(required, "query_range", LOG_QUERY_PARAMS)).text,
     /missing .* \[zone\]/,
   );
-  const fewest = { a: { minimumLabelsNumber: 0 }, b: { minimumLabelsNumber: 2 } };
+  const minimumLabels = { a: { minimumLabelsNumber: 0 }, b: { minimumLabelsNumber: 2 } };
   assert.match(
-    (await queryBoth(fewest, "query_range", LOG_QUERY_PARAMS)).text,
+    (await queryBoth(minimumLabels, "query_range", LOG_QUERY_PARAMS)).text,
     /number_present: 1, /,
   );
   const volumes = { a: { volumeEnabled: true }, b: { volumeEnabled: false } };
@@ -288,60 +289,62 @@ test("a query fails once it reaches query_timeout", async () => {
 const REQUEST_INIT = { headers: { "X-Scope-OrgID": "a", upgrade: "websocket" } };
 
 /**
- * Sets up tails over fake sockets. `follow()` opens a tail, `closes` records each close code and
- * reason, and aborting `gone[i]` disconnects the client of tail i.
+ * Sets up live tails over fake sockets, with `limits` for tenant "a". Aborting one of `clients`
+ * disconnects it.
  */
 function setupTails(overrides: Partial<Services>, limits: Partial<Limits>) {
-  const closes: string[] = [];
-  const gone: AbortController[] = [];
+  const closeMessages: string[] = [];
+  const clients: AbortController[] = [];
   const upgrade: Services["upgrade"] = (_request, _env, run) => {
     const client = new AbortController();
-    gone.push(client);
+    clients.push(client);
     void run({
       gone: client.signal,
       send: async () => {},
       ping: () => {},
-      close: (code, reason) => void closes.push(`${code} ${reason}`),
+      close: (code, reason) => void closeMessages.push(`${code} ${reason}`),
     });
     return new Response(null);
   };
-  const waiting = async function* (_: unknown, __: unknown, signal: AbortSignal) {
+  const idleTail = async function* (_: unknown, __: unknown, signal: AbortSignal) {
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     yield { entries: [] };
   };
-  const of = (tenant: string) => ({ ...DEFAULT_LIMITS, ...(tenant === "a" ? limits : {}) });
-  const query = testQuery({ tail: waiting });
-  const app = createHttpApp(testServices({ query, upgrade, limits: { of }, ...overrides }));
-  const follow = async (tenant = "a", text = '{app="a1"}') => {
+  const getLimits = (tenant: string) => ({ ...DEFAULT_LIMITS, ...(tenant === "a" ? limits : {}) });
+  const query = testQuery({ tail: idleTail });
+  const app = createHttpApp(
+    testServices({ query, upgrade, limits: { of: getLimits }, ...overrides }),
+  );
+  const openTail = async (tenant = "a", text = '{app="a1"}') => {
     const headers = { ...REQUEST_INIT.headers, "X-Scope-OrgID": tenant };
     const path = `/loki/api/v1/tail?${new URLSearchParams({ query: text })}`;
     assert.equal((await app.request(path, { headers })).status, 200);
     await settle();
   };
-  return { follow, closes, gone };
+  return { openTail, closeMessages, clients };
 }
 
 test("max_concurrent_tail_requests rejects excess tails until one disconnects", async () => {
-  const { follow, closes, gone } = setupTails({}, { maxConcurrentTailRequests: 2 });
-  for (let tail = 0; tail < 2; tail++) await follow();
-  await follow("b");
-  assert.deepEqual(closes, []);
-  await follow();
-  const full = "1011 max concurrent tail requests limit exceeded, count > limit (3 > 2)";
-  assert.deepEqual(closes, [full]);
-  gone[0]!.abort();
+  const { openTail, closeMessages, clients } = setupTails({}, { maxConcurrentTailRequests: 2 });
+  for (let tail = 0; tail < 2; tail++) await openTail();
+  await openTail("b");
+  assert.deepEqual(closeMessages, []);
+  await openTail();
+  const limitExceeded = "1011 max concurrent tail requests limit exceeded, count > limit (3 > 2)";
+  assert.deepEqual(closeMessages, [limitExceeded]);
+  clients[0]!.abort();
   await settle();
-  await follow();
-  assert.deepEqual(closes, [full]);
-  const { follow: unbounded, closes: none } = setupTails({}, { maxConcurrentTailRequests: 0 });
-  for (let tail = 0; tail < 20; tail++) await unbounded();
-  assert.deepEqual(none, []);
+  await openTail();
+  assert.deepEqual(closeMessages, [limitExceeded]);
+  const unlimited = setupTails({}, { maxConcurrentTailRequests: 0 });
+  for (let tail = 0; tail < 20; tail++) await unlimited.openTail();
+  assert.deepEqual(unlimited.closeMessages, []);
 });
 
 test("a tail enforces the matcher limit", async () => {
   const server = await setup({});
   const limits = { maxStreamsMatchersPerQuery: 1 };
-  const of = () => ({ ...DEFAULT_LIMITS, ...limits });
+  const getLimits = () => ({ ...DEFAULT_LIMITS, ...limits });
   // This is a subscription to new lines that never delivers any.
   const follow = () => ({
     acceptOnly: () => {},
@@ -350,12 +353,12 @@ test("a tail enforces the matcher limit", async () => {
     close: () => {},
   });
   const deps = { sources: [], follow, search: portableSearch, clock: server.clock };
-  const query = new Querier({ ...deps, limits: { of } });
-  const { follow: send, closes } = setupTails({ query, clock: server.clock }, limits);
-  await send("a", '{app="a1"}');
-  assert.deepEqual(closes, []);
-  await send("a", '{app="a1", all="yes"}');
-  assert.deepEqual(closes, [
+  const query = new Querier({ ...deps, limits: { of: getLimits } });
+  const { openTail, closeMessages } = setupTails({ query, clock: server.clock }, limits);
+  await openTail("a", '{app="a1"}');
+  assert.deepEqual(closeMessages, []);
+  await openTail("a", '{app="a1", all="yes"}');
+  assert.deepEqual(closeMessages, [
     "1011 max streams matchers per query exceeded, matchers-count > limit (2 > 1)",
   ]);
 });

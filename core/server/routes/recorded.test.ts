@@ -1,6 +1,6 @@
 /**
- * Compares responses that need no data with recordings of Loki 2.9.1 (fixtures/http), ignoring
- * `stats`.
+ * Sends read requests to a server that holds no logs, and checks that each status, content type and
+ * body equals the one recorded from Loki 2.9.1 (fixtures/http). Query statistics are ignored.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -40,15 +40,15 @@ test("responses match the recordings", async () => {
   for (const { path, params, status, type, body } of RECORDED) {
     const response = await app.request(`${path}?${new URLSearchParams(params)}`);
     const text = await response.text();
-    const what = `${path} ${JSON.stringify(params)}`;
-    assert.equal(response.status, status, what);
-    assert.equal(response.headers.get("content-type"), type, what);
+    const description = `${path} ${JSON.stringify(params)}`;
+    assert.equal(response.status, status, description);
+    assert.equal(response.headers.get("content-type"), type, description);
     if (typeof body === "string") {
-      assert.equal(text, body, what);
+      assert.equal(text, body, description);
     } else {
-      const got = JSON.parse(text);
-      delete got.data?.stats;
-      assert.deepEqual(got, body, what);
+      const actual = JSON.parse(text);
+      delete actual.data?.stats;
+      assert.deepEqual(actual, body, description);
     }
   }
 });

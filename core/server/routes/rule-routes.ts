@@ -48,20 +48,20 @@ export function ruleRoutes(
   const mutationHandler = (operation: Operation<void>) =>
     createHandler(operation, () => jsonResponse(ACCEPTED_BODY, JSON_TYPE.noCharset, 202));
 
-  const rules = jsonHandler((api, { tenant, request, signal }) =>
+  const listRules = jsonHandler((api, { tenant, request, signal }) =>
     api.rules(tenant, parseFilter(request), signal),
   );
-  const alerts = jsonHandler((api, { tenant, request, signal }) =>
+  const listAlerts = jsonHandler((api, { tenant, request, signal }) =>
     api.alerts(tenant, { policy: getLabelPolicy(request) }, signal),
   );
-  const list = yamlHandler((api, { tenant, namespace }) => api.list(tenant, namespace));
-  const get = yamlHandler((api, { tenant, namespace, group }) =>
+  const listGroups = yamlHandler((api, { tenant, namespace }) => api.list(tenant, namespace));
+  const getGroup = yamlHandler((api, { tenant, namespace, group }) =>
     api.get(tenant, namespace!, group!),
   );
-  const remove = mutationHandler((api, { tenant, namespace, group }) =>
+  const removeGroups = mutationHandler((api, { tenant, namespace, group }) =>
     api.remove(tenant, namespace!, group),
   );
-  const set = mutationHandler(async (api, { tenant, namespace, request }) => {
+  const setGroup = mutationHandler(async (api, { tenant, namespace, request }) => {
     const body = await readBodyWithTimeout(request, MAX_GROUP_BYTES, {
       clock,
       ms: settings.readTimeoutMs,
@@ -71,15 +71,15 @@ export function ruleRoutes(
     await api.set(tenant, namespace!, body, { isStrict });
   });
   return [
-    route(["GET"], "/prometheus/api/v1/rules", rules, RULE_DOCS.rules),
-    route(["GET"], "/prometheus/api/v1/alerts", alerts, RULE_DOCS.alerts),
+    route(["GET"], "/prometheus/api/v1/rules", listRules, RULE_DOCS.rules),
+    route(["GET"], "/prometheus/api/v1/alerts", listAlerts, RULE_DOCS.alerts),
     ...["/loki/api/v1/rules", "/api/prom/rules"].flatMap((path): Route[] => [
-      route(["GET"], path, list, RULE_DOCS.all),
+      route(["GET"], path, listGroups, RULE_DOCS.all),
       {
         ...RULE_DOCS.namespace,
         errorsEndWithNewline: true,
         path: `${path}/:namespace`,
-        methods: { GET: list, POST: set, DELETE: remove },
+        methods: { GET: listGroups, POST: setGroup, DELETE: removeGroups },
       },
       {
         ...RULE_DOCS.group,
@@ -87,7 +87,7 @@ export function ruleRoutes(
         path: `${path}/:namespace/:group`,
         // A group gets its name from a request body, where a slash is valid.
         allowsSlashIn: "group",
-        methods: { GET: get, DELETE: remove },
+        methods: { GET: getGroup, DELETE: removeGroups },
       },
     ]),
   ];
@@ -132,13 +132,13 @@ function decodeName(name: string | undefined): string | undefined {
 
 function parseFilter(request: Request): RuleFilter {
   const params = parseRequestUrl(request).searchParams;
-  const all = (name: string) => [...params.getAll(`${name}[]`), ...params.getAll(name)];
+  const getValues = (name: string) => [...params.getAll(`${name}[]`), ...params.getAll(name)];
   const type = params.get("type")?.toLowerCase();
   return {
     type: type === "alert" || type === "record" ? type : undefined,
-    files: all("file"),
-    groups: all("rule_group"),
-    names: all("rule_name"),
+    files: getValues("file"),
+    groups: getValues("rule_group"),
+    names: getValues("rule_name"),
     policy: getLabelPolicy(request),
     withoutAlerts: params.get("exclude_alerts") === "true",
   };

@@ -1,7 +1,6 @@
 /**
- * Tests the identity, tenants and features that the session route reports. In its response, `parts`
- * lists the optional features, `tenants.wanted` means that requests must name a tenant, and
- * `tenants.several` means that multi-tenant queries are allowed.
+ * Tests the `session` route, from which the web UI learns who is logged in, which tenants they may
+ * use, and which optional features are enabled.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -37,6 +36,7 @@ const authMiddleware = createAuthMiddleware({
   getPeer: () => "127.0.0.1",
 });
 
+/** Returns whether each optional feature is enabled, by name. */
 const featureStates = (session: { parts: { name: string; on: boolean }[] }) =>
   Object.fromEntries(session.parts.map(({ name, on }) => [name, on]));
 
@@ -48,8 +48,8 @@ test("without authentication all permissions are granted, and features follow th
   const getSession = async (tenant: string) =>
     (await app.request(PATH, { headers: { "X-Scope-OrgID": tenant } })).json();
   assert.deepEqual((await getSession("")).tenants, {
-    wanted: true,
-    several: false,
+    wanted: true, // Requests must name a tenant.
+    several: false, // Multi-tenant queries are disabled.
     read: ["*"],
     write: ["*"],
     admin: ["*"],

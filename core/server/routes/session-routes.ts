@@ -16,36 +16,31 @@ import { type ListTenants, resolveTenant, resolveTenants, TENANT_HEADER } from "
 /** Without authentication, every client has all permissions. */
 const ALL_GRANTS = createGrants({ read: ["*"], write: ["*"], admin: ["*"] });
 
-/**
- * Creates the route. `paths` holds the paths of the other registered routes, which show the
- * features that this process serves. In the response, `parts` lists the features, `tenants.wanted`
- * means that a tenant header is required, and `tenants.several` that multi-tenant queries are
- * allowed.
- */
+/** Creates the route. The other registered paths show which features this process serves. */
 export function sessionRoutes(
   services: Services,
   settings: HttpSettings,
-  paths: ReadonlySet<string>,
+  registeredPaths: ReadonlySet<string>,
 ): Route[] {
-  const { limits, patterns, page, admin } = services;
+  const { limits, patterns, page: ui, admin } = services;
 
   function listFeatures(tenants: readonly Tenant[]): readonly Feature[] {
-    const all = tenants.map((tenant) => limits.of(tenant));
-    const hasDeletes = paths.has("/loki/api/v1/delete");
+    const tenantLimits = tenants.map((tenant) => limits.of(tenant));
+    const hasDeletes = registeredPaths.has("/loki/api/v1/delete");
     return [
       {
         name: "volume",
-        on: all.every(({ volumeEnabled }) => volumeEnabled),
+        on: tenantLimits.every(({ volumeEnabled }) => volumeEnabled),
         setting: "limits_config.volume_enabled",
       },
       {
         name: "deletes",
-        on: hasDeletes && all.every(({ deletionMode }) => deletionMode !== "disabled"),
+        on: hasDeletes && tenantLimits.every(({ deletionMode }) => deletionMode !== "disabled"),
         setting: hasDeletes ? "limits_config.deletion_mode" : "compactor.retention_enabled",
       },
       { name: "patterns", on: patterns !== undefined, setting: "pattern_ingester.enabled" },
-      { name: "retention", on: paths.has("/loki/api/v1/retention"), setting: "target" },
-      { name: "tail", on: paths.has("/loki/api/v1/tail"), setting: "target" },
+      { name: "retention", on: registeredPaths.has("/loki/api/v1/retention"), setting: "target" },
+      { name: "tail", on: registeredPaths.has("/loki/api/v1/tail"), setting: "target" },
       ...(services.rulerFeatures ?? [{ name: "rule_editing", on: false, setting: "target" }]),
     ];
   }
@@ -77,10 +72,10 @@ export function sessionRoutes(
       },
       ...(selectors.length > 0 && { selectors: [...new Set(selectors.map(printMatchers))] }),
       parts: listFeatures(tenants),
-      queries: page?.queries ?? [],
-      links: page?.links ?? [],
-      ...(page?.grafanaUrl && { grafana_url: page.grafanaUrl }),
-      ...(page?.askAboveBytes && { ask_above_bytes: page.askAboveBytes }),
+      queries: ui?.queries ?? [],
+      links: ui?.links ?? [],
+      ...(ui?.grafanaUrl && { grafana_url: ui.grafanaUrl }),
+      ...(ui?.askAboveBytes && { ask_above_bytes: ui.askAboveBytes }),
       version: admin.build.revision,
     };
     return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.noCharset);

@@ -1,4 +1,8 @@
-/** Tests the shards route and the tenant limits routes. */
+/**
+ * Tests `index/shards`, which divides a query's streams into parts (shards) of a target size. A
+ * shard is a range of fingerprints, the 64-bit hashes of stream labels. The last test covers the
+ * routes that show a tenant its limits.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
@@ -8,13 +12,13 @@ import { splitIntoShards } from "./shards-routes.ts";
 const stats = (bytes: number) => ({ streams: 8, chunks: 16, bytes, entries: 100 });
 
 test("splitIntoShards() covers every fingerprint with shards of at most the target size", () => {
-  for (const [bytes, target, count] of [
-    [0, 100, 1],
-    [100, 100, 1],
-    [101, 100, 2],
+  for (const { bytes, target, count } of [
+    { bytes: 0, target: 100, count: 1 },
+    { bytes: 100, target: 100, count: 1 },
+    { bytes: 101, target: 100, count: 2 },
     // Ten shards would do, but the count is always a power of two.
-    [1000, 100, 16],
-  ] as const) {
+    { bytes: 1000, target: 100, count: 16 },
+  ]) {
     const shards = splitIntoShards(stats(bytes), target);
     assert.equal(shards.length, count);
     assert.equal(shards[0]!.min, 0n);

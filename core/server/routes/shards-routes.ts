@@ -33,7 +33,7 @@ export function shardsRoutes(deps: ReadRouteDeps): Route[] {
   async function handleShards(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const { form, tenants, now } = readRequest;
-    const target = targetBytes(form.get("targetBytesPerShard"));
+    const target = parseTargetBytes(form.get("targetBytesPerShard"));
     // Loki's frontends also send metric queries here. Only the first selector is used.
     const [matchers = []] = collectSelectors(parseQuery(form.get("query")));
     const request = { ...parseBounds(form, now), matchers };
@@ -90,7 +90,7 @@ export function splitIntoShards(stats: IndexStats, targetBytes: number): SizedSh
   });
 }
 
-function targetBytes(text: string): number {
+function parseTargetBytes(text: string): number {
   const bytes = text === "" ? DEFAULT_TARGET_BYTES : parseByteSize(text);
   if (bytes === undefined || bytes <= 0) {
     throw new BadRequest("targetBytesPerShard must be a positive value");

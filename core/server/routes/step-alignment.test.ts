@@ -1,4 +1,7 @@
-/** Tests `query_range.align_queries_with_step`, which aligns metric queries but not log queries. */
+/**
+ * Tests the setting `query_range.align_queries_with_step`. It rounds a metric query's start and end
+ * down to multiples of its step, and leaves log queries unchanged.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
@@ -31,6 +34,7 @@ async function queryTimestamps(query: string, { alignQueries }: { alignQueries: 
 
 test("an aligned query has no step past its end", async () => {
   const startSeconds = Number(START / 1_000_000_000n);
+  // START is 20 seconds past the minute, so whole minutes come 40, 100 and 160 seconds later.
   assert.equal(startSeconds % 60, 20);
   const metricQuery = 'count_over_time({app="x"}[5m])';
   // Without alignment, splitting by time may put the last step past the end.

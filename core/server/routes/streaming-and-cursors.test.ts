@@ -1,7 +1,6 @@
 /**
- * Tests NDJSON streaming, pagination cursors and context lines (the neighbours of a match), before
- * and after a flush. Expected context uses grep's notation: ":a005" is matching line 5 of stream a,
- * and "-a004" is a context line.
+ * Tests three lokits extensions of log queries, before and after a flush: streaming the result as
+ * JSON lines, paging through it with a cursor, and including the lines around each match.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -184,7 +183,9 @@ for (const [location, flushed] of STORAGE_LOCATIONS) {
 
   test(`the before and after parameters group context lines as grep does, from ${location}`, async () => {
     const server = await setup({ flushed });
-    const groups = async (params: Record<string, string>) => {
+    // Formats each group as grep does: ":a005" is matching line 5 of stream a, and "-a004" is a
+    // context line.
+    const queryGroups = async (params: Record<string, string>) => {
       const records = await readNdjson(
         await server.get("query_range", { stream: "true", limit: "0", ...params }),
       );
@@ -198,20 +199,20 @@ for (const [location, flushed] of STORAGE_LOCATIONS) {
     // This matches lines 0, 5, 99, 100 and 104.
     const query = '{app="a"} |~ "00[05]|099|100|104$"';
     const forward = { query, direction: "forward" };
-    assert.deepEqual(await groups({ ...forward, before: "1", after: "1" }), [
+    assert.deepEqual(await queryGroups({ ...forward, before: "1", after: "1" }), [
       "-a004 :a005 -a006",
       "-a098 :a099 :a100 -a101",
       "-a103 :a104 -a105",
       ":a000 -a001",
     ]);
     // Adjacent groups are merged.
-    assert.deepEqual(await groups({ ...forward, before: "1", after: "2" }), [
+    assert.deepEqual(await queryGroups({ ...forward, before: "1", after: "2" }), [
       "-a004 :a005 -a006 -a007",
       "-a098 :a099 :a100 -a101 -a102 -a103 :a104 -a105 -a106",
       ":a000 -a001 -a002",
     ]);
     // `before` means earlier in time, in either direction.
-    assert.deepEqual(await groups({ query, direction: "backward", before: "2" }), [
+    assert.deepEqual(await queryGroups({ query, direction: "backward", before: "2" }), [
       ":a000",
       ":a005 -a004 -a003",
       ":a100 :a099 -a098 -a097",
@@ -224,7 +225,7 @@ for (const [location, flushed] of STORAGE_LOCATIONS) {
       limit: "2",
       after: "1",
     };
-    assert.deepEqual(await groups(limitedParams), [":a100 -a101", ":b100 -b101"]);
+    assert.deepEqual(await queryGroups(limitedParams), [":a100 -a101", ":b100 -b101"]);
   });
 }
 

@@ -40,28 +40,28 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 const INDEX_FILE = "index.html";
 const COMPRESSIBLE_TYPES = ["text/html", "text/javascript", "text/css"];
 
-export function uiRoutes(page: UiSource): Route[] {
-  async function index({ request }: RouteCall): Promise<Response> {
+export function uiRoutes(ui: UiSource): Route[] {
+  async function serveIndexPage({ request }: RouteCall): Promise<Response> {
     const { method, headers } = request;
     const isPageRequest =
       (method === "GET" || method === "HEAD") && acceptsHtml(headers.get("accept") ?? "");
-    const text = isPageRequest ? await page.file(INDEX_FILE) : undefined;
+    const text = isPageRequest ? await ui.file(INDEX_FILE) : undefined;
     if (text === undefined) return notFound();
     return fileResponse(INDEX_FILE, text, { "Cache-Control": "no-cache", Vary: "Accept" });
   }
 
   /** Asset names contain a content hash, so they can be cached indefinitely. */
-  async function file({ params }: RouteCall): Promise<Response> {
+  async function serveAsset({ params }: RouteCall): Promise<Response> {
     const name = params["name"] ?? "";
     // The index page has no hash in its name, so it must not be served as an immutable asset.
-    const text = name === INDEX_FILE ? undefined : await page.file(name);
+    const text = name === INDEX_FILE ? undefined : await ui.file(name);
     if (text === undefined) return notFound();
     return fileResponse(name, text, { "Cache-Control": "public, max-age=31536000, immutable" });
   }
 
   return [
     withGzip(
-      route(["GET"], "/", index, {
+      route(["GET"], "/", serveIndexPage, {
         // Other methods must get the handler's 404, as in Loki, instead of 405.
         anyMethod: true,
         ...PUBLIC_GROUP,
@@ -75,7 +75,7 @@ export function uiRoutes(page: UiSource): Route[] {
       COMPRESSIBLE_TYPES,
     ),
     withGzip(
-      route(["GET"], "/page/:name", file, {
+      route(["GET"], "/page/:name", serveAsset, {
         ...PUBLIC_GROUP,
         isExtension: true,
         summary: "A static file of the web UI.",

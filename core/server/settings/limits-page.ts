@@ -36,19 +36,21 @@ const DEFAULT_PUBLISHED_KEYS = [
 
 export function createLimitsPage(loaded: LoadedConfig, limits: TenantLimits): LimitsPage {
   const tenantConfig = (tenant: Tenant) => {
-    const layer = limits.overrides.limits.get(tenant);
-    return layer === undefined ? loaded.config : loaded.withOverrides(layer);
+    const overrides = limits.overrides.limits.get(tenant);
+    return overrides === undefined ? loaded.config : loaded.withOverrides(overrides);
   };
   const visibleLimits = (config: Config) => {
-    const all = configTree(config, "all")["limits_config"] ?? {};
-    return Object.fromEntries(Object.entries(all).filter(([name]) => !HIDDEN_KEYS.test(name)));
+    const limitsByName = configTree(config, "all")["limits_config"] ?? {};
+    return Object.fromEntries(
+      Object.entries(limitsByName).filter(([name]) => !HIDDEN_KEYS.test(name)),
+    );
   };
   return {
     getAll: (tenant) => visibleLimits(tenantConfig(tenant)),
     getPublished(tenant) {
       const config = tenantConfig(tenant);
       const allowed = config.list("tenant_limits_allow_publish");
-      const all: Readonly<Record<string, unknown>> = {
+      const limitsByName: Readonly<Record<string, unknown>> = {
         ...visibleLimits(config),
         // Always report these two features as off. Otherwise Drilldown would query streams that
         // lokits never writes.
@@ -57,9 +59,9 @@ export function createLimitsPage(loaded: LoadedConfig, limits: TenantLimits): Li
         otlp_config: withOtlpDefaults(config, visibleLimits(config)["otlp_config"]),
       };
       const names = (allowed.length > 0 ? allowed : DEFAULT_PUBLISHED_KEYS).filter((name) =>
-        Object.hasOwn(all, name),
+        Object.hasOwn(limitsByName, name),
       );
-      return Object.fromEntries(names.map((name) => [name, all[name]]));
+      return Object.fromEntries(names.map((name) => [name, limitsByName[name]]));
     },
   };
 }

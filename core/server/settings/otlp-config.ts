@@ -1,4 +1,8 @@
-/** Reads `limits_config.otlp_config`: which OTLP attributes become labels. Defaults come first, then a tenant's rules. */
+/**
+ * Reads `limits_config.otlp_config`: the rules by which the attributes of OpenTelemetry logs become
+ * stream labels, become structured metadata or are dropped. The default rule comes before a
+ * tenant's own rules.
+ */
 import type { Config } from "../../config/config.ts";
 import { compileRegex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";

@@ -8,12 +8,13 @@ import { loadConfig } from "../../config/load.ts";
 import { httpSettings } from "./http-settings.ts";
 import { limitsFrom } from "./tenant-limits.ts";
 
+const MIB = 2 ** 20;
 const BASE = `auth_enabled: false
 common: {path_prefix: data, storage: {filesystem: {chunks_directory: chunks}}}
 schema_config: {configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: v13, index: {prefix: i_, period: 24h}}]}
 `;
 
-async function serve(text: string): Promise<InMemoryServer> {
+async function startServerWithConfig(text: string): Promise<InMemoryServer> {
   const loaded = await loadConfig({
     args: ["-config.file=a"],
     env: {},
@@ -26,7 +27,7 @@ async function serve(text: string): Promise<InMemoryServer> {
 }
 
 test("blocked_queries takes comma-separated types and query tags", async () => {
-  const server = await serve(`limits_config:
+  const server = await startServerWithConfig(`limits_config:
   blocked_queries:
     - {pattern: '.*payroll.*', regex: true, types: "filter,limited"}
     - {types: metric, query_tags: {source: grafana, Panel: 7}}`);
@@ -41,11 +42,14 @@ test("blocked_queries takes comma-separated types and query tags", async () => {
     const response = await server.get("query_range", { query }, { "X-Query-Tags": tags });
     assert.equal(response.status, status, `${query} ${tags}`);
   }
-  await assert.rejects(serve("limits_config: {blocked_queries: [{query_tags: a}]}"), /query_tags/);
+  await assert.rejects(
+    startServerWithConfig("limits_config: {blocked_queries: [{query_tags: a}]}"),
+    /query_tags/,
+  );
 });
 
 test("with compatibility 3, volume_range has its points at the ends of steps", async () => {
-  const server = await serve('compatibility: "3"');
+  const server = await startServerWithConfig('compatibility: "3"');
   await server.push(
     { a: "b" },
     Array.from({ length: 30 }, (_, second) => [second, "line"] as const),
@@ -63,26 +67,34 @@ test("with compatibility 3, volume_range has its points at the ends of steps", a
 });
 
 test("default push limits fit the memory limit, and explicit ones stay", async () => {
-  // Returns the limits on a body, a decompressed body and all bodies in flight. All sizes are in
-  // MiB.
-  const limits = async (memory: number, ...args: string[]) => {
+  const pushLimitsMiB = async (memoryMiB: number, ...args: string[]) => {
     const http = httpSettings(
       await loadConfig({ args, env: {}, readFile: async () => undefined }),
-      memory * 2 ** 20,
+      memoryMiB * MIB,
     );
-    return [http.maxPushBytes, http.maxDecompressedPushBytes, http.maxInflightPushBytes].map(
-      (bytes) => bytes / 2 ** 20,
-    );
+    return {
+      body: http.maxPushBytes / MIB,
+      decompressed: http.maxDecompressedPushBytes / MIB,
+      inFlight: http.maxInflightPushBytes / MIB,
+    };
   };
   // A body may take an eighth of the memory, and all bodies together half of it.
-  assert.deepEqual(await limits(256), [32, 32, 128]);
-  assert.deepEqual(await limits(256, `-distributor.max-recv-msg-size=${64 << 20}`), [64, 32, 128]);
+  assert.deepEqual(await pushLimitsMiB(256), { body: 32, decompressed: 32, inFlight: 128 });
+  assert.deepEqual(await pushLimitsMiB(256, `-distributor.max-recv-msg-size=${64 * MIB}`), {
+    body: 64,
+    decompressed: 32,
+    inFlight: 128,
+  });
   // With ample memory the defaults apply, and the in-flight limit caps the decompressed size.
-  assert.deepEqual(await limits(65_536, "-compatibility=3"), [100, 512, 512]);
+  assert.deepEqual(await pushLimitsMiB(65_536, "-compatibility=3"), {
+    body: 100,
+    decompressed: 512,
+    inFlight: 512,
+  });
 });
 
 test("a request with more than 10,000 parameters is rejected", async () => {
-  const params = Object.fromEntries(Array.from({ length: 10_001 }, (_, at) => [at, ""]));
-  const response = await (await serve("")).get("labels", params);
+  const params = Object.fromEntries(Array.from({ length: 10_001 }, (_, index) => [index, ""]));
+  const response = await (await startServerWithConfig("")).get("labels", params);
   assert.match(await response.text(), /too many parameters, the limit is 10000/);
 });

@@ -1,4 +1,7 @@
-/** Tests how the configured addresses select the query queue. */
+/**
+ * Tests how the configured addresses decide the route by which queries get from a query frontend to
+ * the queriers: through schedulers, directly, or over HTTP.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { loadConfig } from "../../config/load.ts";

@@ -1,8 +1,7 @@
 /**
- * Reads the settings of the hash rings. A ring lists the processes that run one role, and each
- * member owns tokens (positions on the ring). A ring's settings have four parts: the key-value
- * store that holds it, `lookup` (how replicas are chosen), `lifecycler` (how this process registers
- * and sends heartbeats) and `self` (this process's identity).
+ * Reads the settings of the hash rings, through which the processes of a cluster find each other
+ * and divide their work. A ring lists the processes that run one role, and is shared through a
+ * key-value store. Each member owns tokens: its positions on the ring.
  */
 
 import { DEFAULT_LIFECYCLER, type LifecyclerSettings } from "../../cluster/ring/lifecycler.ts";
@@ -26,7 +25,7 @@ const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
 };
 
 /** The number of heartbeat timeouts after which an unhealthy member is removed from each ring. */
-const FORGET_TIMEOUTS: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
+const TIMEOUTS_UNTIL_FORGOTTEN: Readonly<Record<Exclude<RingName, "ingester">, number>> = {
   distributor: 10,
   "query-scheduler": 10,
   "index-gateway": 10,
@@ -41,7 +40,9 @@ export interface RingConfig {
   readonly store: string;
   /** The key in the store, including the prefix. */
   readonly key: string;
+  /** How replicas are chosen from the ring. */
   readonly lookup: RingSettings;
+  /** How this process joins the ring and sends heartbeats. */
   readonly lifecycler: LifecyclerSettings;
   readonly self: SelfConfig;
   /** The file in which the ring tokens are persisted, or "" if there is none. */
@@ -140,7 +141,7 @@ function readPatternRing(config: Config): RingConfig {
       tokenCount: lifecycler.tokenCount,
       heartbeatPeriodMs: lifecycler.heartbeatPeriodMs,
       // With a heartbeat timeout of 0, members are never forgotten.
-      forgetAfterMs: heartbeatTimeoutMs * FORGET_TIMEOUTS[name] || undefined,
+      forgetAfterMs: heartbeatTimeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name] || undefined,
     },
     tokensFile: "",
   };
@@ -201,7 +202,7 @@ function readStandardRing(config: Config, name: Exclude<RingName, "ingester">): 
       ...DEFAULT_LIFECYCLER,
       tokenCount: readTokenCount(config, name),
       heartbeatPeriodMs: config.ms(keyPath("heartbeat_period")),
-      forgetAfterMs: timeoutMs > 0 ? timeoutMs * FORGET_TIMEOUTS[name] : undefined,
+      forgetAfterMs: timeoutMs > 0 ? timeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name] : undefined,
     },
     self: {
       id: config.text(keyPath("instance_id")),

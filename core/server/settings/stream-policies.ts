@@ -1,8 +1,8 @@
 /**
- * Reads two parts of the limits whose keys are user-defined. A stream policy is a named group of
- * streams, chosen by selectors, that can be blocked or required to have certain labels.
- * `discover_generic_fields` maps a structured metadata name to the source fields from which it is
- * filled. Selectors and timestamps are parsed here, so that errors appear at load time.
+ * Reads two parts of a tenant's limits, and rejects invalid values when the file is loaded:
+ * - Stream policies. A policy is a named group of streams, chosen by selectors, that can be blocked
+ *   or required to have certain labels.
+ * - `discover_generic_fields`: the fields of log lines to copy into structured metadata.
  */
 import type { Config } from "../../config/config.ts";
 import type { Value } from "../../config/value.ts";

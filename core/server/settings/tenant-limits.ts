@@ -82,9 +82,9 @@ export class TenantLimits implements LimitsProvider {
     // Skip unchanged files, since parsing YAML for thousands of tenants is slow.
     if (digest === this.#sha256) return;
     const { readOverrides } = await import("../../config/overrides.ts");
-    const read = readOverrides(files);
-    const retentionWarnings = ineffectiveOverrideWarnings(this.#loaded.config, read.limits);
-    const overrides = { ...read, warnings: [...read.warnings, ...retentionWarnings] };
+    const parsed = readOverrides(files);
+    const retentionWarnings = ineffectiveOverrideWarnings(this.#loaded.config, parsed.limits);
+    const overrides = { ...parsed, warnings: [...parsed.warnings, ...retentionWarnings] };
     const byTenant = new Map<string, Limits>();
     for (const [tenant, layer] of overrides.limits) {
       try {
@@ -97,7 +97,9 @@ export class TenantLimits implements LimitsProvider {
         throw new BadRequest(`invalid override for tenant ${tenant}: ${reason}`, { cause: error });
       }
     }
-    [this.#overrides, this.#byTenant, this.#sha256] = [overrides, byTenant, digest];
+    this.#overrides = overrides;
+    this.#byTenant = byTenant;
+    this.#sha256 = digest;
   }
 }
 

@@ -84,7 +84,8 @@ function toScalar(value: unknown): string | number | boolean | null {
   if (typeof value === "number" || typeof value === "boolean" || typeof value === "string") {
     return value;
   }
-  return typeof value === "object" ? printJson({ value }).slice(9, -1) : String(value);
+  if (typeof value !== "object") return String(value);
+  return printJson({ value }).slice('{"value":'.length, -1);
 }
 
 function logfmtValue(value: string | number | boolean | null): string {

@@ -1,4 +1,8 @@
-/** The definition of a metric family: its type, help text and initial series. */
+/**
+ * The types and helpers with which metric-families.ts declares the server's Prometheus metrics. A
+ * family is all the series that share one metric name.
+ */
+
 export interface FamilyInfo {
   readonly kind: Kind;
   readonly help: string;

@@ -45,26 +45,26 @@ loki_stream_sharding_count 1
 });
 
 test("negotiateFormat() selects the highest weight, and the first on a tie", () => {
-  const check = (accept: string, want: string) =>
+  const assertFormat = (accept: string, want: string) =>
     assert.equal(negotiateFormat(accept), want, accept);
-  check("", "text");
-  check("*/*", "text");
-  check("text/html,application/xhtml+xml,*/*;q=0.8", "text");
-  check("application/openmetrics-text", "openmetrics");
-  check("application/openmetrics-text; version=1.0.0", "openmetrics");
-  check("Application/OpenMetrics-Text;Version=1.0.0; charset=utf-8", "openmetrics");
-  check("application/openmetrics-text;version=0.0.1", "text");
-  check("application/openmetrics-text;version=2.0.0,text/plain", "text");
-  check("text/plain,application/openmetrics-text", "text");
-  check("text/plain;q=0.5,application/openmetrics-text;q=0.6", "openmetrics");
-  check("application/openmetrics-text;q=0", "text");
-  check("application/openmetrics-text;q=x", "text");
+  assertFormat("", "text");
+  assertFormat("*/*", "text");
+  assertFormat("text/html,application/xhtml+xml,*/*;q=0.8", "text");
+  assertFormat("application/openmetrics-text", "openmetrics");
+  assertFormat("application/openmetrics-text; version=1.0.0", "openmetrics");
+  assertFormat("Application/OpenMetrics-Text;Version=1.0.0; charset=utf-8", "openmetrics");
+  assertFormat("application/openmetrics-text;version=0.0.1", "text");
+  assertFormat("application/openmetrics-text;version=2.0.0,text/plain", "text");
+  assertFormat("text/plain,application/openmetrics-text", "text");
+  assertFormat("text/plain;q=0.5,application/openmetrics-text;q=0.6", "openmetrics");
+  assertFormat("application/openmetrics-text;q=0", "text");
+  assertFormat("application/openmetrics-text;q=x", "text");
   // The Accept headers of Prometheus 2.42 and 3.0.
-  check(
+  assertFormat(
     "application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1",
     "openmetrics",
   );
-  check(
+  assertFormat(
     "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.6,application/openmetrics-text;version=0.0.1;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4,text/plain;version=0.0.4;q=0.3,*/*;q=0.2",
     "openmetrics",
   );
@@ -73,21 +73,19 @@ test("negotiateFormat() selects the highest weight, and the first on a tie", () 
 test("/metrics honours Accept and Accept-Encoding", async () => {
   const metrics = new Metrics();
   for (let index = 0; index < 100; index++) metrics.count("c_total", 1, { index: String(index) });
-  const check = async (headers: Readonly<Record<string, string>>) => {
-    const { headers: got, ...response } = await createTestApp({ metrics }).request("/metrics", {
-      headers,
-    });
-    return { got, response };
+  const fetchResponseHeaders = async (headers: Readonly<Record<string, string>>) => {
+    const response = await createTestApp({ metrics }).request("/metrics", { headers });
+    return response.headers;
   };
   for (const [accept, type] of [
     ["*/*", TEXT_TYPE],
     ["application/openmetrics-text", OPENMETRICS_TYPE],
   ] as const) {
-    const plain = await check({ Accept: accept });
-    assert.equal(plain.got.get("content-type"), type);
-    assert.equal(plain.got.get("vary"), "Accept, Accept-Encoding");
-    assert.equal(plain.got.get("content-encoding"), null);
-    const compressed = await check({ Accept: accept, "Accept-Encoding": "gzip" });
-    assert.equal(compressed.got.get("content-encoding"), "gzip");
+    const plain = await fetchResponseHeaders({ Accept: accept });
+    assert.equal(plain.get("content-type"), type);
+    assert.equal(plain.get("vary"), "Accept, Accept-Encoding");
+    assert.equal(plain.get("content-encoding"), null);
+    const compressed = await fetchResponseHeaders({ Accept: accept, "Accept-Encoding": "gzip" });
+    assert.equal(compressed.get("content-encoding"), "gzip");
   }
 });

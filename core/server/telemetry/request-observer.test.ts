@@ -25,8 +25,8 @@ function requestMethods(methods: readonly string[]): string[] {
   const observer = createRequestObserver(deps);
   for (const method of methods) {
     const request = { method, url: "http://loki/ready", headers: new Headers() };
-    // Begins a request and ends it at once with status 405.
-    observer.begin(request as Request, "ready")(405);
+    const recordOutcome = observer.begin(request as Request, "ready");
+    recordOutcome(405);
   }
   return readRequestCounts(metrics);
 }

@@ -71,11 +71,15 @@ export function createCompactorClient(options: CompactorClientOptions) {
      * whenever any tenant's does.
      */
     async generation(tenants: readonly Tenant[]): Promise<string> {
-      const all = await Promise.all(tenants.map(getState));
-      return all.reduce((max, { generation }) => (generation > max ? generation : max), "");
+      const states = await Promise.all(tenants.map(getState));
+      return states.reduce((max, { generation }) => (generation > max ? generation : max), "");
     },
   };
 
+  /**
+   * Returns the cached state, and refreshes it once it has expired. If the previous refresh failed,
+   * the caller waits only briefly before it falls back to the old state.
+   */
   function getState(tenant: Tenant): Promise<TenantState> {
     const entry = cache.get(tenant, () => ({ untilMs: 0 }));
     if (entry.state !== undefined && entry.untilMs > clock.ticksMs()) return entry.state;
@@ -97,7 +101,7 @@ export function createCompactorClient(options: CompactorClientOptions) {
    */
   async function refresh(
     tenant: Tenant,
-    last: Promise<TenantState> | undefined,
+    previous: Promise<TenantState> | undefined,
   ): Promise<TenantState> {
     try {
       // Fetch the generation first, so that the requests are at least as new as the generation.
@@ -107,7 +111,7 @@ export function createCompactorClient(options: CompactorClientOptions) {
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
       logger.log("warn", "compactor request failed", { tenant, err });
-      return { ...((await last) ?? UNREACHABLE_STATE), isStale: true };
+      return { ...((await previous) ?? UNREACHABLE_STATE), isStale: true };
     }
   }
 }
@@ -136,7 +140,7 @@ type JsonDelete = Record<"request_id" | "query", string> &
 /** Returns the HTTP transport for an address such as `http://compactor:3100`. */
 export function createHttpCompactorTransport(address: string, fetch: Fetch): CompactorTransport {
   const base = (address.includes("://") ? address : `http://${address}`).replace(/\/$/, "");
-  const get = async (path: string, tenant: Tenant) => {
+  const getJson = async (path: string, tenant: Tenant) => {
     const init = { headers: { "X-Scope-OrgID": tenant }, signal: AbortSignal.timeout(TIMEOUT_MS) };
     const response = await fetch(new Request(`${base}/loki/api/v1/${path}`, init));
     const text = await response.text();
@@ -149,13 +153,18 @@ export function createHttpCompactorTransport(address: string, fetch: Fetch): Com
   };
   return {
     deletes: async (tenant) => {
-      const all: JsonDelete[] = (await get("delete?for_querytime_filtering=true", tenant)) ?? [];
-      const ms = (seconds: number) => Math.round(seconds * 1000);
-      return all.map(({ request_id: id, query, start_time, end_time, created_at }, part) => {
-        const times = { startMs: ms(start_time), endMs: ms(end_time), createdMs: ms(created_at) };
+      const items: JsonDelete[] =
+        (await getJson("delete?for_querytime_filtering=true", tenant)) ?? [];
+      const toMs = (seconds: number) => Math.round(seconds * 1000);
+      return items.map(({ request_id: id, query, start_time, end_time, created_at }, part) => {
+        const times = {
+          startMs: toMs(start_time),
+          endMs: toMs(end_time),
+          createdMs: toMs(created_at),
+        };
         return { ...times, tenant, id, part, query, status: "received" };
       });
     },
-    generation: async (tenant) => `${(await get("cache/generation_numbers", tenant)) ?? ""}`,
+    generation: async (tenant) => `${(await getJson("cache/generation_numbers", tenant)) ?? ""}`,
   };
 }

@@ -1,7 +1,6 @@
 /**
- * Tests the compactor's client and service, partly against calls recorded from Loki. A gRPC
- * method's `response` is the codec of its response, and `client.getFilter(tenant)` returns the tenant's
- * delete filter.
+ * Tests how queriers fetch pending delete requests from the compactor: the wire format against
+ * calls recorded from Loki, and the client's cache when the compactor is slow or down.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,6 +20,7 @@ import {
 } from "./compactor-client.ts";
 import { serveCompactor } from "./compactor-service.ts";
 
+/** Connects a client to a simulated compactor that serves these delete requests. */
 function setup(requests: readonly DeleteRequest[], generation = "") {
   const clock = new SimClock();
   const net = new SimRpc({ clock });
@@ -59,7 +59,7 @@ for (const version of RECORDED_VERSIONS) {
   test(`the compactor service matches the recorded responses of Loki ${version}`, async () => {
     let compared = 0;
     for (const { path, messages, metadata } of recordedCalls(version)) {
-      const [sent, response] = messages;
+      const [recordedRequest, response] = messages;
       if (!path.startsWith("/grpc.Compactor") || response === undefined) continue;
       const tenant = literalTenant(metadata["x-scope-orgid"]!);
       const isDeletes = path === COMPACTOR.deletes.path;
@@ -83,13 +83,13 @@ for (const version of RECORDED_VERSIONS) {
         ? ""
         : COMPACTOR.cacheGenerations.response.decode(response.bytes).resultsCacheGen;
       const { peer } = setup(requests, generation);
-      const ours = await peer.unary(path, sent!.bytes, { metadata });
+      const ours = await peer.unary(path, recordedRequest!.bytes, { metadata });
       // Loki 2.9.1 omits the tenant.
       const normalize = (bytes: Uint8Array) =>
         isDeletes
           ? COMPACTOR.deletes.response
               .decode(bytes)
-              .deleteRequests.map((each) => ({ ...each, userID: "" }))
+              .deleteRequests.map((message) => ({ ...message, userID: "" }))
           : Buffer.from(bytes).toString("hex");
       assert.deepEqual(normalize(ours), normalize(response.bytes));
       compared++;

@@ -1,9 +1,7 @@
 /**
- * The index gateway's gRPC handlers, which serve the store's index to queriers that do not read it
- * themselves. A request selects streams by label matchers and time range, and may be limited to a
- * shard (a subset of the streams, chosen by hash). Responses list the streams' chunks, labels or
- * volumes (estimated bytes and line counts). A request with `byStream` gets its chunks or totals
- * grouped by stream instead of Loki's flat list of chunk references.
+ * The gRPC service of the index gateway: the component that reads the stored index on behalf of
+ * queriers, so that they need not download it. Given label matchers and a time range, it returns
+ * the matching streams' chunk references, labels or estimated sizes.
  */
 
 import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
@@ -27,8 +25,11 @@ import { overlapFraction } from "../../../storage/store/index/estimate-volume.ts
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
 
-/** The matcher by which queriers select a shard. */
+/**
+ * The pseudo-label by which a querier asks for one shard: a subset of the streams, chosen by hash.
+ */
 const SHARD_LABEL = "__cortex_shard__";
+const FINGERPRINT_SPACE_END = 2n ** 64n;
 const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
 
 /**
@@ -37,7 +38,7 @@ const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
  */
 export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
   /** Creates a unary handler whose `respond` sees only the requested shards of the index. */
-  const handle = <Request extends IndexRequest, Response>(
+  const handleIndexRequest = <Request extends IndexRequest, Response>(
     method: Method<Request, unknown, unknown, Response>,
     respond: (source: LogSource, select: Select, request: Request) => Promise<NoInfer<Response>>,
   ) =>
@@ -53,7 +54,8 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       return respond(source, { ...select, matchers }, request);
     });
   return {
-    ...handle(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {
+    ...handleIndexRequest(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {
+      // `byStream` is a lokits extension. Loki's queriers get one flat list of chunk references.
       if (request.byStream?.totals) {
         const volumes = await estimateStreamSizes(source, select, request);
         const streams = volumes.map((volume) => ({
@@ -64,30 +66,23 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       }
       const series = await listStoredChunks(source, select);
       if (request.byStream) return { streams: encodeStreamChunks(series) };
-      const refs = series.flatMap(({ stream: { fingerprint }, chunks }) =>
-        chunks.map(({ fromMs: from, throughMs: through, checksum }) => {
-          return { fingerprint, userId: select.tenant, from, through, checksum };
-        }),
-      );
-      const totalChunks = refs.length;
-      const stats = { totalChunks, postFilterChunks: totalChunks, totalStreams: series.length };
-      return { refs, stats };
+      return toChunkRefsResponse(series, select);
     }),
-    ...handle(INDEX_GATEWAY.series, async (source, select) => ({
+    ...handleIndexRequest(INDEX_GATEWAY.series, async (source, select) => ({
       series: (await source.series(select)).map(({ labels }) => ({
         labels: labels.map(([name, value]) => ({ name, value })),
       })),
     })),
-    ...handle(INDEX_GATEWAY.labelNames, async (source, select) => ({
+    ...handleIndexRequest(INDEX_GATEWAY.labelNames, async (source, select) => ({
       values: await source.labelNames(select),
     })),
-    ...handle(INDEX_GATEWAY.labelValues, async (source, select, { labelName }) => ({
+    ...handleIndexRequest(INDEX_GATEWAY.labelValues, async (source, select, { labelName }) => ({
       values: await source.labelValues(select, labelName),
     })),
-    ...handle(INDEX_GATEWAY.stats, async (source, select, request) =>
+    ...handleIndexRequest(INDEX_GATEWAY.stats, async (source, select, request) =>
       indexStats(await estimateStreamSizes(source, select, request)),
     ),
-    ...handle(INDEX_GATEWAY.volume, async (source, select, request) =>
+    ...handleIndexRequest(INDEX_GATEWAY.volume, async (source, select, request) =>
       volumeResponse(request, select, await estimateStreamSizes(source, select, request)),
     ),
     ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
@@ -99,6 +94,17 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       yield { shards: splitIntoShards(volumes, request.targetBytesPerShard), statistics: {} };
     }),
   };
+}
+
+function toChunkRefsResponse(series: readonly IndexedSeries[], { tenant }: Select) {
+  const refs = series.flatMap(({ stream: { fingerprint }, chunks }) =>
+    chunks.map(({ fromMs, throughMs, checksum }) => {
+      return { fingerprint, userId: tenant, from: fromMs, through: throughMs, checksum };
+    }),
+  );
+  const totalChunks = refs.length;
+  const stats = { totalChunks, postFilterChunks: totalChunks, totalStreams: series.length };
+  return { refs, stats };
 }
 
 async function listStoredChunks(source: LogSource, select: Select): Promise<IndexedSeries[]> {
@@ -146,7 +152,7 @@ function splitIntoShards(volumes: StreamVolume[], targetBytes: number) {
     shard.bytes += volume.bytes;
   }
   return shards.map(({ min, volumes }, index) => ({
-    bounds: { min, max: (shards[index + 1]?.min ?? 2n ** 64n) - 1n },
+    bounds: { min, max: (shards[index + 1]?.min ?? FINGERPRINT_SPACE_END) - 1n },
     stats: indexStats(volumes),
   }));
 }

@@ -1,8 +1,7 @@
 /**
- * Replays index gateway calls recorded from real Loki clusters against our gateway, and compares
- * the responses. The "corpus" is the set of log lines pushed during the recording. Each recorded
- * call has a `step`, which names the phase of the recording, and `messages`: the request followed
- * by the response.
+ * Checks that Loki's queriers can use our index gateway. It rebuilds the index of a recorded Loki
+ * cluster from the log lines pushed to it (the corpus), replays the recorded gRPC requests, and
+ * compares our responses with Loki's.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -86,9 +85,7 @@ function buildIndex(calls: Calls): LogSource {
   };
 }
 
-/**
- * Decodes a response, ignoring order and timings. A method's `response` is the codec of its response.
- */
+/** Decodes a response, ignoring order and timings. */
 function normalize(path: string, bytes: Uint8Array): unknown {
   if (path === chunkRefs.path) {
     return chunkRefs.response
@@ -118,9 +115,9 @@ for (const version of RECORDED_VERSIONS) {
     net.listen("gateway", serveIndex(buildIndex(calls)));
     const peer = net.dialer("querier").connect("gateway");
     const callCounts = new Map<string, number>();
-    for (const { path, step, messages, metadata, status, n } of calls) {
+    for (const { path, step: recordingStep, messages, metadata, status, n: callNumber } of calls) {
       // Other steps had an empty store or lines outside the corpus.
-      if (!/^(stored|frontend v1|protobuf)/.test(step) || status !== 0) continue;
+      if (!/^(stored|frontend v1|protobuf)/.test(recordingStep) || status !== 0) continue;
       if (!path.startsWith("/indexgateway") || messages.length < 2) continue;
       const request = messages[0]!.bytes;
       const response = messages[1]!.bytes;
@@ -132,7 +129,11 @@ for (const version of RECORDED_VERSIONS) {
         path === shards.path
           ? (await Array.fromAsync(peer.stream(path, requestStream, options)))[0]!
           : await peer.unary(path, request, options);
-      assert.deepEqual(normalize(path, ours), normalize(path, response), `${n} ${path} ${step}`);
+      assert.deepEqual(
+        normalize(path, ours),
+        normalize(path, response),
+        `${callNumber} ${path} ${recordingStep}`,
+      );
       callCounts.set(path, (callCounts.get(path) ?? 0) + 1);
     }
     // At least six different RPC methods were compared.

@@ -1,6 +1,9 @@
 /**
- * Implements the ingester's `Query`, `QuerySample` and `Tail` gRPC methods, with the message
- * formats and batching that Loki's queriers expect.
+ * Lets queriers read an ingester's recent lines through Loki's three streaming gRPC methods:
+ * `Query` for log queries, `QuerySample` for metric queries, and `Tail` for live tailing.
+ *
+ * Each handler runs the LogQL query locally and yields the response messages. A querier may be real
+ * Loki, and merges the responses of several replicas, so order and hashes must match Loki's.
  */
 
 import { getCallTenant, isLokitsQuerier } from "../../../cluster/rpc/call-metadata.ts";
@@ -18,7 +21,7 @@ import type { Expr, RangeAggregation } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../../logql/syntax/parse.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
-import { newScanStats } from "../../../model/stats.ts";
+import { newScanStats, type ScanStats } from "../../../model/stats.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LogQuery } from "../../../query/engine/operators/log-query.ts";
@@ -28,15 +31,25 @@ import { logPlan } from "../../../query/engine/plan/plan.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
 import type { SubscribeToTail } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";
-import type { ScopedRequest } from "./scope.ts";
-import { createSourceRestrictor, type IngesterQueryDeps } from "./scope.ts";
+import { createSourceRestrictor, type IngesterQueryDeps, type ScopedRequest } from "./scope.ts";
 
 /** The batch sizes of Loki's ingesters. */
-const BATCH_ENTRIES = 128;
-const BATCH_SAMPLES = 512;
+const LINES_PER_RESPONSE = 128;
+const SAMPLES_PER_RESPONSE = 512;
+
+/** A line or sample, with the stream it came from and its labels after the query's pipeline. */
+type LabelledRow = Pick<OrderedLine, "stream" | "labels">;
+
+/** The number that a metric query extracts from one log line. */
+interface Sample extends LabelledRow {
+  readonly timestamp: bigint;
+  readonly value: number;
+  /** Identifies the line, so that the querier can drop the copies from other replicas. */
+  readonly hash: bigint;
+}
 
 /** Handles `Query`: streams the matching log lines in batches. */
-export async function* serveLines(
+export async function* serveLogQuery(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
@@ -47,50 +60,63 @@ export async function* serveLines(
   const direction: Direction = request.direction === DIRECTIONS.forward ? "forward" : "backward";
   const limits = deps.limits.of(getCallTenant(call));
   const params = { start, end, step: 1n, interval: 0n, limit, direction, instant: false, limits };
-  const { context, batchStats } = startQuery(request, call, deps);
-  const batch: OrderedLine[] = [];
-  const flush = () => ({ stats: batchStats(batch.length), streams: toStreams(batch.splice(0)) });
+  const context = createQueryContext(request, call, deps);
+  const takeStats = createStatsReporter(context.stats);
+  const toResponse = (lines: readonly OrderedLine[]) => ({
+    stats: takeStats({ totalLinesSent: lines.length }),
+    streams: toStreamMessages(lines),
+  });
   const query = new LogQuery(logPlan(expr, params), limits, context, { ignoresRest: true });
-  let count = 0;
+
+  let batch: OrderedLine[] = [];
+  let lineCount = 0;
   for await (const lines of query.lines()) {
-    count += lines.length;
-    for (const line of lines) if (batch.push(line) === BATCH_ENTRIES) yield flush();
+    lineCount += lines.length;
+    for (const line of lines) {
+      batch.push(line);
+      if (batch.length === LINES_PER_RESPONSE) {
+        yield toResponse(batch);
+        batch = [];
+      }
+    }
   }
-  if (batch.length > 0) yield flush();
+  if (batch.length > 0) yield toResponse(batch);
   // Loki's ingesters end with an empty batch unless they have reached the limit.
-  if (count < limit) yield flush();
+  if (lineCount < limit) yield toResponse([]);
 }
 
-/** Handles `QuerySample`: streams the samples of a metric query in batches. */
-export async function* serveSamples(
+/** Handles `QuerySample`: streams one sample per matching line. The querier aggregates them. */
+export async function* serveSampleQuery(
   request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
 ) {
   const aggregation = extractRangeAggregation(parseQuery(request.selector));
   const { start: from = 0n, end: through = 0n } = request;
-  const { context, batchStats } = startQuery(request, call, deps);
-  // All ingesters of a cluster must hash alike, or queriers count each line twice. A request with a
-  // query plan comes from Loki 3.
-  const hasPlan = request.plan.length > 0;
-  const hashesLabels = deps.hashesLabels?.(hasPlan) ?? hasPlan;
-  const batch: (Labelled & { timestamp: bigint; value: number; hash: bigint })[] = [];
-  const flush = () => ({
-    stats: batchStats(0),
-    series: groupByStream(batch.splice(0)).map((group) => ({
-      ...group,
-      streamHash: group.hash,
-      samples: group.rows,
-    })),
+  const context = createQueryContext(request, call, deps);
+  const takeStats = createStatsReporter(context.stats);
+  const toResponse = (samples: readonly Sample[]) => ({
+    stats: takeStats({ totalLinesSent: 0 }),
+    series: toSeriesMessages(samples),
   });
+  // Loki versions differ in how they hash a sample. Ours must match the other ingesters' hashes,
+  // or the querier counts each line twice. Only Loki 3 sends a query plan.
+  const isFromLoki3 = request.plan.length > 0;
+  const includesLabels = deps.includesLabelsInHash?.(isFromLoki3) ?? isFromLoki3;
+
+  let batch: Sample[] = [];
   for await (const sample of orderedSamples(aggregation, { from, through }, context)) {
     const { stream, labels, time: timestamp, value, line } = sample;
-    const hash = hashesLabels ? hashWithLabels(labels.key, line) : xxhash64(line);
-    if (batch.push({ stream, labels, timestamp, value, hash }) === BATCH_SAMPLES) yield flush();
+    const hash = includesLabels ? hashWithLabels(labels.key, line) : xxhash64(line);
+    batch.push({ stream, labels, timestamp, value, hash });
+    if (batch.length === SAMPLES_PER_RESPONSE) {
+      yield toResponse(batch);
+      batch = [];
+    }
   }
-  if (batch.length > 0) yield flush();
+  if (batch.length > 0) yield toResponse(batch);
   // End with an empty batch, which carries the remaining statistics.
-  yield flush();
+  yield toResponse([]);
 }
 
 /**
@@ -116,11 +142,16 @@ export async function* serveTail(
       });
       if (droppedStreams.length > 0) yield { droppedStreams };
       for (const { stream, block } of rows) {
-        const passed = await pipeline.run({ stream, block });
-        const lines = Array.from({ length: passed.count }, (_, i) => {
-          return { time: passed.time(i), line: passed.line(i), labels: passed.labelsOf(i), stream };
+        const matches = await pipeline.run({ stream, block });
+        const lines = Array.from({ length: matches.count }, (_, i) => {
+          return {
+            time: matches.time(i),
+            line: matches.line(i),
+            labels: matches.labelsOf(i),
+            stream,
+          };
         });
-        for (const found of toStreams(lines)) yield { stream: found };
+        for (const message of toStreamMessages(lines)) yield { stream: message };
       }
     }
   } finally {
@@ -128,21 +159,29 @@ export async function* serveTail(
   }
 }
 
-/**
- * Creates the query's execution context, and a function that returns the statistics for each
- * response batch.
- */
-function startQuery(request: ScopedRequest, call: ServerCallContext, deps: IngesterQueryDeps) {
-  const { source, store } = deps;
-  const sources = store && !isLokitsQuerier(call) ? [source, store] : [source];
+/** Creates the query engine's context: the data to scan, and the counters that the scan updates. */
+function createQueryContext(
+  request: ScopedRequest,
+  call: ServerCallContext,
+  deps: IngesterQueryDeps,
+) {
+  const { source: inMemory, store } = deps;
+  // Only Loki's queriers rely on ingesters for recently stored lines.
+  const sources = store && !isLokitsQuerier(call) ? [inMemory, store] : [inMemory];
   const scanner = new SourceScanner(
     getCallTenant(call),
     sources.map(createSourceRestrictor(request, call, deps)),
   );
-  const stats = newScanStats();
+  return { ...deps, scanner, stats: newScanStats(), signal: call.signal };
+}
+
+/**
+ * Returns a function that builds the statistics of one response. The querier adds them up, so each
+ * call reports only how much `stats` has grown since the previous call.
+ */
+function createStatsReporter(stats: ScanStats) {
   let reported = newScanStats();
-  /** Each batch reports the work since the previous one. */
-  const batchStats = (totalLinesSent: number) => {
+  return ({ totalLinesSent }: { totalLinesSent: number }) => {
     const chunk = {
       headChunkBytes: stats.headBytes - reported.headBytes,
       headChunkLines: stats.headLines - reported.headLines,
@@ -156,31 +195,43 @@ function startQuery(request: ScopedRequest, call: ServerCallContext, deps: Inges
     reported = { ...stats };
     return { totalChunksMatched, totalBatches: 1, totalLinesSent, store: { chunk } };
   };
-  return { context: { ...deps, scanner, stats, signal: call.signal }, batchStats };
 }
-
-type Labelled = Pick<OrderedLine, "stream" | "labels">;
 
 /**
  * Groups rows by both source stream and result labels. Pipeline stages can give two streams the
  * same labels, but queriers deduplicate by the source stream's hash.
  */
-function groupByStream<T extends Labelled>(all: readonly T[]) {
-  const groups = groupBy(all, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
+function groupByStream<Row extends LabelledRow>(batch: readonly Row[]) {
+  const groups = groupBy(batch, ({ stream, labels }) => `${stream.fingerprint} ${labels.key}`);
   return Array.from(groups.values(), (rows) => {
-    return { labels: rows[0]!.labels.key, hash: rows[0]!.stream.fingerprint, rows };
+    const { stream, labels } = rows[0]!;
+    return { labelText: labels.key, streamHash: stream.fingerprint, rows };
   });
 }
 
-function toStreams(lines: readonly OrderedLine[]) {
-  const entry = ({ time, line, labels: { metadata, parsed } }: OrderedLine) =>
-    entryMessage({ time, line, metadata, parsed });
-  return groupByStream(lines).map((group) => ({ ...group, entries: group.rows.map(entry) }));
+function toStreamMessages(lines: readonly OrderedLine[]) {
+  return groupByStream(lines).map(({ labelText, streamHash, rows }) => ({
+    labels: labelText,
+    hash: streamHash,
+    entries: rows.map(toEntryMessage),
+  }));
+}
+
+function toEntryMessage({ time, line, labels }: OrderedLine) {
+  return entryMessage({ time, line, metadata: labels.metadata, parsed: labels.parsed });
+}
+
+function toSeriesMessages(samples: readonly Sample[]) {
+  return groupByStream(samples).map(({ labelText, streamHash, rows }) => ({
+    labels: labelText,
+    streamHash,
+    samples: rows,
+  }));
 }
 
 /**
- * Returns the range aggregation inside `expr`. The grouping of an enclosing sum is pushed down into
- * it if that does not change the result.
+ * Returns the part of a metric query that produces samples, such as the `rate(…)` in `sum by (app)
+ * (rate(…))`. It takes over the sum's grouping if that does not change the result.
  */
 function extractRangeAggregation(expr: Expr): RangeAggregation {
   if (expr.kind === "range") return expr;
@@ -189,14 +240,14 @@ function extractRangeAggregation(expr: Expr): RangeAggregation {
   throw new BadRequest("only a range aggregation, or an aggregation of one, has samples");
 }
 
-const scratch = new ByteWriter();
+const hashInput = new ByteWriter();
 const COLON = 0x3a;
 
-/** The sample hash of Loki 3.6 and later. */
+/** Hashes `<labels>:<line>`, as Loki 3.6 and later do. Earlier versions hash only the line. */
 function hashWithLabels(labels: string, line: Uint8Array): bigint {
-  scratch.reset();
-  scratch.text(labels);
-  scratch.u8(COLON);
-  scratch.raw(line);
-  return xxhash64(scratch.view());
+  hashInput.reset();
+  hashInput.text(labels);
+  hashInput.u8(COLON);
+  hashInput.raw(line);
+  return xxhash64(hashInput.view());
 }

@@ -2,9 +2,9 @@
  * The ingester's gRPC handlers for labels, series, statistics, volumes (sizes per stream) and chunk
  * IDs.
  *
- * Some responses depend on the caller. A lokits querier (`isLokitsQuerier`) gets labels and sizes only
- * for the data in memory (`source`). A Loki querier also expects those of recently flushed chunks
- * (`uploaded`) and, in some configurations, the labels in the chunk store (`store`).
+ * Some responses depend on the caller. A lokits querier gets labels and sizes only for the data in
+ * memory. A Loki querier also expects those of recently uploaded chunks and, in some
+ * configurations, the labels in the chunk store.
  */
 
 import { handleUnary } from "../../../cluster/rpc/call.ts";
@@ -29,43 +29,45 @@ import type { IngesterQueryDeps } from "./scope.ts";
 
 export function serveIngesterMetadata(
   ingester: Ingester,
-  { source, store, schema, uploaded }: IngesterQueryDeps,
+  { source: inMemory, store, schema, uploaded: uploadedChunks }: IngesterQueryDeps,
 ): RpcHandlers {
   // Loki's queriers notice a new index file only minutes after its upload. Until then, they expect
   // the ingester to report the uploaded chunks.
   const volumesIncludingUploaded = (select: Select) =>
-    sumVolumes([computeUnroundedVolume(ingester, select), uploaded?.volumes(select) ?? []]);
+    sumVolumes([computeUnroundedVolume(ingester, select), uploadedChunks?.volumes(select) ?? []]);
   return {
-    // `values` is a flag: it requests the values of the label `name` instead of the label names.
-    ...handleUnary(QUERIER.label, async ({ name, values, query, ...bounds }, call) => {
-      const listNamesOrValues = (from: LogSource, select: Select) =>
-        values ? from.labelValues(select, name) : from.labelNames(select);
+    ...handleUnary(QUERIER.label, async ({ name, values: wantsValues, query, ...bounds }, call) => {
+      const listNamesOrValues = (logSource: LogSource, select: Select) =>
+        wantsValues ? logSource.labelValues(select, name) : logSource.labelNames(select);
       const select = toSelect(query, bounds, call);
-      if (isLokitsQuerier(call)) return { values: await listNamesOrValues(source, select) };
+      if (isLokitsQuerier(call)) return { values: await listNamesOrValues(inMemory, select) };
       // Loki's queriers expect the labels of all in-memory streams, regardless of time.
-      const found = new Set(await listNamesOrValues(source, toSelect(query, ANY_TIME, call)));
-      for (const text of store ? await listNamesOrValues(store, select) : []) found.add(text);
-      for (const { stream } of uploaded?.volumes(select) ?? []) {
+      const found = new Set(await listNamesOrValues(inMemory, toSelect(query, ANY_TIME, call)));
+      const stored = store ? await listNamesOrValues(store, select) : [];
+      for (const text of stored) found.add(text);
+      for (const { stream } of uploadedChunks?.volumes(select) ?? []) {
         for (const [label, value] of stream.labels) {
-          if (!values) found.add(label);
+          if (!wantsValues) found.add(label);
           else if (label === name) found.add(value);
         }
       }
       return { values: sortByBytes([...found]) };
     }),
     ...handleUnary(QUERIER.series, async ({ groups, shards, ...bounds }, call) => {
-      const sharded = inShards(source, resolveShards(shards, schema, bounds.start ?? 0n));
+      const sharded = inShards(inMemory, resolveShards(shards, schema, bounds.start ?? 0n));
       const selectors = groups.length === 0 ? [""] : groups;
-      const found = selectors.map((group) => sharded.series(toSelect(group, bounds, call)));
+      const found = selectors.map((selector) => sharded.series(toSelect(selector, bounds, call)));
       const streams = distinctStreams(await Promise.all(found));
       return { series: streams.map(({ labels }) => ({ labels: toObject(labels) })) };
     }),
     ...handleUnary(QUERIER.detectedLabels, async ({ query, ...bounds }, call) => {
       const values = new Map<string, Set<string>>();
-      for (const { labels } of await source.series(toSelect(query, bounds, call))) {
+      for (const { labels } of await inMemory.series(toSelect(query, bounds, call))) {
         for (const [name, value] of labels) getOrInsert(values, name, () => new Set()).add(value);
       }
-      const labels = [...values].map(([name, all]) => [name, { values: [...all] }] as const);
+      const labels = [...values].map(
+        ([name, distinctValues]) => [name, { values: [...distinctValues] }] as const,
+      );
       return { labels: Object.fromEntries(labels) };
     }),
     ...handleUnary(QUERIER.stats, async (request, call) => {
@@ -83,7 +85,7 @@ export function serveIngesterMetadata(
       return volumeResponse(request, select, volumes);
     }),
     ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
-      chunkIDs: uploaded?.names(toSelect(matchers, { start, end }, call)) ?? [],
+      chunkIDs: uploadedChunks?.names(toSelect(matchers, { start, end }, call)) ?? [],
     })),
   };
 }

@@ -1,8 +1,7 @@
 /**
- * Replays the gRPC pushes and queries recorded from a real Loki ingester against ours, and compares
- * the responses. Recordings are named by Loki version: "291" is 2.9.1 and "376" is 3.7.6. Each call
- * has a sequence number `n` and a `step`, which names the phase of the recording. The "corpus" is
- * the set of log lines pushed at the start.
+ * Checks that our ingester can replace Loki's. It replays the gRPC pushes and queries that real
+ * ingesters (Loki 2.9.1 and 3.7.6) received in each step of a recorded scenario, and compares our
+ * responses with theirs.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -82,8 +81,8 @@ function setup(baseLimits: Partial<Limits> = {}) {
 type Peer = ReturnType<typeof setup>["peer"];
 
 /**
- * Pushes the whole corpus directly, because the recording contains only two of the three original
- * pushes.
+ * Pushes the log lines with which the scenario starts. They cannot be replayed, because the
+ * recording contains only two of the three original pushes.
  */
 async function pushCorpus(peer: Peer, tenant: string): Promise<void> {
   const streams = recordedCorpus().map(({ labels, time, line }) => {
@@ -105,16 +104,13 @@ async function replayCall(peer: Peer, call: RecordedCall): Promise<Uint8Array[]>
   return await Array.fromAsync(peer.stream(call.path, request, { metadata }));
 }
 
-/**
- * Decodes responses, ignoring map iteration order. A method's `response` is the codec of its
- * response.
- */
+/** Decodes responses, ignoring map iteration order. */
 function normalize(path: string, responses: readonly Uint8Array[]): unknown {
-  const read = <T>({ response }: { response: { decode(bytes: Uint8Array): T } }) =>
+  const decodeAs = <T>({ response }: { response: { decode(bytes: Uint8Array): T } }) =>
     responses.map((bytes) => response.decode(bytes));
   switch (path) {
     case QUERIER.query.path:
-      return read(QUERIER.query).map(({ streams }) =>
+      return decodeAs(QUERIER.query).map(({ streams }) =>
         streams
           .flatMap(({ labels, hash, entries }) =>
             entries.map(({ timestamp, line }) => `${timestamp} ${labels} ${hash} ${line}`),
@@ -122,7 +118,7 @@ function normalize(path: string, responses: readonly Uint8Array[]): unknown {
           .sort(),
       );
     case QUERIER.samples.path:
-      return read(QUERIER.samples).map(({ series }) =>
+      return decodeAs(QUERIER.samples).map(({ series }) =>
         series
           .flatMap(({ labels, streamHash, samples }) =>
             samples.map((sample) => {
@@ -133,13 +129,13 @@ function normalize(path: string, responses: readonly Uint8Array[]): unknown {
           .sort(),
       );
     case QUERIER.series.path:
-      return read(QUERIER.series)
+      return decodeAs(QUERIER.series)
         .flatMap(({ series }) => series.map(({ labels }) => Object.entries(labels).sort().join()))
         .sort();
     case QUERIER.volume.path:
-      return read(QUERIER.volume);
+      return decodeAs(QUERIER.volume);
     case QUERIER.detectedLabels.path:
-      return read(QUERIER.detectedLabels).map(({ labels }) =>
+      return decodeAs(QUERIER.detectedLabels).map(({ labels }) =>
         Object.entries(labels)
           .map(([name, found]) => `${name}: ${found?.values.toSorted()}`)
           .sort(),
@@ -166,27 +162,30 @@ for (const [version, tenant, limits] of [
       // From here on pushes are missing in the recording, and chunks were flushed.
       if (call.step === "tail") break;
       if (call.to !== "ingester-0" || call.step === "push" || call.messages.length === 0) continue;
-      const { path, step, n, status } = call;
+      const { path, step, n: callNumber, status } = call;
       if (path === PUSHER.push.path) {
         setLimits(LIMITS_BY_STEP[step]);
-        const failed = await replayCall(peer, call).then(
+        const failure = await replayCall(peer, call).then(
           () => undefined,
           (error: RpcFailure) => error,
         );
         const expected = step === SILENT_DROP_STEP ? 400 : (status ?? 0);
-        if ((failed?.code ?? 0) !== expected) mismatches.push(`${n} ${step}: ${failed?.code}`);
+        if ((failure?.code ?? 0) !== expected)
+          mismatches.push(`${callNumber} ${step}: ${failure?.code}`);
         setLimits();
         continue;
       }
       if (status !== 0 || path === STREAM_DATA.rates.path || path.startsWith("/grpc.")) continue;
-      const recorded = call.messages.filter(({ by }) => by === "server").map(({ bytes }) => bytes);
+      const recorded = call.messages
+        .filter(({ by: sender }) => sender === "server")
+        .map(({ bytes }) => bytes);
       const ours = normalize(path, await replayCall(peer, call));
       const theirs = normalize(path, recorded);
       callCounts.set(path, (callCounts.get(path) ?? 0) + 1);
       try {
         assert.deepEqual(ours, theirs);
       } catch (error) {
-        mismatches.push(`${n} ${path} ${step}: ${(error as Error).message}`);
+        mismatches.push(`${callNumber} ${path} ${step}: ${(error as Error).message}`);
       }
     }
     assert.deepEqual(mismatches, []);
@@ -202,7 +201,7 @@ test("Tail sends one message per pushed stream, as recorded from Loki", async ()
     ({ step, to }) => step === "tail" && to === "ingester-0",
   );
   const tail = calls.find(({ path }) => path === QUERIER.tail.path)!;
-  const recorded = tail.messages.filter(({ by }) => by === "server").slice(0, 2);
+  const recorded = tail.messages.filter(({ by: sender }) => sender === "server").slice(0, 2);
   const requests = (async function* () {
     yield tail.messages[0]!.bytes;
   })();
@@ -213,8 +212,8 @@ test("Tail sends one message per pushed stream, as recorded from Loki", async ()
   await settle();
   for (const call of calls) if (call.path === PUSHER.push.path) await replayCall(peer, call);
   // The count call reuses the recorded tail call with another path. Its request body is ignored.
-  const count = { path: QUERIER.tailersCount.path, metadata: { "x-scope-orgid": "fake" } };
-  const [tailers] = await replayCall(peer, { ...tail, ...count });
+  const countCall = { path: QUERIER.tailersCount.path, metadata: { "x-scope-orgid": "fake" } };
+  const [tailers] = await replayCall(peer, { ...tail, ...countCall });
   assert.equal(QUERIER.tailersCount.response.decode(tailers!).count, 1);
   const entries = [(await first).value, (await iterator.next()).value].map((message) => {
     return QUERIER.tail.response.decode(message!).stream?.entries;
@@ -225,6 +224,6 @@ test("Tail sends one message per pushed stream, as recorded from Loki", async ()
   );
   await iterator.return?.();
   await settle();
-  const [after] = await replayCall(peer, { ...tail, ...count });
+  const [after] = await replayCall(peer, { ...tail, ...countCall });
   assert.equal(QUERIER.tailersCount.response.decode(after!).count, 0);
 });

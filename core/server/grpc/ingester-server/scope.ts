@@ -41,7 +41,7 @@ export interface IngesterQueryDeps {
    * Decides whether sample hashes include the labels. By default they do if the request carries a
    * query plan, as requests from Loki 3 do.
    */
-  readonly hashesLabels?: (hasPlan: boolean) => boolean;
+  readonly includesLabelsInHash?: (hasPlan: boolean) => boolean;
 }
 
 export type ScopedRequest = Pick<MessageOf<typeof QUERY_REQUEST>, "start" | "shards" | "deletes">;

@@ -6,7 +6,7 @@ import { INGESTER_TENANTS, QUERIER, SNAPSHOT, STREAM_DATA } from "../../../clust
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { StreamRateSource } from "../../../ports/stream-rates.ts";
-import { serveLines, serveSamples, serveTail } from "./loki-queries.ts";
+import { serveLogQuery, serveSampleQuery, serveTail } from "./loki-queries.ts";
 import { serveIngesterMetadata } from "./metadata.ts";
 import { servePusher } from "./pusher.ts";
 import { serveRows } from "./rows.ts";
@@ -14,9 +14,8 @@ import type { IngesterQueryDeps } from "./scope.ts";
 import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
 /**
- * Returns all gRPC handlers of an ingester. A lokits querier that sends `MERGING` sorts and
- * deduplicates lines itself, so it gets unsorted rows. `snapshots` enables the lokits-only call
- * through which queriers have the ingester aggregate metric queries (see snapshot.ts).
+ * Returns all gRPC handlers of an ingester. `snapshots` enables the lokits-only call through which
+ * queriers have the ingester aggregate metric queries (see snapshot.ts).
  */
 export function serveIngester(
   ingester: Ingester,
@@ -27,12 +26,15 @@ export function serveIngester(
   const subscribe = tailers.follow.bind(tailers);
   return {
     ...servePusher(ingester, { memory: ingester.budget.holder("pushes") }),
-    ...handleServerStream(QUERIER.query, (request, call) =>
-      call.metadata[LOKITS_QUERIER_KEY] === MERGING
+    ...handleServerStream(QUERIER.query, (request, call) => {
+      const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
+      return querierSortsRows
         ? serveRows(request, call, { ...deps, release: snapshots?.release })
-        : serveLines(request, call, deps),
+        : serveLogQuery(request, call, deps);
+    }),
+    ...handleServerStream(QUERIER.samples, (request, call) =>
+      serveSampleQuery(request, call, deps),
     ),
-    ...handleServerStream(QUERIER.samples, (request, call) => serveSamples(request, call, deps)),
     ...(snapshots &&
       handleBidiStream(SNAPSHOT, (requests, call) =>
         serveSnapshot(requests, call, { ...deps, ...snapshots }),

@@ -1,8 +1,10 @@
 /**
- * Answers a log patterns query by collecting counts from the whole cluster. Each line is counted
- * either by one dedicated pattern ingester or, while none is running, by every ingester that holds
- * a replica of it. The result is therefore the sum over all pattern ingesters, plus one ingester
- * replica per stream.
+ * Answers a query for log patterns (recurring line shapes such as `GET <_> 200`) by collecting
+ * their counts from the whole cluster.
+ *
+ * Each line is counted either by one dedicated pattern ingester or, while none is running, by every
+ * ingester that holds a replica of it. The result is therefore the sum over all pattern ingesters,
+ * plus one ingester replica per stream.
  */
 
 import { BUCKET_MS } from "../../../analysis/patterns/bucket-counts.ts";
@@ -29,6 +31,7 @@ interface ClusterPatternsOptions extends Network {
   readonly patternIngesters: Ring;
 }
 
+/** The line counts of each pattern, keyed by the stream's printed labels. */
 type SumsByStream = Map<string, PatternSum[]>;
 
 export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource {
@@ -38,9 +41,9 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
       const step = Math.max(BUCKET_MS, stepMs);
       const query = printMatchers(matchers);
       const request = { query, start: msToNs(startMs), end: msToNs(endMs), step };
-      const call = asTenant(tenant, { signal });
-      const quorum = new Quorum(() => ingesters.allReplicas("read"), cluster, call);
-      const replicas = quorum.call((peer, options) =>
+      const callOptions = asTenant(tenant, { signal });
+      const quorum = new Quorum(() => ingesters.allReplicas("read"), cluster, callOptions);
+      const replicaResponses = quorum.call((peer, options) =>
         readSums(callServerStream(peer, INGESTER_PATTERNS, request, options), step).catch(
           (error) => {
             // Loki's ingesters have no patterns.
@@ -52,19 +55,19 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
       const selectors = policy?.get(tenant);
       // Pattern ingesters do not report per stream, so their counts cannot be restricted.
       const members = selectors === undefined ? patternIngesters.healthy("write") : [];
-      const dedicated = members.map(async ({ address }) => {
+      const dedicatedSums = members.map(async ({ address }) => {
         const messages = callServerStream(
           peers.getPeer(address),
           PATTERN_INGESTER.query,
           request,
-          call,
+          callOptions,
         );
         return [...(await readSums(messages, step)).values()].flat();
       });
-      const replicated = replicas
+      const ingesterSums = replicaResponses
         .then((responses) => responses.map((response) => keepVisibleStreams(response, selectors)))
         .then(pickMostCompleteReplicas);
-      const sums = await Promise.all([replicated, ...dedicated]);
+      const sums = await Promise.all([ingesterSums, ...dedicatedSums]);
       return mergePatterns(sums.flat(), step);
     },
   };
@@ -86,7 +89,7 @@ function keepVisibleStreams(
  */
 function pickMostCompleteReplicas(responses: readonly SumsByStream[]): PatternSum[] {
   const countLines = (sums: readonly PatternSum[] = []) =>
-    sums.reduce((all, { total }) => all + total, 0);
+    sums.reduce((lineCount, { total }) => lineCount + total, 0);
   const bestByStream: SumsByStream = new Map();
   for (const [labels, sums] of responses.flatMap((response) => [...response])) {
     if (countLines(sums) > countLines(bestByStream.get(labels))) bestByStream.set(labels, sums);

@@ -1,4 +1,7 @@
-/** Copies accepted pushes to the pattern ingesters. A push never waits for them or fails because of them. */
+/**
+ * Lets a distributor copy accepted pushes to the pattern ingesters, which detect recurring line
+ * shapes. Copies are best effort: a push never waits for them or fails because of them.
+ */
 
 import { streamToken } from "../../../cluster/ring/stream-token.ts";
 import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
@@ -22,6 +25,7 @@ interface TeeOptions {
 /** While more bytes than this are being sent, further copies are dropped. */
 const MAX_IN_FLIGHT_BYTES = 32 << 20;
 
+/** Wraps `pusher` so that each stream it accepts is also sent to one member of `ring`. */
 export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: TeeOptions): Pusher {
   let inFlightBytes = 0;
   const countDroppedLines = (streams: readonly PushStream[]) =>

@@ -28,6 +28,7 @@ export interface ClusterReport {
 }
 
 const MEMBER_COUNTS = { ingester: 5, distributor: 2, querier: 2 } as const;
+const HOUR_NS = 3_600_000_000_000n;
 const STEP_MS = 1000;
 const STARTUP_MS = 3000;
 const FAULT_CHANCE_PER_STEP = 0.22;
@@ -183,7 +184,7 @@ class ClusterRun {
     if (running === undefined || running.clock.isPaused) return;
     const expected = [...this.#acknowledged];
     const now = this.#cluster.clock.now();
-    const range = { start: now - 3_600_000_000_000n, end: now + 3_600_000_000_000n };
+    const range = { start: now - HOUR_NS, end: now + HOUR_NS };
     const request: QueryRequest = {
       ...range,
       kind: "range",

@@ -1,9 +1,7 @@
 /**
- * A test fixture for code that reads from ingesters. It runs real ingesters ("members") on a
- * simulated network, registers them in a ring, and exposes `source`, the querier's client for them.
- * Tests can break a member's connection through `links` and measure transfers through `traffic`.
- * "Pushdown" means that an ingester evaluates part of a query itself, which requires the same
- * release as the querier.
+ * A test fixture for code that reads from ingesters. It runs real ingesters on a simulated network,
+ * registers them in a hash ring, and creates the client through which a querier reads them. Tests
+ * can break connections and measure the bytes transferred.
  */
 
 import { MemoryRingStore } from "../../../cluster/ring/memory-store.ts";
@@ -32,7 +30,7 @@ import { IngestersSource } from "../../../query/remote/ingesters-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { type LinkState, SimRpc } from "../../../sim/rpc.ts";
 import type { UploadedChunks } from "../../../storage/store/index/uploaded-chunks.ts";
-import { serveLines } from "../ingester-server/loki-queries.ts";
+import { serveLogQuery } from "../ingester-server/loki-queries.ts";
 import { serveIngester } from "../ingester-server/service.ts";
 
 export const SCHEMA_V13: Schema = [
@@ -46,6 +44,7 @@ export const SCHEMA_V13: Schema = [
   },
 ];
 
+/** The querier's version. Only an ingester of the same version evaluates parts of its queries. */
 export const RELEASE = "1.2.3";
 
 export interface TestOptions {
@@ -53,7 +52,7 @@ export interface TestOptions {
   readonly sliceBytes?: number;
   /** Ingesters are queried only for data this recent. The default of 0 means no limit. */
   readonly withinMs?: number;
-  /** Makes the ingesters respond like Loki's, without pushdown. */
+  /** Makes the ingesters respond like Loki's, without any lokits extension. */
   readonly asLoki?: boolean;
   /**
    * Gives the querier a boltdb-shipper schema and makes the ingesters report zero statistics, as
@@ -66,7 +65,7 @@ export interface TestOptions {
   /** Returns a member's release. The querier's is RELEASE. */
   readonly releaseOf?: (name: string) => string;
   /** Wraps the workers that run a member's pushed-down tasks. */
-  readonly workersOf?: (name: string, defaultWorkers: TaskWorkers) => TaskWorkers;
+  readonly wrapWorkers?: (name: string, defaultWorkers: TaskWorkers) => TaskWorkers;
   /** Creates a member's record of the chunks that it has uploaded. */
   readonly stored?: (clock: SimClock) => UploadedChunks;
 }
@@ -86,6 +85,7 @@ export class TestIngesters {
   /** The bytes received and the calls open, for the querier's streaming calls. */
   readonly traffic = { bytes: 0, open: 0 };
   readonly ring: StoredRing;
+  /** The querier's client for all the ingesters. */
   readonly source: IngestersSource;
   readonly limits: Limits = {
     ...DEFAULT_LIMITS,
@@ -159,7 +159,7 @@ export class TestIngesters {
   }
 
   #createMember(name: string, options: TestOptions): Member {
-    const { settings = {}, stored: store, asLoki, releaseOf, workersOf } = options;
+    const { settings = {}, stored: createUploadedChunks, asLoki, releaseOf, wrapWorkers } = options;
     const { clock } = this;
     const limits = { of: () => this.limits };
     const ingester = new Ingester({
@@ -173,7 +173,7 @@ export class TestIngesters {
       meter: NOOP_METER,
     });
     const source = new IngesterSource(ingester);
-    const stored = store?.(clock);
+    const stored = createUploadedChunks?.(clock);
     const uploaded = stored === undefined ? {} : { uploaded: stored };
     const deps = { source, limits, search: portableSearch, clock, ...uploaded };
     const tools = { codecs: portableCodecs, search: portableSearch, clock };
@@ -181,7 +181,7 @@ export class TestIngesters {
       (task, signal) => runTask(task, tools, signal),
       2,
     );
-    const workers = workersOf?.(name, defaultWorkers) ?? defaultWorkers;
+    const workers = wrapWorkers?.(name, defaultWorkers) ?? defaultWorkers;
     const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
     this.net.listen(name, {
       // Status 1 is SERVING in the gRPC health protocol.
@@ -189,7 +189,7 @@ export class TestIngesters {
       ...serveIngester(ingester, deps, asLoki ? undefined : snapshots),
       ...(options.flushedToBolt && handleUnary(QUERIER.stats, async () => ({}))),
       ...(asLoki &&
-        handleServerStream(QUERIER.query, (request, call) => serveLines(request, call, deps))),
+        handleServerStream(QUERIER.query, (request, call) => serveLogQuery(request, call, deps))),
     });
     return { name, ingester, stored };
   }

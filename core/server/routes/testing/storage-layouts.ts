@@ -119,16 +119,16 @@ export async function createLayoutQuerier(
   const chunkRetainPeriodMs = layout.retainsFlushedChunks ? 60_000 : 0;
   const settings = { ...DEFAULT_INGESTER, chunkBlockSize, chunkTargetSize, chunkRetainPeriodMs };
   const ingester = new Ingester({ ...deps, settings, meter: NOOP_METER });
-  const count = Math.floor((entries.length * layout.flushedTenths) / 10);
-  const flushedEntries = entries.slice(0, count);
-  const step = layout.linesPerFlush ?? count;
-  for (let position = 0; position < count; position += step) {
-    await push(ingester, flushedEntries.slice(position, position + step), layout);
+  const flushedCount = Math.floor((entries.length * layout.flushedTenths) / 10);
+  const flushedEntries = entries.slice(0, flushedCount);
+  const linesPerFlush = layout.linesPerFlush ?? flushedCount;
+  for (let position = 0; position < flushedCount; position += linesPerFlush) {
+    await push(ingester, flushedEntries.slice(position, position + linesPerFlush), layout);
     await ingester.createFlusher(bucket).sweep({ force: true });
   }
   if (layout.pushesFlushedAgain) await push(ingester, flushedEntries, layout);
   const memory = new IngesterSource(ingester);
-  await push(ingester, entries.slice(count), layout);
+  await push(ingester, entries.slice(flushedCount), layout);
   // If all lines are flushed, omit the ingester as a source so that every line comes from the
   // bucket.
   const isStoreOnly =
@@ -159,7 +159,7 @@ export async function push(
   }
 }
 
-interface Options {
+interface RangeQueryOptions {
   readonly start?: bigint;
   readonly end?: bigint;
   readonly direction?: "forward" | "backward";
@@ -170,7 +170,7 @@ interface Options {
 export async function runRangeQuery(
   querier: Querier,
   query: string,
-  options: Options = {},
+  options: RangeQueryOptions = {},
 ): Promise<QueryResult> {
   const request = {
     kind: "range",
@@ -183,8 +183,8 @@ export async function runRangeQuery(
     direction: "forward",
     ...options,
   } as const;
-  const run = querier.prepare([SINGLE_TENANT], request);
-  const { result, warnings } = await run.run(new AbortController().signal);
+  const prepared = querier.prepare([SINGLE_TENANT], request);
+  const { result, warnings } = await prepared.run(new AbortController().signal);
   if (warnings.length > 0) throw new Error(`warnings: ${warnings.join()}`);
   return result;
 }
