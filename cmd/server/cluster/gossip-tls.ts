@@ -1,4 +1,4 @@
-/** Reads the `memberlist.tls_*` settings, which encrypt the gossip between cluster members. */
+/** Reads the TLS settings of `memberlist`, which encrypt the gossip between cluster members. */
 
 import { readFile } from "node:fs/promises";
 import type { TcpTransportOptions } from "../../../adapters/cluster/memberlist/tcp.ts";
