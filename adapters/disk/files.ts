@@ -1,7 +1,20 @@
 /** File system helpers: directory syncs, range reads and error mapping. */
-import { type FileHandle, open, readFile } from "node:fs/promises";
+import fs from "node:fs";
+import { type FileHandle, open, readFile, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { promisify } from "node:util";
 import { Unavailable } from "../../core/model/errors.ts";
+
+/**
+ * On Linux, a write with O_DSYNC is as durable as a write and an fdatasync, and takes one trip to
+ * the thread pool instead of two. On macOS it would not flush the drive's cache, and Deno does not
+ * promise to pass the flag on.
+ */
+export const HAS_SYNCED_WRITES = process.platform === "linux" && !("Deno" in globalThis);
+
+/** These take a file descriptor, which costs less to create than a `FileHandle`. */
+const openDescriptor = promisify(fs.open);
+const syncDescriptor = promisify(fs.fsync);
 
 /**
  * The syncs of each directory. Callers that arrive during the `running` sync all wait for the same
@@ -30,8 +43,28 @@ function beginSync(path: string): Promise<void> {
 }
 
 async function syncNow(path: string): Promise<void> {
-  const folder = await open(path);
-  await folder.sync().finally(() => folder.close());
+  const folder = await openDescriptor(path, "r");
+  // Closing a directory does no I/O, so it needs no trip to the thread pool.
+  await syncDescriptor(folder).finally(() => fs.closeSync(folder));
+}
+
+/** Node writes a larger file in several pieces, each of which would wait for the disk. */
+const MAX_SYNCED_WRITE_BYTES = 512 << 10;
+
+/** Creates a file that must not exist yet, and resolves when its content is on disk. */
+export async function createSyncedFile(path: string, bytes: Uint8Array): Promise<void> {
+  // An empty file has no write that would sync it.
+  if (HAS_SYNCED_WRITES && bytes.length > 0 && bytes.length <= MAX_SYNCED_WRITE_BYTES) {
+    const { O_WRONLY, O_CREAT, O_EXCL, O_SYNC } = fs.constants;
+    return await writeFile(path, bytes, { flag: O_WRONLY | O_CREAT | O_EXCL | O_SYNC });
+  }
+  const file = await open(path, "wx");
+  try {
+    await file.writeFile(bytes);
+    await file.sync();
+  } finally {
+    await file.close();
+  }
 }
 
 /**

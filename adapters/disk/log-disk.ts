@@ -2,12 +2,13 @@
  * Stores the files of the write-ahead log (WAL) in a local directory. The directory is synced
  * whenever a file is created or renamed, so that the change survives a power loss.
  */
-import { constants } from "node:fs";
+import { constants, write } from "node:fs";
 import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { assert } from "../../core/model/errors.ts";
 import type { AppendOptions, WalDisk, WalFile } from "../../core/ports/wal-disk.ts";
 import {
+  HAS_SYNCED_WRITES,
   ignoreErrorCodes,
   readRange,
   syncFolder,
@@ -15,12 +16,6 @@ import {
   wrapDiskErrors,
 } from "./files.ts";
 
-/**
- * On Linux, a write with O_DSYNC is as durable as a write and an fdatasync, and takes one trip to
- * the thread pool instead of two. On macOS it would not flush the drive's cache, and Deno does not
- * promise to pass the flag on.
- */
-const HAS_SYNCED_WRITES = process.platform === "linux" && !("Deno" in globalThis);
 const SYNCED_APPEND_FLAGS =
   constants.O_WRONLY | constants.O_CREAT | constants.O_APPEND | constants.O_DSYNC;
 
@@ -91,21 +86,34 @@ async function openToAppend(path: string, usesSyncedWrites: boolean): Promise<Wa
     await file.close();
     throw error;
   }
+  let lastWrite: Promise<void> | undefined;
   return {
-    write: (bytes) => wrapDiskErrors(path, writeAll(file, bytes)),
+    write: (bytes) => {
+      lastWrite = writeAll(file, bytes);
+      return wrapDiskErrors(path, lastWrite);
+    },
     sync: async () => {
       // datasync persists the file size, and skips only the timestamps.
       if (!usesSyncedWrites) await wrapDiskErrors(path, file.datasync());
     },
-    close: () => wrapDiskErrors(path, file.close()),
+    close: async () => {
+      // The descriptor must not be reused while a write is pending. The writer sees any failure.
+      await lastWrite?.catch(() => {});
+      await wrapDiskErrors(path, file.close());
+    },
   };
 }
 
-/** Writes all bytes, continuing after partial writes. */
-async function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
-  let offset = 0;
-  while (offset < bytes.length) {
-    const { bytesWritten } = await file.write(bytes, offset, bytes.length - offset);
-    offset += bytesWritten;
-  }
+/**
+ * Writes all bytes, continuing after partial writes. Every push waits for this, and the callback API
+ * costs less than `FileHandle.write`.
+ */
+function writeAll(file: FileHandle, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => {
+    write(file.fd, bytes, 0, bytes.length, null, (error, written) => {
+      if (error) reject(error);
+      else if (written < bytes.length) resolve(writeAll(file, bytes.subarray(written)));
+      else resolve();
+    });
+  });
 }

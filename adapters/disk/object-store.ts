@@ -3,7 +3,7 @@
  * written to a temporary file, synced and then moved into place atomically, so a crash leaves
  * either the old or the new object.
  */
-import { link, mkdir, open, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
+import { link, mkdir, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
@@ -18,6 +18,7 @@ import type {
   PutOptions,
 } from "../../core/ports/object-store.ts";
 import {
+  createSyncedFile,
   ignoreErrorCodes,
   readRange,
   syncFolder,
@@ -194,25 +195,15 @@ async function removeTempFile(path: string): Promise<void> {
   await rm(path, { force: true }).catch(() => {});
 }
 
-async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
-  const file = await openInFolder(path);
-  try {
-    await file.writeFile(bytes);
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-}
-
 /**
  * Creates a file and its directory. Retries if a concurrent delete prunes the directory in between.
  */
-async function openInFolder(path: string): Promise<Awaited<ReturnType<typeof open>>> {
+async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
   const folder = dirname(path);
   for (let tries = 1; ; tries++) {
+    const created = createSyncedFile(path, bytes).then(() => true);
     // On the tenth try, a missing directory is thrown as an error.
-    const file = await ignoreErrorCodes(tries < 10 ? ["ENOENT"] : [], open(path, "wx"));
-    if (file !== undefined) return file;
+    if (await ignoreErrorCodes(tries < 10 ? ["ENOENT"] : [], created)) return;
     const firstCreatedDir = await mkdir(folder, { recursive: true });
     await ignoreErrorCodes(["ENOENT"], syncNewFolders(folder, firstCreatedDir));
   }
