@@ -3,7 +3,7 @@
  * chunks. platform/background.ts sends them their tasks.
  */
 
-import { bunCodecs } from "../adapters/runtime/bun/codecs.ts";
+import { bunCodecs, withBlockCompression } from "../adapters/runtime/bun/codecs.ts";
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
 import { Unavailable } from "../core/model/errors.ts";
@@ -51,7 +51,10 @@ async function runTask(task: BackgroundTask): Promise<unknown> {
   if (task.kind === "cancel") return builds.delete(task.build);
   // The build gets no clock, because it need not yield to other work on this thread.
   if (task.kind === "add" && task.isFirst)
-    builds.set(task.build, startInlineBuild(bunCodecs, undefined, maxIndexedChunkBytes()));
+    builds.set(
+      task.build,
+      startInlineBuild(withBlockCompression(bunCodecs), undefined, maxIndexedChunkBytes()),
+    );
   const build = builds.get(task.build);
   if (build === undefined) throw new Unavailable("the thread that began the segment has ended");
   if (task.kind === "add") return await build.add(task.inputs);

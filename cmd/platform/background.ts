@@ -3,6 +3,7 @@
  * first use. cmd/background-thread.ts is the code that those threads run.
  */
 
+import { withBlockCompression } from "../../adapters/runtime/bun/codecs.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { Encoding } from "../../core/ports/codecs.ts";
 import type { BuiltSegment } from "../../core/storage/segment/builder.ts";
@@ -26,6 +27,7 @@ const builder = new ThreadPool<BackgroundTask, unknown>({
   role: "background",
   width: 1,
   niceness: 8,
+  getTransferList: listDisposableBuffers,
 });
 const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
   role: "background",
@@ -34,13 +36,23 @@ const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
 });
 let lastBuildId = 0;
 
+function listDisposableBuffers(task: BackgroundTask): ArrayBuffer[] {
+  if (task.kind !== "add") return [];
+  const disposable = task.inputs.filter(({ isDisposable }) => isDisposable);
+  return disposable.map(({ chunk }) => chunk.buffer as ArrayBuffer);
+}
+
 /**
  * Starts building an index segment from about `expectedKb` of input, on the builder thread unless
  * the input is small.
  */
 export function startSegmentBuild(expectedKb: number): SegmentBuild {
   if (!HAS_THREADS || expectedKb < INLINE_BUILD_KB)
-    return startInlineBuild(runtime.codecs, runtime.clock, maxIndexedChunkBytes());
+    return startInlineBuild(
+      withBlockCompression(runtime.codecs),
+      runtime.clock,
+      maxIndexedChunkBytes(),
+    );
   const build = ++lastBuildId;
   let batches = 0;
   return {

@@ -112,9 +112,23 @@ function unzstdSized(bytes: Uint8Array): Uint8Array {
  * Compresses a block with Bun's own synchronous zstd call, which avoids setting up a stream.
  * Returns undefined for other runtimes, other encodings and empty input.
  */
-export function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | undefined {
+function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | undefined {
   if (!IS_BUN || encoding !== ENCODINGS.zstd || bytes.length === 0) return undefined;
   return asUint8Array(Bun.zstdCompressSync(bytes, { level: ZSTD_LEVEL }));
+}
+
+/**
+ * Returns codecs that prefer `compressBlock`. Its frames have no checksum, so use them only for
+ * formats that store their own, as chunks and index segments do.
+ */
+export function withBlockCompression(codecs: Codecs): Codecs {
+  return {
+    ...codecs,
+    compress: (encoding, bytes, options) => {
+      const compressed = options?.hard ? undefined : compressBlock(encoding, bytes);
+      return compressed ?? codecs.compress(encoding, bytes, options);
+    },
+  };
 }
 
 /**

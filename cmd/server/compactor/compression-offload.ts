@@ -4,7 +4,7 @@
  * asks for slower compression with a better ratio.
  */
 
-import { compressAsync, compressBlock } from "../../../adapters/runtime/bun/codecs.ts";
+import { compressAsync, withBlockCompression } from "../../../adapters/runtime/bun/codecs.ts";
 import { takeSharedCopy } from "../../../core/lib/bytes/buffer-pool.ts";
 import { release } from "../../../core/lib/bytes/release.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../../core/ports/codecs.ts";
@@ -34,12 +34,7 @@ export function createCompactorCodecs(codecs: Codecs): Codecs {
  * high-ratio compression (`hard`) is not sent to it.
  */
 export function createIngesterCodecs(codecs: Codecs): Codecs {
-  // For inline compression, prefer `compressBlock`, Bun's direct zstd call. It returns undefined
-  // where it does not apply.
-  const compress: Codecs["compress"] = (encoding, bytes, options) =>
-    (options?.hard ? undefined : compressBlock(encoding, bytes)) ??
-    codecs.compress(encoding, bytes, options);
-  return withOffload({ ...codecs, compress }, (encoding, bytes, hard) =>
+  return withOffload(withBlockCompression(codecs), (encoding, bytes, hard) =>
     hard ? undefined : compressAsync(encoding, bytes)?.then(moveToSharedMemory),
   );
 }

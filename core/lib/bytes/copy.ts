@@ -69,10 +69,10 @@ export function toSharedMemory(bytes: Uint8Array): Uint8Array {
 const MAX_TRUNCATE_COPY = 256;
 
 /**
- * Returns a prefix of an array that the caller no longer needs. The first view of a typed array
+ * Returns a prefix of an array, as a copy or as a view. The first view of a typed array
  * materializes its ArrayBuffer, and each of those adds to garbage collection pauses.
  */
-export function truncateArray<T extends Uint32Array | Float64Array>(array: T, count: number): T {
+export function truncateArray<T extends NumberArray>(array: T, count: number): T {
   if (count === array.length) return array;
   return (count <= MAX_TRUNCATE_COPY ? array.slice(0, count) : array.subarray(0, count)) as T;
 }

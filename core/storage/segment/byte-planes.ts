@@ -7,6 +7,7 @@ import { Corrupt } from "../../model/errors.ts";
 import type { Codes } from "../../ports/chunk-index.ts";
 
 export const PLANES = 4;
+const EMPTY_PLANE = new Uint8Array(0);
 
 /**
  * Splits the values into four planes, lowest byte first. The lowest plane is kept even if all
@@ -15,7 +16,7 @@ export const PLANES = 4;
 export function splitPlanes(values: Int32Array): Uint8Array[] {
   const used = usedBits(values) | 1;
   return [0, 8, 16, 24].map((shift) =>
-    used >>> shift === 0 ? new Uint8Array(0) : extractPlane(values, shift),
+    used >>> shift === 0 ? EMPTY_PLANE : extractPlane(values, shift),
   );
 }
 

@@ -123,7 +123,7 @@ export class ColumnBuilder {
    * values even if another stream uses the same name for unique IDs.
    */
   selectIdsWithinBudget(chunkEnds: readonly number[]): Int32Array {
-    const ids = this.ids.view().slice();
+    const ids = this.ids.values.slice(0, this.ids.length);
     // The last offset is the total size of all distinct values.
     if (this.values.offsets[this.values.count]! <= ALLOWANCE_BYTES) return ids;
     const counts = countIds(ids, this.values.count);
@@ -234,7 +234,7 @@ export class ColumnBuilder {
       rows: this.rows.view(),
       codes,
       firstSingle,
-      text: text.view(),
+      text: text.take(),
       sizes,
       hasExactPresence: this.hasExactPresence,
     });

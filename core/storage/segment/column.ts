@@ -71,7 +71,7 @@ export function encodeColumn(column: ColumnData): Uint8Array[] {
   header.uvarint(firstRow);
   header.uvarint(firstSingle);
   header.uvarint(hasExactPresence ? 1 : 0);
-  const parts = [header.view(), text, ...splitPlanes(sizes)];
+  const parts = [header.take(), text, ...splitPlanes(sizes)];
   if (rows.length < SPARSE_SHARE * rowRangeSize) {
     const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];

@@ -1,6 +1,6 @@
 /** The typed-array list in which the index segment builders collect row numbers and IDs. */
 
-import { growArray } from "../../lib/bytes/copy.ts";
+import { growArray, truncateArray } from "../../lib/bytes/copy.ts";
 import { release } from "../../lib/bytes/release.ts";
 
 /** Shorter lists grow faster, because allocating costs more than the bytes that they may waste. */
@@ -16,8 +16,9 @@ export class IntList {
     this.values[this.length++] = value;
   }
 
+  /** Returns the integers. The result may share memory with the list. */
   view(): Int32Array {
-    return this.values.subarray(0, this.length);
+    return truncateArray(this.values, this.length);
   }
 
   /** Frees the memory without waiting for the garbage collector. The list must not be used again. */

@@ -10,6 +10,8 @@ import { hashBytes } from "./hash.ts";
  * be assigned a second ID.
  */
 const MAX_PROBES = 128;
+/** Below this size the text grows faster, since allocating costs more than the unused bytes. */
+const LARGE_TEXT_BYTES = 16 << 10;
 
 /** Numbers byte strings in order of first appearance, without creating an object for each. */
 export class Interner {
@@ -17,7 +19,7 @@ export class Interner {
   /** Whether probing has ever reached its limit, so that a string may have two IDs. */
   mayHaveDuplicates = false;
   /** String i is `bytes[offsets[i], offsets[i + 1])`. */
-  bytes = new Uint8Array(64);
+  bytes = new Uint8Array(256);
   view = toDataView(this.bytes);
   offsets = new Int32Array(9);
   /** The hash of each string. Its two lowest bits hold the tag that was passed to `intern`. */
@@ -74,7 +76,7 @@ export class Interner {
     const from = this.offsets[id]!;
     const to = from + end - start;
     if (to > this.bytes.length) {
-      this.bytes = growArray(this.bytes, 2 * to);
+      this.bytes = growArray(this.bytes, (to < LARGE_TEXT_BYTES ? 4 : 2) * to);
       this.view = toDataView(this.bytes);
     }
     copyBytes(text, start, end, this.view, from);

@@ -106,7 +106,7 @@ export class MemoryGroupBuilder {
     const offsets = new Uint32Array(
       distancesMs.map((distanceMs) => distanceMs - earliestMs).buffer,
     );
-    return new MemoryGroup({
+    const group = new MemoryGroup({
       timestamps: { baseMs: this.#originMs! + earliestMs, offsets },
       lengths: toCodes(this.#lengths.view()),
       lineBytes: this.#lineBytes,
@@ -114,6 +114,9 @@ export class MemoryGroupBuilder {
       metadata: this.#metadata.shapes.pack(),
       idKeys: packRowLists(new Uint32Array(this.#keys.view()), this.#keyEnds.view()),
     });
+    for (const list of [this.#lengths, this.#distancesMs, this.#keys, this.#keyEnds])
+      list.release();
+    return group;
   }
 
   #addRow(timeMs: number, lineBytes: number): void {

@@ -10,6 +10,7 @@
 
 import { hexValue } from "../../lib/bytes/ascii.ts";
 import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { release } from "../../lib/bytes/release.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { matchesAt } from "../../logql/stages/find-bytes.ts";
@@ -368,6 +369,8 @@ export class TermIndexBuilder implements TermSink {
       previous = address;
     }
     const dictionary = [text, ...splitPlanes(sizes), ...splitPlanes(addressDeltas.view())];
+    this.#occurrences.release();
+    release(new Uint8Array(rows.buffer));
     return { dictionary, pages: postings.pages.map((page) => page.take()), markers };
   }
 }

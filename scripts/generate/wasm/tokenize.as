@@ -78,6 +78,8 @@ const FALSE_WORD = 0x736c6166;
 let outputEnd = OUTPUT;
 let skeletonEnd = SKELETON;
 let entriesEnd = ENTRIES;
+/** Whether the current row has the hex marker, which is output only once. */
+let hasHexMarker = false;
 
 /**
  * Marks the bytes of a set in a bitmap. The set is 17 bytes at `byteSet`. Bit h of its byte l stands
@@ -165,6 +167,7 @@ function mix(hash: i32, word: i32): i32 {
 // Terms, by the rules of `findTerms` in terms.ts and `addTerm` in term-index-builder.ts.
 
 function outputTerms(lineStart: i32, lineEnd: i32): void {
+  hasHexMarker = false;
   let position = lineStart;
   while (position < lineEnd) {
     // Runs without a non-hex letter are skipped together, since they yield only the hex marker.
@@ -194,13 +197,19 @@ function outputTerm(start: i32, end: i32, lineStart: i32, lineEnd: i32): void {
   }
   const keptStart = start > lineStart ? skipHexWord(start, 1) : start;
   const keptEnd = end < lineEnd ? skipHexWord(end - 1, -1) + 1 : end;
-  if (keptEnd - keptStart < end - start) output(HEX_ENTRY >> 2);
+  if (!hasHexMarker && keptEnd - keptStart < end - start) outputHexMarker();
   output(findEntry(TERM_KIND, keptStart, keptEnd - keptStart) >> 2);
 }
 
 @inline
 function outputHexMarkerIfAnyLetter(start: i32, end: i32): void {
-  if (nextSet(LETTER_BITS, start, end) < end) output(HEX_ENTRY >> 2);
+  if (!hasHexMarker && nextSet(LETTER_BITS, start, end) < end) outputHexMarker();
+}
+
+@inline
+function outputHexMarker(): void {
+  hasHexMarker = true;
+  output(HEX_ENTRY >> 2);
 }
 
 @inline

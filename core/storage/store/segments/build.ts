@@ -23,6 +23,8 @@ import { partitionDay, segmentKey } from "./keys.ts";
 /** A chunk to index, with the sizes that its index entry has. */
 export interface BuildInput extends SegmentInput {
   readonly ref: ChunkRef;
+  /** Set if nothing else uses the buffer of `chunk`, so that it can be moved to another thread. */
+  readonly isDisposable?: boolean;
 }
 
 /** One segment under construction, possibly on another thread. */
@@ -57,7 +59,7 @@ export function startInlineBuild(
 
 export interface SourceChunk extends ChunkLocation, Pick<SegmentInput, "parsed"> {
   readonly labels: Labels;
-  /** The chunk without its object header, if it need not be fetched. */
+  /** A copy of the chunk without its object header, if there is one. The build consumes it. */
   readonly bytes?: Uint8Array | undefined;
 }
 
@@ -173,7 +175,7 @@ async function readInput(
 ): Promise<BuildInput | undefined> {
   const { chunks, signal, onChunk } = context;
   const { fingerprint, ref, bytes, parsed } = source;
-  if (bytes !== undefined) return { fingerprint, ref, chunk: bytes, parsed };
+  if (bytes !== undefined) return { fingerprint, ref, chunk: bytes, parsed, isDisposable: true };
   try {
     const object = await chunks.readRange(source, undefined, signal);
     if (object === undefined) throw new Corrupt("the chunk is missing");
