@@ -346,6 +346,8 @@ export interface BlockHandle {
   readonly bytes: number;
   /** Set if the handle keeps its decoded block in memory, instead of the span's data. */
   readonly isDecoded?: boolean;
+  /** Set if `read` decompresses the text into a new buffer, which the caller may release. */
+  readonly allocatesText?: boolean;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
   read(): Block | Promise<Block>;
   /** Returns the block's data without decoding it. Only in-memory blocks have this method. */

@@ -15,7 +15,6 @@ import { lineBytes } from "../../model/block.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
-import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import { computeTimeBounds, overlappingRuns } from "../../storage/chunk/merge.ts";
@@ -241,7 +240,7 @@ class SegmentDraft {
   ): Promise<bigint | undefined> {
     if (handles.reduce((sum, { bytes }) => sum + bytes, 0) > MAX_OVERLAPPING_BYTES)
       return computeTimeBounds(handles, undefined).minTime;
-    const ownsText = handles.length > 1 || (await isCompressed(handles[0]!));
+    const ownsText = handles.length > 1 || handles[0]!.allocatesText;
     const { block, duplicates } = await readMerged(handles, from);
     if (duplicates > 0) coverage.hasDuplicates = true;
     this.#reserve(block.rows, lineBytes(block));
@@ -264,12 +263,6 @@ class SegmentDraft {
     reserveOrThrow(this.#memory, bytes);
     this.#reservedBytes += bytes;
   }
-}
-
-/** Reading a compressed block allocates its text. Any other text belongs to the chunk. */
-async function isCompressed(handle: BlockHandle): Promise<boolean> {
-  const content = await handle.content!();
-  return "compressed" in content && content.encoding !== ENCODINGS.none;
 }
 
 function reserveOrThrow(memory: MemoryHolder, bytes: number): void {

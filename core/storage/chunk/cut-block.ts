@@ -144,6 +144,7 @@ export class CutBlock {
       maxTime,
       rows,
       bytes,
+      allocatesText: this.isCompressed && this.#blockFormat.encoding !== ENCODINGS.none,
       read: () => this.read(symbols),
       content: () => this.#content(symbols),
     };
