@@ -9,7 +9,7 @@
 
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { WIRE } from "../../lib/bytes/proto.ts";
-import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type RawStream, RawStreams } from "./raw-stream.ts";
@@ -37,9 +37,6 @@ export const TAG = {
 const ENTRY_BYTES = 128;
 const MAX_INITIAL_ROWS = 65_536;
 
-/** Caches decoded strings, because most metadata names and values repeat from line to line. */
-const TEXTS = new TextCache();
-
 /** Throws BadRequest with the error texts of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
   return runStepsSync(protoSteps(body));
@@ -61,7 +58,7 @@ class PushReader {
     this.#rows = new RowsBuilder(
       Math.min(MAX_INITIAL_ROWS, Math.max(16, Math.ceil(body.length / ENTRY_BYTES))),
     );
-    this.#metadataReader = new FastMetadataReader(body, this.#rows, TEXTS);
+    this.#metadataReader = new FastMetadataReader(body, this.#rows);
   }
 
   *request(): Steps<RawStream[]> {
@@ -157,7 +154,7 @@ class PushReader {
 
   #readText(end: number): string {
     const stop = this.#readFieldEnd(end);
-    const text = TEXTS.read(this.#body, this.#offset, stop);
+    const text = sharedTextCache.read(this.#body, this.#offset, stop);
     this.#offset = stop;
     return text;
   }
@@ -337,7 +334,6 @@ class FastMetadataReader {
   readonly #body: Uint8Array;
   readonly #view: DataView;
   readonly #rows: RowsBuilder;
-  readonly #texts: TextCache;
   /**
    * Caches the latest pair at each position within an entry. For the nth pair, `slot` is 3 * n, and
    * the three numbers from there are its offset in the body and the symbol (string table) indexes
@@ -347,11 +343,10 @@ class FastMetadataReader {
   /** The number of elements of `#pairCache` that are valid for the current stream. */
   #cachedSlots = 0;
 
-  constructor(body: Uint8Array, rows: RowsBuilder, texts: TextCache) {
+  constructor(body: Uint8Array, rows: RowsBuilder) {
     this.#body = body;
     this.#view = toDataView(body);
     this.#rows = rows;
-    this.#texts = texts;
   }
 
   /** Clears the cached pairs, because each stream has its own symbol table. */
@@ -402,8 +397,8 @@ class FastMetadataReader {
       this.#equals(pairCache[slot]! + 2, at + 2, nameSize);
     pairCache[slot] = at;
     if (!isSameName)
-      pairCache[slot + 1] = this.#rows.internName(this.#texts.read(body, at + 4, nameEnd));
-    pairCache[slot + 2] = this.#rows.internSymbol(this.#texts.read(body, nameEnd + 2, stop));
+      pairCache[slot + 1] = this.#rows.appendName(sharedTextCache.read(body, at + 4, nameEnd));
+    pairCache[slot + 2] = this.#rows.appendSymbol(sharedTextCache.read(body, nameEnd + 2, stop));
     if (slot === this.#cachedSlots) this.#cachedSlots += 3;
     return true;
   }

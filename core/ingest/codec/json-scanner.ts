@@ -7,7 +7,7 @@
  *     for (let index = 0; json.hasItem("]", index); index++) { … }
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { JsonCursor, QUOTE } from "./json-cursor.ts";
 
 /** The nesting limit for skipped values, which prevents a stack overflow. */
@@ -22,8 +22,6 @@ const COLON = 0x3a;
 const LETTER_N = 0x6e;
 
 export class JsonScanner extends JsonCursor {
-  readonly #texts = new TextCache();
-
   /** Consumes the opening bracket of an array or object. */
   enter(open: "[" | "{", what: string): void {
     if (this.peek() !== open.charCodeAt(0)) throw this.unexpected(`${open} of ${what}`);
@@ -65,7 +63,7 @@ export class JsonScanner extends JsonCursor {
 
   /** Decodes the most recently read string. */
   text(): string {
-    return this.#texts.read(this.bytes, this.start, this.end);
+    return sharedTextCache.read(this.bytes, this.start, this.end);
   }
 
   /** Skips a value of any kind. */

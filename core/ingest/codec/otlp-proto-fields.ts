@@ -6,7 +6,7 @@
 
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { WIRE } from "../../lib/bytes/proto.ts";
-import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { hexId, type TimestampHalves } from "./otlp-record.ts";
 import { MAX_RECORDS, MAX_RESOURCES_AND_SCOPES } from "./otlp-streams.ts";
@@ -61,7 +61,6 @@ type ByteRanges = [start: number, end: number][];
 export class ProtoFields {
   readonly cursor: ByteCursor;
   readonly #body: Uint8Array;
-  readonly #texts = new TextCache();
 
   constructor(body: Uint8Array) {
     this.cursor = new ByteCursor(body);
@@ -137,7 +136,7 @@ export class ProtoFields {
 
   readString(end: number): string {
     const stop = this.enterField(end);
-    const text = this.#texts.read(this.#body, this.cursor.offset, stop);
+    const text = sharedTextCache.read(this.#body, this.cursor.offset, stop);
     this.cursor.offset = stop;
     return text;
   }

@@ -85,3 +85,11 @@ test("the fast path and the general decoder agree on repeated, similar and damag
   }
   assert.ok(accepted > 200 && accepted < 400, `${accepted} were accepted`);
 });
+
+test("both agree on a push with more changing values than are appended without a lookup", () => {
+  const pairs = ["a", "b", "c"].map((value) =>
+    new ProtoWriter().string(1, "name").string(2, value).take(),
+  );
+  const entries = Array.from({ length: 400 }, (_, row) => new Array(100).fill(pairs[row % 3]));
+  assert.deepEqual(decode([entries], []), decode([entries], UNKNOWN_FIELD));
+});

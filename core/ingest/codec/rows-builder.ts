@@ -2,8 +2,8 @@
  * Builds the columnar blocks of a push, one per stream. For each row (log entry), a decoder adds
  * its metadata pairs and then the row itself; `take` finishes the stream. Lines are not copied: a
  * row stores start and end offsets into a text buffer. All streams of a push get views of the same
- * column arrays, which avoids allocations per stream. Each distinct metadata name or value is
- * stored once per stream as a "symbol", and a pair is two symbol indexes.
+ * column arrays, which avoids allocations per stream. Metadata names and values are listed per
+ * stream as "symbols", and a pair is two symbol indexes. A text may be listed more than once.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
@@ -22,6 +22,8 @@ const MAX_ROWS = 1 << 22;
 const MAX_PAIRS = 1 << 22;
 /** The limit on symbols, summed over the streams of a push. */
 const MAX_SYMBOLS = 1 << 20;
+/** The number of symbols that a push may append without looking for an equal one. */
+const MAX_UNCHECKED_SYMBOLS = 1 << 15;
 const MAX_NAME_CHARS = 1 << 18;
 /** The limit on streams in a push, including empty ones, which take only two bytes. */
 export const MAX_STREAMS = 100_000;
@@ -32,6 +34,7 @@ const MAX_CACHED_NAMES = 10_000;
 export class PushMetadata {
   pairs = 0;
   symbols = 0;
+  uncheckedSymbols = 0;
   readonly #names = new Map<string, string>();
 
   /** Normalizes a name to a valid label name, as Loki 3 does, so that queries can refer to it. */
@@ -65,6 +68,8 @@ export class RowsBuilder {
   readonly #pairs = new PairList();
   /** The index of each row's first pair within the stream, up to the last row with metadata. */
   readonly #firstPairByRow: number[] = [];
+  /** The number of its elements that belong to the current stream. */
+  #rowsWithFirstPair = 0;
   #streamFirstPair = 0;
   /** The map last passed to `addSharedPairs`, cached together with its symbol indexes. */
   #shared: ReadonlyMap<string, string> | undefined;
@@ -73,10 +78,12 @@ export class RowsBuilder {
 
   constructor(rows = INITIAL_ROWS, push = new PushMetadata()) {
     this.#pushMetadata = push;
-    this.#times = new BigInt64Array(rows);
-    this.#timeHalves = new Uint32Array(this.#times.buffer);
-    this.#starts = new Uint32Array(rows);
-    this.#ends = new Uint32Array(rows);
+    // The columns share one buffer, since creating a buffer costs more than decoding a row.
+    const buffer = new ArrayBuffer(16 * rows);
+    this.#times = new BigInt64Array(buffer, 0, rows);
+    this.#timeHalves = new Uint32Array(buffer, 0, 2 * rows);
+    this.#starts = new Uint32Array(buffer, 8 * rows, rows);
+    this.#ends = new Uint32Array(buffer, 12 * rows, rows);
   }
 
   /** The number of rows in the current stream. */
@@ -162,18 +169,18 @@ export class RowsBuilder {
   #beginPairs(count: number): void {
     this.#pushMetadata.pairs += count;
     if (this.#pushMetadata.pairs > MAX_PAIRS) throw tooMany("metadata pairs", MAX_PAIRS);
-    while (this.#firstPairByRow.length <= this.rows)
-      this.#firstPairByRow.push(this.#pairs.count - this.#streamFirstPair);
+    while (this.#rowsWithFirstPair <= this.rows)
+      this.#firstPairByRow[this.#rowsWithFirstPair++] = this.#pairs.count - this.#streamFirstPair;
   }
 
   #resetSymbols(): void {
     // A stream without metadata has nothing to reset.
-    if (this.#firstPairByRow.length === 0) return;
-    this.#firstPairByRow.length = 0;
+    if (this.#rowsWithFirstPair === 0) return;
+    this.#rowsWithFirstPair = 0;
     this.#shared = undefined;
     this.#symbols = [];
     this.#symbolSizes = [];
-    this.#symbolIndexes.clear();
+    if (this.#symbolIndexes.size > 0) this.#symbolIndexes.clear();
   }
 
   #appendRow(start: number, end: number): number {
@@ -190,8 +197,9 @@ export class RowsBuilder {
     const count = this.#pairs.count - this.#streamFirstPair;
     if (count === 0) return undefined;
     // The end marker and any trailing rows without metadata point past the last pair.
-    const firsts = new Uint32Array(last - first + 1).fill(count);
-    firsts.set(this.#firstPairByRow);
+    const firsts = new Uint32Array(last - first + 1);
+    for (let row = 0; row < firsts.length; row++)
+      firsts[row] = row < this.#rowsWithFirstPair ? this.#firstPairByRow[row]! : count;
     return {
       symbols: this.#symbols,
       symbolSizes: this.#symbolSizes,
@@ -210,6 +218,25 @@ export class RowsBuilder {
     if (this.#pushMetadata.symbols++ === MAX_SYMBOLS)
       throw tooMany("distinct metadata names and values", MAX_SYMBOLS);
     this.#symbolIndexes.set(text, this.#symbols.length);
+    return this.#pushSymbol(text);
+  }
+
+  appendName(name: string): number {
+    return this.appendSymbol(this.#pushMetadata.normalizeName(name));
+  }
+
+  /**
+   * Like `internSymbol`, for callers that recognize most repetitions themselves. What remains is
+   * mostly unique IDs, for which a lookup is wasted.
+   */
+  appendSymbol(text: string): number {
+    if (this.#pushMetadata.uncheckedSymbols === MAX_UNCHECKED_SYMBOLS)
+      return this.internSymbol(text);
+    this.#pushMetadata.uncheckedSymbols++;
+    return this.#pushSymbol(text);
+  }
+
+  #pushSymbol(text: string): number {
     this.#symbolSizes.push(utf8Size(text));
     return this.#symbols.push(text) - 1;
   }
@@ -241,7 +268,7 @@ export function tooMany(what: string, max: number): LimitExceeded {
 // A growable column of metadata pairs, each stored as the symbol indexes of its name and value.
 
 const NO_PAIRS = new Uint32Array(0);
-const INITIAL_PAIRS = 8;
+const INITIAL_PAIRS = 64;
 
 export class PairList {
   #symbolPairs: Uint32Array;

@@ -7,7 +7,7 @@ import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
-import { runStepsPaced, type Steps } from "../../lib/concurrency/steps.ts";
+import { runStepsPaced, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block } from "../../model/block.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
@@ -82,6 +82,8 @@ interface ProcessedPush {
 }
 
 const LARGE_PUSH_BYTES = 64 << 10;
+/** A push of up to this size fits into one time slice, so its steps need not read the clock. */
+const MAX_UNPACED_BYTES = 8 << 10;
 
 /** Besides its body, a push is in memory as decoded columns, and as a WAL record or gRPC message. */
 const DECODED_COPIES = 2;
@@ -177,9 +179,10 @@ export class Distributor {
     pacer: Pacer,
   ): Promise<ProcessedPush> {
     const { clock, meter, remoteReplicas = 0 } = this.#options;
+    const runSteps = body.size <= MAX_UNPACED_BYTES ? runStepsSync : runStepsPaced;
 
     await reserveDecoded?.(body.size * (DECODED_COPIES + COPIES_PER_REPLICA * remoteReplicas));
-    const streams = await runStepsPaced(body.decode, pacer);
+    const streams = await runSteps(body.decode, pacer);
     await reserveDecoded?.(STREAM_OVERHEAD_BYTES * streams.length);
     // All streams of a push share one text buffer, so any of them gives it.
     const buffer = streams.at(-1)?.rows.text;
@@ -187,10 +190,10 @@ export class Distributor {
     if (this.#isBlocked(tenant, streams, limits)) return { buffer, result: EMPTY_RESULT };
 
     const context = { tenant, limits, now: clock.now(), meter };
-    const validated = await runStepsPaced(validate(streams, context), pacer);
+    const validated = await runSteps(validate(streams, context), pacer);
     if (validated.streams.length > 0) this.#applyRateLimit(tenant, limits, validated);
 
-    const enriched = await runStepsPaced(addDiscoveredMetadata(validated.streams, limits), pacer);
+    const enriched = await runSteps(addDiscoveredMetadata(validated.streams, limits), pacer);
     const sharded = this.#shard(tenant, enriched, limits);
     await pacer.step();
 
@@ -335,7 +338,8 @@ function* addDiscoveredMetadata(
   limits: Limits,
 ): Steps<readonly PushStream[]> {
   const { discoverFields, discoverLogLevels, allowStructuredMetadata } = limits;
-  if (!allowStructuredMetadata) return streams;
+  const discoversAny = discoverLogLevels || discoverFields.length > 0;
+  if (!allowStructuredMetadata || !discoversAny) return streams;
   const result: PushStream[] = [];
   for (const stream of streams) {
     let { rows } = stream;

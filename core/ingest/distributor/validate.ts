@@ -56,20 +56,19 @@ export function* validate(
 ): Steps<ValidationResult> {
   const validation = new Validation(context);
   const streams: PushStream[] = [];
+  let lines = 0;
+  let bytes = 0;
   for (const stream of pushed) {
     if (stream.rows.rows === 0) continue;
     const rows = validation.validateStream(stream);
-    if (rows !== undefined) streams.push({ ...stream, rows });
+    if (rows !== undefined) {
+      streams.push(rows === stream.rows ? stream : { ...stream, rows });
+      lines += rows.rows;
+      bytes += countRateLimitedBytes(rows);
+    }
     yield;
   }
   validation.recordMetrics(context.tenant, context.meter);
-  let lines = 0;
-  let bytes = 0;
-  for (const { rows } of streams) {
-    lines += rows.rows;
-    bytes += countRateLimitedBytes(rows);
-    yield;
-  }
   const { rejectedLines } = validation;
   return { streams, lines, bytes, rejection: validation.rejection(), rejectedLines };
 }

@@ -106,7 +106,9 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   // BigInt per row, which would cost more than the append.
   const lanes = toLanes(times);
   const lines = { lanes, text: rows.text, starts, ends };
-  let [newestHigh, newestLow] = splitHalves(stream.highestTime ?? 0n);
+  SPLIT_TIME[0] = stream.highestTime ?? 0n;
+  let newestLow = SPLIT_HALVES[0]!;
+  let newestHigh = SPLIT_HALVES[1]! | 0;
   const { window, pushRate } = context;
   let hasNewest = stream.highestTime !== undefined;
   let hasAppendedNewest = false;
@@ -236,11 +238,6 @@ function identityIndexes(count: number, size: number): Uint32Array {
 /** Splitting a timestamp in memory avoids the allocations of BigInt arithmetic. */
 const SPLIT_TIME = new BigInt64Array(1);
 const SPLIT_HALVES = toLanes(SPLIT_TIME);
-
-function splitHalves(time: bigint): [high: number, low: number] {
-  SPLIT_TIME[0] = time;
-  return [SPLIT_HALVES[1]! | 0, SPLIT_HALVES[0]!];
-}
 
 function joinHalves(high: number, low: number): bigint {
   return (BigInt(high) << 32n) | BigInt(low);

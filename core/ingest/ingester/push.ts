@@ -112,7 +112,7 @@ export class PushAppender {
         ref: stream.fingerprint,
         counter: stream.entryCount,
         rows,
-        ...(appended.rows === undefined ? {} : { selection: appended.rows }),
+        selection: appended.rows,
       });
     }
     return { newSeries, logged, groups, filledChunkBytes };

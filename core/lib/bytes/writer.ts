@@ -16,7 +16,7 @@ export class ByteWriter {
   #lazyView: DataView<ArrayBuffer> | undefined;
   #offset = 0;
 
-  constructor(capacity = 1024) {
+  constructor(capacity = 256) {
     this.#bytes = new Uint8Array(capacity);
   }
 
@@ -56,7 +56,7 @@ export class ByteWriter {
   /** Writes a big-endian 64-bit integer, in two's complement if it is negative. */
   u64(value: bigint): void {
     const offset = this.#reserve(8);
-    this.#view.setBigUint64(offset, BigInt.asUintN(64, value));
+    this.#view.setBigUint64(offset, value);
   }
 
   /** Writes an integer below 2^53 as 64 bits, big-endian. */
@@ -209,7 +209,7 @@ export class ByteWriter {
     const end = offset + size;
     if (end > this.#bytes.length) {
       const larger = new Uint8Array(Math.max(end, this.#bytes.length * 2));
-      larger.set(this.#bytes.subarray(0, offset));
+      larger.set(this.#bytes);
       this.#bytes = larger;
       this.#lazyView = undefined;
     }

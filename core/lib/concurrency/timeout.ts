@@ -2,7 +2,6 @@
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { deferred } from "./deferred.ts";
-import { unlessAborted } from "./unless-aborted.ts";
 
 export interface Timeout {
   readonly clock: Pick<Clock, "sleep">;
@@ -44,17 +43,18 @@ export async function waitAtMost<T>(
 ): Promise<T | undefined> {
   if (promise === undefined) return undefined;
   const timer = new AbortController();
-  // Passing a reason saves the runtime from constructing an AbortError.
-  const stop = () => timer.abort(null);
-  const result = unlessAborted(timer.signal, promise);
-  signal?.addEventListener("abort", stop);
-  if (signal?.aborted) stop();
-  else if (ms !== Infinity) void clock.sleep(ms, timer.signal).then(stop);
+  const result = deferred<T | undefined>();
+  const giveUp = () => result.resolve(undefined);
+  promise.then(result.resolve, result.reject);
+  signal?.addEventListener("abort", giveUp);
+  if (signal?.aborted) giveUp();
+  else if (ms !== Infinity) void clock.sleep(ms, timer.signal).then(giveUp);
   try {
-    return await result;
+    return await result.promise;
   } finally {
-    signal?.removeEventListener("abort", stop);
-    stop();
+    signal?.removeEventListener("abort", giveUp);
+    // Passing a reason saves the runtime from constructing an AbortError.
+    timer.abort(null);
   }
 }
 

@@ -20,6 +20,9 @@ const DROPPED_SERIES_METRIC = "lokits_metrics_series_dropped_total";
 interface SeriesNode {
   series: Series | undefined;
   children: Map<string, SeriesNode> | undefined;
+  /** The child that was found last, and its key. Consecutive requests mostly need the same one. */
+  lastKey: string;
+  lastChild: SeriesNode | undefined;
 }
 
 export class Metrics implements Meter {
@@ -77,7 +80,7 @@ export class Metrics implements Meter {
 
   #getOrCreateSeries(name: string, kind: Kind, labels: MetricLabels = {}): Series | undefined {
     let node = this.#seriesTree.children?.get(name);
-    for (const label in labels) node = node?.children?.get(label)?.children?.get(labels[label]!);
+    for (const label in labels) node = findChild(findChild(node, label), labels[label]!);
     return node?.series ?? this.#createSeries(name, kind, labels);
   }
 
@@ -105,7 +108,16 @@ export class Metrics implements Meter {
 }
 
 function createNode(): SeriesNode {
-  return { series: undefined, children: undefined };
+  return { series: undefined, children: undefined, lastKey: "", lastChild: undefined };
+}
+
+function findChild(node: SeriesNode | undefined, key: string): SeriesNode | undefined {
+  if (node === undefined) return undefined;
+  if (node.lastChild === undefined || node.lastKey !== key) {
+    node.lastKey = key;
+    node.lastChild = node.children?.get(key);
+  }
+  return node.lastChild;
 }
 
 /** Derives a help text from the name: `a_lines_total` becomes "a lines." */

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/rows.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { splitRows } from "./decode-rows.ts";
 import { HeadBlock } from "./head.ts";
@@ -32,6 +33,29 @@ const ROWS_WITH_REORDERED_PAIRS: [bigint, string, typeof PAIRS][] = [
   [1n, "a", PAIRS],
   [1n, "a", PAIRS.toReversed()],
 ];
+
+test("a head that is read between appends has the metadata of all rows, however many pairs", () => {
+  const pair = fc.tuple(fc.string({ maxLength: 2 }), fc.string({ maxLength: 2 }));
+  const step = fc.record({
+    pairs: fc.array(pair, { maxLength: 90, size: "max" }),
+    isRead: fc.boolean(),
+  });
+  const property = fc.property(fc.array(step, { minLength: 1 }), (steps) => {
+    const rows = steps.map(({ pairs }, index): TestRow => [BigInt(index), "line", pairs]);
+    const block = rowsToBlock(rows);
+    const { head } = createHead(4, []);
+    for (const [index, { isRead }] of steps.entries()) {
+      head.append(block, index);
+      if (isRead)
+        assert.deepEqual(blockToRows(head.block()), referenceRows(4, rows.slice(0, index + 1)));
+    }
+    const { text, ends } = head.block();
+    const lastMetadata = new ByteCursor(text, ends.at(-1));
+    const declaredSize = lastMetadata.uvarint();
+    assert.equal(declaredSize, lastMetadata.remaining);
+  });
+  fc.assert(property, { seed: 7, numRuns: 30 });
+});
 
 for (const format of [3, 4] as const) {
   test(`the rows and payload of a format ${format} head match the reference model`, () => {

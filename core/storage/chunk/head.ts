@@ -12,6 +12,7 @@
 
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
 import { copyBytes, growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { uvarintSize, writeUvarint, writeVarint64 } from "../../lib/bytes/varint.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -26,10 +27,9 @@ import type { SymbolTable } from "./symbols.ts";
 interface Capacity {
   readonly textSize: number;
   readonly rows: number;
-  readonly pairs: number;
 }
 
-const MIN_CAPACITY: Capacity = { textSize: 256, rows: 4, pairs: 32 };
+const MIN_CAPACITY: Capacity = { textSize: 256, rows: 4 };
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NO_TIMES: BigInt64Array = new BigInt64Array(0);
@@ -106,7 +106,6 @@ export class HeadBlock {
     return {
       textSize: withHeadroom(this.#text.size),
       rows: withHeadroom(this.#rows),
-      pairs: withHeadroom(this.#pairs?.count ?? 0),
     };
   }
 
@@ -189,11 +188,7 @@ export class HeadBlock {
    */
   payload(): Uint8Array {
     if (this.#isAscending) return this.#text.written();
-    const capacity = {
-      textSize: this.#text.bytes.length,
-      rows: this.#rows,
-      pairs: this.#pairs?.count ?? 0,
-    };
+    const capacity = { textSize: this.#text.bytes.length, rows: this.#rows };
     const sorted = new HeadBlock(this.#format, this.#symbols, capacity);
     // Avoid `this.block()`, which would mark the buffer as shared and prevent its release.
     const block = sortedByTime(this.#inArrivalOrder());
@@ -214,7 +209,7 @@ export class HeadBlock {
    * timestamp is before, at or after the latest so far.
    */
   #commitRow(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
-    if (this.#format >= 4) this.#writePairs(row, pairs);
+    if (this.#format >= 4) this.#writePairs(pairs);
     if (order >= 0) this.#latestRow = row;
     else {
       this.#isAscending = false;
@@ -224,22 +219,21 @@ export class HeadBlock {
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
     if (this.#duplicates?.isIndexing)
-      this.#duplicates.add(this.#columns(), row, this.#getPairs(row));
+      this.#duplicates.add(this.#columns(), row, this.#toPairs(pairs));
   }
 
   #isDuplicate(row: number, order: number, interned: Uint32Array): boolean {
     const rows = { columns: this.#columns(), getPairs: (other: number) => this.#getPairs(other) };
     this.#duplicates ??= new DuplicateDetector();
-    const rowPairs = {
-      symbols: this.#symbols.list,
-      pairs: interned,
-      start: 0,
-      end: interned.length,
-    };
-    return this.#duplicates.has(rows, row, rowPairs, order === 0);
+    return this.#duplicates.has(rows, row, this.#toPairs(interned), order === 0);
+  }
+
+  #toPairs(interned: Uint32Array): Pairs {
+    return { symbols: this.#symbols.list, pairs: interned, start: 0, end: interned.length };
   }
 
   #getPairs(row: number): Pairs {
+    this.#pairs?.decode(this.#text.bytes, this.#ends, this.#rows);
     return this.#pairs?.getRow(row) ?? NO_PAIRS;
   }
 
@@ -248,6 +242,7 @@ export class HeadBlock {
   }
 
   #inArrivalOrder(rows = this.#rows, text = this.#text.written()): Block {
+    this.#pairs?.decode(text, this.#ends, rows);
     const metadata = this.#pairs?.column(rows);
     return {
       rows,
@@ -259,14 +254,11 @@ export class HeadBlock {
     };
   }
 
-  #writePairs(row: number, pairs: Uint32Array): void {
+  #writePairs(pairs: Uint32Array): void {
     this.#text.writePairs(pairs);
-    if (pairs.length > 0)
-      this.#pairs ??= new HeadPairs(this.#symbols, {
-        ...this.initialCapacity,
-        rows: this.#times.length,
-      });
-    this.#pairs?.add(row, pairs);
+    if (pairs.length === 0) return;
+    this.#pairs ??= new HeadPairs(this.#symbols);
+    this.#pairs.count += pairs.length >> 1;
   }
 
   #growRows(): void {
@@ -376,42 +368,43 @@ class HeadText {
   }
 }
 
-// An open format 4 block keeps structured metadata twice: as a column for queries, and encoded
-// after each line.
-
 /**
- * The metadata column of a head. It is created for the first row that has metadata. From then on,
- * `add` must be called for every row, even one without metadata.
+ * The metadata column of a head. The pairs are encoded after each line, and most heads of a busy
+ * stream are compressed unread, so the column is decoded only as far as someone needs it.
  */
 class HeadPairs {
+  /** The number of pairs in the head, whether decoded or not. */
   count = 0;
   readonly #symbols: SymbolTable;
+  #decodedRows = 0;
   /** These arrays have the layout of `firsts` and `pairs` in MetadataColumn. */
-  #firsts: Uint32Array;
-  #pairs: Uint32Array;
+  #firsts = NO_NUMBERS;
+  #pairs = NO_NUMBERS;
 
-  constructor(symbols: SymbolTable, capacity: { rows: number; pairs: number }) {
+  constructor(symbols: SymbolTable) {
     this.#symbols = symbols;
-    this.#firsts = new Uint32Array(capacity.rows + 1);
-    this.#pairs = new Uint32Array(2 * capacity.pairs);
   }
 
   get memoryBytes(): number {
     return this.#firsts.byteLength + this.#pairs.byteLength;
   }
 
-  add(row: number, pairs: Uint32Array): void {
-    const offset = 2 * this.count;
-    if (offset + pairs.length > this.#pairs.length)
-      this.#pairs = growArray(
-        this.#pairs,
-        Math.max(offset + pairs.length, nextCapacity(this.#pairs.length, 4)),
-      );
-    for (let index = 0; index < pairs.length; index++) this.#pairs[offset + index] = pairs[index]!;
-    this.count += pairs.length >> 1;
-    if (row + 1 === this.#firsts.length)
-      this.#firsts = growArray(this.#firsts, nextCapacity(row + 1, 4));
-    this.#firsts[row + 1] = this.count;
+  /** Makes the first `rows` rows available to `getRow` and `column`. */
+  decode(text: Uint8Array, lineEnds: Uint32Array, rows: number): void {
+    if (rows <= this.#decodedRows) return;
+    this.#firsts = withCapacity(this.#firsts, rows + 1);
+    this.#pairs = withCapacity(this.#pairs, 2 * this.count);
+    const firsts = this.#firsts;
+    const cursor = new ByteCursor(text);
+    for (let row = this.#decodedRows; row < rows; row++) {
+      cursor.offset = lineEnds[row]!;
+      // The size in bytes precedes the number of pairs.
+      cursor.uvarint();
+      firsts[row + 1] = firsts[row]! + cursor.uvarint();
+      for (let position = 2 * firsts[row]!; position < 2 * firsts[row + 1]!; position++)
+        this.#pairs[position] = cursor.uvarint();
+    }
+    this.#decodedRows = rows;
   }
 
   getRow(row: number): Pairs {
@@ -430,6 +423,11 @@ class HeadPairs {
   }
 }
 
+function withCapacity(numbers: Uint32Array, length: number): Uint32Array {
+  if (length <= numbers.length) return numbers;
+  return growArray(numbers, Math.max(length, nextCapacity(numbers.length, 4)));
+}
+
 /** Bytes that `writePairs` takes at most. */
 function maxPairsBytes(pairs: Uint32Array): number {
   // A 32-bit index takes up to 5 bytes as a varint. The 16 bytes cover the size and the count.
@@ -438,11 +436,11 @@ function maxPairsBytes(pairs: Uint32Array): number {
 
 /** Writes size, count and symbol indexes, and returns the end offset. */
 function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
-  const count = pairs.length >> 1;
-  let size = uvarintSize(count);
-  for (let index = 0; index < pairs.length; index++) size += uvarintSize(pairs[index]!);
-  let offset = writeUvarint(text, writeUvarint(text, start, size), count);
+  let offset = writeUvarint(text, start + 1, pairs.length >> 1);
   for (let index = 0; index < pairs.length; index++)
     offset = writeUvarint(text, offset, pairs[index]!);
-  return offset;
+  const size = offset - start - 1;
+  // One byte was left for the size, which rarely needs more.
+  if (size >= 0x80) text.copyWithin(start + uvarintSize(size), start + 1, offset);
+  return writeUvarint(text, start, size) + size;
 }

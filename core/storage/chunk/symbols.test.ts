@@ -22,6 +22,21 @@ test("a symbol keeps the index of its first occurrence, in tables of any size", 
   assert.deepEqual(table.list, expected);
 });
 
+test("internRow() gives the same indexes as intern(), also if the table has repeats", () => {
+  const random = new Random(2);
+  const drawSymbols = (length: number) => Array.from({ length }, () => random.pick([..."abcde"]));
+  const row = { firsts: Uint32Array.of(0, 2), pairs: Uint32Array.of(0, 1, 2, 3) };
+  for (let round = 0; round < 200; round++) {
+    const table = new SymbolTable(drawSymbols(random.int(0, 5)));
+    const symbols = drawSymbols(4);
+    const indexes = [...table.internRow({ ...row, symbols }, 0)];
+    assert.deepEqual(
+      indexes,
+      symbols.map((symbol) => table.intern(symbol)),
+    );
+  }
+});
+
 test("batch decoding of symbols matches decoding each one, for any bytes", () => {
   const fragments = [
     ...["a", "trace", "é", "😀", "\ufeff"].map(utf8),

@@ -105,13 +105,16 @@ export class SymbolTable {
   readonly #indexes = new Map<string, number>();
   #laterIndexes: CompactIndexes | undefined;
   #size = 0;
+  readonly #hasRepeats: boolean = false;
 
   constructor(symbols: readonly string[] = []) {
     for (const symbol of symbols) {
       // A repeated symbol keeps its place in the list, so that indexes do not shift. Lookups find
       // its first occurrence.
       const position = this.#list.length;
-      if (this.intern(symbol) < position) this.#append(symbol);
+      if (this.intern(symbol) === position) continue;
+      this.#append(symbol);
+      this.#hasRepeats = true;
     }
   }
 
@@ -149,7 +152,7 @@ export class SymbolTable {
       if (slots[2 * symbol + 1] === generation) interned[position] = slots[2 * symbol]!;
       else {
         const text = symbols[symbol];
-        interned[position] = slots[2 * symbol] = this.intern(text ?? "");
+        interned[position] = slots[2 * symbol] = this.#internAt(position, text ?? "");
         if (text !== undefined) slots[2 * symbol + 1] = generation;
       }
     }
@@ -160,7 +163,16 @@ export class SymbolTable {
   encode(): Uint8Array {
     const out = new ByteWriter(this.#size + 2 * this.#list.length + 16);
     for (const symbol of this.#list) out.string(symbol);
-    return out.take();
+    return out.view();
+  }
+
+  /**
+   * Interns the symbol at a position within a row. The list starts with the symbols of the first
+   * row, and later rows usually repeat most of them, which saves a lookup.
+   */
+  #internAt(position: number, symbol: string): number {
+    const isAsInFirstRow = position < this.#list.length && this.#list[position] === symbol;
+    return isAsInFirstRow && !this.#hasRepeats ? position : this.intern(symbol);
   }
 
   #internUnmapped(symbol: string): number {

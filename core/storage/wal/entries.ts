@@ -9,7 +9,7 @@
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
-import { TextCache } from "../../lib/bytes/text-cache.ts";
+import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -21,6 +21,7 @@ export class RowWriter {
   readonly #baseLow: number;
   readonly #baseHigh: number;
   readonly #delta = new Uint32Array(2);
+  readonly #metadataWriter = new MetadataWriter();
   /** Caches a view of the last text buffer, which the streams of one push usually share. */
   #text: Uint8Array | undefined;
   #view: DataView | undefined;
@@ -44,7 +45,7 @@ export class RowWriter {
     const delta = this.#delta;
     // Each timestamp is viewed as two 32-bit words, low word first.
     const timeWords = toLanes(rows.times);
-    const metadataWriter = metadata && new MetadataWriter(metadata);
+    if (metadata !== undefined) this.#metadataWriter.startStream(metadata);
     const count = selection === undefined ? rows.rows : selection.length;
     out.uvarint(count);
     for (let index = 0; index < count; index++) {
@@ -56,8 +57,8 @@ export class RowWriter {
       out.varint64From(delta, 0);
       out.uvarint(ends[row]! - starts[row]!);
       out.copy(this.#view!, starts[row]!, ends[row]!);
-      if (metadataWriter === undefined) out.u8(0);
-      else metadataWriter.write(out, row);
+      if (metadata === undefined) out.u8(0);
+      else this.#metadataWriter.write(out, metadata, row);
     }
   }
 }
@@ -67,20 +68,19 @@ export class RowWriter {
  * earlier in the output, combining adjacent strings into one copy.
  */
 class MetadataWriter {
-  readonly #column: MetadataColumn;
   /**
    * The start and end offset of each symbol in the output. The end is 0 until the symbol is first
    * written.
    */
-  readonly #bounds: number[];
+  #bounds = new Int32Array(64);
 
-  constructor(column: MetadataColumn) {
-    this.#column = column;
-    this.#bounds = new Array<number>(2 * column.symbols.length + 2).fill(0);
+  startStream({ symbols }: MetadataColumn): void {
+    const size = 2 * symbols.length + 2;
+    if (size > this.#bounds.length) this.#bounds = new Int32Array(2 * size);
+    else this.#bounds.fill(0, 0, size);
   }
 
-  write(out: ByteWriter, row: number): void {
-    const { symbols, firsts, pairs } = this.#column;
+  write(out: ByteWriter, { symbols, firsts, pairs }: MetadataColumn, row: number): void {
     const bounds = this.#bounds;
     const end = 2 * firsts[row + 1]!;
     out.uvarint(firsts[row + 1]! - firsts[row]!);
@@ -95,7 +95,11 @@ class MetadataWriter {
         continue;
       }
       // Extend the copy while the next symbol's bytes directly follow it in the output.
-      while (index < end && bounds[2 * pairs[index]!] === copyEnd) {
+      while (
+        index < end &&
+        pairs[index]! < symbols.length &&
+        bounds[2 * pairs[index]!] === copyEnd
+      ) {
         copyEnd = bounds[2 * pairs[index]! + 1]!;
         index++;
       }
@@ -137,9 +141,6 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
   return column === undefined ? block : { ...block, metadata: column };
 }
 
-/** Avoids decoding metadata strings again, since most repeat those of the previous row. */
-const STRING_CACHE = new TextCache();
-
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
 class MetadataReader {
   readonly #firsts: Uint32Array;
@@ -156,7 +157,7 @@ class MetadataReader {
       const size = cursor.uvarint();
       cursor.skip(size);
       pairs.push(
-        this.#intern(STRING_CACHE.read(cursor.bytes, cursor.offset - size, cursor.offset)),
+        this.#intern(sharedTextCache.read(cursor.bytes, cursor.offset - size, cursor.offset)),
       );
     }
     this.#firsts[row + 1] = pairs.length >> 1;

@@ -64,7 +64,7 @@ export interface EntriesToLog {
   readonly counter: number;
   readonly rows: Block;
   /** Indexes of the rows that were accepted, in the order to log them; absent means all. */
-  readonly selection?: Uint32Array;
+  readonly selection?: Uint32Array | undefined;
 }
 
 /**

@@ -10,7 +10,7 @@ import type { FilterTask } from "./tasks.ts";
 
 test("a task carries a head block's rows but not its unused capacity", () => {
   // A head block of format 4, with room for 300,000 bytes of text.
-  const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10, pairs: 0 });
+  const head = new HeadBlock(4, new SymbolTable(), { textSize: 300_000, rows: 10 });
   head.append(rowsToBlock([[5n, "one line"]]), 0);
   const times = { minTime: 5n, maxTime: 5n };
   const blocks = [{ ...times, rows: 1, bytes: head.size, content: head.block() }];
