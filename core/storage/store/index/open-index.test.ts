@@ -159,6 +159,27 @@ test("a selected series is decoded once, unless the cache is full", () => {
   }
 });
 
+test("selectors share a selection only if they match the same series of the file", () => {
+  fc.assert(
+    fc.property(series, fc.boolean(), queryLists, (all, isMultiTenant, queries) => {
+      const file = openWarm(buildFile(all, { version: 3, isMultiTenant }), isMultiTenant);
+      const optionalId = compileMatcher({ name: "trace_id", op: "=~", value: "1|" });
+      for (const { matchers } of queries) {
+        const select = { tenant: TENANT, matchers, fromMs: 0, throughMs: 1000 };
+        const found: IndexedSeries[] = [];
+        file.find(select, found);
+        const selection = file.getSelection(select);
+        assert.deepEqual(selection, found);
+        assert.equal(
+          file.getSelection({ ...select, matchers: [...matchers, optionalId] }),
+          selection,
+        );
+      }
+    }),
+    { ...RUNS, numRuns: 100 },
+  );
+});
+
 test("orderChunks() sorts and deduplicates as the index writer does", () => {
   const small = fc.nat(2);
   const ref = fc.record({

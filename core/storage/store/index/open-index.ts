@@ -75,7 +75,12 @@ export class OpenIndex {
    * the same array. Returns undefined if that cannot be kept, and the caller must then use `find`.
    */
   getSelection(select: IndexSelect): readonly IndexedSeries[] | undefined {
-    const key = `${select.tenant} ${printMatchers(select.matchers)}`;
+    // A filter such as `| trace_id="…"` adds a matcher that every stream without that label passes.
+    // If no stream has the label, searches for different IDs can share a selection.
+    const matchers = select.matchers.filter(
+      ({ name, matchesEmpty }) => !matchesEmpty || this.reader.labelNames().includes(name),
+    );
+    const key = `${select.tenant} ${printMatchers(matchers)}`;
     const selection = this.#selections.get(key) ?? this.#readSelection(select);
     if (selection === undefined) return undefined;
     // Removing and reinserting the key makes it the most recently used.
