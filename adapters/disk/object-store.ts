@@ -25,6 +25,7 @@ import {
   syncNewFolders,
   wrapDiskErrors,
 } from "./files.ts";
+import { InlineReader, isOnLocalDisk } from "./inline-reader.ts";
 
 /**
  * The suffix of temporary files, which listings skip. An object's key must not end in it, but a
@@ -41,8 +42,14 @@ const STAT_CONCURRENCY = 64;
 /** Error codes that mean the object does not exist. */
 const NOT_FOUND_CODES = ["ENOENT", "EISDIR", "ENOTDIR", "ENAMETOOLONG"];
 
+/** Matches a path component that is empty, "." or "..". */
+const UNSAFE_PART = /(?:^|\/)\.{0,2}(?:\/|$)/;
+
 export class DiskObjectStore implements ObjectStore {
   readonly #root: string;
+  readonly #inlineReader = new InlineReader();
+  /** Checked after the first successful read, when the root is certain to exist. */
+  #isLocal: boolean | undefined;
 
   constructor(root: string) {
     this.#root = root;
@@ -52,10 +59,16 @@ export class DiskObjectStore implements ObjectStore {
     options.signal?.throwIfAborted();
     const path = this.#path(key);
     const { offset, size } = options.range ?? {};
-    return wrapDiskErrors(
+    if (this.#isLocal && !options.shared) {
+      const bytes = this.#inlineReader.tryRead(path, offset, size);
+      if (bytes !== undefined) return bytes;
+    }
+    const bytes = await wrapDiskErrors(
       path,
       ignoreErrorCodes(NOT_FOUND_CODES, readRange(path, offset, size, options.shared)),
     );
+    if (bytes !== undefined) this.#isLocal ??= await isOnLocalDisk(this.#root);
+    return bytes;
   }
 
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
@@ -159,9 +172,7 @@ export class DiskObjectStore implements ObjectStore {
 
   /** Guards against path traversal, although core already validates tenants. */
   #resolve(key: string): string {
-    const parts = key.split("/");
-    const escapesRoot = parts.some((part) => part === "" || part === "." || part === "..");
-    assert(!escapesRoot && !key.includes("\0"), `key ${key} is outside the store`);
+    assert(!UNSAFE_PART.test(key) && !key.includes("\0"), `key ${key} is outside the store`);
     return join(this.#root, key);
   }
 }
