@@ -1,11 +1,12 @@
 /**
  * Tests two optimizations against plain row-by-row processing. Field prefilters drop rows of a block
- * before `json` or `logfmt` parses them. Metadata grouping, enabled by the `metadataNames` option,
- * runs the stages once per distinct metadata value instead of once per row.
+ * before `json` or `logfmt` parses them. Row grouping, enabled by the `metadataNames` option,
+ * runs the stages once per distinct metadata value or capture instead of once per row.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch as search } from "../../lib/bytes/search.ts";
+import { createLabels } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
 import { Random } from "../../sim/random.ts";
 import { pickRows } from "../../storage/chunk/sort.ts";
@@ -18,7 +19,7 @@ import { logHints } from "./parser-hints.ts";
 import { splitTail } from "./pipeline.ts";
 import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
 import { StageRunner } from "./stage-runner.ts";
-import { blockOf, streamOf } from "./testing/blocks.ts";
+import { blockOf, streamOf, type TestEntry } from "./testing/blocks.ts";
 import { damage, generateJsonLine, JSON_PIPELINES } from "./testing/json-lines.ts";
 
 test("JSON prefilters keep every row that passes the stages, and drop most others", () => {
@@ -115,7 +116,6 @@ test("logfmt prefilters keep every row that passes the stages, and drop most oth
 
 test("grouping rows by metadata value yields the same samples as processing each row", () => {
   const random = new Random(2);
-  const stream = streamOf({ app: "x" });
   for (let round = 0; round < 200; round++) {
     // The second name is unused by the query, is grouped by, collides with a stream label, or is
     // reserved.
@@ -133,19 +133,49 @@ test("grouping rows by metadata value yields the same samples as processing each
     const stages = random.pick(["", '| a!="1"', "| a > 0", '|= "xxx"', "| label_format b=a"]);
     const op = random.pick(["count_over_time", "bytes_over_time"]);
     const query = `sum by (a, b, app_extracted) (${op}({app="x"} ${stages} [1m]))`;
-    const extractSamples = (metadataNames?: Set<string>) => {
-      const aggregation = pushGrouping(parseQuery(query) as VectorAggregation)!;
-      const options = { search, metadataNames, keepsFailures: true };
-      const { rows, labels, values } = compileExtractor(aggregation, options)
-        .forStream(stream)
-        .run(blockOf(entries), { first: 0, end: entries.length });
-      const keyAt = (index: number) => (labels instanceof LabelSet ? labels : labels[index]!).key;
-      return Array.from(rows, (row, index) => [row, keyAt(index), values[index]]);
-    };
-    assert.deepEqual(
-      extractSamples(new Set(["a", "b", "app", "app_extracted"])),
-      extractSamples(),
-      query,
-    );
+    assertSameSamples(query, entries);
   }
 });
+
+test("grouping rows by their captures yields the same samples as processing each row", () => {
+  const random = new Random(4);
+  const parsers = [
+    "regexp `=(?P<a>\\d+)`",
+    "regexp `^(?P<a>\\d*)(?P<b>[x=]*)`",
+    "regexp `(?P<a>[^ ]*) (?P<app>\\S)`",
+    "regexp `(?P<a>1|x)?.*?(?P<b>\\d)`",
+    "pattern `<a> <b>`",
+    "pattern `=<a> <_>=<b> `",
+  ];
+  const laterStages = ["", '| a!="1"', "| a > 1", '|= "x"', "| label_format b=a", "| logfmt"];
+  const generateLine = () =>
+    Array.from({ length: random.int(0, 7) }, () => random.pick([..."112x==  é"])).join("");
+  for (let round = 0; round < 200; round++) {
+    const metadataName = random.pick(["id", "id", "a"]);
+    // Every 50th round has more distinct captures than there can be groups.
+    const isUnique = round % 50 === 0;
+    const entries = Array.from({ length: isUnique ? 400 : 60 }, (_, row) => ({
+      time: 0n,
+      line: isUnique ? `=${row} 1` : generateLine(),
+      metadata: round % 2 ? createLabels({ [metadataName]: `${random.int(0, 2)}` }) : [],
+    }));
+    const op = random.pick(["count_over_time", "bytes_over_time"]);
+    const log = `{app="x"} | ${random.pick(parsers)} ${random.pick(laterStages)}`;
+    assertSameSamples(`sum by (a, b, app_extracted) (${op}(${log} [1m]))`, entries);
+  }
+});
+
+/** Asserts that a query has the same samples with and without the grouping of rows. */
+function assertSameSamples(query: string, entries: readonly TestEntry[]): void {
+  const extractSamples = (metadataNames?: Set<string>) => {
+    const aggregation = pushGrouping(parseQuery(query) as VectorAggregation)!;
+    const options = { search, metadataNames, keepsFailures: true };
+    const { rows, labels, values } = compileExtractor(aggregation, options)
+      .forStream(streamOf({ app: "x" }))
+      .run(blockOf(entries), { first: 0, end: entries.length });
+    const keyAt = (index: number) => (labels instanceof LabelSet ? labels : labels[index]!).key;
+    return Array.from(rows, (row, index) => [row, keyAt(index), values[index]]);
+  };
+  const usedNames = new Set(["a", "b", "app", "app_extracted"]);
+  assert.deepEqual(extractSamples(usedNames), extractSamples(), query);
+}

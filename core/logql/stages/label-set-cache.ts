@@ -180,11 +180,14 @@ export class LabelSetCache {
   #buildLabelSet(shape: Shape): LabelSet {
     const { names, sources } = shape;
     const labels = new Array<Label>(sources.length);
+    // Consecutive rows share most of their values, and so can share those labels.
+    const previous = this.#lastEntry?.shape === shape ? this.#lastEntry.set.labels : undefined;
     let hash = sources.length;
     for (let index = 0; index < sources.length; index++) {
       const source = sources[index]!;
-      labels[index] =
-        source < 0 ? this.#base.labels[~source]! : [names[index]!, this.#values[source]!];
+      if (source < 0) labels[index] = this.#base.labels[~source]!;
+      else if (previous?.[index]?.[1] === this.#values[source]!) labels[index] = previous[index]!;
+      else labels[index] = [names[index]!, this.#values[source]!];
       const value = source < 0 ? this.#base.hash(~source) : this.#valueHash(source);
       hash = mixHash(hash, shape.nameHashes[index]!, value);
     }

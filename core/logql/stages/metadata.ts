@@ -20,7 +20,16 @@ const IS_ERROR = -3;
 const IS_DETAILS = -4;
 
 /** `group()` stores each group's number plus one in a byte. */
-const MAX_GROUPS = 255;
+export const MAX_GROUPS = 255;
+
+/**
+ * Selected rows, divided into groups that a pipeline treats alike. `groups[i]` is the group of the
+ * i-th selected row, and `firstRows[g]` is the first row of group g.
+ */
+export interface RowGroups {
+  readonly groups: Uint8Array;
+  readonly firstRows: readonly number[];
+}
 
 export class MetadataReader {
   #symbols: readonly string[] = [];
@@ -61,11 +70,14 @@ export class MetadataReader {
 
   /**
    * Groups rows by the value of their only relevant metadata label, so that the caller can process
-   * one row per group. Rows without the label form a group too. `groups[i]` is the group of
-   * `rows[i]`, and `firstRows[g]` is the first row of group g. Returns undefined if more than one
-   * name is relevant or there are too many values.
+   * one row per group. Rows without the label form a group too. Returns undefined if more than
+   * one name is relevant or there are too many values.
    */
-  group({ symbols, firsts, pairs }: MetadataColumn, rows: Uint32Array, labels: LabelBuilder) {
+  group(
+    { symbols, firsts, pairs }: MetadataColumn,
+    rows: Uint32Array,
+    labels: LabelBuilder,
+  ): RowGroups | undefined {
     if (symbols !== this.#symbols || labels.names.generation !== this.#generation)
       this.#resetCaches(symbols, labels.names.generation);
     const groups = new Uint8Array(rows.length);

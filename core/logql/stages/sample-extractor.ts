@@ -3,7 +3,7 @@
  * of log rows. Each row that passes the stages yields a value and its grouping labels. An Extractor
  * is compiled once per query and creates a StreamExtractor for each stream. In general the stages
  * run on every row. If they read only labels, they run just once per block, or once per distinct
- * value of the structured metadata.
+ * value of the structured metadata. With `regexp` or `pattern`, they run once per distinct capture.
  */
 
 import { truncateArray } from "../../lib/bytes/copy.ts";
@@ -216,27 +216,18 @@ export class StreamExtractor {
     // A source that is not a string is an `unwrap`, which has no fast path.
     if (typeof value !== "string") return this.#runPerRow(block, selection, value);
     if (isUniform) return this.#runPerBlock(block, selection, value);
-    return (
-      this.#runPerMetadataValue(block, selection, value) ?? this.#runPerRow(block, selection, value)
-    );
+    return this.#runPerGroup(block, selection, value) ?? this.#runPerRow(block, selection, value);
   }
 
   /**
    * Fast path for queries such as a count by level: runs the stages on one row per distinct
-   * metadata value, and applies the result to the other rows with that value. Returns undefined if
-   * the fast path does not apply.
+   * metadata value or capture, and applies the result to the other rows with that value. Returns
+   * undefined if the fast path does not apply.
    */
-  #runPerMetadataValue(
-    block: Block,
-    selection: Selection,
-    value: "one" | "bytes",
-  ): Samples | undefined {
-    const { metadata } = block;
+  #runPerGroup(block: Block, selection: Selection, value: "one" | "bytes"): Samples | undefined {
     const reader = this.#metadataReader;
-    if (!this.#runner.labelsOnly || metadata === undefined || reader === undefined)
-      return undefined;
     const builder = this.#runner.row.labels;
-    const grouped = reader.group(metadata, selection.view(), builder);
+    const grouped = reader && this.#runner.groupRows(block, selection, reader);
     if (grouped === undefined) return undefined;
     const sets: (LabelSet | undefined)[] = [];
     for (const index of grouped.firstRows) {

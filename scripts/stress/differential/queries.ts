@@ -77,6 +77,8 @@ const RARE_NAMES = [
 ];
 const COMPARISONS = [">", ">=", "<", "<=", "==", "!="];
 const EXTRACTION_REGEXES = [
+  "(?P<status>[245]0\\d)",
+  "(?P<user>u\\d+)\\W+(?P<level>\\w*)",
   "(?P<user>u\\d+).*?(?P<ms>\\d+)",
   "(?P<method>GET|POST)?.*?(?P<status>[245]0\\d)",
   "(?i)(?P<level>error|warn|info)",
