@@ -111,12 +111,27 @@ export const UNKNOWN = 1;
 /** The lowest column code that stands for a value. Codes 0 and 1 are reserved above. */
 export const FIRST_VALUE = 2;
 
+/** The codes of a range of rows. Every other row has the code ABSENT. */
+export interface RowCodes {
+  readonly codes: Codes;
+  /** The row of `codes[0]`; 0 by default. Only the columns of parsed fields omit rows. */
+  readonly firstRow?: number;
+}
+
+export function readCode({ codes, firstRow = 0 }: RowCodes, row: number): number {
+  return codeAt(codes, row - firstRow);
+}
+
+/** Like `readCode`, for loops that subtract `firstRow` themselves. */
+export function codeAt(codes: Codes, index: number): number {
+  return index >= 0 && index < codes.length ? codes[index]! : ABSENT;
+}
+
 /**
  * A dictionary column. Code c >= FIRST_VALUE stands for `text[offsets[c], offsets[c + 1])`: the
  * label value as a query sees it, unescaped and cleaned, in valid UTF-8. Values may repeat.
  */
-export interface Column {
-  readonly codes: Codes;
+export interface Column extends RowCodes {
   readonly text: Uint8Array;
   readonly offsets: Uint32Array;
   /** True if every row with the code UNKNOWN has exactly one value, and that value is not empty. */

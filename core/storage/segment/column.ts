@@ -85,6 +85,7 @@ function toDenseCodes(rows: Int32Array, codes: Int32Array, rowRangeSize: number)
   return dense;
 }
 
+/** Decodes only the range of rows that have values, which for a field is often one service's. */
 export function decodeColumn(parts: readonly Uint8Array[], rowCount: number): Column {
   const header = new ByteCursor(parts[0]!);
   const firstRow = header.uvarint() | 0;
@@ -95,20 +96,22 @@ export function decodeColumn(parts: readonly Uint8Array[], rowCount: number): Co
   const offsets = sumPlanes(parts, SIZES_PART);
   if (offsets.at(-1) !== text.length) throw new Corrupt("column values do not fill their text");
   const stored = joinPlanes(parts, CODES_PART);
-  // If every row has a stored code and there are no markers, the codes are usable as they are.
-  if (stored.length === rowCount && firstSingle === 0)
-    return { codes: stored, text, offsets, hasExactPresence };
-  const codes = allocateCodes(rowCount, offsets.length - 1);
-  let end = firstRow + stored.length;
   // A column without row gaps is dense.
-  if (parts.length === ROW_GAPS_PART) codes.set(stored, firstRow);
-  else {
-    const rowOffsets = sumPlanes(parts, ROW_GAPS_PART, stored.length);
-    for (let at = 0; at < rowOffsets.length; at++) codes[firstRow + rowOffsets[at]!] = stored[at]!;
-    end = rowCount;
+  const isDense = parts.length === ROW_GAPS_PART;
+  const rowOffsets = isDense ? undefined : sumPlanes(parts, ROW_GAPS_PART, stored.length);
+  const size = rowOffsets === undefined ? stored.length : rowOffsets.at(-1)! + 1;
+  if (firstRow + size > rowCount) throw new Corrupt("column has more rows than its group");
+  let codes = stored;
+  // The markers may stand for codes that are too large for the stored array.
+  if (!isDense || offsets.length - 1 > 256 ** stored.BYTES_PER_ELEMENT) {
+    codes = allocateCodes(size, offsets.length - 1);
+    if (rowOffsets === undefined) codes.set(stored);
+    else
+      for (let index = 0; index < stored.length; index++)
+        codes[rowOffsets[index]!] = stored[index]!;
   }
-  if (firstSingle > 0) expandNextValueMarkers(codes, firstRow, end, firstSingle);
-  return { codes, text, offsets, hasExactPresence };
+  if (firstSingle > 0) expandNextValueMarkers(codes, firstSingle);
+  return { codes, firstRow, text, offsets, hasExactPresence };
 }
 
 function allocateCodes(rows: number, codeCount: number): Codes {
@@ -116,8 +119,8 @@ function allocateCodes(rows: number, codeCount: number): Codes {
   return codeCount <= 1 << 16 ? new Uint16Array(rows) : new Uint32Array(rows);
 }
 
-function expandNextValueMarkers(codes: Codes, from: number, end: number, next: number): void {
-  for (let row = from; row < end; row++) if (codes[row] === NEXT_VALUE) codes[row] = next++;
+function expandNextValueMarkers(codes: Codes, next: number): void {
+  for (let row = 0; row < codes.length; row++) if (codes[row] === NEXT_VALUE) codes[row] = next++;
 }
 
 /** Creates a column in which every row is UNKNOWN. */
@@ -129,7 +132,15 @@ export function unknownColumn(rows: number): Column {
   };
 }
 
-/** The rows known to have this value. */
+/** Returns the column with a code for every row of its group. */
+export function expandColumn(column: Column, rowCount: number): Column {
+  if (column.codes.length === rowCount) return column;
+  const codes = allocateCodes(rowCount, column.offsets.length - 1);
+  codes.set(column.codes, column.firstRow);
+  return { ...column, codes, firstRow: 0 };
+}
+
+/** The rows known to have this value. The column must have a code for every row. */
 export function rowsWithValue({ codes, text, offsets }: Column, value: Uint8Array): RowSet {
   const matches = new Uint8Array(offsets.length);
   for (let code = FIRST_VALUE; code + 1 < offsets.length; code++) {

@@ -24,7 +24,7 @@ import type {
   Timestamps,
 } from "../../ports/chunk-index.ts";
 import { joinPlanes, sumPlanes } from "./byte-planes.ts";
-import { decodeColumn, rowsWithValue, unknownColumn } from "./column.ts";
+import { decodeColumn, expandColumn, rowsWithValue, unknownColumn } from "./column.ts";
 import { decodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndex } from "./id-index.ts";
@@ -119,7 +119,7 @@ export class GroupReader implements RowGroup {
   }
 
   field(column: number, access: IndexAccess): Promise<Column> {
-    return this.#readColumn(this.#entry.fields[column] ?? null, access);
+    return this.#readColumn(this.#entry.fields[column] ?? null, access, { mayOmitRows: true });
   }
 
   searchLines(literal: Uint8Array, ignoreCase: boolean, access: IndexAccess): Promise<RowMatch> {
@@ -161,7 +161,11 @@ export class GroupReader implements RowGroup {
   }
 
   /** A null section gives a column in which every row's value is unknown. */
-  #readColumn(section: number | null, access: IndexAccess): Promise<Column> {
+  #readColumn(
+    section: number | null,
+    access: IndexAccess,
+    { mayOmitRows = false } = {},
+  ): Promise<Column> {
     const { rows } = this;
     if (section === null) {
       return this.#sections.loadCached(`unknown ${rows}`, access, async () => ({
@@ -170,7 +174,8 @@ export class GroupReader implements RowGroup {
       }));
     }
     return this.#sections.readDecoded(section, access, (parts) => {
-      const value = decodeColumn(parts, rows);
+      const column = decodeColumn(parts, rows);
+      const value = mayOmitRows ? column : expandColumn(column, rows);
       return {
         value,
         bytes: value.codes.byteLength + value.text.length + value.offsets.byteLength,

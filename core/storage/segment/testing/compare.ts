@@ -16,6 +16,7 @@ import {
   type Column,
   type RowGroup,
   type RowSet,
+  readCode,
   UNKNOWN,
 } from "../../../ports/chunk-index.ts";
 import { access, toBytes } from "./segments.ts";
@@ -31,8 +32,9 @@ export function listRows(set: RowSet, rows: number): number[] {
 }
 
 /** Returns a row's value in a column, or the code ABSENT or UNKNOWN. */
-export function cell({ codes, text, offsets }: Column, row: number): string | number {
-  const code = codes[row]!;
+export function cell(column: Column, row: number): string | number {
+  const { text, offsets } = column;
+  const code = readCode(column, row);
   if (code === ABSENT || code === UNKNOWN) return code;
   return STRICT_UTF8.decode(text.subarray(offsets[code], offsets[code + 1]));
 }

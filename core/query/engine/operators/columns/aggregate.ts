@@ -6,8 +6,8 @@
  * `rows[i]` has the result `outcomes[tuples[i]]`, and only results that are objects are samples.
  *
  * The start and end times of all windows, called edges, divide time into panes. This module adds
- * each sample to its pane. Counts are tallied in one flat table of series by panes, and reach the
- * series' accumulators only at the end of the scan.
+ * each sample to its pane. Counts, minima and maxima are kept in one flat table of series by panes,
+ * and reach the series' accumulators only at the end of the scan.
  */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
@@ -15,7 +15,7 @@ import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import type { LabelSet } from "../../../../logql/stages/label-set.ts";
 import { msToNs, NS_PER_MS, nsToMs } from "../../../../model/time.ts";
-import type { Codes, Timestamps } from "../../../../ports/chunk-index.ts";
+import { type Codes, readCode, type Timestamps } from "../../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
 import type { Accumulator } from "../range/accumulator.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
@@ -28,7 +28,7 @@ export interface SampleBatch extends CountedBatch {
   readonly lengths: Codes | undefined;
 }
 
-/** The size of a pipeline's tables of counts. Further series add each sample to their accumulator. */
+/** The size of a pipeline's tables. Further series add each sample to their accumulator. */
 const MAX_TABLE_CELLS = 1 << 17;
 
 /** Placeholders for the slot of a tuple that yields no sample, or that has not been seen yet. */
@@ -42,8 +42,12 @@ export class ColumnAggregator {
 
   constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
     const isCount = consumer.aggregation.range.unwrap === undefined;
-    const maxCells = isCount ? MAX_TABLE_CELLS / leaves.length : 0;
-    this.#writers = consumer.leaves.map((index) => new LeafWriter(leaves[index]!, maxCells));
+    this.#writers = consumer.leaves.map((index) => {
+      const leaf = leaves[index]!;
+      // Sums of unwrapped values stay out of the table, which would change how they are rounded.
+      const usesTable = isCount ? leaf.isAdditive : leaf.extremeSign !== 0;
+      return new LeafWriter(leaf, usesTable ? MAX_TABLE_CELLS / leaves.length : 0);
+    });
     this.#topValues = consumer.ranking && new TopValues(leaves[0]!, consumer.ranking);
   }
 
@@ -80,13 +84,13 @@ class LeafWriter {
   readonly #accumulators: Accumulator[] = [];
   /** The number of slots for which the table has room. */
   readonly #maxTableSlots: number;
-  /** The lines or bytes counted so far, at `slot * edges.length + pane`. */
+  /** The count or extreme so far, at `slot * edges.length + pane`. A cell without samples is 0. */
   #table = new Float64Array(0);
 
   constructor(leaf: LeafRun, maxCells: number) {
     const { edges, scale, baseTime } = leaf.panes;
     this.#leaf = leaf;
-    this.#maxTableSlots = leaf.isAdditive ? Math.floor(maxCells / edges.length) : 0;
+    this.#maxTableSlots = Math.floor(maxCells / edges.length);
     const baseMs = nsToMs(baseTime);
     const baseRemainderNs = Number(baseTime - msToNs(baseMs));
     const nsPerMs = Number(NS_PER_MS);
@@ -105,6 +109,8 @@ class LeafWriter {
   add({ rows, tuples, outcomes, excluded, lengths, timestamps }: SampleBatch): number {
     const { baseMs, offsets } = timestamps;
     const { isInWindow } = this.#leaf.panes;
+    const { extremeSign } = this.#leaf;
+    const isCount = this.#maxTableSlots > 0 && extremeSign === 0;
     const edges = this.#edgesMs;
     const firstMs = edges[0]!;
     const lastMs = edges[edges.length - 1]!;
@@ -129,19 +135,23 @@ class LeafWriter {
       if (slots[tuple] === UNASSIGNED)
         slots[tuple] = this.#getSlot((outcomes[tuple] as Sample).series);
       const slot = slots[tuple]!;
-      const amount = lengths === undefined ? 1 : lengths[row]!;
-      // The table cannot tell the zero bytes of an empty line from a pane without lines.
-      if (slot < this.#maxTableSlots && amount > 0) {
-        this.#table[slot * edges.length + pane]! += amount;
-      } else {
-        const value = lengths === undefined ? readValue(outcomes[tuple] as Sample, row) : amount;
+      let value = 1;
+      if (lengths !== undefined) value = lengths[row]!;
+      else if (!isCount) value = readValue(outcomes[tuple] as Sample, row);
+      if (slot >= this.#maxTableSlots || value === 0 || Number.isNaN(value)) {
         this.#accumulators[slot]!.add(pane, value, NO_ORIGIN);
+        continue;
       }
+      const cell = slot * edges.length + pane;
+      const current = this.#table[cell]!;
+      if (isCount) this.#table[cell] = current + value;
+      else if (current === 0 || extremeSign * value > extremeSign * current)
+        this.#table[cell] = value;
     }
     return samples;
   }
 
-  /** Adds the counts in the table to the accumulators. */
+  /** Adds the values in the table to the accumulators. */
   flush(): void {
     const table = this.#table;
     const paneCount = this.#edgesMs.length;
@@ -185,5 +195,5 @@ function createSlots(outcomes: BatchResult["outcomes"]): Int32Array {
 
 /** Returns the number that `unwrap` finds in the row, or else the tuple's constant value. */
 function readValue({ source, value }: Sample, row: number): number {
-  return source === undefined ? value : source.numbers![source.codes[row]!]!;
+  return source === undefined ? value : source.numbers![readCode(source, row)]!;
 }

@@ -25,7 +25,13 @@ import { UnwrapValue } from "../../../../logql/stages/unwrap.ts";
 import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
-import { ABSENT, type Column, FIRST_VALUE, type RowGroup } from "../../../../ports/chunk-index.ts";
+import {
+  ABSENT,
+  type Column,
+  FIRST_VALUE,
+  type RowGroup,
+  readCode,
+} from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
 import { type Consumer, needsText, stageReason } from "../../plan/physical.ts";
 import type { ScanContext } from "../../runtime/context.ts";
@@ -250,8 +256,9 @@ export class ColumnPipeline implements FieldReader {
     return false;
   }
 
-  #readValue({ codes, text, offsets }: Column): string | undefined {
-    const code = codes[this.#row]!;
+  #readValue(column: Column): string | undefined {
+    const { text, offsets } = column;
+    const code = readCode(column, this.#row);
     if (code >= FIRST_VALUE) return this.#strings.exact(text, offsets[code]!, offsets[code + 1]!);
     this.#deferToText(REASON_NOT_INDEXED);
     return undefined;
@@ -290,7 +297,7 @@ export class ColumnPipeline implements FieldReader {
     for (const { codes, size, plan } of await Promise.all(loading)) {
       await this.#pacer.step();
       const plans = new Array<ShapePlan | undefined>(size);
-      const used = usedCodes(codes, size, rows);
+      const used = usedCodes({ codes }, size, rows);
       const keys = new Int32Array(size);
       const signatures = new Int32Array(size);
       const distinct = new Map<string, number>();
@@ -302,11 +309,10 @@ export class ColumnPipeline implements FieldReader {
             getOrInsert(labelsByColumn, column, () => new Set()).add(this.#runner.names.text(id));
         }
         // A signature keeps only the negative, special column numbers, which all row groups share.
-        const fields = shapePlan?.fields.map(({ id, column }) => [id, Math.min(column, 0)]);
-        signatures[code] = internKey(this.#signatures, JSON.stringify({ ...shapePlan, fields }));
-        keys[code] = internKey(distinct, JSON.stringify(shapePlan ?? null));
+        signatures[code] = internKey(this.#signatures, printPlan(shapePlan, 0));
+        keys[code] = internKey(distinct, printPlan(shapePlan));
       }
-      shapes.push({ ...makeDimension(codes, used, keys), plans, signatures });
+      shapes.push({ ...makeDimension({ codes }, used, keys), plans, signatures });
     }
     if (labelsByColumn.size > MAX_COLUMNS) return undefined;
     const requested = [...labelsByColumn];
@@ -368,8 +374,9 @@ export class ColumnPipeline implements FieldReader {
   }
 
   /** Appends the row's value after one length byte. Returns the key's new size, or UNCACHEABLE. */
-  #appendValue(size: number, { codes, text, offsets }: Column, row: number): number {
-    const code = codes[row]!;
+  #appendValue(size: number, column: Column, row: number): number {
+    const { text, offsets } = column;
+    const code = readCode(column, row);
     if (size === UNCACHEABLE || code < FIRST_VALUE) return UNCACHEABLE;
     const end = offsets[code + 1]!;
     if (size + end - offsets[code]! >= MAX_CACHE_KEY_BYTES) return UNCACHEABLE;
@@ -433,6 +440,14 @@ export class ColumnPipeline implements FieldReader {
     }
     return true;
   }
+}
+
+/** Returns a text that identifies the plan. Column numbers are capped at `maxColumn`. */
+function printPlan(plan: ShapePlan | undefined, maxColumn = Infinity): string {
+  if (plan === undefined) return "";
+  let text = plan.isLoose ? "loose" : "exact";
+  for (const { id, column } of plan.fields) text += ` ${id}=${Math.min(column, maxColumn)}`;
+  return plan.error === undefined ? text : `${text}:${plan.error}`;
 }
 
 /** Returns the key's ID. IDs are assigned in order of first appearance. */

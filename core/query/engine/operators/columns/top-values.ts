@@ -10,7 +10,7 @@ import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { labelValue, printLabels } from "../../../../lib/labels/labels.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
 import type { Labels } from "../../../../model/labels.ts";
-import type { Column } from "../../../../ports/chunk-index.ts";
+import { type Column, codeAt } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
 import type { Ranking } from "../../plan/physical.ts";
 import { Heap } from "../heap.ts";
@@ -157,11 +157,13 @@ export class TopValues {
 function countCodes(
   { rows, tuples, excluded }: CountedBatch,
   isCounted: Uint8Array,
-  { codes, offsets }: Column,
+  { codes, firstRow = 0, offsets }: Column,
 ): Int32Array {
   const counts = new Int32Array(offsets.length);
-  for (let position = 0; position < rows.length; position++)
-    if (excluded[position] === 0) counts[codes[rows[position]!]!]! += isCounted[tuples[position]!]!;
+  for (let position = 0; position < rows.length; position++) {
+    if (excluded[position] !== 0) continue;
+    counts[codeAt(codes, rows[position]! - firstRow)]! += isCounted[tuples[position]!]!;
+  }
   return counts;
 }
 

@@ -3,17 +3,16 @@
  * distinct combination of values, called a tuple, gets a consecutive ID. The grouping is refined
  * one column at a time.
  *
- * Throughout this file, `rows` lists the selected row numbers, `codes[row]` identifies a row's
+ * Throughout this file, `rows` lists the selected row numbers, a code identifies a row's
  * value in one column, and `tuples[i]` is the tuple ID of `rows[i]`.
  */
-import type { Codes } from "../../../../ports/chunk-index.ts";
+import { codeAt, type RowCodes } from "../../../../ports/chunk-index.ts";
 
 /**
  * A column to group by. `codes` holds each row's dictionary code, and codes that the query treats
  * alike share an equivalence class.
  */
-export interface Dimension {
-  readonly codes: Codes;
+export interface Dimension extends Required<RowCodes> {
   /**
    * Maps each code to its class, from 0 to `size - 1`. Valid only for codes that the current rows
    * use.
@@ -23,9 +22,14 @@ export interface Dimension {
 }
 
 /** Returns one flag per dictionary code, which is 1 if any of `rows` has that code. */
-export function usedCodes(codes: Codes, codeCount: number, rows: Uint32Array): Uint8Array {
+export function usedCodes(
+  { codes, firstRow = 0 }: RowCodes,
+  codeCount: number,
+  rows: Uint32Array,
+): Uint8Array {
   const used = new Uint8Array(codeCount);
-  for (let position = 0; position < rows.length; position++) used[codes[rows[position]!]!] = 1;
+  for (let position = 0; position < rows.length; position++)
+    used[codeAt(codes, rows[position]! - firstRow)] = 1;
   return used;
 }
 
@@ -33,7 +37,11 @@ export function usedCodes(codes: Codes, codeCount: number, rows: Uint32Array): U
  * Puts used codes with equal `keys[code]` in the same class. A code with a negative key gets its
  * own class. The `keys` array is overwritten with the classes.
  */
-export function makeDimension(codes: Codes, used: Uint8Array, keys: Int32Array): Dimension {
+export function makeDimension(
+  { codes, firstRow = 0 }: RowCodes,
+  used: Uint8Array,
+  keys: Int32Array,
+): Dimension {
   const classByKey: number[] = [];
   let size = 0;
   for (let code = 0; code < used.length; code++) {
@@ -46,7 +54,7 @@ export function makeDimension(codes: Codes, used: Uint8Array, keys: Int32Array):
       keys[code] = classByKey[key];
     }
   }
-  return { codes, classes: keys, size };
+  return { codes, firstRow, classes: keys, size };
 }
 
 /** An array is used instead of a Map if it needs at most this many cells per row. */
@@ -60,7 +68,7 @@ export function refineTuples(
   tuples: Int32Array,
   count: number,
   rows: Uint32Array,
-  { codes, classes, size }: Dimension,
+  { codes, firstRow, classes, size }: Dimension,
 ): number {
   if (size === 1) return count;
   if (count * size <= CELLS_PER_ROW * rows.length) {
@@ -68,7 +76,7 @@ export function refineTuples(
     const table = new Int32Array(count * size);
     let newCount = 0;
     for (let position = 0; position < rows.length; position++) {
-      const cell = tuples[position]! * size + classes[codes[rows[position]!]!]!;
+      const cell = tuples[position]! * size + classes[codeAt(codes, rows[position]! - firstRow)]!;
       if (table[cell] === 0) table[cell] = ++newCount;
       tuples[position] = table[cell]! - 1;
     }
@@ -76,7 +84,7 @@ export function refineTuples(
   }
   const table = new Map<number, number>();
   for (let position = 0; position < rows.length; position++) {
-    const cell = tuples[position]! * size + classes[codes[rows[position]!]!]!;
+    const cell = tuples[position]! * size + classes[codeAt(codes, rows[position]! - firstRow)]!;
     let tuple = table.get(cell);
     if (tuple === undefined) {
       tuple = table.size;
@@ -87,10 +95,10 @@ export function refineTuples(
   return table.size;
 }
 
-/** Returns, for each tuple, the position of one row that belongs to it. */
+/** Returns the position of each tuple's first row. Tuples are numbered in that order. */
 export function pickRepresentatives(tuples: Int32Array, count: number): Int32Array {
   const positions = new Int32Array(count);
-  for (let position = 0; position < tuples.length; position++)
-    positions[tuples[position]!] = position;
+  for (let tuple = 1; tuple < count; tuple++)
+    positions[tuple] = tuples.indexOf(tuple, positions[tuple - 1]);
   return positions;
 }

@@ -31,7 +31,7 @@ import {
 import { toPresenceColumn } from "./presence.ts";
 import { type Dimension, makeDimension, usedCodes } from "./tuples.ts";
 
-export interface ClassifiedColumn extends Column, Dimension {
+export interface ClassifiedColumn extends Pick<Column, "text" | "offsets">, Dimension {
   /**
    * The number that `unwrap` parses from each dictionary code. Set if values in one class can have
    * different numbers.
@@ -47,6 +47,9 @@ export interface LabelRequirements {
 
 /** With more comparisons, values are not grouped, because each costs a pass over the values. */
 const MAX_COMPARISONS = 8;
+
+/** With this many rows per value, classifying unused values is cheaper than finding them. */
+const MANY_ROWS_PER_VALUE = 16;
 
 /** A key has two bits per comparison. Both are set for an equal value, and neither for NaN. */
 const BITS_PER_COMPARISON = 2;
@@ -82,8 +85,8 @@ export function classifyColumn(
     if (unwrap && comesFromColumn(unwrap.name))
       numbers = classifier.parseValues(unwrapQuantity(unwrap));
   }
-  const { codes, classes, size } = classifier.finish();
-  return { codes, classes, size, text: column.text, offsets: column.offsets, numbers };
+  const { codes, firstRow, classes, size } = classifier.finish();
+  return { codes, firstRow, classes, size, text: column.text, offsets: column.offsets, numbers };
 }
 
 /** Whether the filter has a regex or an IP range. Only the pipeline itself evaluates those. */
@@ -95,14 +98,17 @@ function matchesPattern(comparison: Comparison): boolean {
 /** Computes the key of each value. Its arrays are indexed by dictionary code. */
 class ValueClassifier {
   readonly #column: Column;
-  /** 1 for each value that occurs in the selected rows. */
+  /** 1 for each value that may occur in the selected rows. */
   readonly #isUsed: Uint8Array;
   readonly #keys: Int32Array;
 
   constructor(column: Column, rows: Uint32Array) {
     const codeCount = Math.max(FIRST_VALUE, column.offsets.length - 1);
     this.#column = column;
-    this.#isUsed = usedCodes(column.codes, codeCount, rows);
+    this.#isUsed =
+      rows.length >= MANY_ROWS_PER_VALUE * codeCount
+        ? new Uint8Array(codeCount).fill(1)
+        : usedCodes(column, codeCount, rows);
     this.#keys = new Int32Array(codeCount).fill(OWN_CLASS, 0, FIRST_VALUE);
   }
 
@@ -149,7 +155,7 @@ class ValueClassifier {
 
   /** Numbers the classes. The classifier must not be used afterwards. */
   finish(): Dimension {
-    return makeDimension(this.#column.codes, this.#isUsed, this.#keys);
+    return makeDimension(this.#column, this.#isUsed, this.#keys);
   }
 
   #setBitsIfEqual(value: string, bits: number): void {

@@ -70,6 +70,14 @@ export class FoldAccumulator implements Accumulator {
     const paneNumbers = this.#panes;
     const states = this.#states;
     const count = this.#count;
+    if (panes.areDisjoint) {
+      for (let index = 0; index < count; index++) {
+        const pane = paneNumbers[index]!;
+        if (panes.isInWindow[pane] !== 1) continue;
+        points.add(panes.firstStepByPane[pane]!, this.#fold.result(states, index * stateSize));
+      }
+      return;
+    }
     if (scratch.length < count * stateSize) scratch = new Float64Array(2 * count * stateSize);
     const suffix = scratch;
     let front = 0;

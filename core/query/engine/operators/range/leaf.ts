@@ -60,6 +60,8 @@ export class LeafRun {
    * Whether a caller may sum the samples of one series and pane, and add them as a single sample.
    */
   readonly isAdditive: boolean = false;
+  /** 1 if only the largest sample of each pane matters, -1 for the smallest, and otherwise 0. */
+  readonly extremeSign: number = 0;
   readonly #byLabelSet = new Map<LabelSet, SeriesState>();
   readonly #byKey = new Map<string, SeriesState>();
   /** Caches the previous sample's series, which the next sample usually shares. */
@@ -77,6 +79,8 @@ export class LeafRun {
     const { op, parameter = 0 } = leaf;
     const seconds = Number(leaf.range) / 1e9;
     this.#divisor = op === "rate" || op === "bytes_rate" ? seconds : 1;
+    if (op === "max_over_time") this.extremeSign = 1;
+    if (op === "min_over_time") this.extremeSign = -1;
     if (op === "quantile_over_time")
       this.#newAccumulator = () => new QuantileAccumulator(parameter, reserve);
     else if (op === "rate_counter")

@@ -44,6 +44,8 @@ export class Panes {
    * than the step.
    */
   readonly isInWindow: Uint8Array;
+  /** Whether the windows do not overlap, as in most graphs. Each window is then one pane. */
+  readonly areDisjoint: boolean;
 
   constructor(steps: Steps, { range, offset }: WindowShape) {
     const base = steps.first - offset - range;
@@ -52,6 +54,7 @@ export class Panes {
     this.stepCount = steps.count;
     const step = this.scale.scaleDuration(steps.step);
     const windowLength = this.scale.scaleDuration(range);
+    this.areDisjoint = steps.count === 1 || windowLength <= step;
     this.edges = computeEdges(step, windowLength, steps.count);
     this.first = new Int32Array(steps.count);
     this.last = new Int32Array(steps.count);

@@ -4,7 +4,8 @@
  *
  * Each pane's values are sorted once, into arrays called runs. As the window slides, whole runs
  * enter and leave it. The quantile is interpolated between the two values nearest to its rank,
- * which `RankedRuns` finds without merging the runs.
+ * which `RankedRuns` finds without merging the runs. If windows do not overlap, the two values are
+ * simply read from the sorted pane.
  */
 
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
@@ -25,6 +26,8 @@ import { RankedRuns } from "./rank.ts";
 const MAX_RUN_LENGTH = 1 << 13;
 /** For a large series, the number of query steps between chances to yield to the event loop. */
 const STEPS_PER_CHECK = 16;
+/** Up to this many values, an insertion sort is faster than a call of the native sort. */
+const MAX_INSERTION_SORT = 24;
 
 export class QuantileAccumulator implements Accumulator {
   readonly #quantile: number;
@@ -59,7 +62,42 @@ export class QuantileAccumulator implements Accumulator {
   }
 
   async evaluateWindows(panes: Panes, points: Points, pacer: Pacer): Promise<void> {
-    const runs = await this.#sortedRuns(pacer);
+    const grouped = this.#groupByPane();
+    const isRegular = this.#quantile >= 0 && this.#quantile <= 1 && !grouped.values.includes(NaN);
+    if (panes.areDisjoint && isRegular && grouped.maxCount <= MAX_RUN_LENGTH)
+      await this.#evaluateDisjoint(grouped, panes, points, pacer);
+    else await this.#evaluateSliding(await sortRuns(grouped, pacer), panes, points, pacer);
+  }
+
+  async #evaluateDisjoint(
+    { values, bounds, firstPane }: ValuesByPane,
+    panes: Panes,
+    points: Points,
+    pacer: Pacer,
+  ): Promise<void> {
+    let pausedAt = 0;
+    for (let index = 0; index + 1 < bounds.length; index++) {
+      const pane = firstPane + index;
+      const start = bounds[index]!;
+      const end = bounds[index + 1]!;
+      if (start === end || panes.isInWindow[pane] !== 1) continue;
+      sortRange(values, start, end);
+      const rank = this.#quantile * (end - start - 1);
+      const low = start + Math.floor(rank);
+      const value = interpolate(values[low]!, values[Math.min(end - 1, low + 1)]!, rank);
+      points.add(panes.firstStepByPane[pane]!, value);
+      if (end - pausedAt < MAX_RUN_LENGTH) continue;
+      pausedAt = end;
+      await pacer.step();
+    }
+  }
+
+  async #evaluateSliding(
+    runs: readonly Run[],
+    panes: Panes,
+    points: Points,
+    pacer: Pacer,
+  ): Promise<void> {
     const window = new QuantileWindow(runs, this.#quantile);
     const isLarge = this.#count > MAX_RUN_LENGTH;
     // The window holds the runs [front, end).
@@ -82,54 +120,76 @@ export class QuantileAccumulator implements Accumulator {
     }
   }
 
-  /**
-   * Sorts each pane's values and returns the runs in pane order. A large pane is split into several
-   * runs.
-   */
-  async #sortedRuns(pacer: Pacer): Promise<Run[]> {
-    const runs: Run[] = [];
-    let sortedSinceYield = 0;
-    for (const [pane, values] of this.#groupByPane()) {
-      for (let from = 0; from < values.length; from += MAX_RUN_LENGTH) {
-        const part =
-          values.length > MAX_RUN_LENGTH ? values.subarray(from, from + MAX_RUN_LENGTH) : values;
-        runs.push(createSortedRun(pane, part));
-        sortedSinceYield += part.length;
-        if (sortedSinceYield < MAX_RUN_LENGTH) continue;
-        sortedSinceYield = 0;
-        await pacer.step();
-      }
+  /** Groups the values with a counting sort. */
+  #groupByPane(): ValuesByPane {
+    const panes = this.#panes;
+    const count = this.#count;
+    let firstPane = panes[0]!;
+    let lastPane = firstPane;
+    for (let row = 0; row < count; row++) {
+      firstPane = Math.min(firstPane, panes[row]!);
+      lastPane = Math.max(lastPane, panes[row]!);
     }
-    return runs;
+    // Each bound is first the size of its pane, then its end, and moves to its start as it fills.
+    const bounds = new Int32Array(lastPane - firstPane + 2);
+    let maxCount = 0;
+    for (let row = 0; row < count; row++)
+      maxCount = Math.max(maxCount, ++bounds[panes[row]! - firstPane]!);
+    for (let index = 1; index < bounds.length; index++) bounds[index]! += bounds[index - 1]!;
+    const values = new Float64Array(count);
+    for (let row = count - 1; row >= 0; row--)
+      values[--bounds[panes[row]! - firstPane]!] = this.#values[row]!;
+    return { values, bounds, firstPane, maxCount };
   }
+}
 
-  #groupByPane(): [pane: number, values: Float64Array][] {
-    const panes = this.#panes.subarray(0, this.#count);
-    let minPane = panes[0] ?? 0;
-    let maxPane = -1;
-    for (let row = 0; row < panes.length; row++) {
-      const pane = panes[row]!;
-      if (pane < minPane) minPane = pane;
-      if (pane > maxPane) maxPane = pane;
+/** Pane `firstPane + i` has the values from `bounds[i]` up to `bounds[i + 1]`. */
+interface ValuesByPane {
+  readonly values: Float64Array;
+  readonly bounds: Int32Array;
+  readonly firstPane: number;
+  /** The number of values in the largest pane. */
+  readonly maxCount: number;
+}
+
+/** Sorts each pane's values, and returns the runs in pane order. A large pane has several. */
+async function sortRuns({ values, bounds, firstPane }: ValuesByPane, pacer: Pacer): Promise<Run[]> {
+  const runs: Run[] = [];
+  let pausedAt = 0;
+  for (let index = 0; index + 1 < bounds.length; index++) {
+    for (let start = bounds[index]!; start < bounds[index + 1]!; start += MAX_RUN_LENGTH) {
+      const end = Math.min(start + MAX_RUN_LENGTH, bounds[index + 1]!);
+      runs.push(createSortedRun(firstPane + index, values.subarray(start, end)));
+      if (end - pausedAt < MAX_RUN_LENGTH) continue;
+      pausedAt = end;
+      await pacer.step();
     }
-    if (maxPane < 0) return [];
-    // A counting sort: `ends[i]` begins as the start offset of pane `minPane + i`, and advances to
-    // its end.
-    const ends = new Int32Array(maxPane - minPane + 2);
-    for (let row = 0; row < panes.length; row++) ends[panes[row]! - minPane + 1]!++;
-    for (let index = 1; index < ends.length; index++) ends[index]! += ends[index - 1]!;
-    const values = new Float64Array(panes.length);
-    for (let row = 0; row < panes.length; row++) {
-      values[ends[panes[row]! - minPane]!++] = this.#values[row]!;
-    }
-    const byPane: [number, Float64Array][] = [];
-    for (let index = 0; index <= maxPane - minPane; index++) {
-      const from = index === 0 ? 0 : ends[index - 1]!;
-      const to = ends[index]!;
-      if (to > from) byPane.push([minPane + index, values.subarray(from, to)]);
-    }
-    return byPane;
   }
+  return runs;
+}
+
+/** Sorts a range that has no NaN. Like the native sort, it puts -0 before 0. */
+function sortRange(values: Float64Array, start: number, end: number): void {
+  if (end - start > MAX_INSERTION_SORT) {
+    values.subarray(start, end).sort();
+    return;
+  }
+  for (let next = start + 1; next < end; next++) {
+    const value = values[next]!;
+    let position = next;
+    for (; position > start; position--) {
+      const before = values[position - 1]!;
+      if (before < value || (before === value && !Object.is(value, -0))) break;
+      values[position] = before;
+    }
+    values[position] = value;
+  }
+}
+
+/** Interpolates between the values on both sides of a fractional rank. */
+function interpolate(below: number, above: number, rank: number): number {
+  const weight = rank - Math.floor(rank);
+  return below * (1 - weight) + above * weight;
 }
 
 interface Run {
@@ -184,11 +244,8 @@ class QuantileWindow {
     if (this.#quantile > 1) return Number.POSITIVE_INFINITY;
     const rank = this.#quantile * this.#lastRank;
     const low = Math.floor(rank);
-    const weight = rank - low;
-    return (
-      this.#valueAtRank(low) * (1 - weight) +
-      this.#valueAtRank(Math.min(this.#lastRank, low + 1)) * weight
-    );
+    const high = Math.min(this.#lastRank, low + 1);
+    return interpolate(this.#valueAtRank(low), this.#valueAtRank(high), rank);
   }
 
   get #lastRank(): number {

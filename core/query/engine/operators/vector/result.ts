@@ -29,8 +29,10 @@ export async function buildMetricResult(
   { budget, context, pacer }: ResultOptions,
 ): Promise<QueryResult> {
   const { root, steps, instant, order } = plan;
-  const times = Array.from({ length: steps.count }, (_, step) => stepTimeMs(steps, step));
-  const timeMs = times[0]!;
+  const timeMs = stepTimeMs(steps, 0);
+  // A step is a whole number of milliseconds.
+  const stepMs = stepTimeMs(steps, 1) - timeMs;
+  const times = Array.from({ length: steps.count }, (_, step) => timeMs + step * stepMs);
   if (instant && root.kind === "constant") return { kind: "scalar", timeMs, value: root.value };
 
   // A range query merges series with equal labels, whereas an instant query keeps them separate.
