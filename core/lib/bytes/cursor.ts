@@ -3,6 +3,7 @@
  * need no checks of their own.
  */
 import { Corrupt } from "../../model/errors.ts";
+import { toDataView } from "./copy.ts";
 
 /** 2^53, the first integer that a double cannot distinguish from its neighbours. */
 const FIRST_UNSAFE_INTEGER = 9_007_199_254_740_992;
@@ -16,13 +17,18 @@ export class ByteCursor {
   /** Offset of the next byte. */
   offset: number;
   readonly end: number;
-  readonly #view: DataView;
+  #cachedView: DataView | undefined;
 
   constructor(bytes: Uint8Array, offset = 0, end = bytes.length) {
     this.bytes = bytes;
     this.offset = offset;
     this.end = end;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  }
+
+  /** Created on first use, because it costs more than all the reads of most cursors. */
+  get #view(): DataView {
+    this.#cachedView ??= toDataView(this.bytes);
+    return this.#cachedView;
   }
 
   /** The number of unread bytes. */
@@ -38,7 +44,9 @@ export class ByteCursor {
   /** Reads a big-endian unsigned 32-bit integer. */
   u32(): number {
     const offset = this.#skip(4);
-    return this.#view.getUint32(offset);
+    const { bytes } = this;
+    const high = (bytes[offset]! << 24) | (bytes[offset + 1]! << 16);
+    return (high | (bytes[offset + 2]! << 8) | bytes[offset + 3]!) >>> 0;
   }
 
   /** Reads a little-endian unsigned 32-bit integer. */
@@ -66,6 +74,10 @@ export class ByteCursor {
 
   /** Reads a big-endian 64-bit length or offset. Throws Corrupt if it is not a safe integer. */
   size64(): number {
+    const start = this.offset;
+    // Most sizes fit in the low half, and need no BigInt.
+    if (this.remaining >= 8 && this.u32() === 0) return this.u32();
+    this.offset = start;
     const value = this.u64();
     if (value > BigInt(Number.MAX_SAFE_INTEGER))
       throw new Corrupt(`size is ${value} at ${this.offset}`);

@@ -127,13 +127,16 @@ function* encodeStreams(
 /** Works like `jsonStreamLabels`, but reuses the text of the labels that the last stream had too. */
 function createStreamLabelEncoder(): (labels: Labels) => string {
   let previous: Labels = [];
+  const prefixes: string[] = [];
   const members: string[] = [];
   return (labels) => {
     members.length = labels.length;
     for (let index = 0; index < labels.length; index++) {
       const label = labels[index]!;
-      if (label[0] !== previous[index]?.[0] || label[1] !== previous[index]![1])
-        members[index] = `${JSON.stringify(label[0])}:${JSON.stringify(label[1])}`;
+      const isNewName = label[0] !== previous[index]?.[0];
+      if (isNewName) prefixes[index] = `${JSON.stringify(label[0])}:`;
+      if (isNewName || label[1] !== previous[index]![1])
+        members[index] = prefixes[index] + JSON.stringify(label[1]);
     }
     previous = labels;
     return `{${members.join(",")}}`;

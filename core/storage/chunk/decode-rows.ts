@@ -7,7 +7,7 @@
  * This is the hottest query loop after decompression, so it allocates nothing per row and reads
  * common widths (9-byte timestamp, 1- or 2-byte length) without a loop.
  */
-import { growArray, toDataView } from "../../lib/bytes/copy.ts";
+import { growArray, toDataView, truncateArray } from "../../lib/bytes/copy.ts";
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -58,10 +58,10 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
   }
   const block = {
     rows: row,
-    times: times.subarray(0, row),
+    times: row === maxRows ? times : times.subarray(0, row),
     text,
-    starts: columns.starts.subarray(0, row),
-    ends: columns.ends.subarray(0, row),
+    starts: truncateArray(columns.starts, row),
+    ends: truncateArray(columns.ends, row),
   };
   const metadata = pairs.column(row, symbols);
   const whole = metadata === undefined ? block : { ...block, metadata };
@@ -186,8 +186,8 @@ class MetadataCollector {
     if (this.#firstPairByRow === undefined) return undefined;
     return {
       symbols,
-      firsts: this.#firstPairByRow.subarray(0, rows + 1),
-      pairs: this.#pairs.subarray(0, 2 * this.#count),
+      firsts: truncateArray(this.#firstPairByRow, rows + 1),
+      pairs: truncateArray(this.#pairs, 2 * this.#count),
     };
   }
 

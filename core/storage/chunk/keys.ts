@@ -22,7 +22,7 @@ export function chunkKey(
   { fromMs, throughMs, checksum }: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">,
 ): string {
   const separator = hasFolders(schema) ? "/" : ":";
-  const rest = [fromMs, throughMs, checksum].map((number) => number.toString(16)).join(":");
+  const rest = `${fromMs.toString(16)}:${throughMs.toString(16)}:${checksum.toString(16)}`;
   return `${tenant}/${fingerprint.toString(16)}${separator}${rest}`;
 }
 
@@ -49,8 +49,10 @@ const CHUNK_KEY_PATTERN =
  * Older keys are encoded whole.
  */
 export function filesystemKey(key: string): string {
-  const split = key.split("/").length === 3 ? key.lastIndexOf("/") + 1 : 0;
-  return key.slice(0, split) + toBase64(utf8(key.slice(split)));
+  if (key.split("/").length !== 3) return toBase64(utf8(key));
+  const split = key.lastIndexOf("/") + 1;
+  // This part is ASCII, so it needs no conversion to bytes.
+  return key.slice(0, split) + btoa(key.slice(split));
 }
 
 /** The inverse of `filesystemKey`. Throws Corrupt for an invalid name. */
