@@ -1,8 +1,12 @@
-/** The entry point for Cloudflare Workers, and any platform that calls `fetch` and `scheduled`. */
+/**
+ * The entry point of lokits as a serverless worker, on Cloudflare Workers or any platform that
+ * calls `fetch` and `scheduled`. `fetch` serves Loki's HTTP API from a bucket, and `scheduled` is
+ * the cron job that turns received pushes into chunks. The service itself is in cmd/edge.
+ */
 import { workerClock } from "../adapters/runtime/web/clock.ts";
 import { getTextBinding, resolveBindings } from "./edge/bindings.ts";
-import { type Context, InFlight, runInRequest } from "./edge/in-flight.ts";
-import { type Edge, openEdge } from "./edge/service.ts";
+import { type Context, InFlightOperations, runInRequest } from "./edge/in-flight.ts";
+import { type EdgeService, openEdgeService } from "./edge/service.ts";
 
 /**
  * The default schedule of the cron trigger that also runs compaction. Other triggers only convert
@@ -11,8 +15,8 @@ import { type Edge, openEdge } from "./edge/service.ts";
 const COMPACT_CRON = "17 * * * *";
 
 interface Instance {
-  readonly edge: Promise<Edge>;
-  readonly inFlight: InFlight;
+  readonly service: Promise<EdgeService>;
+  readonly inFlight: InFlightOperations;
 }
 
 /** Shared by all requests of this isolate. */
@@ -24,26 +28,26 @@ let instance: Instance | undefined;
  * hold promises that never settle.
  */
 function getInstance(env: unknown): Instance {
-  if (instance === undefined || instance.inFlight.mayBeDropped) {
-    const inFlight = new InFlight(workerClock);
-    const edge = inFlight.keepAlive(openEdge(resolveBindings(env), inFlight));
-    instance = { edge, inFlight };
-    edge.catch(() => {
-      if (instance?.edge === edge) instance = undefined;
+  if (instance === undefined || instance.inFlight.mayHaveCancelledWork) {
+    const inFlight = new InFlightOperations(workerClock);
+    const service = inFlight.keepAlive(openEdgeService(resolveBindings(env), inFlight));
+    instance = { service, inFlight };
+    service.catch(() => {
+      if (instance?.service === service) instance = undefined;
     });
   }
   return instance;
 }
 
 /** Runs a request and keeps it alive until its work is done, even if the client disconnects. */
-function withEdge<T>(
+function withService<T>(
   env: unknown,
   context: Context | undefined,
-  use: (edge: Edge) => Promise<T>,
+  use: (service: EdgeService) => Promise<T>,
 ): Promise<T> {
   return runInRequest(context, () => {
-    const { edge, inFlight } = getInstance(env);
-    const done = edge.then(use);
+    const { service, inFlight } = getInstance(env);
+    const done = service.then(use);
     const settled = () => inFlight.settled();
     context?.waitUntil?.(done.then(settled, settled));
     return done;
@@ -63,7 +67,7 @@ function preserveEncoding(response: Response): Response {
 export default {
   async fetch(request: Request, env?: unknown, context?: Context): Promise<Response> {
     try {
-      return preserveEncoding(await withEdge(env, context, (edge) => edge.fetch(request)));
+      return preserveEncoding(await withService(env, context, (service) => service.fetch(request)));
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       console.error(error);
@@ -78,6 +82,6 @@ export default {
   ): Promise<void> {
     const cron = getTextBinding(resolveBindings(env), "LOKITS_COMPACT_CRON") ?? COMPACT_CRON;
     const compacts = event.cron === undefined || event.cron === cron;
-    await withEdge(env, context, (edge) => edge.runJobs({ compacts }));
+    await withService(env, context, (service) => service.runJobs({ compacts }));
   },
 };

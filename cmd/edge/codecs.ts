@@ -25,4 +25,4 @@ export const codecs: Codecs = {
  * The encoding of new chunks. It is gzip because zstdCompressSync in Cloudflare's runtime fails on
  * outputs over 64 kB.
  */
-export const ENCODING: EncodingName = "gzip";
+export const CHUNK_ENCODING: EncodingName = "gzip";

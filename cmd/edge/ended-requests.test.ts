@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withoutWorkerd as skip } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
-import { bindingsFor, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
+import { buildS3Bindings, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
 /** A delay that makes the mock store respond only after the worker has sent its response. */
 const SLOW_MS = 100;
@@ -19,8 +19,8 @@ test(
       const values = [[`${Date.now() - 1000}000000`, "paid"] as const];
       const pushed = [{ stream: { app: "shop" }, values }];
       await worker.push(pushed);
-      await worker.trigger("store");
-      assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
+      await worker.triggerCron("store");
+      assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
       // Hide the index file from listings. The refresh then needs a second request, which looks the
       // file up by name.
       s3.listed = (keys) => keys.filter((key) => !key.endsWith(".tsdb.gz"));
@@ -33,7 +33,7 @@ test(
       };
       // A second lookup shows that the first refresh ended and another one began.
       while (lookups < 2) {
-        assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
+        assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
         await Bun.sleep(2 * SLOW_MS);
       }
     }),
@@ -59,6 +59,6 @@ async function withS3Worker(
 ): Promise<void> {
   const s3 = await new MockS3("S3").listen();
   await s3.makeBucket("logs");
-  const bindings = bindingsFor(s3, "logs");
+  const bindings = buildS3Bindings(s3, "logs");
   await withWorker({ bindings }, (worker) => run(worker, s3)).finally(() => s3.close());
 }

@@ -1,11 +1,11 @@
 /**
- * Tests InFlight, which keeps a serverless request alive through `waitUntil` until the operations
- * that it started have finished.
+ * Tests InFlightOperations, which keeps a serverless request alive through `waitUntil` until the
+ * operations that it started have finished.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimClock } from "../../core/sim/clock.ts";
-import { InFlight, runInRequest } from "./in-flight.ts";
+import { InFlightOperations, runInRequest } from "./in-flight.ts";
 
 const never = () => new Promise(() => {});
 
@@ -26,7 +26,7 @@ function createFakeRequest() {
 
 test("multi-step work keeps only its own request alive, even if a step fails", async () => {
   const clock = new SimClock();
-  const inFlight = new InFlight(clock);
+  const inFlight = new InFlightOperations(clock);
   const ownerRequest = createFakeRequest();
   const otherRequest = createFakeRequest();
   void runInRequest(ownerRequest, async () => {
@@ -49,7 +49,7 @@ test("multi-step work keeps only its own request alive, even if a step fails", a
 
 test("settled() keeps a request alive until shared work completes", async () => {
   const clock = new SimClock();
-  const inFlight = new InFlight(clock);
+  const inFlight = new InFlightOperations(clock);
   const waitingRequest = createFakeRequest();
   void runInRequest(createFakeRequest(), () => inFlight.keepAlive(clock.sleep(1000)));
   waitingRequest.waitUntil(inFlight.settled());
@@ -60,9 +60,9 @@ test("settled() keeps a request alive until shared work completes", async () => 
   assert.equal(waitingRequest.isAlive(), false);
 });
 
-test("mayBeDropped is true only for work older than the platform's limit", async () => {
+test("mayHaveCancelledWork is true only for work older than the platform's limit", async () => {
   const clock = new SimClock();
-  const inFlight = new InFlight(clock);
+  const inFlight = new InFlightOperations(clock);
   // Work outside a request and finished work never count, however old they are.
   void runInRequest(undefined, () => inFlight.keepAlive(never()));
   void runInRequest(createFakeRequest(), () => inFlight.keepAlive(clock.sleep(10)));
@@ -70,7 +70,7 @@ test("mayBeDropped is true only for work older than the platform's limit", async
   // This work exceeds the limit of 30 seconds between the two assertions.
   void runInRequest(createFakeRequest(), () => inFlight.keepAlive(never()));
   await clock.advance(29_000);
-  assert.equal(inFlight.mayBeDropped, false);
+  assert.equal(inFlight.mayHaveCancelledWork, false);
   await clock.advance(2000);
-  assert.equal(inFlight.mayBeDropped, true);
+  assert.equal(inFlight.mayHaveCancelledWork, true);
 });

@@ -28,7 +28,7 @@ export function runInRequest<T>(context: Context | undefined, work: () => T): T 
 }
 
 /** Tracks the pending async operations of all requests in one worker instance. */
-export class InFlight {
+export class InFlightOperations {
   readonly #clock: Clock;
   /** The start time of each operation that the platform could drop, oldest first. */
   readonly #startTimes = new Map<Promise<unknown>, number>();
@@ -41,7 +41,7 @@ export class InFlight {
    * Whether an operation has outlasted the platform's `waitUntil` limit, and so may have been
    * cancelled. The caller must then discard any state that could be waiting for it.
    */
-  get mayBeDropped(): boolean {
+  get mayHaveCancelledWork(): boolean {
     const [oldestMs] = this.#startTimes.values();
     return oldestMs !== undefined && this.#clock.nowMs() - oldestMs > MAX_WAIT_UNTIL_MS;
   }

@@ -4,13 +4,13 @@
  * even if other requests are waiting for its result.
  */
 import type { ObjectInfo, ObjectStore } from "../../core/ports/object-store.ts";
-import type { InFlight } from "./in-flight.ts";
+import type { InFlightOperations } from "./in-flight.ts";
 
 export class KeepAliveStore implements ObjectStore {
   readonly #store: ObjectStore;
-  readonly #inFlight: InFlight;
+  readonly #inFlight: InFlightOperations;
 
-  constructor(store: ObjectStore, inFlight: InFlight) {
+  constructor(store: ObjectStore, inFlight: InFlightOperations) {
     this.#store = store;
     this.#inFlight = inFlight;
   }

@@ -11,9 +11,9 @@ const MB = 2 ** 20;
 /** The size of the in-memory chunk cache. */
 export const CACHE_BYTES = 16 * MB;
 /** After reading this many bytes, a query returns a partial page with a cursor for continuing. */
-export const PAGE_BYTES = 64 * MB;
+export const MAX_QUERY_PAGE_BYTES = 64 * MB;
 /** The maximum size of a push. Concurrent pushes may total twice as much. */
-export const PUSH_BYTES = 4 * MB;
+export const MAX_PUSH_BYTES = 4 * MB;
 
 const DEFAULT_MAX_QUERY_BYTES_READ = 512 * MB;
 const MAX_QUERY_MEMORY_BYTES = 32 * MB;
@@ -68,7 +68,7 @@ export const INDEX_BYTES = 16 * MB;
  * The most work that one cron run takes on. Cloudflare allows a run 30 s of CPU time and, by
  * default, 10,000 subrequests. Each staged push costs two subrequests, and each chunk costs one.
  */
-export const RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
+export const CRON_RUN_BUDGET = { pushes: 2000, bytes: 12 * MB, streams: 4000 };
 /**
  * How long an index listing is cached. It is short because the worker has no ingester: new lines
  * become visible only once their index file, written by another worker instance, is listed.

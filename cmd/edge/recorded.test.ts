@@ -13,7 +13,7 @@ import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
 import { LISTING_TTL_MS } from "./limits.ts";
-import { bindingsFor, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
+import { buildS3Bindings, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
 const options = { skip: withoutWorkerd, timeout: 300_000 };
 /** The time range of the recorded lines, in Unix seconds. */
@@ -36,7 +36,7 @@ test("the worker reads, extends and compacts a bucket that Loki wrote", options,
   }
   const indexFiles = () =>
     [...s3.buckets.get("loki")!.keys()].filter((key) => key.startsWith("index/"));
-  const bindings = bindingsFor(s3, "loki");
+  const bindings = buildS3Bindings(s3, "loki");
   const recorded = corpusEntries(getCorpusOptions(name));
   const stream = { app: "late" };
   const time = "1698470000000000001";
@@ -47,12 +47,12 @@ test("the worker reads, extends and compacts a bucket that Loki wrote", options,
     withWorker({ bindings }, async (scheduled) => {
       assert.deepEqual(await queryEntries(serving), recorded);
       await serving.push([{ stream, values: [[time, "pushed"]] }]);
-      await scheduled.trigger("store");
+      await scheduled.triggerCron("store");
       await Bun.sleep(2 * LISTING_TTL_MS);
       assert.deepEqual(await queryEntries(serving), expectedEntries);
       // One file is Loki's and one is the worker's. Compaction merges them.
       assert.equal(indexFiles().length, 2);
-      await scheduled.trigger("compact");
+      await scheduled.triggerCron("compact");
       assert.match(indexFiles().join(" "), /^index\/\w+\/fake\/\S+compactor\S+$/);
       assert.deepEqual(await queryEntries(serving), expectedEntries);
       assert.deepEqual(await queryEntries(scheduled), expectedEntries);
@@ -67,23 +67,23 @@ test(
     const requests = readRecorded("answers.json");
     const s3 = await startS3rver();
     await s3.makeBucket("logs");
-    await withWorker({ bindings: bindingsFor(s3, "logs/edge") }, async (worker) => {
+    await withWorker({ bindings: buildS3Bindings(s3, "logs/edge") }, async (worker) => {
       // `false` reads the corpus without structured metadata.
       const streams = readCorpus(false).map(({ labels, time, line }) => {
         return { stream: Object.fromEntries(labels), values: [[`${time}`, line] as const] };
       });
       for (let offset = 0; offset < streams.length; offset += 1000)
         await worker.push(streams.slice(offset, offset + 1000));
-      await worker.trigger("store");
+      await worker.triggerCron("store");
       // Concurrent queries share downloads, and each must still get the full result.
       const concurrentResults = await Promise.all(
-        Array.from({ length: 20 }, () => worker.streams({ ...WINDOW, query: '{app=~".+"}' })),
+        Array.from({ length: 20 }, () => worker.queryStreams({ ...WINDOW, query: '{app=~".+"}' })),
       );
       // The default limit is 100 lines.
       assert.equal(concurrentResults[0]!.flatMap(({ values }) => values).length, 100);
       for (const result of concurrentResults) assert.deepEqual(result, concurrentResults[0]);
       assert.deepEqual(await differences(worker, requests), []);
-      await worker.trigger("compact");
+      await worker.triggerCron("compact");
       // After compaction, only every tenth request is repeated.
       assert.deepEqual(
         await differences(
@@ -97,7 +97,7 @@ test(
 );
 
 async function queryEntries(worker: WorkerClient): Promise<string[]> {
-  const streams = await worker.streams({ ...WINDOW, query: '{app=~".+"}', limit: "5000" });
+  const streams = await worker.queryStreams({ ...WINDOW, query: '{app=~".+"}', limit: "5000" });
   return streams
     .flatMap(({ stream, values }) => values.map((value) => entryText(stream, ...value)))
     .sort();

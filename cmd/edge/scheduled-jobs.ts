@@ -1,7 +1,8 @@
 /**
- * The cron jobs of the serverless worker. They convert the pushes staged in the bucket into chunks,
- * and optionally run a compactor pass. The compactor's lease ensures that only one worker runs them
- * at a time.
+ * The cron jobs of the serverless worker. A worker cannot keep lines in memory between requests, so
+ * it saves ("stages") each push as an object in the bucket. These jobs turn the staged pushes into
+ * chunks, and optionally compact the index. They hold the compactor's lease, a lock in the bucket,
+ * so that only one worker runs them at a time.
  */
 
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
@@ -20,8 +21,8 @@ import type { PassOptions } from "../../core/storage/compactor/pass.ts";
 import { runPass } from "../../core/storage/compactor/pass.ts";
 import { leaveLeases, withLease } from "../../core/storage/compactor/service.ts";
 import type { Bucket } from "../../core/storage/store/bucket.ts";
-import { codecs, ENCODING } from "./codecs.ts";
-import { RUN_BUDGET } from "./limits.ts";
+import { CHUNK_ENCODING, codecs } from "./codecs.ts";
+import { CRON_RUN_BUDGET } from "./limits.ts";
 
 export interface ScheduledJobsDeps {
   readonly config: Config;
@@ -56,7 +57,11 @@ export class ScheduledJobs {
         logger,
         meter,
       };
-      const stored = await storePushes({ ...deps, encoding: ENCODING, budget: RUN_BUDGET });
+      const stored = await storePushes({
+        ...deps,
+        encoding: CHUNK_ENCODING,
+        budget: CRON_RUN_BUDGET,
+      });
       if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
       if (compacts) await runPass(leasedOptions);
     }).finally(() => leaveLeases(options));

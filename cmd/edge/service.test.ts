@@ -7,9 +7,9 @@ import { test } from "node:test";
 import { workerClock } from "../../adapters/runtime/web/clock.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import type { Bindings } from "./bindings.ts";
-import { InFlight } from "./in-flight.ts";
-import { type Edge, openEdge } from "./service.ts";
-import { bindingsFor, SETTINGS, TOKEN } from "./testing/worker-harness.ts";
+import { InFlightOperations } from "./in-flight.ts";
+import { type EdgeService, openEdgeService } from "./service.ts";
+import { BASE_BINDINGS, buildS3Bindings, TOKEN } from "./testing/worker-harness.ts";
 
 for (const [schema, status] of [
   ["v12", 400],
@@ -20,17 +20,20 @@ for (const [schema, status] of [
     try {
       await s3.makeBucket("logs");
       const open = (overrides: Bindings) =>
-        openEdge({ ...bindingsFor(s3, "logs"), ...overrides }, new InFlight(workerClock));
+        openEdgeService(
+          { ...buildS3Bindings(s3, "logs"), ...overrides },
+          new InFlightOperations(workerClock),
+        );
       // A first worker stores a chunk, from which the later workers discover the schema.
       const writer = await open({
-        LOKITS_CONFIG: `${SETTINGS.LOKITS_CONFIG}
+        LOKITS_CONFIG: `${BASE_BINDINGS.LOKITS_CONFIG}
 schema_config:
   configs: [{from: 2020-01-01, store: tsdb, object_store: filesystem, schema: ${schema}, index: {prefix: index_, period: 24h}}]`,
       });
       assert.equal((await push(writer, {})).status, 204);
       await writer.runJobs({ compacts: false });
 
-      for (const config of [SETTINGS.LOKITS_CONFIG, 'compatibility: "3"', undefined]) {
+      for (const config of [BASE_BINDINGS.LOKITS_CONFIG, 'compatibility: "3"', undefined]) {
         const edge = await open({ LOKITS_CONFIG: config });
         const response = await push(edge, { trace_id: "a1" });
         assert.equal(response.status, status, config ?? "no configuration");
@@ -43,7 +46,7 @@ schema_config:
   });
 }
 
-function push(edge: Edge, metadata: Record<string, string>): Promise<Response> {
+function push(edge: EdgeService, metadata: Record<string, string>): Promise<Response> {
   const values = [[`${Date.now()}000000`, "paid", metadata]];
   return edge.fetch(
     new Request("http://localhost/loki/api/v1/push", {

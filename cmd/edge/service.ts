@@ -35,21 +35,21 @@ import { createEdgeAuth } from "./auth.ts";
 import { type Bindings, createBindingReader } from "./bindings.ts";
 import { codecs } from "./codecs.ts";
 import { loadEdgeConfig } from "./config.ts";
-import type { InFlight } from "./in-flight.ts";
+import type { InFlightOperations } from "./in-flight.ts";
 import { KeepAliveStore } from "./keep-alive-store.ts";
 import {
   CACHE_BYTES,
   EdgeLimits,
   INDEX_BYTES,
   LISTING_TTL_MS,
-  PAGE_BYTES,
+  MAX_PUSH_BYTES,
+  MAX_QUERY_PAGE_BYTES,
   PREFETCH_LIMITS,
-  PUSH_BYTES,
 } from "./limits.ts";
 import { ScheduledJobs } from "./scheduled-jobs.ts";
 import { openStore } from "./store.ts";
 
-export interface Edge {
+export interface EdgeService {
   fetch(request: Request): Promise<Response>;
   /**
    * Turns staged pushes into chunks. With `compacts`, it also compacts the index and applies
@@ -59,7 +59,10 @@ export interface Edge {
 }
 
 /** Builds the service from the worker's bindings: its variables, secrets and attached bucket. */
-export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<Edge> {
+export async function openEdgeService(
+  bindings: Bindings,
+  inFlight: InFlightOperations,
+): Promise<EdgeService> {
   const { loaded, schema } = await loadEdgeConfig(bindings);
   const { config } = loaded;
   const tenantLimits = new TenantLimits(loaded, createBindingReader(bindings));
@@ -74,9 +77,9 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
   const store = new KeepAliveStore(await openStore(bindings, logger), inFlight);
   const settings = {
     ...httpSettings(loaded),
-    maxPushBytes: PUSH_BYTES,
-    maxDecompressedPushBytes: PUSH_BYTES,
-    maxInflightPushBytes: 2 * PUSH_BYTES,
+    maxPushBytes: MAX_PUSH_BYTES,
+    maxDecompressedPushBytes: MAX_PUSH_BYTES,
+    maxInflightPushBytes: 2 * MAX_PUSH_BYTES,
   };
   const authMiddleware = await createEdgeAuth(bindings, {
     config,
@@ -191,7 +194,7 @@ export async function openEdge(bindings: Bindings, inFlight: InFlight): Promise<
 function withPagination(query: Querier): QueryService {
   return {
     restrict: (policy) => withPagination(query.restrict(policy)),
-    prepare: limitPageBytes({ query, clock, maxBytes: PAGE_BYTES }),
+    prepare: limitPageBytes({ query, clock, maxBytes: MAX_QUERY_PAGE_BYTES }),
     lines: (...args) => query.lines(...args),
     count: (...args) => query.count(...args),
     explain: (...args) => query.explain(...args),

@@ -12,8 +12,8 @@ import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { eventually, withBackgroundProcess } from "../testing/external-programs.ts";
 import { inFolder, testedRuntime } from "../testing/process.ts";
 import {
-  bindingsFor,
-  SETTINGS,
+  BASE_BINDINGS,
+  buildS3Bindings,
   WorkerClient,
   withWorker,
   workerScript,
@@ -24,7 +24,7 @@ const r2Buckets = ["LOKITS_BUCKET"];
 test("in workerd, the worker serves pushes, queries and the UI, and requires authentication", {
   skip,
 }, async () => {
-  await withWorker({ bindings: SETTINGS, r2Buckets }, assertServes);
+  await withWorker({ bindings: BASE_BINDINGS, r2Buckets }, assertServes);
 });
 
 for (const runtime of ["deno", "bun"]) {
@@ -35,7 +35,7 @@ for (const runtime of ["deno", "bun"]) {
       const file = join(folder, "worker.mjs");
       const port = await freePort();
       await writeFile(file, await workerScript());
-      const variables = Object.entries(bindingsFor(s3, "logs")).map((pair) => pair.join("="));
+      const variables = Object.entries(buildS3Bindings(s3, "logs")).map((pair) => pair.join("="));
       const flags = runtime === "deno" ? ["serve", "-Aq", "--no-lock"] : [];
       await withBackgroundProcess(
         "env",
@@ -77,7 +77,7 @@ async function assertServes(worker: WorkerClient): Promise<void> {
   ];
   await worker.push(pushed);
   assert.ok((await worker.request("/flush", { method: "POST" })).ok);
-  assert.deepEqual(await worker.streams({ query: '{app="shop"}' }), pushed);
+  assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
 
   const page = await (await fetch(worker.url, { headers: { accept: "text/html" } })).text();
   const [name] = /page\/main-\w+\.js/.exec(page) ?? assert.fail(page);

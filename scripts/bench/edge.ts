@@ -8,7 +8,11 @@
  * Usage: bun scripts/bench/edge.ts [--mb 200] [--push-mb 1]
  */
 import { parseArgs } from "node:util";
-import { bindingsFor, type JsonStream, withWorker } from "../../cmd/edge/testing/worker-harness.ts";
+import {
+  buildS3Bindings,
+  type JsonStream,
+  withWorker,
+} from "../../cmd/edge/testing/worker-harness.ts";
 import { freePort } from "../integration/free-port.ts";
 import { MockS3 } from "../integration/mock-s3.ts";
 
@@ -25,7 +29,7 @@ const startMs = Date.now() - 3_000_000;
 const s3 = await new MockS3("S3").listen();
 await s3.makeBucket("logs");
 const inspectorPort = await freePort();
-await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (worker) => {
+await withWorker({ bindings: buildS3Bindings(s3, "logs"), inspectorPort }, async (worker) => {
   const inspector = new WebSocket(`ws://127.0.0.1:${inspectorPort}/core:user:`);
   await new Promise((opened) => inspector.addEventListener("open", opened));
   await measure(inspector, "start", () => worker.request("/ready"));
@@ -34,14 +38,16 @@ await withWorker({ bindings: bindingsFor(s3, "logs"), inspectorPort }, async (wo
       await worker.push(generateStreams(firstLine));
   });
   while ([...s3.buckets.get("logs")!.keys()].some((key) => key.startsWith("lokits/pushes/")))
-    await measure(inspector, "storing staged pushes", () => worker.trigger("store"));
-  await measure(inspector, "compaction", () => worker.trigger("compact"));
+    await measure(inspector, "storing staged pushes", () => worker.triggerCron("store"));
+  await measure(inspector, "compaction", () => worker.triggerCron("compact"));
   for (const query of [
     '{app=~".+"}',
     '{app=~".+"} |= "absent"',
     'sum by (status) (count_over_time({app=~".+"} | logfmt [5m]))',
   ])
-    await measure(inspector, query, () => worker.streams({ query, limit: "5000", since: "2h" }));
+    await measure(inspector, query, () =>
+      worker.queryStreams({ query, limit: "5000", since: "2h" }),
+    );
   inspector.close();
 }).finally(() => s3.close());
 

@@ -10,7 +10,7 @@ import { type S3Service, TEST_KEYS } from "../../../scripts/integration/s3-servi
 export const TOKEN = "a-token-of-more-than-twenty-characters";
 
 /** The worker variables that all tests share. Each test adds its own bucket. */
-export const SETTINGS = {
+export const BASE_BINDINGS = {
   LOKITS_TOKEN: TOKEN,
   LOKITS_CONFIG: `
 server: {log_level: error}
@@ -18,9 +18,9 @@ limits_config: {reject_old_samples: false, max_query_length: 0, volume_enabled: 
 `,
 };
 
-export function bindingsFor({ endpoint }: S3Service, bucket: string) {
+export function buildS3Bindings({ endpoint }: S3Service, bucket: string) {
   return {
-    ...SETTINGS,
+    ...BASE_BINDINGS,
     LOKITS_STORE: `s3://${bucket}?endpoint=${endpoint}&region=us-east-1`,
     AWS_ACCESS_KEY_ID: TEST_KEYS.accessKeyId,
     AWS_SECRET_ACCESS_KEY: TEST_KEYS.secretAccessKey,
@@ -29,6 +29,7 @@ export function bindingsFor({ endpoint }: S3Service, bucket: string) {
 
 let script: Promise<string> | undefined;
 
+/** Returns the source text of the worker's bundle, which is built once per process. */
 export function workerScript(): Promise<string> {
   script ??= bundleWorker();
   return script;
@@ -42,7 +43,7 @@ export async function withWorker(
     modules: [{ type: "ESModule", path: "worker.mjs", contents: await workerScript() }],
     compatibilityDate: "2026-07-01",
     compatibilityFlags: ["nodejs_compat"],
-    // This enables the route that `WorkerClient.trigger` calls.
+    // This enables the route that `WorkerClient.triggerCron` calls.
     unsafeTriggerHandlers: true,
     ...options,
   });
@@ -80,7 +81,7 @@ export class WorkerClient {
     assert.equal(pushed.status, 204, await pushed.text());
   }
 
-  async streams(params: Record<string, string>): Promise<JsonStream[]> {
+  async queryStreams(params: Record<string, string>): Promise<JsonStream[]> {
     const response = await this.request(`/loki/api/v1/query_range?${new URLSearchParams(params)}`);
     const text = await response.text();
     assert.equal(response.status, 200, text);
@@ -91,7 +92,7 @@ export class WorkerClient {
    * Calls the scheduled handler, as Cloudflare's cron does. "store" turns staged pushes into
    * chunks. "compact" sends the cron expression for minute 17, which also runs compaction.
    */
-  async trigger(work: "store" | "compact"): Promise<void> {
+  async triggerCron(work: "store" | "compact"): Promise<void> {
     const minutes = work === "compact" ? "17" : "0-16,18-59";
     const response = await this.request(`/cdn-cgi/handler/scheduled?cron=${minutes}+*+*+*+*`);
     assert.equal(await response.text(), "ok");
