@@ -26,12 +26,12 @@ const BUNDLE = "dist/bundle/lokits.js";
 
 test("the launcher runs the sources if there is no bundle", () => {
   using tree = createTree([]);
-  assert.equal(tree.program(), SOURCES);
+  assert.equal(tree.chosenEntryPoint(), SOURCES);
 });
 
 test("the launcher runs the bundle if it is newer than the sources", () => {
   using tree = createTree([BUNDLE]);
-  assert.equal(tree.program(), BUNDLE);
+  assert.equal(tree.chosenEntryPoint(), BUNDLE);
 });
 
 test("query runs the smaller query bundle, unless it reads a bucket or a source file has changed", () => {
@@ -39,27 +39,27 @@ test("query runs the smaller query bundle, unless it reads a bucket or a source 
   using tree = createTree([BUNDLE, queryBundle]);
   // sources.txt lists the files that the query bundle was built from.
   writeFileSync(join(tree.root, dirname(queryBundle), "sources.txt"), "core/deep/part.ts");
-  assert.equal(tree.program("query", "x", "a.log"), queryBundle);
-  assert.equal(tree.program("query", "{}", "--store-config=loki.yaml"), BUNDLE);
+  assert.equal(tree.chosenEntryPoint("query", "x", "a.log"), queryBundle);
+  assert.equal(tree.chosenEntryPoint("query", "{}", "--store-config=loki.yaml"), BUNDLE);
   writeFileSync(join(tree.root, "core/deep/part.ts"), "");
-  assert.equal(tree.program("query", "x", "a.log"), SOURCES);
+  assert.equal(tree.chosenEntryPoint("query", "x", "a.log"), SOURCES);
 });
 
 test("changing a test file does not make the bundle stale", () => {
   using tree = createTree([BUNDLE, "core/deep/part.test.ts"]);
-  assert.equal(tree.program(), BUNDLE);
+  assert.equal(tree.chosenEntryPoint(), BUNDLE);
 });
 
 for (const changed of ["core/deep/part.ts", "adapters/disk.ts", SOURCES, "package-lock.json"])
   test(`a bundle is stale once ${changed} has changed`, () => {
     using tree = createTree([BUNDLE, changed]);
-    assert.equal(tree.program(), SOURCES);
+    assert.equal(tree.chosenEntryPoint(), SOURCES);
   });
 
 test("deleting a source file makes the bundle stale", () => {
   using tree = createTree([BUNDLE]);
   rmSync(join(tree.root, "core/deep/part.ts"));
-  assert.equal(tree.program(), SOURCES);
+  assert.equal(tree.chosenEntryPoint(), SOURCES);
 });
 
 test("the systemd unit and the image set the launcher's engine variables, and Bun accepts them", () => {
@@ -105,7 +105,7 @@ test("a search gets the launcher's input and output, and sets its exit code", ()
 test("changing the launcher's file mode, as npm link does, does not make the bundle stale", () => {
   using tree = createTree([BUNDLE]);
   chmodSync(join(tree.root, "cmd/launch.mjs"), 0o755);
-  assert.equal(tree.program(), BUNDLE);
+  assert.equal(tree.chosenEntryPoint(), BUNDLE);
 });
 
 test("npx and npm link build only a stale bundle, npm pack always builds", () => {
@@ -170,7 +170,7 @@ function createTree(newerFiles: readonly string[]) {
   return {
     root,
     // Returns the file that the launcher would run for these arguments, relative to the root.
-    program: (...args: string[]) => {
+    chosenEntryPoint: (...args: string[]) => {
       const output = execFileSync("node", ["-e", probeScript, "--", ...args], {
         encoding: "utf8",
       }).trim();

@@ -3,11 +3,11 @@
  * threads start from this file too, and load their own entry module.
  */
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
-import { ACTIONS, COMMANDS, describeCommands } from "./cli/commands.ts";
+import { COMMANDS, describeCommands, SUBCOMMAND_NAMES } from "./cli/commands.ts";
 import { ExitError } from "./platform/exit-error.ts";
 import { programState } from "./platform/program-state.ts";
 import { escapeConsoleErrors } from "./platform/terminal-escape.ts";
-import { threadStartBytes } from "./platform/thread-start.ts";
+import { threadStartBytes } from "./platform/thread-start-threshold.ts";
 import { VERSION } from "./platform/version.ts";
 import { UsageError } from "./terminal/flags.ts";
 
@@ -64,14 +64,14 @@ async function run(args: string[]): Promise<number> {
       console.error(`lokits: unknown flag '${name}', or no command after it, try --help`);
       return 2;
     }
-    console.error(await unknownCommand(name, rest));
+    console.error(await formatUnknownCommandError(name, rest));
     return 2;
   }
   const command = await load(rest);
-  // An action is a subcommand, as in `compact verify`.
-  const fullName = ACTIONS[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
+  // The full name includes any subcommand, as in `compact verify`.
+  const fullName = SUBCOMMAND_NAMES[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;
   if (rest.includes("--help") || rest.includes("-h")) {
-    console.log(await formatUsage(fullName, command));
+    console.log(await formatCommandHelp(fullName, command));
     return 0;
   }
   try {
@@ -90,7 +90,7 @@ async function run(args: string[]): Promise<number> {
   }
 }
 
-async function unknownCommand(name: string, rest: readonly string[]): Promise<string> {
+async function formatUnknownCommandError(name: string, rest: readonly string[]): Promise<string> {
   const { nearest } = await import("../core/lib/text/nearest.ts");
   const { existsSync } = await import("node:fs");
   const names = Object.keys(COMMANDS);
@@ -106,7 +106,7 @@ async function unknownCommand(name: string, rest: readonly string[]): Promise<st
 /** Moves the command to the front if flags precede it. */
 async function normalizeArgs(args: readonly string[]): Promise<readonly string[]> {
   if (args[0]?.startsWith("-") !== true) return args;
-  return (await import("./cli/command-first.ts")).commandFirst(args);
+  return (await import("./cli/command-first.ts")).moveCommandToFront(args);
 }
 
 async function formatOverview(): Promise<string> {
@@ -123,11 +123,11 @@ lokits COMMAND --help shows options and examples.
 Server options (--addr, --org-id, …) may come before the command.`;
 }
 
-async function formatUsage(fullName: string, command: CommandDef): Promise<string> {
+async function formatCommandHelp(fullName: string, command: CommandDef): Promise<string> {
   const { describeCommand } = await import("./cli/help/command-descriptions.ts");
-  const { printUsage } = await import("./cli/help/usage.ts");
+  const { formatUsage } = await import("./cli/help/usage.ts");
   const { columns = Number(process.env["COLUMNS"]) || 80, isTTY = false } = process.stdout;
   const bold = isTTY && process.env["NO_COLOR"] === undefined;
-  const description = await describeCommand(fullName, command, ACTIONS[fullName] ?? []);
-  return printUsage(description, { width: columns, bold });
+  const description = await describeCommand(fullName, command, SUBCOMMAND_NAMES[fullName] ?? []);
+  return formatUsage(description, { width: columns, bold });
 }

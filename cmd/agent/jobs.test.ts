@@ -9,26 +9,31 @@ import { withHarness } from "./testing/harness.ts";
 const MAXMIND_TYPE = { oneByteNumber: 0xa1, string: 0x40, map: 0xe0 };
 
 /** Encodes short strings, small maps and one-byte numbers in the MaxMind DB format. */
-function encode(value: string | number | object): number[] {
+function encodeMaxMindValue(value: string | number | object): number[] {
   if (typeof value === "number") return [MAXMIND_TYPE.oneByteNumber, value];
   if (typeof value === "string") return [MAXMIND_TYPE.string + value.length, ...Buffer.from(value)];
   return [
     MAXMIND_TYPE.map + Object.keys(value).length,
-    ...Object.entries(value).flat().flatMap(encode),
+    ...Object.entries(value).flat().flatMap(encodeMaxMindValue),
   ];
 }
 
 /** Builds a one-node search tree that maps the lower half of all addresses to the record. */
-function buildDatabase(record: object): Uint8Array {
+function buildGeoIpDatabase(record: object): Uint8Array {
   // A branch is a 24-bit number. The node count (1) means "no data", and 16 more is the first record.
   const branchToRecord = [0, 0, 17];
   const emptyBranch = [0, 0, 1];
   const separator = new Uint8Array(16);
   const tree = [...branchToRecord, ...emptyBranch, ...separator];
-  const metadata = encode({ node_count: 1, record_size: 24, ip_version: 4, build_epoch: 1 });
+  const metadata = encodeMaxMindValue({
+    node_count: 1,
+    record_size: 24,
+    ip_version: 4,
+    build_epoch: 1,
+  });
   return Uint8Array.from([
     ...tree,
-    ...encode(record),
+    ...encodeMaxMindValue(record),
     ...Buffer.from("\xab\xcd\xefMaxMind.com", "latin1"),
     ...metadata,
   ]);
@@ -38,7 +43,7 @@ test("the geoip stage adds labels for addresses found in its database", () =>
   withHarness(async ({ folder, logPath, withAgent, expectLines, server }) => {
     writeFileSync(
       `${folder}/db`,
-      buildDatabase({ city: { names: { en: "Oslo" } }, postal: { code: "0150" } }),
+      buildGeoIpDatabase({ city: { names: { en: "Oslo" } }, postal: { code: "0150" } }),
     );
     writeFileSync(logPath, "10.1.2.3\n203.0.113.1\nunknown\n");
     const scrape = `pipeline_stages:
@@ -52,9 +57,9 @@ test("the geoip stage adds labels for addresses found in its database", () =>
 
 test("malformed lines pass through a pipeline unchanged", () =>
   withHarness(async ({ logPath, withAgent, expectLines }) => {
-    const deep = `{"a":${"[".repeat(100_000)}${"]".repeat(100_000)}}`;
+    const deeplyNested = `{"a":${"[".repeat(100_000)}${"]".repeat(100_000)}}`;
     const lines = [
-      deep,
+      deeplyNested,
       '{"a":5}',
       `{"a":"${"9".repeat(400)}"}`,
       '{"a":"\\ud800"}',

@@ -1,8 +1,10 @@
 /**
- * Loads and saves the agent's read positions, in two files. Offsets go into promtail's positions
- * file. File fingerprints and each client's progress do not fit that format, and go into
- * `state.json` in the queue directory. The positions file is written first and takes precedence,
- * since promtail may have advanced it.
+ * Saves how far the log-shipping agent has read each source, so that a restart continues there.
+ *
+ * Offsets go into a positions file in promtail's format, so that users can switch between the two
+ * programs. What that format cannot hold (file fingerprints, and which queued batches each server
+ * has received) goes into `state.json` in the queue directory. The positions file is written first
+ * and takes precedence, since promtail may have advanced it.
  */
 import {
   closeSync,

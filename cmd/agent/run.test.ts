@@ -17,6 +17,7 @@ const STAGES = `pipeline_stages:
   - structured_metadata: {id: }
   - tenant: {source: team}`;
 
+/** Writes a promtail configuration, and returns the `-config.file` flag that points to it. */
 function writeConfig({ folder, server }: Harness, overrides: Partial<TestConfig> = {}): string {
   writeFileSync(
     join(folder, "promtail.yaml"),
@@ -126,9 +127,9 @@ test("the agent serves pages and metrics, and reloads without losing or repeatin
     });
     const child = spawnLokits(
       ["ingest", flag, ...serverFlags.map((name) => `-server.${name}`)],
-      openSync(`${folder}/said`, "w"),
+      openSync(`${folder}/agent-output`, "w"),
     );
-    const readOutput = () => readFileSync(`${folder}/said`, "utf8");
+    const readOutput = () => readFileSync(`${folder}/agent-output`, "utf8");
     const request = async (path: string, method = "GET") => {
       // The agent logs the URL of its status server as `http=…`.
       const response = await fetch(/http=(\S+)/.exec(readOutput())![1] + path, { method });

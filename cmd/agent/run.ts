@@ -26,19 +26,21 @@ import { VERSION } from "../platform/version.ts";
 import { reportProcessMetrics } from "../server/telemetry/metrics.ts";
 import { Progress } from "../terminal/progress.ts";
 import { Agent, type AgentOptions } from "./agent.ts";
-import { findFirstExisting } from "./detect-mode.ts";
+import { chooseConfigFile } from "./choose-ingest-mode.ts";
+import { openTerminal } from "./dry-run-output.ts";
 import { openListener } from "./http-server.ts";
 import { checkJobs } from "./jobs.ts";
 import { Reloader } from "./reloader.ts";
 import { agentRoutes } from "./routes.ts";
 import { errorMessage } from "./sources/source.ts";
-import { openTerminal } from "./terminal.ts";
 
 /**
  * Collect garbage sooner than the server does: an agent runs on every machine and is not
  * latency-sensitive.
  */
 const GC_OPTIONS = { grownBytes: 12 << 20, pauseMs: 150 };
+
+const STATUS_SERVER_GRACE_MS = 1000;
 
 type ParsedFlags = ReturnType<typeof readAgentFlags>;
 
@@ -54,7 +56,7 @@ export async function runAgent(rawArgs: readonly string[]): Promise<number> {
     const flags = parsed.process;
     if (isOn(flags.help) || isOn(flags.h)) return printResult(formatAgentUsage(), 0);
     if (isOn(flags.version)) return printResult(`lokits, version ${VERSION}`, 0);
-    config = await load(parsed);
+    config = await loadConfig(parsed);
     if (isOn(flags["print-config-stderr"])) console.error(`---\n${printAgentConfig(config)}`);
     if (isOn(flags["check-syntax"])) {
       if (!flags["config.file"]) return printResult("Invalid config file", 1);
@@ -70,13 +72,13 @@ export async function runAgent(rawArgs: readonly string[]): Promise<number> {
   return await start(config, parsed);
 }
 
-function printResult(text: string, code: number): number {
+function printResult(text: string, exitCode: number): number {
   console.log(text);
-  return code;
+  return exitCode;
 }
 
-async function load({ layer, process: flags }: ParsedFlags): Promise<AgentConfig> {
-  const name = findFirstExisting(flags["config.file"] ?? "");
+async function loadConfig({ layer, process: flags }: ParsedFlags): Promise<AgentConfig> {
+  const name = chooseConfigFile(flags["config.file"] ?? "");
   if (name === "") return readAgentConfig("", layer);
   const text = await readTextFile(name);
   const shouldExpandEnv = isOn(flags["config.expand-env"]);
@@ -112,7 +114,7 @@ async function start(config: AgentConfig, parsed: ParsedFlags): Promise<number> 
   };
   try {
     if (options.isOneShot) return await runOnce(options, controller.signal);
-    await serve(options, () => load(parsed), controller.signal);
+    await runUntilStopped(options, () => loadConfig(parsed), controller.signal);
     return 0;
   } catch (error) {
     logger.log("error", "error creating promtail", { error: errorMessage(error) });
@@ -129,8 +131,8 @@ function resolveModes(
 ): Partial<AgentOptions> {
   const { write, paint } = openTerminal(onOutputClosed);
   const { store } = flags;
-  const isDry = isOn(flags["dry-run"]);
-  if (isDry)
+  const isDryRun = isOn(flags["dry-run"]);
+  if (isDryRun)
     write(
       ["Clients configured:\n", ...clients.map(printClient), ""].join("----------------------\n"),
     );
@@ -140,7 +142,7 @@ function resolveModes(
       store === undefined
         ? undefined
         : { store, config: flags["store-config"], tenant: flags["org-id"] },
-    printEntry: isDry ? (entry) => write(printEntry(entry, paint)) : undefined,
+    printEntry: isDryRun ? (entry) => write(printEntry(entry, paint)) : undefined,
     inspector: isOn(flags.inspect) ? createInspector(write, paint) : undefined,
   };
 }
@@ -157,39 +159,39 @@ function createMetrics(): Metrics {
  * be read or delivered.
  */
 async function runOnce(options: AgentOptions, signal: AbortSignal): Promise<number> {
-  const bar = new Progress("ingest", { quiet: options.inspector !== undefined });
-  let count = 0;
-  let errors = 0;
+  const progressBar = new Progress("ingest", { quiet: options.inspector !== undefined });
+  let lineCount = 0;
+  let errorCount = 0;
   const logger: Logger = {
     log: (level, message, fields) => {
-      if (level === "error") errors++;
-      bar.done();
+      if (level === "error") errorCount++;
+      progressBar.done();
       options.logger.log(level, message, fields);
     },
   };
   const onProgress = (lines: number, bytes: number) => {
-    count += lines;
-    bar.add({ lines, bytes, total: 0 });
+    lineCount += lines;
+    progressBar.add({ items: lines, bytes, totalBytes: 0 });
   };
   const agent = await Agent.open({ ...options, logger, onProgress });
   await agent.run(signal).catch((error) => logger.log("error", errorMessage(error)));
-  bar.done();
+  progressBar.done();
   let outcome = "ingested";
   if (signal.aborted) outcome = "read, then interrupted";
-  else if (errors > 0) outcome = "read, with errors";
-  if (options.printEntry === undefined) console.error(`${pluralize(count, "line")} ${outcome}`);
+  else if (errorCount > 0) outcome = "read, with errors";
+  if (options.printEntry === undefined) console.error(`${pluralize(lineCount, "line")} ${outcome}`);
   // The reason for the abort is the exit code.
   if (signal.aborted) return signal.reason as number;
-  return errors > 0 ? 1 : 0;
+  return errorCount > 0 ? 1 : 0;
 }
 
-async function serve(
+async function runUntilStopped(
   options: AgentOptions,
-  load: () => Promise<AgentConfig>,
+  loadConfig: () => Promise<AgentConfig>,
   signal: AbortSignal,
 ): Promise<void> {
   const { config, logger } = options;
-  const reloader = new Reloader(await Agent.open(options), options, load);
+  const reloader = new Reloader(await Agent.open(options), options, loadConfig);
   const onListenError = async (error: unknown) => {
     // A dry run may run next to the real agent, which already holds the port.
     if (options.printEntry !== undefined) return void logger.log("warn", errorMessage(error));
@@ -209,6 +211,6 @@ async function serve(
     await reloader.run(signal);
   } finally {
     process.off("SIGHUP", reload);
-    await server?.stop(1000);
+    await server?.stop(STATUS_SERVER_GRACE_MS);
   }
 }

@@ -5,7 +5,7 @@
 import type { ArgsDef } from "citty";
 import { CLIENT_ARGS } from "../client/client-flags.ts";
 import { COMMANDS } from "./commands.ts";
-import { LINE_ARGS, STORE_ARGS } from "./query/query-flags.ts";
+import { LINE_FORMAT_ARGS, STORE_ARGS } from "./query/query-flags.ts";
 
 /** Built-in flags of kingpin, logcli's parser, that map to commands. */
 const COMMAND_BY_BUILTIN_FLAG: Readonly<Record<string, readonly string[]>> = {
@@ -15,13 +15,13 @@ const COMMAND_BY_BUILTIN_FLAG: Readonly<Record<string, readonly string[]>> = {
   "--help-long": ["help", "--long"],
 };
 
-const GLOBAL_FLAGS: ArgsDef = { ...CLIENT_ARGS, ...STORE_ARGS, ...LINE_ARGS };
+const GLOBAL_FLAGS: ArgsDef = { ...CLIENT_ARGS, ...STORE_ARGS, ...LINE_FORMAT_ARGS };
 
 /**
  * Turns `--addr URL labels` into `labels --addr URL`. Returns the arguments unchanged if a leading
  * flag or the command is unknown.
  */
-export function commandFirst(args: readonly string[]): string[] {
+export function moveCommandToFront(args: readonly string[]): string[] {
   const words = COMMAND_BY_BUILTIN_FLAG[args[0] ?? ""];
   if (words !== undefined) return [...words, ...args.slice(1)];
   let position = 0;
@@ -44,8 +44,8 @@ export function commandFirst(args: readonly string[]): string[] {
 function countLongFlagArgs(word: string): number | undefined {
   if (word.includes("=")) return 1;
   const name = word.slice(2);
-  const def = findFlag(name);
-  if (def !== undefined) return def.type === "boolean" ? 1 : 2;
+  const definition = findFlag(name);
+  if (definition !== undefined) return definition.type === "boolean" ? 1 : 2;
   return name.startsWith("no-") && findFlag(name.slice(3))?.type === "boolean" ? 1 : undefined;
 }
 
@@ -58,16 +58,17 @@ function countShortFlagArgs(word: string): number | undefined {
   for (const [index, letter] of [...word].entries()) {
     // Skip the leading dash.
     if (index === 0) continue;
-    const def = findFlag(letter);
-    if (def === undefined) return undefined;
-    if (def.type !== "boolean") return index === word.length - 1 ? 2 : 1;
+    const definition = findFlag(letter);
+    if (definition === undefined) return undefined;
+    if (definition.type !== "boolean") return index === word.length - 1 ? 2 : 1;
   }
   return 1;
 }
 
 function findFlag(name: string): ArgsDef[string] | undefined {
   const named = Object.entries(GLOBAL_FLAGS).find(
-    ([long, def]) => long === name || ("alias" in def && [def.alias].flat().includes(name)),
+    ([long, definition]) =>
+      long === name || ("alias" in definition && [definition.alias].flat().includes(name)),
   );
   return named?.[1];
 }

@@ -35,9 +35,9 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
 };
 
 /**
- * The subcommands ("actions") of each command that has any, such as `verify` in `compact verify`.
+ * The subcommands of each command that has any, such as `verify` in `compact verify`.
  */
-export const ACTIONS: Readonly<Record<string, readonly string[]>> = {
+export const SUBCOMMAND_NAMES: Readonly<Record<string, readonly string[]>> = {
   compact: ["verify", "rebuild", "inspect", "migrate", "stats", "index", "skip-files"],
   rules: ["check", "lint", "test", "diff", "sync", "backfill"],
   delete: ["create", "list", "cancel"],
@@ -50,9 +50,9 @@ export async function describeCommands(): Promise<CommandDescription[]> {
   const descriptions: CommandDescription[] = [];
   for (const [name, load] of Object.entries(COMMANDS)) {
     const command = await load();
-    const actions = ACTIONS[name] ?? [];
-    descriptions.push(await describeCommand(name, command, actions));
-    for (const action of actions) {
+    const subcommandNames = SUBCOMMAND_NAMES[name] ?? [];
+    descriptions.push(await describeCommand(name, command, subcommandNames));
+    for (const action of subcommandNames) {
       const subcommand = await load([action]);
       if (subcommand !== command)
         descriptions.push(await describeCommand(`${name} ${action}`, subcommand, []));

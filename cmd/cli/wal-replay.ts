@@ -21,7 +21,7 @@ import { openWritableBuckets } from "../stores/open-buckets.ts";
 import { parseFlags, UsageError } from "../terminal/flags.ts";
 import { LineFormat } from "../terminal/line-format.ts";
 import { Output } from "../terminal/output.ts";
-import { LINE_ARGS, LINE_REPEATABLE, lineOptions } from "./query/query-flags.ts";
+import { buildLineOptions, LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "./query/query-flags.ts";
 
 const args: ArgsDef = {
   dir: { type: "positional", description: "WAL directory", required: true },
@@ -36,7 +36,7 @@ const args: ArgsDef = {
     valueHint: "FILE",
   },
   "org-id": { type: "string", description: "Only this tenant's lines", valueHint: "ID" },
-  ...LINE_ARGS,
+  ...LINE_FORMAT_ARGS,
 };
 
 export const command = defineCommand({
@@ -54,10 +54,10 @@ Examples:
 });
 
 async function walReplay(rawArgs: readonly string[]): Promise<number> {
-  const flags = parseFlags(rawArgs, { args, repeatable: LINE_REPEATABLE });
+  const flags = parseFlags(rawArgs, { args, repeatable: REPEATABLE_LINE_FLAGS });
   const [dir] = flags.positionals;
   if (dir === undefined) throw new UsageError("a WAL directory is required");
-  if (flags.on("stdin")) console.error("warning: --stdin has no effect on wal-replay");
+  if (flags.isEnabled("stdin")) console.error("warning: --stdin has no effect on wal-replay");
   const disk = new LocalWalDisk(dir);
   const names = existsSync(dir) ? readdirSync(dir) : [];
   // A WAL consists of numbered segments and of checkpoints named `checkpoint.N`.
@@ -73,14 +73,14 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
 
   const store = flags.text("store");
   const tenant = flags.text("org-id");
-  const verify = flags.on("verify");
+  const verify = flags.isEnabled("verify");
   const storeIn = async (store: string) => {
     await storeWal(disk, { store, config: flags.text("config.file"), tenant, onDamage });
     return damages.length > 0 ? 1 : 0;
   };
   if (store !== undefined && !verify) return await storeIn(store);
   const output = new Output();
-  const format = new LineFormat({ ...lineOptions(flags), commonLabels: true });
+  const format = new LineFormat({ ...buildLineOptions(flags), repeatsCommonLabels: true });
   const lines = new WalLines(runtime.codecs);
   let count = 0;
   const report = await replay(
@@ -90,7 +90,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
         if (tenant !== undefined && entry.tenant !== tenant) continue;
         count++;
         if (verify) continue;
-        for (const text of format.print([entry], [])) await output.line(text);
+        for (const text of format.formatEntries([entry], [])) await output.line(text);
       }
     },
     { onDamage },

@@ -112,7 +112,7 @@ export const CLIENT_ENVIRONMENT = {
 };
 
 /** Flags that may be repeated. */
-export const CLIENT_REPEATABLE = ["header"];
+export const REPEATABLE_CLIENT_FLAGS = ["header"];
 
 /** logcli accepts these flags on every command, even where they have no effect. */
 export const GLOBAL_ARGS: ArgsDef = {

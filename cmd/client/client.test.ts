@@ -15,10 +15,10 @@ const LABELS = { status: "success", data: ["a"] };
 test("a 503 is retried and each attempt is logged; a 400 is not retried", async () => {
   await withFakeLoki(
     () => new Response("busy", { status: 503 }),
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const [labels, query] = await Promise.all([
-        lokits(["labels", ...addr, "-q", "--retries", "1"]),
-        lokits(["query", "{}", ...addr, "-q"]),
+        lokits(["labels", ...addrFlags, "-q", "--retries", "1"]),
+        lokits(["query", "{}", ...addrFlags, "-q"]),
       ]);
       assert.match(
         labels.stderr,
@@ -34,8 +34,8 @@ test("a 503 is retried and each attempt is logged; a 400 is not retried", async 
   );
   await withFakeLoki(
     () => new Response("no", { status: 400 }),
-    async (addr, requests) => {
-      const run = await lokits(["stats", "{}", ...addr, "-q", "--retries", "3"]);
+    async (addrFlags, requests) => {
+      const run = await lokits(["stats", "{}", ...addrFlags, "-q", "--retries", "3"]);
       assert.match(run.stderr, /no \(400\) attempts remaining: 0\n/);
       assert.deepEqual([run.code, requests.length], [1, 1]);
     },
@@ -44,8 +44,8 @@ test("a 503 is retried and each attempt is logged; a 400 is not retried", async 
 
 test("a non-Loki response is reported with an excerpt", async () => {
   const assertFails = async (respond: () => Response, line: string[], expected: RegExp) =>
-    await withFakeLoki(respond, async (addr) => {
-      const run = await lokits([...line, ...addr, "-q"]);
+    await withFakeLoki(respond, async (addrFlags) => {
+      const run = await lokits([...line, ...addrFlags, "-q"]);
       assert.match(run.stderr, expected);
       assert.deepEqual([run.code, run.stdout], [1, ""], line.join(" "));
     });
@@ -88,7 +88,7 @@ test("a non-Loki response is reported with an excerpt", async () => {
 
 async function withTcpServer<T>(
   onData: (socket: Socket) => void,
-  run: (addr: string[]) => Promise<T>,
+  run: (addrFlags: string[]) => Promise<T>,
 ) {
   const server: Server = createServer((socket) => {
     socket.on("error", () => {});
@@ -111,8 +111,8 @@ test("a broken connection is reported with its request and without Bun's advice"
     (socket: Socket) => void socket.end('HTTP/1.1 200 OK\r\nContent-Length: 500\r\n\r\n{"status'),
   ];
   for (const breakConnection of breaks) {
-    await withTcpServer(breakConnection, async (addr) => {
-      const run = await lokits(["labels", ...addr, "-q"]);
+    await withTcpServer(breakConnection, async (addrFlags) => {
+      const run = await lokits(["labels", ...addrFlags, "-q"]);
       assert.match(
         run.stderr,
         /^lokits labels: ECONNRESET: [^`]+: error sending request Get "http:\S+"\n$/,
@@ -131,9 +131,9 @@ test("a broken connection is reported with its request and without Bun's advice"
 test("Ctrl-C aborts a hanging request with exit code 130", async () => {
   await withTcpServer(
     () => {},
-    async (addr) => {
+    async (addrFlags) => {
       const launch = resolve(import.meta.dirname, "../launch.mjs");
-      const child = spawn("node", [launch, "labels", ...addr], {
+      const child = spawn("node", [launch, "labels", ...addrFlags], {
         stdio: ["ignore", "pipe", "pipe"],
       });
       // The first output is the logged request URL, which shows that the command is running.
@@ -147,12 +147,12 @@ test("Ctrl-C aborts a hanging request with exit code 130", async () => {
 test("credentials come from flags or the URL and never appear on stderr", async () => {
   await withFakeLoki(
     () => Response.json(LABELS),
-    async (addr, requests) => {
-      const url = addr[1]!.replace("http://", "http://ada:p%40ss@");
+    async (addrFlags, requests) => {
+      const url = addrFlags[1]!.replace("http://", "http://ada:p%40ss@");
       const runs = [
         await lokits(["labels", "--addr", url]),
-        await lokits(["labels", "--username", "ada", ...addr]),
-        await lokits(["labels", "--username", "ada", "--password", "ü", ...addr]),
+        await lokits(["labels", "--username", "ada", ...addrFlags]),
+        await lokits(["labels", "--username", "ada", "--password", "ü", ...addrFlags]),
         await lokits(["labels", "--addr", url, "--bearer-token", "tok"]),
       ];
       for (const { code, stderr } of runs)
@@ -211,9 +211,9 @@ test("query handles a 100 kB query and a 5 MB line", async () => {
   const line = "ä".repeat(2_500_000);
   await withFakeLoki(
     () => streamsJson([{ a: "b" }, [1n, line]]),
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const query = `{a="${"x".repeat(100_000)}"}`;
-      const run = await lokits(["query", query, ...addr, "-q", "-o", "raw"]);
+      const run = await lokits(["query", query, ...addrFlags, "-q", "-o", "raw"]);
       assert.equal(run.code, 0, run.stderr);
       assert.ok(run.stdout === `${line}\n`);
       const { method, search, params } = requests.at(-1)!;
@@ -234,8 +234,8 @@ test("a 401 names the flags and variables for credentials, or for the tenant", a
   for (const [body, args, hint] of cases) {
     await withFakeLoki(
       () => new Response(body, { status: 401 }),
-      async (addr) => {
-        const run = await lokits([...args, ...addr, "-q"]);
+      async (addrFlags) => {
+        const run = await lokits([...args, ...addrFlags, "-q"]);
         assert.match(run.stderr, hint);
         assert.equal(run.code, 1);
       },

@@ -33,7 +33,7 @@ export function withParams(path: string, params: URLSearchParams): string {
 }
 
 export class Client {
-  readonly base: string;
+  readonly baseUrl: string;
   readonly transport: Transport;
   readonly retries: number;
   readonly #flags: Flags;
@@ -44,10 +44,10 @@ export class Client {
 
   /** Throws UsageError if flags conflict or name unreadable files. */
   constructor(flags: Flags, failure: FailurePrefix = "Error doing request", signal?: AbortSignal) {
-    this.base = parseBaseUrl(flags.text("addr") ?? DEFAULT_ADDR);
+    this.baseUrl = parseBaseUrl(flags.text("addr") ?? DEFAULT_ADDR);
     this.transport = createTransport(flags);
-    this.retries = flags.count("retries") ?? 0;
-    const seconds = (name: string) => flags.count(name) ?? 0;
+    this.retries = flags.integer("retries") ?? 0;
+    const seconds = (name: string) => flags.integer(name) ?? 0;
     const minSeconds = Math.max(0.5, seconds("min-backoff"));
     this.#backoff = {
       minMs: 1000 * minSeconds,
@@ -70,7 +70,7 @@ export class Client {
    * output.
    */
   logRequest(path: string, params: URLSearchParams): void {
-    if (!process.stderr.isTTY) logToStderr(this.base + withParams(path, params));
+    if (!process.stderr.isTTY) logToStderr(this.baseUrl + withParams(path, params));
   }
 
   /** Returns the parsed JSON body. An error response throws with the server's message. */
@@ -80,7 +80,7 @@ export class Client {
     try {
       return await readResponseJson(response);
     } catch (error) {
-      if (isConnectionError(error)) throw connectionError("GET", this.base + target, error);
+      if (isConnectionError(error)) throw connectionError("GET", this.baseUrl + target, error);
       throw error;
     }
   }
@@ -117,7 +117,7 @@ export class Client {
         ...this.transport,
         headers: { ...headers, ...form?.headers },
       };
-      const response = await fetchWithTransport(this.base + target, request);
+      const response = await fetchWithTransport(this.baseUrl + target, request);
       if (response.ok) return response;
       const { status } = response;
       const body = (await response.text()).trim().slice(0, MAX_ERROR_BODY);
@@ -135,7 +135,10 @@ export class Client {
       return { error: new Error(`${text}${hint}\n${end}`), isPermanent };
     } catch (error) {
       const isPermanent = !isConnectionError(error);
-      return { error: connectionError(init.method ?? "GET", this.base + path, error), isPermanent };
+      return {
+        error: connectionError(init.method ?? "GET", this.baseUrl + path, error),
+        isPermanent,
+      };
     }
   }
 }
@@ -164,14 +167,14 @@ function toFormIfLong(path: string, { method = "GET" }: RequestInit) {
  * Throws UsageError unless `addr` is an HTTP URL. Strips credentials to keep them out of messages.
  */
 function parseBaseUrl(addr: string): string {
-  const base = addr.replace(/\/+$/, "");
-  if (!/^https?:\/\//.test(base) || !URL.canParse(base))
-    throw new UsageError(`--addr is "${stripCredentials(base)}", want http://… or https://…`);
-  return stripCredentials(base);
+  const baseUrl = addr.replace(/\/+$/, "");
+  if (!/^https?:\/\//.test(baseUrl) || !URL.canParse(baseUrl))
+    throw new UsageError(`--addr is "${stripCredentials(baseUrl)}", want http://… or https://…`);
+  return stripCredentials(baseUrl);
 }
 
-function stripCredentials(base: string): string {
-  return base.replace(/^(\w+:\/\/)[^/?#]*@/, "$1");
+function stripCredentials(baseUrl: string): string {
+  return baseUrl.replace(/^(\w+:\/\/)[^/?#]*@/, "$1");
 }
 
 /** Connection errors have a code; an invalid request has none. */
@@ -211,7 +214,7 @@ function buildHeaders(flags: Flags): Record<string, string> {
     "User-Agent": `lokits/${VERSION}`,
     ...(org !== undefined && { "X-Scope-OrgID": org }),
     ...(tags !== undefined && { "X-Query-Tags": tags }),
-    ...(flags.on("nocache") && { "Cache-Control": "no-cache" }),
+    ...(flags.isEnabled("nocache") && { "Cache-Control": "no-cache" }),
   };
   for (const header of flags.list("header")) {
     const colon = header.indexOf(":");
@@ -311,7 +314,7 @@ function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
 }
 
 function readSkipVerify(flags: Flags): { rejectUnauthorized?: boolean } {
-  return flags.on("tls-skip-verify") ? { rejectUnauthorized: false } : {};
+  return flags.isEnabled("tls-skip-verify") ? { rejectUnauthorized: false } : {};
 }
 
 /**
@@ -340,7 +343,7 @@ function chooseProxy(flags: Flags): string | undefined {
       throw new UsageError("--proxy-url is not a valid URL, want http://host:port");
     return flagProxy;
   }
-  return flags.on("envproxy") ? envProxy : undefined;
+  return flags.isEnabled("envproxy") ? envProxy : undefined;
 }
 
 /** Reads the file given by a flag such as `--ca-cert`. Throws UsageError if it is unreadable. */

@@ -4,17 +4,17 @@ import type { Labels } from "../../core/model/labels.ts";
 import type { QueryResult } from "../../core/model/result.ts";
 import { unexpectedResponse } from "./response.ts";
 
-interface WireStream {
+interface StreamJson {
   readonly stream: Record<string, string>;
-  readonly values: readonly (readonly [string, string, WireCategories?])[];
+  readonly values: readonly (readonly [timeNs: string, line: string, labels?: EntryLabelsJson])[];
 }
 
-interface WireCategories {
+interface EntryLabelsJson {
   readonly structuredMetadata?: Record<string, string>;
   readonly parsed?: Record<string, string>;
 }
 
-interface WireSeries {
+interface SeriesJson {
   readonly metric: Record<string, string>;
   /** The points of a matrix series, each as Unix seconds and a value. */
   readonly values?: readonly (readonly [number, string])[];
@@ -38,7 +38,7 @@ export function parseQueryResult(body: unknown): QueryResult {
     case "streams":
       return {
         kind: "streams",
-        streams: (result as WireStream[]).map(({ stream, values }) => ({
+        streams: (result as StreamJson[]).map(({ stream, values }) => ({
           labels: parseResponseLabels(stream),
           entries: values.map(([time, line, categories]) => ({
             time: BigInt(time),
@@ -53,7 +53,7 @@ export function parseQueryResult(body: unknown): QueryResult {
     case "matrix":
       return {
         kind: "matrix",
-        series: (result as WireSeries[]).map(({ metric, values = [] }) => ({
+        series: (result as SeriesJson[]).map(({ metric, values = [] }) => ({
           labels: parseResponseLabels(metric),
           times: values.map(([time]) => time * 1000),
           values: values.map(([, value]) => parseSampleValue(value)),
@@ -62,7 +62,7 @@ export function parseQueryResult(body: unknown): QueryResult {
     case "vector":
       return {
         kind: "vector",
-        samples: (result as WireSeries[]).map(({ metric, value }) => ({
+        samples: (result as SeriesJson[]).map(({ metric, value }) => ({
           labels: parseResponseLabels(metric),
           timeMs: value![0] * 1000,
           value: parseSampleValue(value![1]),

@@ -4,10 +4,10 @@ import { test } from "node:test";
 import { type RecordedRequest, streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { lokits } from "../testing/process.ts";
 
-const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
-const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
+const LINE_TIME_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const TIME_RANGE_FLAGS = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 /** The same window in Unix nanoseconds. */
-const BOUNDS = { start: "1795416600000000000", end: "1795417200000000000" };
+const TIME_RANGE_PARAMS = { start: "1795416600000000000", end: "1795417200000000000" };
 
 const emptyVectorResponse = () =>
   Response.json({ status: "success", data: { resultType: "vector", result: [] } });
@@ -26,14 +26,14 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         ? emptyVectorResponse()
         : Response.json({});
     },
-    async (addr, received) => {
+    async (addrFlags, received) => {
       const assertRequest = async (
         args: string[],
         path: string,
         params: Record<string, string>,
       ) => {
         const from = received.length;
-        const run = await lokits([...args, ...addr, "-q"]);
+        const run = await lokits([...args, ...addrFlags, "-q"]);
         assert.equal(run.code, 0, run.stderr);
         const [request, ...extraRequests] = received.slice(from) as RecordedRequest[];
         assert.deepEqual(
@@ -45,13 +45,18 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
       };
       const selector = '{a="b"}';
       // Here and below, a limit or step that no flag sets is the command's default.
-      const logQueryParams = { direction: "BACKWARD", limit: "30", query: selector, ...BOUNDS };
-      await assertRequest(["query", selector, ...WINDOW], "query_range", logQueryParams);
+      const logQueryParams = {
+        direction: "BACKWARD",
+        limit: "30",
+        query: selector,
+        ...TIME_RANGE_PARAMS,
+      };
+      await assertRequest(["query", selector, ...TIME_RANGE_FLAGS], "query_range", logQueryParams);
       await assertRequest(
         [
           "query",
           selector,
-          ...WINDOW,
+          ...TIME_RANGE_FLAGS,
           "--forward",
           "--step",
           "1m30s",
@@ -65,7 +70,7 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
         { ...logQueryParams, direction: "FORWARD", step: "90", interval: "0.5", limit: "1000" },
       );
       const rate = 'rate({a="b"}[1m])';
-      await assertRequest(["query", rate, ...WINDOW, "--step=30s"], "query_range", {
+      await assertRequest(["query", rate, ...TIME_RANGE_FLAGS, "--step=30s"], "query_range", {
         ...logQueryParams,
         query: rate,
         step: "30",
@@ -77,45 +82,49 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
           direction: "BACKWARD",
           limit: "7",
           query: rate,
-          time: String(T0),
+          time: String(LINE_TIME_NS),
         },
       );
-      await assertRequest(["instant-query", selector, "--now", String(T0)], "query", {
+      await assertRequest(["instant-query", selector, "--now", String(LINE_TIME_NS)], "query", {
         direction: "BACKWARD",
         limit: "30",
         query: selector,
-        time: String(T0),
+        time: String(LINE_TIME_NS),
       });
-      await assertRequest(["labels", ...WINDOW], "labels", BOUNDS);
-      await assertRequest(["labels", "ä/b", ...WINDOW], "label/%C3%A4%2Fb/values", BOUNDS);
-      await assertRequest(["series", selector, ...WINDOW], "series", {
+      await assertRequest(["labels", ...TIME_RANGE_FLAGS], "labels", TIME_RANGE_PARAMS);
+      await assertRequest(
+        ["labels", "ä/b", ...TIME_RANGE_FLAGS],
+        "label/%C3%A4%2Fb/values",
+        TIME_RANGE_PARAMS,
+      );
+      await assertRequest(["series", selector, ...TIME_RANGE_FLAGS], "series", {
         match: selector,
-        ...BOUNDS,
+        ...TIME_RANGE_PARAMS,
       });
-      await assertRequest(["stats", selector, ...WINDOW], "index/stats", {
+      await assertRequest(["stats", selector, ...TIME_RANGE_FLAGS], "index/stats", {
         query: selector,
-        ...BOUNDS,
+        ...TIME_RANGE_PARAMS,
       });
-      await assertRequest(["volume", selector, ...WINDOW], "index/volume", {
+      await assertRequest(["volume", selector, ...TIME_RANGE_FLAGS], "index/volume", {
         limit: "30",
         query: selector,
-        ...BOUNDS,
+        ...TIME_RANGE_PARAMS,
       });
-      await assertRequest(["volume_range", selector, ...WINDOW], "index/volume_range", {
+      await assertRequest(["volume_range", selector, ...TIME_RANGE_FLAGS], "index/volume_range", {
         limit: "30",
         query: selector,
         step: "3600",
-        ...BOUNDS,
+        ...TIME_RANGE_PARAMS,
       });
       await assertRequest(
-        ["detected-fields", selector, "f", ...WINDOW],
+        ["detected-fields", selector, "f", ...TIME_RANGE_FLAGS],
         "detected_field/f/values",
         {
           limit: "100",
           line_limit: "1000",
           query: selector,
           step: "10",
-          ...BOUNDS,
+          ...TIME_RANGE_PARAMS,
         },
       );
     },
@@ -126,13 +135,12 @@ test("each command sends logcli's parameters, sorted as in Go", async () => {
  * Returns a handler that serves `count` lines in pages, with `linesPerTimestamp` lines for each timestamp.
  */
 function createPagedHandler(
-  count: number,
-  linesPerTimestamp: number,
+  { count, linesPerTimestamp }: { count: number; linesPerTimestamp: number },
   formatLine = (index: number) => `line ${index}`,
 ) {
   const times = Array.from(
     { length: count },
-    (_, index) => T0 + BigInt(Math.floor(index / linesPerTimestamp)),
+    (_, index) => LINE_TIME_NS + BigInt(Math.floor(index / linesPerTimestamp)),
   );
   return ({ params }: RecordedRequest): Response => {
     const start = BigInt(params.get("start")!);
@@ -146,37 +154,46 @@ function createPagedHandler(
 }
 
 test("pagination resumes at the last timestamp without repeating lines", async () => {
-  await withFakeLoki(createPagedHandler(20, 3), async (addr, received) => {
-    for (const direction of [[], ["--forward"]]) {
-      const flags = ["--batch", "5", "--limit", "13", "-o", "raw", ...direction];
-      const run = await lokits(["query", '{a="b"}', ...addr, ...WINDOW, ...flags]);
-      const expected = Array.from({ length: 13 }, (_, index) =>
-        direction.length > 0 ? index : 19 - index,
-      );
-      assert.deepEqual(
-        run.stdout.trimEnd().split("\n"),
-        expected.map((index) => `line ${index}`),
-      );
-      assert.equal(
-        run.stderr.match(/query_range\?/g)?.length,
-        received.length,
-        "every request is logged",
-      );
-      // No request exceeds the batch size.
-      assert.ok(received.every(({ params }) => Number(params.get("limit")) <= 5));
-      (received as RecordedRequest[]).length = 0;
-    }
-  });
+  await withFakeLoki(
+    createPagedHandler({ count: 20, linesPerTimestamp: 3 }),
+    async (addrFlags, received) => {
+      for (const direction of [[], ["--forward"]]) {
+        const flags = ["--batch", "5", "--limit", "13", "-o", "raw", ...direction];
+        const run = await lokits(["query", '{a="b"}', ...addrFlags, ...TIME_RANGE_FLAGS, ...flags]);
+        const expected = Array.from({ length: 13 }, (_, index) =>
+          direction.length > 0 ? index : 19 - index,
+        );
+        assert.deepEqual(
+          run.stdout.trimEnd().split("\n"),
+          expected.map((index) => `line ${index}`),
+        );
+        assert.equal(
+          run.stderr.match(/query_range\?/g)?.length,
+          received.length,
+          "every request is logged",
+        );
+        // No request exceeds the batch size.
+        assert.ok(received.every(({ params }) => Number(params.get("limit")) <= 5));
+        (received as RecordedRequest[]).length = 0;
+      }
+    },
+  );
 });
 
 test("identical lines are all printed, also across a page boundary", async () => {
   // Lines share timestamp and text, as after `| drop pid`.
   await withFakeLoki(
-    createPagedHandler(20, 4, () => "started"),
-    async (addr) => {
+    createPagedHandler({ count: 20, linesPerTimestamp: 4 }, () => "started"),
+    async (addrFlags) => {
       for (const direction of [[], ["--forward"]]) {
         const flags = ["-q", "--batch", "6", "--limit", "17", "-o", "raw", ...direction];
-        const run = await lokits(["query", '{a="b"} | drop pid', ...addr, ...WINDOW, ...flags]);
+        const run = await lokits([
+          "query",
+          '{a="b"} | drop pid',
+          ...addrFlags,
+          ...TIME_RANGE_FLAGS,
+          ...flags,
+        ]);
         assert.equal(run.stdout, "started\n".repeat(17), run.stderr);
       }
     },
@@ -184,31 +201,34 @@ test("identical lines are all printed, also across a page boundary", async () =>
 });
 
 test("a full batch with a single timestamp is printed and then fails with logcli's error", async () => {
-  await withFakeLoki(createPagedHandler(9, 9), async (addr, received) => {
-    const query = ["query", '{a="b"}', ...addr, ...WINDOW, "-q", "-o", "raw"];
-    const stuck = await lokits([...query, "--batch", "4", "--limit", "7"]);
-    assert.deepEqual([stuck.code, received.length], [1, 1]);
-    assert.equal(stuck.stdout, "line 8\nline 7\nline 6\nline 5\n");
-    assert.match(
-      stuck.stderr,
-      /Invalid batch size 4, the next query will have 4 overlapping entries \(.*\)\. Please increase your batch size to at least 5 to account for overlapping entryes/,
-    );
-    assert.equal((await lokits([...query, "--batch", "4", "--limit", "4"])).code, 0);
-  });
+  await withFakeLoki(
+    createPagedHandler({ count: 9, linesPerTimestamp: 9 }),
+    async (addrFlags, received) => {
+      const query = ["query", '{a="b"}', ...addrFlags, ...TIME_RANGE_FLAGS, "-q", "-o", "raw"];
+      const stuck = await lokits([...query, "--batch", "4", "--limit", "7"]);
+      assert.deepEqual([stuck.code, received.length], [1, 1]);
+      assert.equal(stuck.stdout, "line 8\nline 7\nline 6\nline 5\n");
+      assert.match(
+        stuck.stderr,
+        /Invalid batch size 4, the next query will have 4 overlapping entries \(.*\)\. Please increase your batch size to at least 5 to account for overlapping entryes/,
+      );
+      assert.equal((await lokits([...query, "--batch", "4", "--limit", "4"])).code, 0);
+    },
+  );
 });
 
 test("pages received before an error are still printed", async () => {
-  const pages = createPagedHandler(10, 1);
+  const pages = createPagedHandler({ count: 10, linesPerTimestamp: 1 });
   await withFakeLoki(
     // Only the first page ends at the end of the window, so the second request fails.
     (received) =>
-      received.params.get("end") === BOUNDS.end
+      received.params.get("end") === TIME_RANGE_PARAMS.end
         ? pages(received)
         : new Response("gone", { status: 400 }),
-    async (addr) => {
+    async (addrFlags) => {
       for (const mode of ["default", "raw", "jsonl"]) {
         const flags = ["--batch", "4", "--limit", "9", "-q", "-o", mode];
-        const run = await lokits(["query", '{a="b"}', ...addr, ...WINDOW, ...flags]);
+        const run = await lokits(["query", '{a="b"}', ...addrFlags, ...TIME_RANGE_FLAGS, ...flags]);
         // The four lines of the first page and their final newline split into five parts.
         assert.deepEqual([run.code, run.stdout.split("\n").length], [1, 5], mode);
         assert.match(
@@ -225,8 +245,14 @@ test("a query that only the server can parse may return metrics or paginated lin
   const matrix = { status: "success", data: { resultType: "matrix", result: series } };
   await withFakeLoki(
     () => Response.json(matrix),
-    async (addr, received) => {
-      const run = await lokits(["query", 'new_rate({a="b"}[1m])', ...addr, ...WINDOW, "-q"]);
+    async (addrFlags, received) => {
+      const run = await lokits([
+        "query",
+        'new_rate({a="b"}[1m])',
+        ...addrFlags,
+        ...TIME_RANGE_FLAGS,
+        "-q",
+      ]);
       assert.deepEqual(
         [run.stdout, received.length],
         [JSON.stringify(series, null, 2), 1],
@@ -234,10 +260,19 @@ test("a query that only the server can parse may return metrics or paginated lin
       );
     },
   );
-  await withFakeLoki(createPagedHandler(9, 1), async (addr, received) => {
-    const flags = ["-q", "-o", "raw", "--batch", "4", "--limit", "6"];
-    const run = await lokits(["query", '{a="b"} | new_stage', ...addr, ...WINDOW, ...flags]);
-    const expected = [8, 7, 6, 5, 4, 3].map((index) => `line ${index}\n`).join("");
-    assert.deepEqual([run.stdout, received.length], [expected, 2], run.stderr);
-  });
+  await withFakeLoki(
+    createPagedHandler({ count: 9, linesPerTimestamp: 1 }),
+    async (addrFlags, received) => {
+      const flags = ["-q", "-o", "raw", "--batch", "4", "--limit", "6"];
+      const run = await lokits([
+        "query",
+        '{a="b"} | new_stage',
+        ...addrFlags,
+        ...TIME_RANGE_FLAGS,
+        ...flags,
+      ]);
+      const expected = [8, 7, 6, 5, 4, 3].map((index) => `line ${index}\n`).join("");
+      assert.deepEqual([run.stdout, received.length], [expected, 2], run.stderr);
+    },
+  );
 });

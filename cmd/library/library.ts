@@ -7,10 +7,10 @@
 import type { Labels } from "../../core/model/labels.ts";
 import type { QueryResult } from "../../core/model/result.ts";
 import { openBucketForQueries } from "../cli/query/bucket.ts";
-import { queryPlainFiles } from "../cli/query/file-query.ts";
+import { queryInputFiles } from "../cli/query/file-query.ts";
+import { searchToLogql } from "../cli/query/grep-to-logql.ts";
 import { openFiles as openPlainFiles, parseLabelFlag } from "../cli/query/input-files.ts";
 import { buildUserQuery, parseQueryFlags } from "../cli/query/query-args.ts";
-import { searchToLogql } from "../cli/query/search-text.ts";
 import { queryServer } from "../cli/query/server.ts";
 import { isMetric, type QueryResponse, type UserQuery } from "../cli/query/user-query.ts";
 import type { Flags } from "../terminal/flags.ts";
@@ -65,7 +65,7 @@ export function openFiles(
     const text = searchToLogql(request.text, '{filename=~".+"}', DEFAULT_SEARCH);
     // Reopen the files for each query, because they may have grown or been rotated.
     const files = await openPlainFiles(names, { ...readOptions, isMetricQuery: isMetric(text) });
-    return await queryPlainFiles({ ...request, text }, files, { ...readOptions, numbered: false });
+    return await queryInputFiles({ ...request, text }, files, { ...readOptions, numbered: false });
   };
   return createLogs({}, runQuery, { onWarning, isFileSearch: true });
 }

@@ -23,13 +23,13 @@ const HAS_THREADS = canStartThreads();
 
 // The builder has a higher priority (lower niceness) than query threads. Otherwise slow queries on
 // unindexed chunks would starve the indexing that speeds them up.
-const builder = new ThreadPool<BackgroundTask, unknown>({
+const builderThread = new ThreadPool<BackgroundTask, unknown>({
   role: "background",
   width: 1,
   niceness: 8,
   getTransferList: listDisposableBuffers,
 });
-const compressors = new ThreadPool<BackgroundTask, Uint8Array>({
+const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   role: "background",
   width: maxPoolThreads(),
   niceness: 12,
@@ -54,13 +54,18 @@ export function startSegmentBuild(expectedKb: number): SegmentBuild {
       maxIndexedChunkBytes(),
     );
   const build = ++lastBuildId;
-  let batches = 0;
+  let batchesAdded = 0;
   return {
     add: (inputs) =>
-      builder.run({ kind: "add", build, isFirst: batches++ === 0, inputs }) as Promise<boolean>,
-    finish: () => builder.run({ kind: "finish", build }) as Promise<BuiltSegment>,
+      builderThread.run({
+        kind: "add",
+        build,
+        isFirst: batchesAdded++ === 0,
+        inputs,
+      }) as Promise<boolean>,
+    finish: () => builderThread.run({ kind: "finish", build }) as Promise<BuiltSegment>,
     // Cancelling fails only if the thread has exited, in which case the build is already gone.
-    cancel: () => void builder.run({ kind: "cancel", build }).catch(() => {}),
+    cancel: () => void builderThread.run({ kind: "cancel", build }).catch(() => {}),
   };
 }
 
@@ -75,5 +80,5 @@ export function compressInBackground(
 ): Promise<Uint8Array> | undefined {
   if (!HAS_THREADS) return undefined;
   // Copy the bytes, because posting a view to a thread would clone its whole underlying buffer.
-  return compressors.run({ kind: "compress", encoding, bytes: new Uint8Array(bytes), hard });
+  return compressorThreads.run({ kind: "compress", encoding, bytes: new Uint8Array(bytes), hard });
 }

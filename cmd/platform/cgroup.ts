@@ -45,14 +45,17 @@ function listCgroupFolders(controller: string, read: ReadText): string[] {
   // A line is "ID:controllers:path", such as "4:cpu,cpuacct:/kubepods/pod1" or, in v2, "0::/pod1".
   // The hierarchy is mounted under the name of one controller, or under the whole list.
   const lines = [...(read("/proc/self/cgroup") ?? "").matchAll(/^\d+:([^:]*):(.*)$/gm)];
-  const [, mount = controller, path = ""] =
-    lines.find(([, controllers]) => controllers!.split(",").includes(controller)) ?? [];
-  const names = path.split("/");
-  return [...new Set([controller, mount])].flatMap((root) =>
-    names.map((_, depth) =>
-      ["/sys/fs/cgroup", root, ...names.slice(0, depth + 1)].filter(Boolean).join("/"),
-    ),
-  );
+  const ownLine = lines.find(([, controllers]) => controllers!.split(",").includes(controller));
+  const [, controllerList = controller, groupPath = ""] = ownLine ?? [];
+  const folders: string[] = [];
+  for (const mountName of new Set([controller, controllerList])) {
+    const segments = ["/sys/fs/cgroup", mountName];
+    for (const segment of groupPath.split("/")) {
+      segments.push(segment);
+      folders.push(segments.filter(Boolean).join("/"));
+    }
+  }
+  return folders;
 }
 
 export function readIfPresent(path: string): string | undefined {

@@ -1,6 +1,7 @@
 /**
- * An HTTP client configured by Prometheus' `http_config`: authentication, TLS and proxy. Secret
- * files are reread for each request.
+ * The HTTP client for services that a configuration file points to, such as the agent's push target
+ * or the Kubernetes API. Their settings follow Prometheus' `http_config`: authentication, TLS and
+ * proxy. Secret files are reread for each request, so that they can be rotated.
  */
 
 import { readFileSync } from "node:fs";
@@ -90,6 +91,7 @@ export class HttpClient {
     return response;
   }
 
+  /** Returns the TLS options, with the current content of the certificate files. */
   tls() {
     return {
       ...this.#readPem("ca", "tls_config.ca"),

@@ -40,7 +40,7 @@ test("Ctrl-C stops a server behind npm gracefully although it arrives several ti
       cwd,
       "-ingester.wal-enabled=false -shutdown-delay=1s",
     );
-    await pushLines(url, { app: "a" }, [[now(), "in memory alone"]]);
+    await pushLines(url, { app: "a" }, [[now(), "only in memory"]]);
     await Bun.sleep(500); // An idle server receives each signal separately.
     // A negative PID signals the whole process group.
     process.kill(-npm.pid!, "SIGINT");
@@ -48,7 +48,7 @@ test("Ctrl-C stops a server behind npm gracefully although it arrives several ti
     assert.match(log(), /msg="lokits stopped"/);
     const store = `file://${join(cwd, "lokits-data/chunks")}`;
     const { stdout } = await lokits(["query", '{app="a"}', "--store", store, "-o", "raw"]);
-    assert.equal(stdout, "in memory alone\n");
+    assert.equal(stdout, "only in memory\n");
   });
 });
 
@@ -107,11 +107,11 @@ test("a server stops gracefully after its log pipe is closed", async () => {
   await inFolder(async (cwd) => {
     const server = await startServer(["-ingester.wal-enabled=false"], { cwd });
     server.child.stderr!.destroy();
-    await pushLines(server.url, { app: "a" }, [[now(), "in memory alone"]]);
+    await pushLines(server.url, { app: "a" }, [[now(), "only in memory"]]);
     assert.equal(await server.stop(), 0);
     const store = `file://${join(cwd, "lokits-data/chunks")}`;
     const { stdout } = await lokits(["query", '{app="a"}', "--store", store, "-o", "raw"]);
-    assert.equal(stdout, "in memory alone\n");
+    assert.equal(stdout, "only in memory\n");
   });
 });
 

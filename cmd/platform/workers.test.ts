@@ -48,7 +48,7 @@ test("threads that start in the middle of a query do not change its result", asy
       line: `n=${n} v=${random.int(-9, 99)} level=${random.pick(["info", "warn", "error"])}`,
       metadata: createLabels({ trace: random.pick(["", "t0", "t1"]) }),
     }));
-    const tasks = { here: 0, threads: 0 };
+    const tasks = { mainThread: 0, threads: 0 };
     const withTaskCounter = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({
       width: workers.width,
       run: (task, signal) => {
@@ -59,7 +59,7 @@ test("threads that start in the middle of a query do not change its result", asy
     // The threshold lets exactly this many tasks run before the threads start.
     const localTasks = random.int(1, 4);
     const { width, run } = startOnDemand(
-      withTaskCounter("here", inlineExchange(runtime)).run,
+      withTaskCounter("mainThread", inlineExchange(runtime)).run,
       withTaskCounter("threads", threads),
       localTasks * TASK_BYTES,
     );
@@ -84,7 +84,7 @@ test("threads that start in the middle of a query do not change its result", asy
       options,
     );
     assert.deepEqual(await runRangeQuery(querier, query, options), expected, `seed ${seed}`);
-    assert.equal(tasks.here, localTasks, `seed ${seed}`);
+    assert.equal(tasks.mainThread, localTasks, `seed ${seed}`);
     assert.ok(tasks.threads > 0, `seed ${seed}`);
   }
 });

@@ -8,7 +8,7 @@ import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
-import { threadStartBytes } from "./thread-start.ts";
+import { threadStartBytes } from "./thread-start-threshold.ts";
 import { canStartThreads, maxPoolThreads } from "./thread-support.ts";
 
 /** Scanning fewer bytes than this is faster than sending them to a thread. */

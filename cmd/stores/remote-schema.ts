@@ -18,7 +18,7 @@ export async function createRemoteSchemaConfigReader(
   flags: Flags,
   location: { readonly store: string | undefined; readonly config: string | undefined },
 ): Promise<((path: string) => Promise<string>) | undefined> {
-  if (!flags.on("remote-schema")) return undefined;
+  if (!flags.isEnabled("remote-schema")) return undefined;
   if (location.config === undefined)
     throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
   const schema = await fetchRemoteSchema(flags, location);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ArgsDef } from "citty";
-import { commandFirst } from "../cli/command-first.ts";
+import { moveCommandToFront } from "../cli/command-first.ts";
 import { lokits } from "../testing/process.ts";
 import { parseFlags } from "./flags.ts";
 
@@ -24,7 +24,7 @@ test("parseFlags() accepts kingpin's syntax", () => {
   assert.equal(parse("-qo", "raw").text("output"), "raw");
   assert.equal(parse("--output=raw").text("output"), "raw");
   assert.deepEqual(parse("a", "--limit", "5", "b").positionals, ["a", "b"]);
-  assert.equal(parse("--limit", "5", "--limit=6").count("limit"), 6);
+  assert.equal(parse("--limit", "5", "--limit=6").integer("limit"), 6);
   assert.deepEqual(parse("--header", "a: 1", "--header=b: 2").list("header"), ["a: 1", "b: 2"]);
   assert.equal(parse("--store-config", "x").text("config.file"), "x");
   assert.deepEqual(parse("--", "--quiet").positionals, ["--quiet"]);
@@ -32,18 +32,18 @@ test("parseFlags() accepts kingpin's syntax", () => {
 });
 
 test("parseFlags() negates booleans with --no-; the last flag wins and overrides the variable", () => {
-  assert.equal(parse("--no-quiet").on("quiet"), false);
-  assert.equal(parse("-q", "--no-quiet").on("quiet"), false);
-  assert.equal(parse("--no-quiet", "-q").on("quiet"), true);
-  assert.equal(parse("--quiet=false").on("quiet"), false);
-  assert.equal(parse("--no-labels").on("no-labels"), true);
-  assert.equal(parse("--no-no-labels").on("no-labels"), false);
+  assert.equal(parse("--no-quiet").isEnabled("quiet"), false);
+  assert.equal(parse("-q", "--no-quiet").isEnabled("quiet"), false);
+  assert.equal(parse("--no-quiet", "-q").isEnabled("quiet"), true);
+  assert.equal(parse("--quiet=false").isEnabled("quiet"), false);
+  assert.equal(parse("--no-labels").isEnabled("no-labels"), true);
+  assert.equal(parse("--no-no-labels").isEnabled("no-labels"), false);
   process.env["TEST_LOKI_QUIET"] = "t";
   try {
-    assert.equal(parse().on("quiet"), true);
-    assert.equal(parse("--no-quiet").on("quiet"), false);
+    assert.equal(parse().isEnabled("quiet"), true);
+    assert.equal(parse("--no-quiet").isEnabled("quiet"), false);
     process.env["TEST_LOKI_QUIET"] = "maybe";
-    assert.throws(() => parse().on("quiet"), {
+    assert.throws(() => parse().isEnabled("quiet"), {
       message: 'TEST_LOKI_QUIET is "maybe", want true or false',
     });
   } finally {
@@ -71,8 +71,8 @@ test("parseFlags() reports kingpin's errors and suggests the nearest flag", () =
   assertRejected("--output: enum value must be one of default,raw,jsonl, got 'foo'", "-o", "foo");
 });
 
-test("commandFirst() moves options behind the command", () => {
-  const reorder = (...argv: string[]) => commandFirst(argv).join(" ");
+test("moveCommandToFront() moves options behind the command", () => {
+  const reorder = (...argv: string[]) => moveCommandToFront(argv).join(" ");
   assert.equal(reorder("--addr", "u", "-q", "labels", "app"), "labels --addr u -q app");
   assert.equal(reorder("-ojsonl", "labels"), "labels -ojsonl");
   assert.equal(reorder("-qo", "raw", "query", "x"), "query -qo raw x");
@@ -81,7 +81,7 @@ test("commandFirst() moves options behind the command", () => {
   assert.equal(reorder("--completion-script-zsh"), "completion zsh");
   // With an unknown flag, or without a known command, the arguments stay as they are.
   for (const argv of [["--nope", "labels"], ["-q"], ["-x", "labels"], ["-q", "nope"]])
-    assert.deepEqual(commandFirst(argv), argv);
+    assert.deepEqual(moveCommandToFront(argv), argv);
 });
 
 test("help describes one command and --help-long describes all", async () => {

@@ -1,7 +1,7 @@
 /**
- * Parses subcommand flags, which are defined in the format of citty, the CLI framework. node:util
- * tokenizes the command line; this file rejects unknown flags and collects repeated ones. Errors
- * use logcli's wording, which scripts rely on.
+ * Parses the command line of a `lokits` command into a `Flags` object, from which the command reads
+ * its options by name. The flags are declared in the format of citty, the CLI framework, but parsed
+ * here so that the syntax and the errors match those of logcli, Loki's CLI.
  */
 import { parseArgs } from "node:util";
 import type { ArgsDef } from "citty";
@@ -24,11 +24,15 @@ export interface Flags {
    * Returns the value of a boolean flag, falling back to its environment variable and then to
    * false.
    */
-  on(name: string): boolean;
-  /** Whether the flag appears on the command line itself. */
-  given(name: string): boolean;
-  /** Parses an integer of at least `min`. */
-  count(name: string, min?: number): number | undefined;
+  isEnabled(name: string): boolean;
+  /**
+   * Whether the flag is on the command line, with any value. A variable or default does not count.
+   */
+  wasPassed(name: string): boolean;
+  /**
+   * Like `text`, for a whole number. Throws UsageError if it is below `min`, which defaults to 0.
+   */
+  integer(name: string, min?: number): number | undefined;
   readonly positionals: readonly string[];
 }
 
@@ -56,12 +60,12 @@ export function parseFlags(
   return {
     text,
     list: (name) => (repeatable.includes(name) ? (lists.get(name) ?? []) : []),
-    on: (name) => {
+    isEnabled: (name) => {
       const value = values.get(name);
       return typeof value === "boolean" ? value : readBooleanVariable(environment[name]);
     },
-    given: (name) => values.has(name),
-    count: (name, min = 0) => {
+    wasPassed: (name) => values.has(name),
+    integer: (name, min = 0) => {
       const value = text(name);
       if (value === undefined) return undefined;
       const number = Number(value);
@@ -179,17 +183,17 @@ function unknownFlagError(rawName: string, argument: string, options: Options): 
   return new UsageError(`unknown long flag '${rawName}'${hint}`);
 }
 
-const TRUE = ["1", "t", "true", "yes"];
-const FALSE = ["", "0", "f", "false", "no"];
+const TRUE_WORDS = ["1", "t", "true", "yes"];
+const FALSE_WORDS = ["", "0", "f", "false", "no"];
 
 /** Throws UsageError for a non-boolean value: a typo must not toggle certificate verification. */
 function readBooleanVariable(variable: string | undefined): boolean {
   if (variable === undefined) return false;
   const text = process.env[variable] ?? "";
   const value = text.toLowerCase();
-  if (!TRUE.includes(value) && !FALSE.includes(value))
+  if (!TRUE_WORDS.includes(value) && !FALSE_WORDS.includes(value))
     throw new UsageError(`${variable} is "${text}", want true or false`);
-  return TRUE.includes(value);
+  return TRUE_WORDS.includes(value);
 }
 
 function checkChoice(
@@ -215,5 +219,5 @@ function getDefault(def: ArgsDef[string] | undefined): string | undefined {
 
 /** Adds --quiet, for internal follow-up queries. */
 export function withQuiet(flags: Flags): Flags {
-  return { ...flags, on: (name) => name === "quiet" || flags.on(name) };
+  return { ...flags, isEnabled: (name) => name === "quiet" || flags.isEnabled(name) };
 }

@@ -25,7 +25,7 @@ export interface LineOptions {
   /**
    * If true, labels shared by the whole batch are repeated on every line instead of printed once.
    */
-  readonly commonLabels: boolean;
+  readonly repeatsCommonLabels: boolean;
   /** `exclude` lists labels to omit. If `include` is not empty, only its labels are printed. */
   readonly exclude: readonly string[];
   readonly include: readonly string[];
@@ -38,7 +38,7 @@ export interface LineOptions {
   readonly hasMultipleFiles?: boolean;
   /** Highlights matches when colour is enabled. */
   readonly highlighter?: Highlighter | undefined;
-  readonly timestamps: TimestampFormat;
+  readonly timestampFormat: TimestampFormat;
 }
 
 /** Maps the values of --output-timestamp-format to Go time layouts. */
@@ -72,9 +72,9 @@ export class LineFormat {
 
   /** Returns the labels to print once for the batch; empty if every line prints its own. */
   findCommonLabels(entries: readonly OutputEntry[]): Labels {
-    const { mode, noLabels, commonLabels, include } = this.#options;
+    const { mode, noLabels, repeatsCommonLabels, include } = this.#options;
     const [first] = entries;
-    if (mode !== "default" || noLabels || commonLabels || first === undefined) return [];
+    if (mode !== "default" || noLabels || repeatsCommonLabels || first === undefined) return [];
     let common = first.labels.filter(([name]) => !include.includes(name));
     let last = first.labels;
     for (const { labels } of entries) {
@@ -90,7 +90,7 @@ export class LineFormat {
   /**
    * Formats each entry, without a trailing newline. The default mode omits the labels in `common`.
    */
-  print(entries: readonly OutputEntry[], common: Labels): string[] {
+  formatEntries(entries: readonly OutputEntry[], common: Labels): string[] {
     if (this.#options.mode !== "default")
       return entries.map((entry) => this.#formatOtherMode(entry));
     const shared = new Set(common.map(([name]) => name));
@@ -115,8 +115,8 @@ export class LineFormat {
 
   #formatDefault(entry: OutputEntry, labels: string): string {
     const { time, line, match } = entry;
-    const { noLabels, colour, timestamps, zone, highlighter } = this.#options;
-    const timeText = formatTime(time, TIMESTAMP_FORMATS[timestamps], zone);
+    const { noLabels, colour, timestampFormat, zone, highlighter } = this.#options;
+    const timeText = formatTime(time, TIMESTAMP_FORMATS[timestampFormat], zone);
     const text = trimSpace(line);
     if (colour === "none")
       return noLabels ? `${timeText} ${text}` : `${timeText} ${labels} ${text}`;
@@ -138,29 +138,29 @@ export class LineFormat {
     return formatCsvRow([printNanos(time), ...(noLabels ? [] : labelCells), line]);
   }
 
-  #formatOtherMode(source: OutputEntry): string {
+  #formatOtherMode(entry: OutputEntry): string {
     const { mode } = this.#options;
-    const { time, line } = source;
-    if (mode === "lines") return formatGrepLine(source, this.#options);
+    const { time, line } = entry;
+    if (mode === "lines") return formatGrepLine(entry, this.#options);
     if (mode === "pretty") {
-      const { timestamps, zone } = this.#options;
+      const { timestampFormat, zone } = this.#options;
       return formatPrettyLine(
-        source,
-        formatTime(time, TIMESTAMP_FORMATS[timestamps], zone),
+        entry,
+        formatTime(time, TIMESTAMP_FORMATS[timestampFormat], zone),
         this.#options,
       );
     }
-    if (mode === "csv") return this.#formatCsv(source);
-    if (mode === "github") return formatAnnotation(source);
+    if (mode === "csv") return this.#formatCsv(entry);
+    if (mode === "github") return formatAnnotation(entry);
     if (mode === "raw") return line.endsWith("\n") ? line.slice(0, -1) : line;
-    return this.#formatJson(source);
+    return this.#formatJson(entry);
   }
 
-  #formatJson(source: OutputEntry): string {
+  #formatJson(entry: OutputEntry): string {
     const { noLabels } = this.#options;
-    const { time, labels, line, group, match, number } = source;
-    const metadata = noLabels ? [] : this.#visibleLabels(source.metadata ?? [], NO_NAMES);
-    const entry = {
+    const { time, labels, line, group, match, number } = entry;
+    const metadata = noLabels ? [] : this.#visibleLabels(entry.metadata ?? [], NO_NAMES);
+    const record = {
       ...(noLabels ? {} : { labels: Object.fromEntries(this.#visibleLabels(labels, NO_NAMES)) }),
       line: line.toWellFormed(),
       ...(number === undefined ? {} : { number }),
@@ -168,7 +168,7 @@ export class LineFormat {
       timestamp: printNanos(time),
       ...(group === undefined ? {} : { group, match: match === true }),
     };
-    return escapeHtmlInJson(JSON.stringify(entry));
+    return escapeHtmlInJson(JSON.stringify(record));
   }
 }
 

@@ -34,7 +34,7 @@ function toResponseJson(result: MetricResult): unknown {
 }
 
 /** Yields one JSON line for each series or sample. */
-export function* formatMetricLines(result: MetricResult): Generator<string> {
+export function* formatMetricJsonLines(result: MetricResult): Generator<string> {
   if (result.kind === "scalar") {
     yield JSON.stringify({
       timestamp: result.timeMs / 1000,

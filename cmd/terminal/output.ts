@@ -30,7 +30,7 @@ export interface OutputEntry {
    * Set if the previous page already printed this entry. It is not printed again, but still counts
    * towards the common labels and the label width.
    */
-  readonly isPrinted?: true;
+  readonly isAlreadyPrinted?: true;
 }
 
 const STDOUT = 1;

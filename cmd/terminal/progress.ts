@@ -1,4 +1,7 @@
-/** Draws a progress line on stderr if it is a terminal. */
+/**
+ * The progress bar of long commands, such as `ingest [####----] 5000 lines, 12.0 MB/s, 3s left`. It
+ * is drawn on stderr, and only if that is a terminal.
+ */
 import { runtime } from "../platform/runtime.ts";
 
 const REDRAW_MS = 200;
@@ -7,7 +10,7 @@ const ESTIMATE_AFTER_MS = 2000;
 
 export interface ProgressOptions {
   readonly quiet: boolean;
-  /** The unit of the count; `lines` by default. */
+  /** What the items are called; "lines" by default. */
   readonly unit?: string;
   /** Whether to show throughput in MB/s. The default is true. */
   readonly showsRate?: boolean;
@@ -21,8 +24,8 @@ export class Progress {
   readonly #startMs = runtime.clock.ticksMs();
   #lastDrawMs = 0;
   #bytes = 0;
-  #lines = 0;
-  #total = 0;
+  #items = 0;
+  #totalBytes = 0;
 
   constructor(title: string, { quiet, unit = "lines", showsRate = true }: ProgressOptions) {
     this.#showsRate = showsRate;
@@ -32,13 +35,13 @@ export class Progress {
   }
 
   /**
-   * Records completed work and redraws the line. `lines` is the number of items completed, in the
-   * configured unit. `total` is the expected total of `bytes`, or 0 if unknown.
+   * Records the bytes and the items (lines, chunks, …) just completed, and redraws the line.
+   * `totalBytes` is the size of the whole job, or 0 if unknown.
    */
-  add({ bytes, lines, total }: { bytes: number; lines: number; total: number }): void {
+  add({ bytes, items, totalBytes }: { bytes: number; items: number; totalBytes: number }): void {
     this.#bytes += bytes;
-    this.#lines += lines;
-    if (total > 0) this.#total = total;
+    this.#items += items;
+    if (totalBytes > 0) this.#totalBytes = totalBytes;
     const now = runtime.clock.ticksMs();
     if (!this.#isVisible || now - this.#lastDrawMs < REDRAW_MS) return;
     this.#lastDrawMs = now;
@@ -49,16 +52,17 @@ export class Progress {
   /** Formats the progress line. */
   text(elapsedMs: number): string {
     const rate = this.#bytes / Math.max(elapsedMs / 1000, 0.001);
-    const bar = this.#total > 0 ? ` ${drawBar(this.#bytes / this.#total)}` : "";
+    const bar = this.#totalBytes > 0 ? ` ${drawBar(this.#bytes / this.#totalBytes)}` : "";
     const remainingTime =
-      elapsedMs < ESTIMATE_AFTER_MS || this.#total <= this.#bytes || rate === 0
+      elapsedMs < ESTIMATE_AFTER_MS || this.#totalBytes <= this.#bytes || rate === 0
         ? ""
-        : `, ${formatDuration((this.#total - this.#bytes) / rate)} left`;
+        : `, ${formatDuration((this.#totalBytes - this.#bytes) / rate)} left`;
     const speed = this.#showsRate ? `, ${(rate / 1e6).toFixed(1)} MB/s` : "";
-    const count = `${this.#lines} ${this.#unit}${speed}`;
+    const count = `${this.#items} ${this.#unit}${speed}`;
     return `${this.#title}${bar} ${count}${remainingTime}`;
   }
 
+  /** Erases the progress line, so that other output can follow. */
   done(): void {
     if (this.#isVisible) process.stderr.write("\r\x1b[K");
   }

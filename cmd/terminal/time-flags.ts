@@ -19,7 +19,7 @@ export interface Window {
  * Reads the time range from the flags. `--since` counts back from the end, and is ignored if
  * `--from` is set.
  */
-export function parseWindow(flags: Flags, now: bigint): Window {
+export function parseTimeRangeFlags(flags: Flags, now: bigint): Window {
   const to = flags.text("to");
   const from = flags.text("from");
   const since = flags.text("since");

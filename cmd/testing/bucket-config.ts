@@ -5,10 +5,10 @@
 import { TEST_KEYS } from "../../scripts/integration/s3-service.ts";
 
 /**
- * Returns the YAML. `shipper` holds extra `tsdb_shipper` settings in flow style, each followed by a
+ * Returns the YAML. `extraShipperSettings` holds extra `tsdb_shipper` settings in flow style, each followed by a
  * comma.
  */
-export function bucketConfig(folder: string, endpoint: string, shipper = ""): string {
+export function bucketConfig(folder: string, endpoint: string, extraShipperSettings = ""): string {
   return `auth_enabled: false
 common: {path_prefix: ${folder}, replication_factor: 1, ring: {kvstore: {store: inmemory}}}
 server: {http_listen_address: 127.0.0.1}
@@ -19,6 +19,6 @@ schema_config:
 storage_config:
   aws: {endpoint: "${endpoint}", region: us-east-1, bucketnames: logs, s3forcepathstyle: true,
         access_key_id: ${TEST_KEYS.accessKeyId}, secret_access_key: ${TEST_KEYS.secretAccessKey}}
-  tsdb_shipper: {${shipper}active_index_directory: ${folder}/index, cache_location: ${folder}/cache}
+  tsdb_shipper: {${extraShipperSettings}active_index_directory: ${folder}/index, cache_location: ${folder}/cache}
 `;
 }

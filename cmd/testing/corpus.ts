@@ -13,7 +13,7 @@ export interface CorpusOptions {
   /** The time span of the lines, in seconds. */
   readonly span?: number;
   /** Whether entries have the structured metadata fields `request_id` and `shard`. */
-  readonly meta?: boolean;
+  readonly hasMetadata?: boolean;
 }
 
 /** Arguments that print every line of a bucket, oldest first. */
@@ -33,15 +33,17 @@ export const QUERY_ALL_ARGS = [
  */
 export function getCorpusOptions(bucket: string): CorpusOptions {
   if (bucket.startsWith("multi-tenant")) return { seed: 4, lines: 2400, pods: 2, span: 259_200 };
-  return { seed: 3, lines: 900, pods: 1, meta: bucket.startsWith("v13") };
+  return { seed: 3, lines: 900, pods: 1, hasMetadata: bucket.startsWith("v13") };
 }
 
 /** Returns the expected entries as sorted strings, each encoding the labels, timestamp and line. */
-export function corpusEntries({ meta = false, ...options }: CorpusOptions): string[] {
+export function corpusEntries({ hasMetadata = false, ...options }: CorpusOptions): string[] {
   return recordedLines(options)
     .map(({ labels, ts, line }, index) => {
       // These values must match the metadata that was pushed when the buckets were recorded.
-      const metadata = meta ? { request_id: `r${index % 97}`, shard: String(index % 3) } : {};
+      const metadata = hasMetadata
+        ? { request_id: `r${index % 97}`, shard: String(index % 3) }
+        : {};
       return entryText({ ...labels, ...metadata }, ts, line);
     })
     .sort();

@@ -41,8 +41,9 @@ export function memberSettings(
   /** Returns a role's `host:port`, by default for gRPC, or "" if the cluster has no such role. */
   const address = (role: string, portOffset = PORT_OFFSETS.grpc) =>
     roles.includes(role) ? `${getAddress(role).host}:${getAddress(role).port + portOffset}` : "";
-  const url = (role: string) => address(role) && `http://${address(role, PORT_OFFSETS.http)}`;
-  const scheduler_address = address("query-scheduler");
+  const url = (role: string) =>
+    roles.includes(role) ? `http://${address(role, PORT_OFFSETS.http)}` : "";
+  const schedulerAddress = address("query-scheduler");
   const ring = { instance_id: name };
   return {
     target: name.replace(/-\d+$/, ""),
@@ -88,10 +89,14 @@ export function memberSettings(
     ingester_client: { grpc_client_config: { grpc_compression: "gzip" } },
     frontend_worker: {
       id: name,
-      scheduler_address,
-      frontend_address: scheduler_address ? "" : address("query-frontend"),
+      scheduler_address: schedulerAddress,
+      frontend_address: schedulerAddress ? "" : address("query-frontend"),
     },
-    frontend: { scheduler_address, address: host, tail_proxy_url: url("querier") },
+    frontend: {
+      scheduler_address: schedulerAddress,
+      address: host,
+      tail_proxy_url: url("querier"),
+    },
     gateway: {
       distributor_url: url("distributor"),
       querier_url: url("querier"),

@@ -5,21 +5,21 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { until } from "../../adapters/runtime/bun/testing/until.ts";
 
-const root = resolve(import.meta.dirname, "../..");
+const REPOSITORY_ROOT = resolve(import.meta.dirname, "../..");
 
 /**
  * Returns the command line that runs lokits: LOKITS_BINARY if it is set, and otherwise the sources.
  * A JavaScript or TypeScript file runs on the runtime named by TESTED_RUNTIME.
  */
 export function program(): string[] {
-  const { LOKITS_BINARY = join(root, "cmd/lokits.ts") } = process.env;
+  const { LOKITS_BINARY = join(REPOSITORY_ROOT, "cmd/lokits.ts") } = process.env;
   return /\.m?[jt]s$/.test(LOKITS_BINARY) ? [...testedRuntime(), LOKITS_BINARY] : [LOKITS_BINARY];
 }
 
 /** Returns the runtime's executable and flags. */
 export function testedRuntime(name = process.env["TESTED_RUNTIME"] ?? "bun"): string[] {
   const flags = name === "deno" ? ["run", "-A", "--no-check", "--no-lock"] : [];
-  return [join(root, "node_modules/.bin", name), ...flags];
+  return [join(REPOSITORY_ROOT, "node_modules/.bin", name), ...flags];
 }
 
 export interface CommandResult {
@@ -40,8 +40,8 @@ export async function lokits(
     stdio: ["pipe", "pipe", "pipe"],
   });
   child.stdin.end(options.stdin ?? "");
-  const stdout = collect(child.stdout);
-  const stderr = collect(child.stderr);
+  const stdout = readAllText(child.stdout);
+  const stderr = readAllText(child.stderr);
   const code = await new Promise<number>((done) =>
     child.once("close", (status) => done(status ?? -1)),
   );
@@ -135,7 +135,7 @@ export async function flush(url: string, chunksDir: string): Promise<void> {
   });
 }
 
-async function collect(stream: AsyncIterable<Buffer>): Promise<string> {
+async function readAllText(stream: AsyncIterable<Buffer>): Promise<string> {
   const buffers: Buffer[] = [];
   for await (const buffer of stream) buffers.push(buffer);
   return Buffer.concat(buffers).toString();

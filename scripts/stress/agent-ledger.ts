@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { runLedger } from "../../cmd/agent/testing/ledger.ts";
+import { runExactlyOnceTest } from "../../cmd/agent/testing/exactly-once.ts";
 
 const { values } = parseArgs({
   options: {
@@ -24,7 +24,7 @@ const { values } = parseArgs({
 });
 const folder = mkdtempSync(join(tmpdir(), "lokits-ledger-"));
 console.log(`seed ${values.seed}, in ${folder}`);
-const result = await runLedger({
+const result = await runExactlyOnceTest({
   folder,
   seconds: Number(values.seconds),
   seed: Number(values.seed),

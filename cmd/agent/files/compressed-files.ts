@@ -1,8 +1,9 @@
 /**
- * Reads the compressed log files of targets that have `decompression` enabled. Each file is read
- * once and is not tailed. As in promtail, the `offset` of a saved position is a line count. Its
- * `mark` is a file ID of the form `packed:<inode>:<checksum>`, so a renamed file is not read again.
- * Positions written by promtail have an empty mark.
+ * Lets the log-shipping agent read files such as `app.log.1.gz`, when a scrape config enables
+ * `decompression`. A compressed file does not grow, so it is read once instead of being tailed.
+ *
+ * Progress is saved as a line count, as in promtail. A file ID is saved with the count, so that a
+ * file is not read again after logrotate renames it.
  */
 import { createReadStream, type Stats } from "node:fs";
 import { pipeline } from "node:stream";
@@ -20,6 +21,8 @@ import { buildDestinations, type FileTarget } from "./tailer.ts";
 
 /** A checksum of this many bytes distinguishes a file from an earlier one with the same inode. */
 const HEAD_BYTES = 256;
+/** Distinguishes the saved IDs of compressed files from those of plain files. */
+const FILE_ID_PREFIX = "packed:";
 
 export class CompressedFiles {
   readonly #deps: SourceDeps;
@@ -37,12 +40,13 @@ export class CompressedFiles {
 
   constructor(deps: SourceDeps) {
     this.#deps = deps;
-    for (const [name, { offset, mark }] of deps.savedPositions) {
-      if (mark === "") this.#promtailOffsets.set(name, Number(offset) || 0);
-      else if (mark.startsWith("packed:"))
+    for (const [name, { offset, mark: fileId }] of deps.savedPositions) {
+      // Promtail saves no file ID.
+      if (fileId === "") this.#promtailOffsets.set(name, Number(offset) || 0);
+      else if (fileId.startsWith(FILE_ID_PREFIX))
         this.#linesReadByFile.set(
-          mark,
-          Math.max(Number(offset), this.#linesReadByFile.get(mark) ?? 0),
+          fileId,
+          Math.max(Number(offset), this.#linesReadByFile.get(fileId) ?? 0),
         );
     }
   }
@@ -56,6 +60,7 @@ export class CompressedFiles {
     if (!this.#pending.has(name)) this.#pending.set(name, { targets, dueMs });
   }
 
+  /** Forgets the opened files that are not among `names`. */
   retainOnly(names: { has(name: string): boolean }): void {
     for (const name of this.files.keys()) if (!names.has(name)) this.files.delete(name);
   }
@@ -90,24 +95,27 @@ export class CompressedFiles {
     if (stat === undefined) return;
     const file = { name, offset: 0, size: stat.size, lines: 0, changedMs: stat.mtimeMs };
     this.files.set(name, file);
-    const mark = identifyFile(name, stat);
-    const skipped = this.#linesReadByFile.get(mark) ?? this.#promtailOffsets.get(name) ?? 0;
+    const fileId = identifyFile(name, stat);
+    const linesToSkip = this.#linesReadByFile.get(fileId) ?? this.#promtailOffsets.get(name) ?? 0;
     this.#promtailOffsets.delete(name);
-    const reader = { source: name, positionAt: (lines: number) => ({ offset: `${lines}`, mark }) };
+    const reader = {
+      source: name,
+      positionAt: (lines: number) => ({ offset: `${lines}`, mark: fileId }),
+    };
     const onProgress = (lines: number) => {
-      file.lines = lines - skipped;
-      this.#linesReadByFile.set(mark, lines);
+      file.lines = lines - linesToSkip;
+      this.#linesReadByFile.set(fileId, lines);
       processor.recordPosition(name, reader.positionAt(lines));
     };
     // Record the position under the current name, even if the file has no unread lines.
-    onProgress(skipped);
+    onProgress(linesToSkip);
     const destinations = buildDestinations(name, targets);
     const { encoding } = targets[0]!;
     await readSequentially(await openLogs(name), {
       processor,
       destinations,
       encoding,
-      skipped,
+      linesToSkip,
       reader,
       onProgress,
       signal,
@@ -120,7 +128,8 @@ export class CompressedFiles {
 function identifyFile(name: string, stat: Stats): string {
   const file = new TailedFile(name, stat);
   try {
-    return `packed:${stat.ino}:${crc32c(file.readBytesAt(0, HEAD_BYTES)).toString(16)}`;
+    const headChecksum = crc32c(file.readBytesAt(0, HEAD_BYTES));
+    return `${FILE_ID_PREFIX}${stat.ino}:${headChecksum.toString(16)}`;
   } finally {
     file.close();
   }

@@ -38,6 +38,7 @@ const MTIME_SLACK_MS = 1000;
 const MAX_LINE_BYTES = 4 << 20;
 const NEWLINE = 10;
 
+/** A queue of recoveries, which run one at a time in the background. */
 export class CompressedRotations {
   readonly #deps: SourceDeps;
   readonly #pending = new Set<Recovery>();
@@ -92,7 +93,7 @@ export class CompressedRotations {
     for (const file of recovery.candidates) {
       if (matched.has(file)) lastMatched = file;
       if (lastMatched === undefined || signal.aborted) continue;
-      if (file !== lastMatched && !file.follows(lastMatched)) continue;
+      if (file !== lastMatched && !file.isInSameSeriesAs(lastMatched)) continue;
       // Files that were rotated after a recognised one have never been read.
       const position = matched.get(file) ?? { ...matched.get(lastMatched)!, offset: 0 };
       await this.#read(recovery, file.path, position, signal).catch((error) =>
@@ -131,7 +132,7 @@ export class CompressedRotations {
         const start = text.offset;
         // Without a newline, this is the unterminated last line or a part of an overlong one.
         const block = upcomingBytes.subarray(0, completeBytes || upcomingBytes.length);
-        const checksumsAt = text.checksums();
+        const checksumsAt = text.snapshotChecksums();
         const reader = {
           source,
           positionAt: (offset: number) =>
@@ -193,9 +194,10 @@ async function matchesChecksums(
     await text.seek(0, signal);
     if (crc32c(text.head.subarray(0, position.offset)) !== position.headChecksum) return false;
     await text.seek(position.offset, signal);
+    const checksumsAt = text.snapshotChecksums();
     return (
       text.offset === position.offset &&
-      text.checksums()(position.offset).tailChecksum === position.tailChecksum
+      checksumsAt(position.offset).tailChecksum === position.tailChecksum
     );
   } finally {
     text.close();
@@ -222,6 +224,7 @@ class DecompressedWindow {
     this.#stream = stream;
   }
 
+  /** The error message if the compressed data is corrupt or cut short. */
   get fault(): string | undefined {
     return this.#stream.fault;
   }
@@ -239,9 +242,9 @@ class DecompressedWindow {
   /** Returns `size` bytes from the offset, or fewer at the end of the text. */
   async peek(size: number): Promise<Uint8Array> {
     // The window keeps some bytes before the offset, from which the tail checksum is computed.
-    const before = Math.min(TAIL_BYTES, this.offset);
-    const retained = this.#window.subarray(this.offset - before - this.#windowStart);
-    const window = new Uint8Array(Math.max(retained.length, before + size));
+    const lookbackBytes = Math.min(TAIL_BYTES, this.offset);
+    const retained = this.#window.subarray(this.offset - lookbackBytes - this.#windowStart);
+    const window = new Uint8Array(Math.max(retained.length, lookbackBytes + size));
     window.set(retained);
     let filled = retained.length;
     while (filled < window.length) {
@@ -250,8 +253,8 @@ class DecompressedWindow {
       filled += bytesRead;
     }
     this.#window = window.subarray(0, filled);
-    this.#windowStart = this.offset - before;
-    return this.#window.subarray(before, before + size);
+    this.#windowStart = this.offset - lookbackBytes;
+    return this.#window.subarray(lookbackBytes, lookbackBytes + size);
   }
 
   /**
@@ -259,7 +262,7 @@ class DecompressedWindow {
    * function stays valid after later peeks, because a pipeline stage may buffer a line and ask for
    * its position later.
    */
-  checksums(): (offset: number) => Pick<FilePosition, "headChecksum" | "tailChecksum"> {
+  snapshotChecksums(): (offset: number) => Pick<FilePosition, "headChecksum" | "tailChecksum"> {
     const window = this.#window;
     const start = this.#windowStart;
     return (offset) => ({

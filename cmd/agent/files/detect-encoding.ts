@@ -1,4 +1,7 @@
-/** Detects from a file's first bytes whether it is text, and in which encoding. */
+/**
+ * Detects from a file's first bytes whether it is text, and in which encoding. A glob such as
+ * `/var/log/*` also matches archives and binary files, which the log-shipping agent must skip.
+ */
 import { detectContainerFormat } from "../../../adapters/disk/detect-format.ts";
 import type { TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import { detectEncoding } from "../../../core/analysis/logfile/encoding.ts";
@@ -8,8 +11,8 @@ export const HEAD_BYTES = 1024;
 const NEWLINE = 10;
 
 /** Thrown when a file is binary, compressed or otherwise not readable as lines. */
-export class NotText extends Error {
-  override readonly name = "NotText";
+export class NotTextError extends Error {
+  override readonly name = "NotTextError";
   readonly isCompressed: boolean;
 
   constructor(message: string, { isCompressed = false } = {}) {
@@ -26,12 +29,12 @@ export function isCompressedName(path: string): boolean {
 
 /**
  * Returns the name of the file's encoding, or "" for UTF-8. Detected UTF-16 overrides the
- * configured encoding. Throws NotText for a binary or compressed file.
+ * configured encoding. Throws NotTextError for a binary or compressed file.
  */
 export function detectTextEncoding(head: Uint8Array, configured: string): string {
   const compression = detectContainerFormat(head);
   if (compression !== undefined)
-    throw new NotText(`it is compressed (${compression})`, { isCompressed: true });
+    throw new NotTextError(`it is compressed (${compression})`, { isCompressed: true });
   const { encoding } = detectEncoding(head);
   if (encoding !== "utf-8") return encoding;
   if (configured !== "") return /^utf-?8$/i.test(configured) ? "" : configured.toLowerCase();
@@ -40,12 +43,12 @@ export function detectTextEncoding(head: Uint8Array, configured: string): string
   if (firstNonZero < 0 || !head.subarray(firstNonZero).includes(0)) return "";
   // A crash can also leave zeros between lines.
   const hasControlBytes = head.some(isBinaryByte);
-  if (hasControlBytes || !head.includes(NEWLINE)) throw new NotText("it is not a text file");
+  if (hasControlBytes || !head.includes(NEWLINE)) throw new NotTextError("it is not a text file");
   return "";
 }
 
 /**
- * Throws NotText if a file with zeros in its first bytes is binary. The check looks at the end of
+ * Throws NotTextError if a file with zeros in its first bytes is binary. The check looks at the end of
  * the data: a log with a hole ends in text, whereas a sparse table such as `lastlog` ends in a
  * binary record.
  */
@@ -53,7 +56,8 @@ export function checkSparseFile(file: TailedFile): void {
   const end = file.findDataEnd();
   const lastBytes = file.readBytesAt(Math.max(0, end - HEAD_BYTES), Math.min(end, HEAD_BYTES));
   if (lastBytes.at(-1) === NEWLINE || !lastBytes.includes(0)) return;
-  if (end < file.size || lastBytes.some(isBinaryByte)) throw new NotText("it is not a text file");
+  if (end < file.size || lastBytes.some(isBinaryByte))
+    throw new NotTextError("it is not a text file");
 }
 
 /** The control characters 1 to 6 do not occur in text. */

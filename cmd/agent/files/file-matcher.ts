@@ -1,4 +1,8 @@
-/** Expands the targets' glob patterns into files, and decides when to expand them again. */
+/**
+ * Keeps the list of files that the log-shipping agent should tail. Each configured target has a
+ * glob such as `/var/log/*.log`. Expanding the globs is costly, so it is repeated only when a
+ * target or a directory has changed, and otherwise at a long interval.
+ */
 import { resolve } from "node:path";
 import { DirectoryWatcher } from "../../../adapters/disk/directory-watcher.ts";
 import { GlobScan, matchesPattern } from "../../../adapters/disk/glob.ts";
@@ -50,8 +54,8 @@ export class FileMatcher {
       this.#nextSyncMs = now + syncMs;
     }
     const pauseMs = Math.min(syncMs, PAUSE_FACTOR * (clock.ticksMs() - now));
-    this.#nextPollMs =
-      now + Math.max(pollMs, pauseMs, (1000 * this.#watcher.count) / POLLS_PER_SECOND);
+    const rateLimitMs = (1000 * this.#watcher.count) / POLLS_PER_SECOND;
+    this.#nextPollMs = now + Math.max(pollMs, pauseMs, rateLimitMs);
     return isDue;
   }
 

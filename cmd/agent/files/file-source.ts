@@ -18,15 +18,16 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import { errorMessage, type Source, type SourceDeps } from "../sources/source.ts";
 import { CompressedFiles } from "./compressed-files.ts";
 import { CompressedRotations } from "./compressed-rotations.ts";
-import { isCompressedName, NotText } from "./detect-encoding.ts";
+import { isCompressedName, NotTextError } from "./detect-encoding.ts";
 import { FileMatcher, POLLS_PER_SECOND } from "./file-matcher.ts";
 import { guessOriginalNames } from "./rotated-files.ts";
-import { describeFileTargets, type FileProgress, measureFiles } from "./status.ts";
+import { describeFileTargets, type FileProgress, recordFileMetrics } from "./status.ts";
 import type { FileTailer, FileTarget } from "./tailer.ts";
 import { DRAIN_MS, TailerManager } from "./tailer-manager.ts";
 
 /** The read loop yields to sockets and timers after this long. */
 const TIME_SLICE_MS = 5;
+const MAX_OPEN_FILES = 8000;
 
 export class FileSource implements Source {
   readonly #deps: SourceDeps;
@@ -38,7 +39,7 @@ export class FileSource implements Source {
   /** The poll intervals for an active file (min) and an idle one (max). */
   readonly #pollMs: { readonly min: number; readonly max: number };
   /** The limit on open files. Above it, a file is kept open only while it is being read. */
-  readonly #maxOpenFiles = Math.min(8000, readOpenFileLimit() / 2);
+  readonly #maxOpenFiles = Math.min(MAX_OPEN_FILES, readOpenFileLimit() / 2);
   /** The error for each file or pattern that cannot be read. */
   readonly #errorsByPath = new Map<string, string>();
   /** True once a log was resumed that now exists only as rotated files, which counts as a match. */
@@ -70,9 +71,9 @@ export class FileSource implements Source {
       if ((isFirst || !isOneShot) && this.#matcher.refresh()) this.#syncTailers();
       this.#compressedFiles.start(signal);
       this.#compressedRotations.start(signal);
-      const nextMs = await this.#pollFiles(signal);
+      const nextPollMs = await this.#pollFiles(signal);
       if (isOneShot && [...tailers].every(({ hasCaughtUp }) => hasCaughtUp)) break;
-      await clock.sleep(nextMs - clock.ticksMs(), signal);
+      await clock.sleep(nextPollMs - clock.ticksMs(), signal);
     }
     await this.#compressedFiles.start(signal);
     await this.#compressedRotations.start(signal);
@@ -90,26 +91,26 @@ export class FileSource implements Source {
   }
 
   targets(): TargetStatus[] {
-    const read = new Map(this.#listProgress().map((file) => [file.name, file]));
+    const progress = new Map(this.#listProgress().map((file) => [file.name, file]));
     return describeFileTargets(this.#table, {
-      matched: this.#matcher.files,
-      read,
-      failed: this.#errorsByPath,
+      targetsByFile: this.#matcher.files,
+      progress,
+      errors: this.#errorsByPath,
     });
   }
 
   recordMetrics(meter: Meter): void {
-    measureFiles(this.#listProgress(), meter);
+    recordFileMetrics(this.#listProgress(), meter);
   }
 
   #listProgress(): FileProgress[] {
-    const plain = Array.from(this.#tailers.active.values(), ({ name, lines, file }) => ({
+    const uncompressed = Array.from(this.#tailers.active.values(), ({ name, lines, file }) => ({
       name,
       lines,
       offset: file.offset,
       size: file.size,
     }));
-    return [...plain, ...this.#compressedFiles.files.values()];
+    return [...uncompressed, ...this.#compressedFiles.files.values()];
   }
 
   #syncTailers(): void {
@@ -153,8 +154,8 @@ export class FileSource implements Source {
     const tailers = this.#tailers.all;
     const { min, max } = this.#pollMs;
     const now = clock.ticksMs();
-    const idleMs = Math.max(max, (1000 * tailers.size) / POLLS_PER_SECOND);
-    let nextMs = now + min;
+    const maxIdleIntervalMs = Math.max(max, (1000 * tailers.size) / POLLS_PER_SECOND);
+    let nextPollMs = now + min;
     let lastYieldMs = now;
     for (const tailer of tailers) {
       // Files that are nearly due are read now, which saves a wake-up.
@@ -167,7 +168,7 @@ export class FileSource implements Source {
         0,
       );
       if (pausedUntilMs > now) {
-        nextMs = Math.min(nextMs, pausedUntilMs);
+        nextPollMs = Math.min(nextPollMs, pausedUntilMs);
         continue;
       }
       // While the sink is behind, leave a large backlog unread in its file. Queueing the backlog
@@ -175,15 +176,19 @@ export class FileSource implements Source {
       if (!tailer.hasCaughtUp && this.#deps.isBehind() && tailer.hasBacklog()) {
         // Back off gradually. Adding 2 ms lets the interval grow from 0.
         tailer.pollIntervalMs = Math.min(min, 1.5 * tailer.pollIntervalMs + 2);
-        nextMs = Math.min(nextMs, now + tailer.pollIntervalMs);
+        nextPollMs = Math.min(nextPollMs, now + tailer.pollIntervalMs);
         continue;
       }
       const result = this.#read(tailer);
       if (result === "has-more") {
         tailer.pollIntervalMs = 0;
-        nextMs = now;
+        nextPollMs = now;
       } else if (result === "reached-end") tailer.pollIntervalMs = min;
-      else tailer.pollIntervalMs = Math.min(idleMs, Math.max(min, 2 * tailer.pollIntervalMs));
+      else
+        tailer.pollIntervalMs = Math.min(
+          maxIdleIntervalMs,
+          Math.max(min, 2 * tailer.pollIntervalMs),
+        );
       tailer.nextPollMs = now + tailer.pollIntervalMs;
       // A file that has exhausted its rate limit moves to the end of the order.
       const isRateLimited = tailer.targets.some(({ job }) => processor.pausedUntilMs(job) > now);
@@ -193,7 +198,7 @@ export class FileSource implements Source {
       await clock.sleep(0);
       lastYieldMs = clock.ticksMs();
     }
-    return nextMs;
+    return nextPollMs;
   }
 
   /** Reads one block of a file. */
@@ -216,7 +221,7 @@ export class FileSource implements Source {
       this.#handleEndOfFile(tailer, block === undefined);
       return block === undefined ? "no-data" : "reached-end";
     } catch (error) {
-      tailers.end(tailer);
+      tailers.stop(tailer);
       this.#handleError(name, tailer.targets, error);
       return "no-data";
     }
@@ -235,7 +240,7 @@ export class FileSource implements Source {
     } else if (isQuiet && (file.isUnlinked || this.#deps.clock.ticksMs() >= drainUntilMs)) {
       // Draining is over, so also read a last line that has no newline.
       if (tailer.read(true)?.hasMore) return;
-      this.#tailers.end(tailer);
+      this.#tailers.stop(tailer);
       // A pattern may match the file under its new name.
       this.#matcher.expire();
     }
@@ -244,7 +249,8 @@ export class FileSource implements Source {
   #startTailing(name: string, targets: readonly FileTarget[]): void {
     try {
       // `#handleError` queues the file for decompression if a target enables that.
-      if (isCompressedName(name)) throw new NotText("it is compressed", { isCompressed: true });
+      if (isCompressedName(name))
+        throw new NotTextError("it is compressed", { isCompressed: true });
       const file = this.#tailers.start(name, targets)?.file;
       if (this.#matcher.files.size > this.#maxOpenFiles) file?.close();
       else file?.open();
@@ -256,7 +262,7 @@ export class FileSource implements Source {
   /** An unreadable file is logged once and retried the next time that patterns are matched. */
   #handleError(name: string, targets: readonly FileTarget[], error: unknown): void {
     const { logger, meter } = this.#deps;
-    const isCompressed = error instanceof NotText && error.isCompressed;
+    const isCompressed = error instanceof NotTextError && error.isCompressed;
     const decompressing = targets.filter(
       ({ decompressDelayMs }) => decompressDelayMs !== undefined,
     );
@@ -267,7 +273,7 @@ export class FileSource implements Source {
       const reason =
         errorMessage(error) + (isCompressed ? ", and decompression is not enabled" : "");
       this.#errorsByPath.set(name, reason);
-      const level = error instanceof NotText ? "warn" : "error";
+      const level = error instanceof NotTextError ? "warn" : "error";
       logger.log(level, "failed to start tailer", { filename: name, error: reason });
       meter.count("promtail_targets_failed_total", 1, { reason: "tailer" });
     }

@@ -1,7 +1,6 @@
 /**
- * Tests that the agent recognises files by content after their names and inodes change. `runAgentOnce()`
- * runs an agent over the existing input and returns its warnings and errors; `withAgent()` keeps one
- * running for the duration of a callback.
+ * Tests that the log-shipping agent recognises a log by its content after its name or inode has
+ * changed, so that no line is lost or sent twice. Also covers sparse files and DOS encodings.
  */
 import assert from "node:assert/strict";
 import { execSync } from "node:child_process";
@@ -10,64 +9,75 @@ import { test } from "node:test";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { withHarness } from "../testing/harness.ts";
 
-/**
- * In each case, `app.log` starts with the line "1", which has already been sent. The shell command
- * runs while the agent is stopped; a `sleep` in it gives files distinct timestamps. `lines` is
- * everything that the server should have after a restart, and `path` is the glob to tail.
- */
-const WHILE_STOPPED: readonly (readonly [
-  name: string,
-  command: string,
-  lines: string,
-  path?: string,
-])[] = [
-  [
-    "the log is restored under a new inode",
-    "cp -p app.log .new; mv .new app.log; echo 2 >> app.log",
-    "1 2",
-  ],
-  ["a new log begins like the rotated one", "mv app.log app.log.1; seq 2 > app.log", "1 1 2"],
-  ["the log is renamed and not recreated", "echo 2 >> app.log; mv app.log app.log.1", "1 2"],
-  [
-    "the log is compressed and not recreated",
-    "echo 2 >> app.log; mv app.log app.log.1; gzip app.log.1",
-    "1 2",
-  ],
-  [
-    "the log is copied to .old and truncated",
-    "echo 2 >> app.log; cp app.log app.log.old; echo 3 > app.log",
-    "1 2 3",
-  ],
-  [
-    "the log is copied to a dated name that also matches the glob",
-    "echo 2 >> app.log; cp app.log app-20240514.log; echo 3 > app.log",
-    "1 2 3",
-    "*.log",
-  ],
-  [
-    "the log is copied to a gzip file and truncated",
-    "echo 2 >> app.log; gzip < app.log > app.log.1.gz; echo 3 > app.log",
-    "1 2 3",
-  ],
-  [
-    "the log is rotated twice to numbered names",
-    "echo 2 >> app.log; mv app.log app.2.log; sleep .02; echo 3 > app.1.log; echo 4 > app.log",
-    "1 2 3 4",
-  ],
-  [
-    "an unrelated log with a numbered name appears",
-    "mv app.log app.log.1; echo other > app-2.log; echo 2 > app.log",
-    "1 2",
-  ],
-  [
-    "several rotations are compressed",
+/** Each case begins with the line "1" in `app.log`, which the agent has already sent. */
+interface ChangeWhileStopped {
+  name: string;
+  /** The shell command that makes the change. A `sleep` gives files distinct timestamps. */
+  command: string;
+  /** All lines that the server should have after the restart, separated by spaces. */
+  lines: string;
+  /** The glob to tail. */
+  path?: string;
+}
+
+const CHANGES_WHILE_STOPPED: readonly ChangeWhileStopped[] = [
+  {
+    name: "the log is restored under a new inode",
+    command: "cp -p app.log .new; mv .new app.log; echo 2 >> app.log",
+    lines: "1 2",
+  },
+  {
+    name: "a new log begins like the rotated one",
+    command: "mv app.log app.log.1; seq 2 > app.log",
+    lines: "1 1 2",
+  },
+  {
+    name: "the log is renamed and not recreated",
+    command: "echo 2 >> app.log; mv app.log app.log.1",
+    lines: "1 2",
+  },
+  {
+    name: "the log is compressed and not recreated",
+    command: "echo 2 >> app.log; mv app.log app.log.1; gzip app.log.1",
+    lines: "1 2",
+  },
+  {
+    name: "the log is copied to .old and truncated",
+    command: "echo 2 >> app.log; cp app.log app.log.old; echo 3 > app.log",
+    lines: "1 2 3",
+  },
+  {
+    name: "the log is copied to a dated name that also matches the glob",
+    command: "echo 2 >> app.log; cp app.log app-20240514.log; echo 3 > app.log",
+    lines: "1 2 3",
+    path: "*.log",
+  },
+  {
+    name: "the log is copied to a gzip file and truncated",
+    command: "echo 2 >> app.log; gzip < app.log > app.log.1.gz; echo 3 > app.log",
+    lines: "1 2 3",
+  },
+  {
+    name: "the log is rotated twice to numbered names",
+    command:
+      "echo 2 >> app.log; mv app.log app.2.log; sleep .02; echo 3 > app.1.log; echo 4 > app.log",
+    lines: "1 2 3 4",
+  },
+  {
+    name: "an unrelated log with a numbered name appears",
+    command: "mv app.log app.log.1; echo other > app-2.log; echo 2 > app.log",
+    lines: "1 2",
+  },
+  {
+    name: "several rotations are compressed",
     // `app.log.4` is backdated to before the log existed, so it must not be read.
-    "echo old > app.log.4; touch -t 202001010000 app.log.4; echo 2 >> app.log; mv app.log app.log.3; sleep .02; echo 3 > app.log.2; echo 4 > app.log.1; echo 5 > app.log; gzip app.log.[234]",
-    "1 2 3 4 5",
-  ],
+    command:
+      "echo old > app.log.4; touch -t 202001010000 app.log.4; echo 2 >> app.log; mv app.log app.log.3; sleep .02; echo 3 > app.log.2; echo 4 > app.log.1; echo 5 > app.log; gzip app.log.[234]",
+    lines: "1 2 3 4 5",
+  },
 ];
 
-for (const [name, command, lines, path = "app.log"] of WHILE_STOPPED) {
+for (const { name, command, lines, path = "app.log" } of CHANGES_WHILE_STOPPED) {
   test(`each line is sent once if, while the agent is stopped, ${name}`, () =>
     withHarness(async ({ folder, logPath, runAgentOnce, server }) => {
       writeFileSync(logPath, "1\n");
@@ -126,8 +136,8 @@ test("a log mirrored by copy and rename resumes at its offset, even mid-line", (
 
 test("a preallocated log is read as it fills, even after a hole", () =>
   withHarness(async ({ folder, runAgentOnce, withAgent, expectLines }) => {
-    const write = (text: string, at: number) =>
-      execSync(`echo ${text} | dd of=app.log bs=1 seek=${at} conv=notrunc status=none`, {
+    const write = (text: string, offset: number) =>
+      execSync(`echo ${text} | dd of=app.log bs=1 seek=${offset} conv=notrunc status=none`, {
         cwd: folder,
       });
     execSync("truncate -s 5M app.log", { cwd: folder });

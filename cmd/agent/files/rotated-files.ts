@@ -24,7 +24,7 @@ export interface CompressedFile {
   readonly path: string;
   readonly modifiedMs: number;
   /** Whether this file's name puts it in the same rotation series as a recognised file. */
-  follows(confirmedRotation: CompressedFile): boolean;
+  isInSameSeriesAs(confirmedRotation: CompressedFile): boolean;
 }
 
 /**
@@ -63,12 +63,12 @@ export class RotatedFiles {
     this.#isTailed = isTailed;
     this.#folder = dirname(path);
     this.#name = basename(path);
-    this.#siblings = this.#listCandidates((name) => isRotationOf(this.#name, name));
+    this.#siblings = this.#listCandidates((name) => mayBeRotationOf(this.#name, name));
   }
 
   /** The adopted files, open and at their offsets, oldest first. */
   get files(): TailedFile[] {
-    const currentSiblings = this.#listCandidates((name) => isRotationOf(this.#name, name));
+    const currentSiblings = this.#listCandidates((name) => mayBeRotationOf(this.#name, name));
     const toSignature = (all: readonly Candidate[]) =>
       all.map(({ file }) => file.path + file.identity).join();
     if (toSignature(currentSiblings) !== toSignature(this.#siblings))
@@ -82,7 +82,8 @@ export class RotatedFiles {
    */
   listCompressed(): CompressedFile[] {
     const stripExtension = (path: string) => path.slice(0, -extname(path).length);
-    return this.#listCandidates((name) => isRotationOf(this.#name, stripExtension(name)), true)
+    const isRotation = (name: string) => mayBeRotationOf(this.#name, stripExtension(name));
+    return this.#listCandidates(isRotation, { isCompressed: true })
       .filter(({ file }) => tryStat(stripExtension(file.path)) === undefined)
       .map(({ file: { path, identity }, stat }) => {
         const isExcluded =
@@ -91,7 +92,7 @@ export class RotatedFiles {
         return {
           path,
           modifiedMs: stat.mtimeMs,
-          follows: (confirmedRotation: CompressedFile) =>
+          isInSameSeriesAs: (confirmedRotation: CompressedFile) =>
             !isExcluded &&
             this.#isSameSeries(stripExtension(path), stripExtension(confirmedRotation.path)),
         };
@@ -178,8 +179,8 @@ export class RotatedFiles {
    * unrelated log, so it is accepted only if a confirmed rotation follows the same naming scheme.
    */
   #isSameSeries(path: string, confirmedRotation = ""): boolean {
-    if (!isNumbered(this.#name, basename(path)))
-      return hasRotationSuffix(this.#name, basename(path));
+    if (!hasNumberBeforeExtension(this.#name, basename(path)))
+      return addsOnlyCounterOrDate(this.#name, basename(path));
     const stripNumber = (filePath: string) => basename(filePath).replace(/\d{1,3}(?=\.\w+$)/, "");
     return stripNumber(path) === stripNumber(confirmedRotation);
   }
@@ -212,7 +213,7 @@ export class RotatedFiles {
    * Lists the wanted files other than the log, oldest first. `isCompressed` selects compressed
    * names instead of plain ones.
    */
-  #listCandidates(isWanted: (name: string) => boolean, isCompressed = false): Candidate[] {
+  #listCandidates(isWanted: (name: string) => boolean, { isCompressed = false } = {}): Candidate[] {
     const names = tryOrDefault(() => readdirSync(this.#folder), []);
     const candidates = names.flatMap((name) => {
       if (!isWanted(name) || isCompressedName(name) !== isCompressed) return [];
@@ -244,13 +245,13 @@ export function guessOriginalNames(path: string): string[] {
 }
 
 /** Whether `name` is `log` with a number before the extension, like `app.1.log` or `app-1.log`. */
-export function isNumbered(log: string, name: string): boolean {
+export function hasNumberBeforeExtension(log: string, name: string): boolean {
   return name !== log && name.replace(/[.-]\d{1,3}(?=\.\w+$)/, "") === log;
 }
 
 /** Whether a name is similar enough to justify checking the file's inode or content. */
-export function isRotationOf(log: string, name: string): boolean {
-  if (isNumbered(log, name)) return true;
+export function mayBeRotationOf(log: string, name: string): boolean {
+  if (hasNumberBeforeExtension(log, name)) return true;
   if (name.startsWith(log)) return ANY_ROTATION_SUFFIX.exec(name.slice(log.length))?.index === 0;
   // The remaining form has a date before the extension, like `app-2026-12-24.log`.
   const extension = extname(log);
@@ -263,10 +264,10 @@ export function isRotationOf(log: string, name: string): boolean {
 const COUNTER_OR_DATE_SUFFIX = /^(?:[.-]\d+|[.-]20\d\d[-_.]?\d\d[-_.]?\d\d(?:[T_.-]?\d)*)$/;
 
 /**
- * Whether `name` adds only a counter or date to `log`. Unlike `isRotationOf`, this rejects
+ * Whether `name` adds only a counter or date to `log`. Unlike `mayBeRotationOf`, this rejects
  * `app.log-10.0.0.7` and `app-2024-05-14-audit.log`.
  */
-function hasRotationSuffix(log: string, name: string): boolean {
+function addsOnlyCounterOrDate(log: string, name: string): boolean {
   // The length of the extension that follows the added part. It is 0 if the part was appended to
   // the whole name.
   const extension = name.startsWith(log) ? 0 : extname(log).length;

@@ -15,6 +15,8 @@ import type { LogFile } from "../../../core/ports/log-file.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { createDecoder } from "./decoder.ts";
 
+const NEWLINE = 10;
+
 export interface SequentialReadOptions {
   readonly processor: EntryProcessor;
   /** The jobs that receive each line, with the labels to attach. */
@@ -22,7 +24,7 @@ export interface SequentialReadOptions {
   /** The configured encoding. It may be empty for UTF-8 and UTF-16, which are detected. */
   readonly encoding: string;
   /** The number of leading lines that an earlier run has read. */
-  readonly skipped?: number;
+  readonly linesToSkip?: number;
   /**
    * Converts a line number to a position that can be saved. Omit it if the input cannot be resumed.
    */
@@ -40,26 +42,37 @@ export async function readSequentially(
   logs: readonly Pick<LogFile, "open">[],
   options: SequentialReadOptions,
 ): Promise<void> {
-  const { processor, destinations, encoding, skipped = 0, reader, onProgress, signal } = options;
+  const {
+    processor,
+    destinations,
+    encoding,
+    linesToSkip = 0,
+    reader,
+    onProgress,
+    signal,
+  } = options;
   const bounds = new LineBounds();
-  let linesBefore = 0;
+  let linesBeforeBlock = 0;
   for await (const text of readBlocks(logs, encoding)) {
     bounds.split(text);
     // A rate limit can make the processor take only some lines, so repeat until the block is done.
-    for (let row = Math.max(0, skipped - linesBefore); row < bounds.count && !signal.aborted; ) {
+    for (
+      let row = Math.max(0, linesToSkip - linesBeforeBlock);
+      row < bounds.count && !signal.aborted;
+    ) {
       const starts = bounds.starts.subarray(row);
       const ends = bounds.ends.subarray(row);
-      const first = linesBefore + row;
-      const getOrigin = reader && ((index: number) => ({ reader, start: first + index }));
+      const firstLineNumber = linesBeforeBlock + row;
+      const getOrigin = reader && ((index: number) => ({ reader, start: firstLineNumber + index }));
       row += processor.processLines(
         destinations,
         { text, starts, ends, count: bounds.count - row },
         getOrigin,
       );
-      onProgress?.(linesBefore + row);
+      onProgress?.(linesBeforeBlock + row);
       for (const { job } of destinations) await processor.waitForCapacity(job, signal);
     }
-    linesBefore += bounds.count;
+    linesBeforeBlock += bounds.count;
     await runtime.clock.sleep(0);
     if (signal.aborted) return;
   }
@@ -73,9 +86,9 @@ async function* readBlocks(logs: readonly Pick<LogFile, "open">[], encoding: str
     try {
       const blocks = new LineSplitter(stream, READ_BLOCK_BYTES);
       for (let text = await blocks.next(); text !== undefined; text = await blocks.next()) {
-        // If the input breaks off without a newline (byte 10), the last line is read later, when
+        // If the input breaks off without a newline, the last line is read later, when
         // the file is complete.
-        if (stream.fault !== undefined && text.at(-1) !== 10) break;
+        if (stream.fault !== undefined && text.at(-1) !== NEWLINE) break;
         yield decoder === undefined ? text : utf8(decoder.decode(text));
       }
       if (stream.fault !== undefined) throw new Error(stream.fault);

@@ -18,15 +18,15 @@ export interface FileProgress {
 
 /** All maps are keyed by file path. */
 interface FileStates {
-  readonly matched: ReadonlyMap<string, readonly FileTarget[]>;
-  readonly read: ReadonlyMap<string, FileProgress>;
-  readonly failed: ReadonlyMap<string, string>;
+  readonly targetsByFile: ReadonlyMap<string, readonly FileTarget[]>;
+  readonly progress: ReadonlyMap<string, FileProgress>;
+  readonly errors: ReadonlyMap<string, string>;
 }
 
 /** The limit on files with per-file metrics. */
 const MAX_FILES_WITH_METRICS = 20_000;
 
-export function measureFiles(files: readonly FileProgress[], meter: Meter): void {
+export function recordFileMetrics(files: readonly FileProgress[], meter: Meter): void {
   meter.gauge("promtail_files_active_total", files.length);
   for (const { name: path, offset, size, lines } of files.slice(0, MAX_FILES_WITH_METRICS)) {
     meter.gauge("promtail_read_bytes_total", offset, { path });
@@ -35,13 +35,14 @@ export function measureFiles(files: readonly FileProgress[], meter: Meter): void
   }
 }
 
+/** Returns each target's row on the /targets page: its files, and how far each has been read. */
 export function describeFileTargets(
   table: TargetTable,
-  { matched, read, failed }: FileStates,
+  { targetsByFile, progress, errors }: FileStates,
 ): TargetStatus[] {
   // Each target has its own LabelSet object, so that identifies the target.
   const filesByTarget = new Map<LabelSet, string[]>();
-  for (const [name, targets] of matched) {
+  for (const [name, targets] of targetsByFile) {
     for (const { labels } of targets) {
       const names = filesByTarget.get(labels) ?? [];
       names.push(name);
@@ -49,9 +50,9 @@ export function describeFileTargets(
     }
   }
   const describeFile = (name: string): Label => {
-    const file = read.get(name);
+    const file = progress.get(name);
     const state = file && `at byte ${file.offset} of ${file.size}`;
-    return [name, failed.get(name) ?? state ?? "read under another name"];
+    return [name, errors.get(name) ?? state ?? "read under another name"];
   };
   return table.all.flatMap(({ job, targets }) =>
     targets.map((target): TargetStatus => {
@@ -61,10 +62,10 @@ export function describeFileTargets(
       const fileNames = filesByTarget.get(target.labels);
       return {
         ...baseStatus,
-        isReady: fileNames?.some((name) => read.has(name)) ?? false,
+        isReady: fileNames?.some((name) => progress.has(name)) ?? false,
         labels: target.labels.labels,
         details: fileNames?.map(describeFile) ?? [
-          [target.path, failed.get(target.path) ?? "no file matches"],
+          [target.path, errors.get(target.path) ?? "no file matches"],
         ],
       };
     }),

@@ -1,15 +1,12 @@
 /**
- * Starts and stops file tailers as logs are rotated. A "log" is a path such as `app.log`, which
- * refers to different files over time. A tailer reads one of those files, identified by its inode
- * (`identity`).
+ * Starts and stops the agent's file tailers so that log rotation neither loses nor repeats lines.
  *
- * A tailer starts as active. If its file is renamed or deleted, the tailer drains: it keeps reading
- * until the file has been idle for a while, and then closes. If the file is truncated or no longer
- * matches a target, the tailer closes at once.
+ * For example, logrotate renames `app.log` to `app.log.1` and creates a new `app.log`. The
+ * application may still write to the old file, so its tailer "drains": it keeps reading until the
+ * file has been idle for a while. The new file gets a new tailer.
  *
- * When a tailer starts, the log's rotated files that have unread lines are "adopted": each gets a
- * draining tailer. The tailers are chained through `predecessor`, so that older files are read
- * first.
+ * If the rotation happened while the agent was stopped, `app.log.1` has no tailer. Starting
+ * `app.log` then "adopts" the old file: it gets a draining tailer, which is read first.
  */
 import { lstatSync, type Stats } from "node:fs";
 import { matchesFileId, tryStat } from "../../../adapters/disk/file-identity.ts";
@@ -19,13 +16,13 @@ import type { EntryProcessor } from "../../../core/agent/processor.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 import type { SourceDeps } from "../sources/source.ts";
 import type { CompressedRotations } from "./compressed-rotations.ts";
-import { NotText } from "./detect-encoding.ts";
+import { NotTextError } from "./detect-encoding.ts";
 import {
   compareContent,
   guessOriginalNames,
+  hasNumberBeforeExtension,
   isCopyOf,
-  isNumbered,
-  isRotationOf,
+  mayBeRotationOf,
   RotatedFiles,
 } from "./rotated-files.ts";
 import { type FilePosition, SavedOffsets, toPosition } from "./saved-offsets.ts";
@@ -38,7 +35,7 @@ const COPY_TRUNCATE_WINDOW_MS = 10_000;
 
 /** A tailer, or only the name and targets of a log that currently has no file. */
 type Log = Pick<FileTailer, "name" | "targets"> &
-  Partial<Pick<FileTailer, "file" | "predecessor" | "save">>;
+  Partial<Pick<FileTailer, "file" | "predecessor" | "savePosition">>;
 
 export class TailerManager {
   /** The tailer of each log's current file, by path. */
@@ -70,7 +67,7 @@ export class TailerManager {
    */
   start(name: string, targets: readonly FileTarget[]): FileTailer | undefined {
     const stat = tryStat(name);
-    if (stat?.isFIFO()) throw new NotText("it is a named pipe; read it with -stdin");
+    if (stat?.isFIFO()) throw new NotTextError("it is a named pipe; read it with -stdin");
     if (stat === undefined || !stat.isFile()) return undefined;
     const file = new TailedFile(name, stat);
     const savedOffsets = this.#savedOffsets;
@@ -136,7 +133,7 @@ export class TailerManager {
   }
 
   /** Closes a tailer that is draining or whose file is unreadable. */
-  end(tailer: FileTailer): void {
+  stop(tailer: FileTailer): void {
     tailer.hasMore = false;
     const { file, name } = tailer;
     // An active tailer is closed first, so that `retire` removes it instead of draining it.
@@ -229,15 +226,18 @@ export class TailerManager {
   }
 
   /**
-   * Schedules a log's rotated files to be read before the log itself. `find` selects the
+   * Schedules a log's rotated files to be read before the log itself. `selectFiles` selects the
    * uncompressed files, and returns the positions to look for in compressed files.
    */
-  #adoptRotatedFiles(log: Log, find: (rotated: RotatedFiles) => readonly FilePosition[]): void {
+  #adoptRotatedFiles(
+    log: Log,
+    selectFiles: (rotated: RotatedFiles) => readonly FilePosition[],
+  ): void {
     const { name, targets } = log;
     const rotated = this.#scanRotatedFiles(log);
     const lastCopyCreatedMs = log.file?.lastCopyCreatedMs ?? 0;
     try {
-      const positions = find(rotated);
+      const positions = selectFiles(rotated);
       const { files } = rotated;
       if (positions.length > 0) {
         // A position with the current file's creation time was saved before that file was
@@ -263,12 +263,12 @@ export class TailerManager {
       }
     } catch (error) {
       rotated.close();
-      // Undo any change that `find` made, so that a retry sees the same copies.
+      // Undo any change that `selectFiles` made, so that a retry sees the same copies.
       if (log.file) log.file.lastCopyCreatedMs = lastCopyCreatedMs;
       throw error;
     }
     // Save this position with those of the rotated files, so that all or none survive a crash.
-    if (log.predecessor !== undefined) log.save?.();
+    if (log.predecessor !== undefined) log.savePosition?.();
   }
 
   /**
@@ -280,7 +280,7 @@ export class TailerManager {
     const other = this.#byIdentity.get(file.identity);
     if (other?.name === file.path) {
       // The file was renamed back.
-      this.end(other);
+      this.stop(other);
       return false;
     }
     if (other !== undefined) return ![file.path, other.name].some(isLink);
@@ -293,7 +293,8 @@ export class TailerManager {
       log.offset > 0 && log.checksumsAt(log.offset).tailChecksum !== log.tailChecksum;
     // `worker-1.log` may be an unrelated log with the same first bytes as `worker.log`. Treating it
     // as a fresh copy would keep it from ever being read.
-    if (isNumbered(log.path, file.path) || !isRotationOf(log.path, file.path)) return wasTruncated;
+    if (hasNumberBeforeExtension(log.path, file.path) || !mayBeRotationOf(log.path, file.path))
+      return wasTruncated;
     return (
       wasTruncated ||
       (this.#clock.nowMs() - stat.ctimeMs < COPY_TRUNCATE_WINDOW_MS && isCopyOf(file, log))
@@ -302,7 +303,7 @@ export class TailerManager {
 
   #startDraining(tailer: FileTailer): void {
     tailer.drainUntilMs = this.#clock.ticksMs() + DRAIN_MS;
-    tailer.save();
+    tailer.savePosition();
   }
 
   #add(tailer: FileTailer): void {

@@ -1,4 +1,9 @@
-/** Tails one file. Each line is read once and passed to every target that matches the file. */
+/**
+ * Tails one file for the log-shipping agent: reads the lines appended to it, passes them to the
+ * pipeline of every target whose glob matches the file, and records how far it has read.
+ * `FileSource` decides when each tailer reads, and keeps its schedule in the tailer's public
+ * fields.
+ */
 import { formatFileFingerprint } from "../../../adapters/disk/file-identity.ts";
 import type { FileBlock, TailedFile } from "../../../adapters/disk/tailed-file.ts";
 import type { Reader } from "../../../core/agent/entry.ts";
@@ -44,7 +49,7 @@ export class FileTailer implements Reader {
   #destinations: readonly Destination[] | undefined;
   /** Whether a position has been recorded for this file at least once. */
   #isSaved = false;
-  // The number of lines that this tailer has processed.
+  /** The number of lines that this tailer has processed. */
   lines = 0;
   /** When the file should next be polled. */
   nextPollMs = 0;
@@ -121,22 +126,22 @@ export class FileTailer implements Reader {
 
   /**
    * Processes and returns the next block of lines, or returns undefined if there is none. With
-   * `isLast`, a final line without a newline is included. Throws I/O errors and NotText.
+   * `includePartialLine`, a final line without a newline is included. Throws I/O errors and NotTextError.
    */
-  read(isLast = false): FileBlock | undefined {
+  read(includePartialLine = false): FileBlock | undefined {
     const { file } = this;
-    const hasNewData = file.poll() || (isLast && file.size > file.offset);
-    let block = hasNewData && this.#detectEncoding() ? file.read(isLast) : undefined;
+    const hasNewData = file.poll() || (includePartialLine && file.size > file.offset);
+    let block = hasNewData && this.#detectEncoding() ? file.read(includePartialLine) : undefined;
     if (block !== undefined) block = this.#processBlock(block);
     // An empty file gets a position too, because it may be filled and rotated while the agent is
     // stopped.
-    if (block !== undefined || !this.#isSaved) this.save();
+    if (block !== undefined || !this.#isSaved) this.savePosition();
     this.hasMore = block?.hasMore === true;
     this.hasCaughtUp ||= !this.hasMore;
     return block;
   }
 
-  save(): void {
+  savePosition(): void {
     this.#processor.recordPosition(this.source, this.position);
     this.#isSaved = true;
   }

@@ -20,7 +20,10 @@ import {
 import { errorMessage } from "../sources/source.ts";
 import type { Sink, SinkDeps } from "./sink.ts";
 
+const MAX_DECODED_BATCH_BYTES = 1 << 30;
+
 export interface BucketOptions {
+  /** The URL of the object store, such as `s3://logs`. */
   readonly store: string;
   /** The path of a Loki configuration file (`--store-config`). */
   readonly config: string | undefined;
@@ -55,7 +58,9 @@ export async function openBucketSink(
     const labelledBody = client?.externalLabels.length
       ? withExternalLabels(body, client.externalLabels)
       : body;
-    for (const { labelText, rows } of decodeProto(snappyDecodeBlock(labelledBody, 1 << 30))) {
+    for (const { labelText, rows } of decodeProto(
+      snappyDecodeBlock(labelledBody, MAX_DECODED_BATCH_BYTES),
+    )) {
       const labels = parseLabels(labelText).filter(([, value]) => value !== "");
       // Copy the rows, which would otherwise pin the buffer of the whole batch.
       const copied = copyRows(rows);

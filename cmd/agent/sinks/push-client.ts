@@ -1,4 +1,7 @@
-/** The HTTP client that posts one batch to a server's push API. */
+/**
+ * The HTTP client with which the log-shipping agent posts a batch of lines to Loki's push API. It
+ * makes a single attempt and reports the outcome. Retrying is left to the caller.
+ */
 import { readFileSync } from "node:fs";
 import type { ClientConfig } from "../../../core/agent/config/client.ts";
 import type { Post, PushResult } from "../../../core/agent/sender.ts";
@@ -12,11 +15,12 @@ export const SHUTDOWN_GRACE_MS = 5000;
 /** How much of an error response is read. */
 const MAX_ERROR_BODY_CHARS = 1024;
 const MAX_REDIRECTS = 5;
+/** Reported in place of an HTTP status after a timeout, a connection error or the like. */
+const NO_USABLE_RESPONSE = -1;
+const NOT_PRINTABLE_ASCII = /[^ -~]/;
+const INVALID_HEADER_CHARACTER = /[^\t -~]/;
 
-/**
- * Returns a function that posts a batch. It reports failures without a usable response as status
- * -1.
- */
+/** Returns a function that posts a batch. Network failures are returned, not thrown. */
 export function createPushClient({
   url,
   timeoutMs,
@@ -32,7 +36,7 @@ export function createPushClient({
   return async (body, { tenant, id }, signal) => {
     // A stage may extract the tenant from a log line, so it can be invalid. Report a permanent
     // error, because retrying this batch would block all others.
-    if (/[^ -~]/.test(tenant))
+    if (NOT_PRINTABLE_ASCII.test(tenant))
       return { status: 400, text: "the tenant contains characters that are invalid in a header" };
     const requestSignal =
       timeoutMs > 0 ? AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]) : signal;
@@ -48,20 +52,21 @@ export function createPushClient({
       for (const { name, text, isFile } of httpHeaders) {
         const value = isFile ? readFileSync(text, "utf8").trim() : text;
         // Validate the value here, because the error thrown by `append` would include the secret.
-        if (/[^\t -~]/.test(value))
-          return { status: -1, text: `http_headers: ${name} has an invalid value` };
+        if (INVALID_HEADER_CHARACTER.test(value))
+          return { status: NO_USABLE_RESPONSE, text: `http_headers: ${name} has an invalid value` };
         request.headers.append(name, value);
       }
       let target = url;
       for (let hop = 0; ; hop++) {
         const response = await client.fetch(target, request);
-        const next = response.headers.get("location");
+        const location = response.headers.get("location");
         // Follow only 307 and 308. Other redirects turn the POST into a GET, whose 200 would look
         // like a successful push.
-        const isRedirect = (response.status === 307 || response.status === 308) && next !== null;
+        const isRedirect =
+          (response.status === 307 || response.status === 308) && location !== null;
         if (!isRedirect || !followsRedirects || hop === MAX_REDIRECTS)
           return await toPushResult(response);
-        const redirectUrl = new URL(next, target);
+        const redirectUrl = new URL(location, target);
         // The request's credentials must not be sent to another origin.
         if (redirectUrl.origin !== new URL(target).origin) return await toPushResult(response);
         target = redirectUrl.href;
@@ -69,7 +74,7 @@ export function createPushClient({
     } catch (error) {
       const timedOut = requestSignal.aborted && !signal.aborted;
       return {
-        status: -1,
+        status: NO_USABLE_RESPONSE,
         text: timedOut ? `no response within ${timeoutMs} ms` : describeConnectionError(error),
       };
     }
@@ -81,12 +86,15 @@ async function toPushResult(response: Response): Promise<PushResult> {
   if (response.ok) {
     await response.body?.cancel();
     // An HTML response is a login page or the wrong server, so the lines were not stored.
-    const isPage =
+    const isWebPage =
       status === 200 &&
       /^text\/html/i.test(response.headers.get("content-type") ?? "") &&
       response.headers.get("content-length") !== "0";
-    return isPage
-      ? { status: -1, text: "the response is a web page; check that the URL is a push endpoint" }
+    return isWebPage
+      ? {
+          status: NO_USABLE_RESPONSE,
+          text: "the response is a web page; check that the URL is a push endpoint",
+        }
       : { status, text: "" };
   }
   const [line = ""] = (await readBodyPrefix(response)).split("\n");

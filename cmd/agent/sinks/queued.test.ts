@@ -1,6 +1,6 @@
 /**
- * Tests delivery with unavailable, misbehaving and authenticating servers, and with a full queue or
- * disk.
+ * Tests that the log-shipping agent's disk queue delivers every line when the server is down,
+ * misbehaves or requires credentials, and when the queue or the disk is full.
  */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -13,11 +13,11 @@ import { test } from "node:test";
 import { WITHOUT_OPENSSL } from "../../../adapters/runtime/bun/testing/certificates.ts";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
+import { runExactlyOnceTest } from "../testing/exactly-once.ts";
 import { formatTlsConfig, sleep, withHarness, writeCertificates } from "../testing/harness.ts";
-import { runLedger } from "../testing/ledger.ts";
 import { FakePushServer } from "../testing/push-server.ts";
 
-const status = (code: number) => new Response(null, { status: code });
+const emptyResponse = (code: number) => new Response(null, { status: code });
 const randomLines = (count: number) =>
   Array.from({ length: count }, () => randomBytes(500).toString("hex"));
 
@@ -25,7 +25,7 @@ test("a full queue blocks reading, and all lines arrive when the server recovers
   withHarness(async ({ folder, logPath, withAgent, server }) => {
     const lines = randomLines(8000);
     writeFileSync(logPath, `${lines.join("\n")}\n`);
-    server.respond = () => status(503);
+    server.respond = () => emptyResponse(503);
     await withAgent(
       async (running) => {
         await until("the queue is full", () =>
@@ -33,13 +33,15 @@ test("a full queue blocks reading, and all lines arrive when the server recovers
         );
         // Reading must stay blocked, and no position may be saved for undelivered lines.
         await sleep(200);
-        const read = /^promtail_read_lines_total\S* (\d+)/m.exec(running.agent.printMetrics());
-        assert.ok(Number(read![1]) < lines.length);
+        const linesReadMetric = /^promtail_read_lines_total\S* (\d+)/m.exec(
+          running.agent.printMetrics(),
+        );
+        assert.ok(Number(linesReadMetric![1]) < lines.length);
         assert.ok(!existsSync(join(folder, "positions.yaml")));
-        server.respond = () => status(204);
+        server.respond = () => emptyResponse(204);
         await until("all lines are delivered", () => server.lines.length >= lines.length);
       },
-      { top: "wal: {max_size: 100KB}" },
+      { topLevelYaml: "wal: {max_size: 100KB}" },
     );
     assert.deepEqual(server.received(), lines);
   }));
@@ -47,10 +49,10 @@ test("a full queue blocks reading, and all lines arrive when the server recovers
 test("queued lines survive file deletion and a restart, and keep their idempotency key", () =>
   withHarness(async ({ logPath, withAgent, expectLines, server }) => {
     writeFileSync(logPath, "l1\n");
-    server.respond = () => status(500);
+    server.respond = () => emptyResponse(500);
     await withAgent(() => until("a push was attempted", () => server.requests.length > 0));
     unlinkSync(logPath);
-    server.respond = () => status(204);
+    server.respond = () => emptyResponse(204);
     await withAgent(() => expectLines("l1"));
     const ids = new Set(server.requests.map(({ headers }) => headers.get("idempotency-key")));
     // All attempts, before and after the restart, must have used one and the same key.
@@ -102,25 +104,28 @@ test("a push is retried after a timeout, garbage, a closed connection or an HTML
 
 test("on a full disk, lines are sent from memory", (context) =>
   withHarness(async ({ folder, logPath, withAgent, expectLines }) => {
-    const small = join(folder, "small");
-    mkdirSync(small);
-    if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", small]).status !== 0)
+    const smallDisk = join(folder, "small");
+    mkdirSync(smallDisk);
+    if (spawnSync("mount", ["-t", "tmpfs", "-o", "size=64k", "tmpfs", smallDisk]).status !== 0)
       return context.skip("a file system of its own cannot be mounted");
     try {
-      assert.throws(() => writeFileSync(join(small, "filler"), new Uint8Array(1 << 17)), /ENOSPC/);
+      assert.throws(
+        () => writeFileSync(join(smallDisk, "filler"), new Uint8Array(1 << 17)),
+        /ENOSPC/,
+      );
       const lines = randomLines(6000);
       writeFileSync(logPath, `${lines.join("\n")}\n`);
       // The queue and positions are on the full disk, but the log is not. Space is freed before the
       // first agent stops, so that it can save its position.
-      const config = { folder: small, path: "../app.log" };
+      const config = { folder: smallDisk, path: "../app.log" };
       await withAgent(
-        () => expectLines(...lines).then(() => unlinkSync(join(small, "filler"))),
+        () => expectLines(...lines).then(() => unlinkSync(join(smallDisk, "filler"))),
         config,
       );
       appendFileSync(logPath, "later\n");
       await withAgent(() => expectLines(...lines, "later"), config);
     } finally {
-      spawnSync("umount", [small]);
+      spawnSync("umount", [smallDisk]);
     }
   }));
 
@@ -147,18 +152,18 @@ test(
     withHarness(async ({ folder, logPath, withAgent }) => {
       const server = new FakePushServer({ ...writeCertificates(folder), requestCert: true });
       // The token is a copy of the request's body, so the assertion checks that too.
-      const tokens = Bun.serve({
+      const tokenServer = Bun.serve({
         hostname: "127.0.0.1",
         port: 0,
         fetch: async (request) => Response.json({ access_token: await request.text() }),
       });
       writeFileSync(logPath, "l1\n");
       const client = `tls_config: ${formatTlsConfig(folder)}
-  oauth2: {client_id: a, client_secret: b, scopes: [logs], token_url: "${tokens.url}"}`;
+  oauth2: {client_id: a, client_secret: b, scopes: [logs], token_url: "${tokenServer.url}"}`;
       await withAgent(() => until("l1", () => server.lines.length > 0), {
         url: server.url,
         client,
-      }).finally(() => Promise.all([server.stop(), tokens.stop(true)]));
+      }).finally(() => Promise.all([server.stop(), tokenServer.stop(true)]));
       assert.equal(
         server.requests[0]!.headers.get("authorization"),
         "Bearer grant_type=client_credentials&scope=logs",
@@ -176,7 +181,10 @@ test("every line is stored exactly once despite rotations and kills of agent and
       rotateSeconds: 1,
       killSeconds: 1,
     };
-    const { missing, twice, invented, written, counted } = await runLedger({ folder, ...options });
+    const { missing, twice, invented, written, counted } = await runExactlyOnceTest({
+      folder,
+      ...options,
+    });
     assert.deepEqual(
       { missing, twice, invented, counted },
       { missing: [], twice: [], invented: [], counted: written },
@@ -198,7 +206,7 @@ test("lokits stores a batch once when its response is lost", () =>
           headers,
           body: await request.bytes(),
         });
-        return status(++pushes === 1 ? 502 : 204);
+        return emptyResponse(++pushes === 1 ? 502 : 204);
       },
     });
     try {

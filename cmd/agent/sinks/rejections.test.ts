@@ -1,4 +1,7 @@
-/** Tests delivery to a server that rejects some streams, large bodies, or everything. */
+/**
+ * Tests how the log-shipping agent delivers lines to a server that rejects some streams, large
+ * bodies, or everything.
+ */
 import assert from "node:assert/strict";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { test } from "node:test";
@@ -7,23 +10,26 @@ import { withHarness } from "../testing/harness.ts";
 
 const response = (status: number, text: string | null = null) => new Response(text, { status });
 
-for (const [scope, text, scrape] of [
-  ["stream", "Maximum active stream limit exceeded", ""],
-  [
-    "tenant",
-    "Ingestion rate limit exceeded",
+const RATE_LIMIT_CASES = [
+  { scope: "stream", errorText: "Maximum active stream limit exceeded", scrape: "" },
+  {
+    scope: "tenant",
+    errorText: "Ingestion rate limit exceeded",
     // The first character of each line becomes its tenant.
-    'pipeline_stages: [regex: {expression: "(?P<t>.)"}, tenant: {source: t}]',
-  ],
-] as const) {
+    scrape: 'pipeline_stages: [regex: {expression: "(?P<t>.)"}, tenant: {source: t}]',
+  },
+];
+
+for (const { scope, errorText, scrape } of RATE_LIMIT_CASES) {
   test(`a ${scope} that gets 429 does not block others, and is delivered in order after a restart`, () =>
     withHarness(async ({ folder, withAgent, runAgentOnce, server }) => {
       const config = { path: "*.log", scrape };
       server.respond = (_, lines) =>
-        lines.some(({ line }) => line.startsWith("a")) ? response(429, text) : response(204);
+        lines.some(({ line }) => line.startsWith("a")) ? response(429, errorText) : response(204);
       await withAgent(async () => {
         for (const number of [1, 2, 3]) {
-          for (const name of "ab") appendFileSync(`${folder}/${name}.log`, `${name}${number}\n`);
+          for (const name of ["a", "b"])
+            appendFileSync(`${folder}/${name}.log`, `${name}${number}\n`);
           await until("the other stream is delivered", () => server.lines.length === number);
         }
       }, config);
@@ -53,7 +59,7 @@ test("a batch that gets 413 is split, and only a line that is too large by itsel
 for (const status of [401, 429, 503]) {
   test(`a -once run gives up on status ${status}, and the next run delivers the lines`, () =>
     withHarness(async ({ folder, runAgentOnce, expectLines, server }) => {
-      for (const name of "ab") writeFileSync(`${folder}/${name}.log`, `${name}\n`);
+      for (const name of ["a", "b"]) writeFileSync(`${folder}/${name}.log`, `${name}\n`);
       server.respond = () => response(status);
       assert.match((await runAgentOnce({ path: "*.log" })).at(-1)!, /^giving up/);
       server.respond = () => response(204);

@@ -12,6 +12,7 @@ import { getPositionsLocation, loadPositions } from "../positions-file.ts";
 export interface Sink {
   /** The positions saved by the previous run. */
   readonly savedPositions: ReadonlyMap<string, Position>;
+  /** Takes batches of lines, with the read positions to save once they are delivered. */
   readonly put: Put;
   /** Whether the backlog is large enough to delay new lines. */
   isBehind?(): boolean;

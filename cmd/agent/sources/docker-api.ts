@@ -12,9 +12,9 @@ import { asString } from "../../../core/agent/config/values.ts";
 import type { Item } from "../../../core/config/value.ts";
 import { HttpClient } from "../../platform/http-client.ts";
 
-const LIST_TIMEOUT_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
-export class NotFound extends Error {}
+export class DockerNotFoundError extends Error {}
 
 export class DockerApi {
   readonly #client: HttpClient;
@@ -23,32 +23,30 @@ export class DockerApi {
 
   constructor(settings: Item) {
     const host = asString(settings["host"]);
-    const [, scheme, rest] = /^(unix|tcp|https?):\/\/(.+?)\/?$/.exec(host) ?? [];
-    if (rest === undefined)
+    const [, scheme, address] = /^(unix|tcp|https?):\/\/(.+?)\/?$/.exec(host) ?? [];
+    if (address === undefined)
       throw new Error(`host is "${host}", want unix://, tcp://, http:// or https://`);
     if (asString(settings["proxy_url"]) !== "")
       throw new Error("proxy_url is not supported for Docker");
     this.#client = new HttpClient(settings);
     const isTls =
       scheme === "https" || (scheme === "tcp" && Object.keys(this.#client.tls()).length > 0);
-    this.#socketPath = scheme === "unix" ? rest : undefined;
-    this.#origin = scheme === "unix" ? "http://localhost" : `${isTls ? "https" : "http"}://${rest}`;
+    this.#socketPath = scheme === "unix" ? address : undefined;
+    this.#origin =
+      scheme === "unix" ? "http://localhost" : `${isTls ? "https" : "http"}://${address}`;
   }
 
+  /** Fetches a JSON array, such as the containers at `/containers/json`. */
   async list<T>(path: string, signal: AbortSignal): Promise<T[]> {
-    const items = await json(
-      await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
-    );
+    const items = await json(await this.open(path, withTimeout(signal)));
     if (!Array.isArray(items)) throw new Error(`the response to ${path} is not a list`);
     return items as T[];
   }
 
+  /** Whether the response is non-empty. This shows whether a container has new log lines. */
   async hasBody(path: string, signal: AbortSignal): Promise<boolean> {
-    return (
-      (await text(
-        await this.open(path, AbortSignal.any([signal, AbortSignal.timeout(LIST_TIMEOUT_MS)])),
-      )) !== ""
-    );
+    const body = await text(await this.open(path, withTimeout(signal)));
+    return body !== "";
   }
 
   /** Sends a GET request and returns the response stream. Rejects unless the status is 200. */
@@ -72,6 +70,10 @@ export class DockerApi {
     );
     if (response.statusCode === 200) return response;
     const message = `Docker returned ${response.statusCode}: ${(await text(response)).slice(0, 500).trim()}`;
-    throw response.statusCode === 404 ? new NotFound(message) : new Error(message);
+    throw response.statusCode === 404 ? new DockerNotFoundError(message) : new Error(message);
   }
+}
+
+function withTimeout(signal: AbortSignal): AbortSignal {
+  return AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
 }

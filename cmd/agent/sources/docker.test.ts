@@ -11,6 +11,9 @@ import { type Harness, withHarness } from "../testing/harness.ts";
 /** 2026-01-01T00:00:00Z. */
 const BASE_UNIX_SECONDS = 1767225600;
 
+const STDOUT = 1;
+const STDERR = 2;
+
 class FakeDaemon {
   /** The containers by ID, each with its log frames and their times, and its open log responses. */
   readonly containers = new Map<
@@ -20,16 +23,16 @@ class FakeDaemon {
   readonly server = createHttpServer(({ url }, response) =>
     this.#handle(new URL(url!, "http://docker"), response),
   );
-  // The `filters` parameter of the last request for the container list.
-  filters = "";
+  // The `lastListFilters` parameter of the last request for the container list.
+  lastListFilters = "";
   /** A container that does not pass the filters. */
-  hidden = "";
-  #count = 0;
+  filteredOutId = "";
+  #linesWritten = 0;
 
   /** Appends a log line to stdout (1) or stderr (2). All timestamps fall within one second. */
   write(id: string, stream: 1 | 2, text: string): void {
     const container = this.containers.get(id) ?? { State: "running", frames: [], followers: [] };
-    const nanos = String(++this.#count).padStart(9, "0");
+    const nanos = String(++this.#linesWritten).padStart(9, "0");
     // A frame has a header of 8 bytes: the stream number, three zeros and the payload's length.
     const frame = Buffer.from(`${"\0".repeat(8)}2026-01-01T00:00:00.${nanos}Z ${text}`);
     frame[0] = stream;
@@ -42,7 +45,7 @@ class FakeDaemon {
   #handle({ pathname, searchParams }: URL, response: ServerResponse): unknown {
     if (pathname === "/networks") return response.end('[{"Id":"n1","Scope":"local"}]');
     if (pathname === "/containers/json") {
-      this.filters = searchParams.get("filters")!;
+      this.lastListFilters = searchParams.get("filters")!;
       const sharedFields = {
         Created: 1,
         Labels: { "com.example": "x" },
@@ -54,7 +57,7 @@ class FakeDaemon {
         Names: [`/${Id}`],
         ...sharedFields,
       }));
-      return response.end(JSON.stringify(all.filter(({ Id }) => Id !== this.hidden)));
+      return response.end(JSON.stringify(all.filter(({ Id }) => Id !== this.filteredOutId)));
     }
     // Any other path is `/containers/<id>/logs`.
     const container = this.containers.get(pathname.split("/")[2]!);
@@ -84,25 +87,28 @@ function withDaemon(
 
 test("each line is sent once across new containers, broken streams and restarts", () =>
   withDaemon(async (daemon, { folder, withAgent, expectLines, server }, source) => {
-    daemon.write("web", 1, "l1\n");
+    daemon.write("web", STDOUT, "l1\n");
     await withAgent(
       async () => {
         await expectLines("l1");
         // Break the open log connection, which the agent must then resume.
         daemon.containers.get("web")!.followers.pop()!.destroy();
-        daemon.write("web", 2, "l2\n");
-        daemon.write("db", 1, "l3\n");
+        daemon.write("web", STDERR, "l2\n");
+        daemon.write("db", STDOUT, "l3\n");
         await expectLines("l1", "l2", "l3");
       },
       { source },
     );
     assert.match(readFileSync(join(folder, "positions.yaml"), "utf8"), /cursor-web: "1767225600"/);
-    daemon.write("web", 1, "last words");
+    daemon.write("web", STDOUT, "last words");
     daemon.containers.get("web")!.State = "exited";
     await withAgent(() => expectLines("l1", "l2", "l3", "last words"), { source });
     const labels =
       '{label_com_example="x", log_stream="stderr", name="/web", network_scope="local"}';
-    assert.deepEqual([server.received(labels), daemon.filters], [["l2"], '{"label":["a=b"]}']);
+    assert.deepEqual(
+      [server.received(labels), daemon.lastListFilters],
+      [["l2"], '{"label":["a=b"]}'],
+    );
     assert.equal(server.lines[0]!.time, 1767225600_000_000_001n);
   }));
 
@@ -110,28 +116,28 @@ test("each line is sent once across new containers, broken streams and restarts"
 test("300 containers are followed at once", () =>
   withDaemon(async (daemon, { withAgent, expectLines }, source) => {
     const names = Array.from({ length: 300 }, (_, index) => `c${index}`);
-    for (const name of names) daemon.write(name, 1, `${name}\n`);
+    for (const name of names) daemon.write(name, STDOUT, `${name}\n`);
     await withAgent(() => expectLines(...names), { source });
   }));
 
 test("a container's position is kept while it is filtered out, and removed when it is deleted", () =>
   withDaemon(async (daemon, { folder, withAgent, expectLines }, source) => {
-    daemon.write("web", 1, "l1\n");
+    daemon.write("web", STDOUT, "l1\n");
     const web = daemon.containers.get("web")!;
     const isSaved = () =>
       readFileSync(join(folder, "positions.yaml"), "utf8").includes("cursor-web");
     await withAgent(
       async ({ agent }) => {
         await expectLines("l1");
-        daemon.hidden = "web";
+        daemon.filteredOutId = "web";
         web.State = "exited";
         web.followers.pop()!.end();
         await until("the container is filtered out", () => agent.targets().length === 0);
-        daemon.write("web", 1, "l2\n");
-        daemon.hidden = "";
+        daemon.write("web", STDOUT, "l2\n");
+        daemon.filteredOutId = "";
         await expectLines("l1", "l2");
         // Simulate a container that restarted and exited between two refreshes.
-        daemon.write("web", 1, "l3\n");
+        daemon.write("web", STDOUT, "l3\n");
         await expectLines("l1", "l2", "l3");
         await until(
           "the position is saved",

@@ -17,7 +17,7 @@ import { type DockerLine, DockerLogs } from "../../../core/agent/sources/docker-
 import type { TargetStatus } from "../../../core/agent/status-pages.ts";
 import { relabelEntry } from "../../../core/agent/target.ts";
 import type { Item } from "../../../core/config/value.ts";
-import { DockerApi, NotFound } from "./docker-api.ts";
+import { DockerApi, DockerNotFoundError } from "./docker-api.ts";
 import { errorMessage, type JobSourceDeps, runWithBackoff, type Source } from "./source.ts";
 
 const SECOND_NS = 1_000_000_000n;
@@ -29,9 +29,9 @@ interface ContainerState {
   /** The labels for stdout and stderr. A stream that relabelling drops has none. */
   labels: Partial<Record<DockerLine["stream"], LabelSet | undefined>>;
   /** Lines at or after this timestamp are unread. */
-  since: bigint;
+  unreadFromNs: bigint;
   /** Whether the container may have unread lines even though it is not running. */
-  isBehind: boolean;
+  mayHaveUnreadLines: boolean;
   /** The log request in progress, if any. */
   reading: Promise<void> | undefined;
   /** The message of the last read error, or "" if there was none. */
@@ -74,7 +74,7 @@ export class DockerSource implements Source {
     const visible = [...this.#containers.values()].filter(
       ({ id, reading }) => this.#listedIds.has(id) || reading !== undefined,
     );
-    return visible.map(({ id, discovered, labels, since, reading, lastError }) => {
+    return visible.map(({ id, discovered, labels, unreadFromNs, reading, lastError }) => {
       const streamLabels = labels.stdout ?? labels.stderr;
       return {
         job: this.#deps.job.name,
@@ -84,7 +84,7 @@ export class DockerSource implements Source {
         labels: streamLabels?.labels ?? [],
         details: Object.entries({
           id,
-          position: toPosition(since).offset,
+          position: toPosition(unreadFromNs).offset,
           ...(lastError && { error: lastError }),
         }),
         ...(streamLabels === undefined && {
@@ -120,11 +120,11 @@ export class DockerSource implements Source {
       const hasEnded = container.State === "exited" || container.State === "dead";
       if (!(state.labels.stdout ?? state.labels.stderr)) continue;
       // An exited container may have run again since the last refresh, so probe it for new lines.
-      const seemsFullyRead = hasEnded && !state.isBehind && !state.reading;
+      const seemsFullyRead = hasEnded && !state.mayHaveUnreadLines && !state.reading;
       if (seemsFullyRead && (await this.#probe(state, signal)) !== "has-unread-lines") continue;
       state.reading ??= this.#read(state, signal).then(() => {
         state.reading = undefined;
-        state.isBehind = !hasEnded || state.lastError !== "";
+        state.mayHaveUnreadLines = !hasEnded || state.lastError !== "";
       });
     }
     this.#listedIds = new Set(listed.map(({ Id }) => Id));
@@ -138,7 +138,7 @@ export class DockerSource implements Source {
       if (this.#listedIds.has(id) || reading !== undefined) continue;
       // Keep the position of a container that still exists but no longer matches the filters. It
       // may match again, and its log must not be resent.
-      if (state.since > 0n && (await this.#probe(state, signal)) !== "deleted") continue;
+      if (state.unreadFromNs > 0n && (await this.#probe(state, signal)) !== "deleted") continue;
       this.#containers.delete(id);
       processor.recordPosition(`cursor-${id}`, { offset: "", mark: "" });
     }
@@ -149,16 +149,16 @@ export class DockerSource implements Source {
    * scanning the whole log.
    */
   async #probe(
-    { id, since }: ContainerState,
+    { id, unreadFromNs }: ContainerState,
     signal: AbortSignal,
   ): Promise<"has-unread-lines" | "deleted" | undefined> {
     // If nothing has been read yet, only lines since the agent's start count.
-    const path = logsPath(id, since || BigInt(this.#startSeconds) * SECOND_NS);
+    const path = logsPath(id, unreadFromNs || BigInt(this.#startSeconds) * SECOND_NS);
     try {
       return (await this.#api.hasBody(`${path}&tail=1`, signal)) ? "has-unread-lines" : undefined;
     } catch (error) {
       // Any other failure is retried at the next refresh.
-      return error instanceof NotFound ? "deleted" : undefined;
+      return error instanceof DockerNotFoundError ? "deleted" : undefined;
     }
   }
 
@@ -171,14 +171,15 @@ export class DockerSource implements Source {
     // A position from promtail has only seconds. Without any position, the text is not a number,
     // and reading starts at 0.
     const timestamp = saved?.mark || `${saved?.offset}000000000`;
-    const since = /^\d+$/.test(timestamp) ? BigInt(timestamp) : 0n;
-    const isBehind = saved !== undefined || Created >= this.#startSeconds || this.#deps.isOneShot;
+    const unreadFromNs = /^\d+$/.test(timestamp) ? BigInt(timestamp) : 0n;
+    const mayHaveUnreadLines =
+      saved !== undefined || Created >= this.#startSeconds || this.#deps.isOneShot;
     const state = {
       id,
       discovered: new Map(),
       labels: {},
-      since,
-      isBehind,
+      unreadFromNs,
+      mayHaveUnreadLines,
       reading: undefined,
       lastError: "",
     };
@@ -188,11 +189,11 @@ export class DockerSource implements Source {
 
   async #read(state: ContainerState, signal: AbortSignal): Promise<void> {
     const { processor, job, logger, isOneShot } = this.#deps;
-    const { id, since } = state;
+    const { id, unreadFromNs } = state;
     const logs = new DockerLogs();
     try {
       const chunks = await this.#api.open(
-        `${logsPath(id, since)}&follow=${isOneShot ? 0 : 1}`,
+        `${logsPath(id, unreadFromNs)}&follow=${isOneShot ? 0 : 1}`,
         signal,
       );
       state.lastError = "";
@@ -215,12 +216,12 @@ export class DockerSource implements Source {
     const { processor, job, meter } = this.#deps;
     const labels = state.labels[stream];
     const source = `cursor-${state.id}`;
-    const previousSince = state.since;
+    const previousUnreadFromNs = state.unreadFromNs;
     if (time === undefined) meter.count("promtail_docker_target_parsing_errors_total", 1);
-    else if (time >= previousSince) state.since = time + 1n;
-    processor.recordPosition(source, toPosition(state.since));
+    else if (time >= previousUnreadFromNs) state.unreadFromNs = time + 1n;
+    processor.recordPosition(source, toPosition(state.unreadFromNs));
     if (labels === undefined) return;
-    const reader = { source, positionAt: () => toPosition(time ?? previousSince) };
+    const reader = { source, positionAt: () => toPosition(time ?? previousUnreadFromNs) };
     meter.count("promtail_docker_target_entries_total", 1);
     processor.process(
       job,
@@ -236,11 +237,11 @@ export class DockerSource implements Source {
  * Promtail's offset is in whole seconds, which would resend lines after a restart, so `mark` stores
  * the exact time in nanoseconds.
  */
-function toPosition(since: bigint): Position {
-  return { offset: String(since / SECOND_NS), mark: String(since) };
+function toPosition(unreadFromNs: bigint): Position {
+  return { offset: String(unreadFromNs / SECOND_NS), mark: String(unreadFromNs) };
 }
 
-function logsPath(id: string, since: bigint): string {
-  const timestamp = `${since / SECOND_NS}.${String(since % SECOND_NS).padStart(9, "0")}`;
+function logsPath(id: string, unreadFromNs: bigint): string {
+  const timestamp = `${unreadFromNs / SECOND_NS}.${String(unreadFromNs % SECOND_NS).padStart(9, "0")}`;
   return `/containers/${encodeURIComponent(id)}/logs?stdout=1&stderr=1&timestamps=1&since=${timestamp}`;
 }

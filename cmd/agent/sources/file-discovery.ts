@@ -19,10 +19,10 @@ export class FileDiscovery implements Discovery {
   readonly #settings: Item;
   readonly #deps: SourceDeps;
   /**
-   * The targets of each file. `state` holds its inode, size and modification time, to detect
+   * The targets of each file. `fileVersion` holds its inode, size and modification time, to detect
    * changes.
    */
-  readonly #files = new Map<string, { state: string; targets: Map<string, string>[] }>();
+  readonly #files = new Map<string, { fileVersion: string; targets: Map<string, string>[] }>();
   /**
    * Incremented whenever a file is added, changed or removed, so that callers know to read
    * `targets()` again.
@@ -60,8 +60,8 @@ export class FileDiscovery implements Discovery {
     for (const path of paths) {
       const stat = tryStat(path);
       const cached = this.#files.get(path);
-      const state = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
-      if (state === cached?.state) continue;
+      const fileVersion = `${stat?.ino} ${stat?.size} ${stat?.mtimeMs}`;
+      if (fileVersion === cached?.fileVersion) continue;
       const targets = await readTargets(path).catch((error) => {
         this.#deps.logger.log("error", "failed to read a targets file", {
           path,
@@ -69,7 +69,7 @@ export class FileDiscovery implements Discovery {
         });
         return cached?.targets ?? [];
       });
-      this.#files.set(path, { state, targets });
+      this.#files.set(path, { fileVersion, targets });
       this.version++;
     }
   }

@@ -11,14 +11,20 @@ const skip = skipWithout(JOURNAL_REMOTE_PATH) || skipWithout("journalctl");
 const START_US = 1000 * Date.now();
 
 /**
- * Adds an entry to the journal in `folder`. `second` is its time relative to the start of the
+ * Adds an entry to the journal in `folder`. `offsetSeconds` is its time relative to the start of the
  * tests, and `boot` is two hex digits that are repeated to form the boot ID.
  */
-function append(folder: string, second: number, unit: string, message: string, boot = "ab"): void {
+function appendJournalEntry(
+  folder: string,
+  offsetSeconds: number,
+  unit: string,
+  message: string,
+  boot = "ab",
+): void {
   // The export format's binary form allows newlines: the name, a 64-bit length and then the value.
   const size = Buffer.alloc(8);
   size.writeUInt32LE(Buffer.byteLength(message));
-  const fields = `__REALTIME_TIMESTAMP=${START_US + 1e6 * second}\n__MONOTONIC_TIMESTAMP=${1e12 + 1e6 * second}
+  const fields = `__REALTIME_TIMESTAMP=${START_US + 1e6 * offsetSeconds}\n__MONOTONIC_TIMESTAMP=${1e12 + 1e6 * offsetSeconds}
 _BOOT_ID=${boot.repeat(16)}\nPRIORITY=3\n_SYSTEMD_UNIT=${unit}\nMESSAGE\n`;
   const file = join(folder, "export");
   writeFileSync(file, Buffer.concat([Buffer.from(fields), size, Buffer.from(`${message}\n\n`)]));
@@ -29,20 +35,20 @@ test("matching entries within max_age are sent once, even across a restart", { s
   withHarness(async ({ folder, withAgent, expectLines, server }) => {
     const source = `journal: {path: ${folder}, max_age: 1h, matches: _SYSTEMD_UNIT=shop.service}
   relabel_configs: [{action: labelmap, regex: "__journal_+(systemd_unit|priority_keyword)"}]`;
-    append(folder, -7200, "shop.service", "too old");
-    append(folder, -3, "other.service", "another's");
-    append(folder, -2, "shop.service", "two\nlines ä");
+    appendJournalEntry(folder, -7200, "shop.service", "too old");
+    appendJournalEntry(folder, -3, "other.service", "another's");
+    appendJournalEntry(folder, -2, "shop.service", "two\nlines ä");
     await withAgent(
       async () => {
         await expectLines("two\nlines ä");
-        append(folder, -1, "shop.service", "new");
+        appendJournalEntry(folder, -1, "shop.service", "new");
         await expectLines("two\nlines ä", "new");
       },
       { source },
     );
     // `i=4` means that the cursor is at the journal's fourth entry, "new".
     assert.match(readFileSync(join(folder, "positions.yaml"), "utf8"), /journal-t: "s=\w+;i=4;/);
-    append(folder, 0, "shop.service", "meanwhile");
+    appendJournalEntry(folder, 0, "shop.service", "meanwhile");
     await withAgent(() => expectLines("two\nlines ä", "new", "meanwhile"), { source });
     const { labels, time } = server.lines[2]!;
     assert.equal(labels, '{priority_keyword="error", systemd_unit="shop.service"}');
@@ -52,14 +58,14 @@ test("matching entries within max_age are sent once, even across a restart", { s
 
 test("entries of other boots are read, both before and after startup", { skip }, () =>
   withHarness(async ({ folder, withAgent, expectLines }) => {
-    append(folder, -3, "a", "last words", "ab");
-    append(folder, -2, "a", "booted", "cd");
+    appendJournalEntry(folder, -3, "a", "last words", "ab");
+    appendJournalEntry(folder, -2, "a", "booted", "cd");
     await withAgent(
       async () => {
         await expectLines("last words", "booted");
-        append(folder, -1, "a", "followed", "cd");
+        appendJournalEntry(folder, -1, "a", "followed", "cd");
         await expectLines("last words", "booted", "followed");
-        append(folder, 0, "a", "another machine's", "ef");
+        appendJournalEntry(folder, 0, "a", "another machine's", "ef");
         await expectLines("last words", "booted", "followed", "another machine's");
       },
       { source: `journal: {path: ${folder}, labels: {job: j}}` },
@@ -69,7 +75,7 @@ test("entries of other boots are read, both before and after startup", { skip },
 
 test("json sends all fields, and an invalid cursor is logged and discarded", { skip }, () =>
   withHarness(async ({ folder, withAgent, expectLines }) => {
-    append(folder, -1, "a", "l1");
+    appendJournalEntry(folder, -1, "a", "l1");
     writeFileSync(join(folder, "positions.yaml"), "positions: {journal-t: nonsense}");
     await withAgent(
       async ({ messages }) => {

@@ -20,15 +20,18 @@ export interface ApiAccess {
 /** The environment variables and service account directory of a pod. */
 export interface PodEnvironment {
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly account: string;
+  readonly serviceAccountDir: string;
 }
 
 const IN_CLUSTER: PodEnvironment = {
   env: process.env,
-  account: "/var/run/secrets/kubernetes.io/serviceaccount",
+  serviceAccountDir: "/var/run/secrets/kubernetes.io/serviceaccount",
 };
 
-export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER): ApiAccess {
+export function resolveApiAccess(
+  settings: Item,
+  { env, serviceAccountDir } = IN_CLUSTER,
+): ApiAccess {
   const server = asString(settings["api_server"]);
   const file = asString(settings["kubeconfig_file"]);
   if (server !== "" && file !== "")
@@ -47,8 +50,13 @@ export function resolveApiAccess(settings: Item, { env, account } = IN_CLUSTER):
   const usesOwnNamespace = settings["namespaces.own_namespace"] === true;
   return {
     url: `https://${formatAuthority(host, Number(port))}`,
-    http: { bearer_token_file: `${account}/token`, "tls_config.ca_file": `${account}/ca.crt` },
-    namespace: usesOwnNamespace ? readFileSync(`${account}/namespace`, "utf8").trim() : undefined,
+    http: {
+      bearer_token_file: `${serviceAccountDir}/token`,
+      "tls_config.ca_file": `${serviceAccountDir}/ca.crt`,
+    },
+    namespace: usesOwnNamespace
+      ? readFileSync(`${serviceAccountDir}/namespace`, "utf8").trim()
+      : undefined,
   };
 }
 

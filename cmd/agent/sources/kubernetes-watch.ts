@@ -1,6 +1,10 @@
 /**
- * Caches Kubernetes objects with a paged list followed by a watch. An ended watch resumes from its
- * last resource version. If that version has expired (410), the objects are listed again.
+ * Keeps an up-to-date copy of Kubernetes objects (pods or nodes), from which the log-shipping agent
+ * finds the logs on its node.
+ *
+ * It follows the API's list-then-watch protocol: list the objects once, then stream their changes.
+ * A watch that ends resumes from its last resource version. If that version has expired (status
+ * 410), the objects are listed again.
  */
 
 import type { KubernetesObject } from "../../../core/agent/sources/pod-labels.ts";
@@ -76,11 +80,13 @@ export class KubernetesWatch<T extends KubernetesObject> {
     };
     const { body } = await this.#request(query, 1000 * WATCH_SECONDS + RESPONSE_TIMEOUT_MS, signal);
     const decoder = new TextDecoder();
-    let rest = "";
+    let partialLine = "";
     for await (const chunk of body ?? []) {
-      const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split("\n");
-      rest = lines.pop()!;
-      if (rest.length > MAX_EVENT_CHARS) throw new Error("unterminated watch event");
+      const lines = (partialLine + decoder.decode(chunk as Uint8Array, { stream: true })).split(
+        "\n",
+      );
+      partialLine = lines.pop()!;
+      if (partialLine.length > MAX_EVENT_CHARS) throw new Error("unterminated watch event");
       for (const line of lines) if (line.trim() !== "" && !this.#apply(JSON.parse(line))) return;
     }
   }

@@ -19,7 +19,7 @@ import { resolveApiAccess } from "./kubernetes-access.ts";
  * One recorded run of promtail: its configuration, pods and files, and the streams, positions and
  * metrics that it produced.
  */
-interface Recorded {
+interface RecordedRun {
   readonly name: string;
   readonly config: string;
   readonly pods: readonly Pod[];
@@ -44,13 +44,12 @@ function withApi(use: (api: FakeKubernetesApi, harness: Harness) => Promise<void
   });
 }
 
-for (const [index, { name }] of (JSON.parse(RECORDING) as Recorded[]).entries()) {
+for (const [index, { name }] of (JSON.parse(RECORDING) as RecordedRun[]).entries()) {
   test(`recorded pods: ${name}`, { skip }, () =>
     withApi(async (api, { folder, withAgent, server }) => {
       // Move the recorded paths under /var/log and /var/lib into the temporary directory.
-      const recorded = (JSON.parse(RECORDING.replaceAll("/var/l", `${folder}/l`)) as Recorded[])[
-        index
-      ]!;
+      const relocated = RECORDING.replaceAll("/var/l", `${folder}/l`);
+      const recorded = (JSON.parse(relocated) as RecordedRun[])[index]!;
       for (const [path, file] of Object.entries(recorded.files)) {
         const { link, text } = typeof file === "string" ? { link: path, text: file } : file;
         for (const filePath of [path, link]) mkdirSync(dirname(filePath), { recursive: true });
@@ -96,7 +95,7 @@ test(
   { skip },
   () =>
     withApi(async (api, { folder, withAgent, expectLines }) => {
-      const pod = (name: string): Pod => {
+      const createPodWithLog = (name: string): Pod => {
         writeFileSync(join(folder, `${name}.log`), `of ${name}\n`);
         return {
           metadata: { name, resourceVersion: "501" },
@@ -118,7 +117,7 @@ users: [{name: u, user: {tokenFile: token}}]`,
           await until("a watch is open", () => api.isWatched);
           assert.equal(api.requests[0]!.searchParams.get("resourceVersion"), "0");
           // A pod that is deleted at once still has its log read.
-          const first = pod("a");
+          const first = createPodWithLog("a");
           api.sendEvent("ADDED", first);
           api.sendEvent("DELETED", first);
           await expectLines("of a");
@@ -133,7 +132,7 @@ users: [{name: u, user: {tokenFile: token}}]`,
             /namespaces\/shop\/pods\?fieldSelector=spec.nodeName.*resourceVersion=600/,
           );
           // Status 410 forces a new list. It finds b, and a's log is not read again.
-          api.pods = [first, { ...pod("b"), status: { phase: "Failed" } }];
+          api.pods = [first, { ...createPodWithLog("b"), status: { phase: "Failed" } }];
           api.sendEvent("ERROR", { kind: "Status", code: 410 });
           await expectLines("of a", "of b");
         },
@@ -146,10 +145,10 @@ test("in a pod, requests use the service account's credentials", { skip }, () =>
   withApi(async (api, { folder }) => {
     copyFileSync(join(folder, "ca.pem"), join(folder, "ca.crt"));
     const env = { KUBERNETES_SERVICE_HOST: "127.0.0.1", KUBERNETES_SERVICE_PORT: api.url.port };
-    const { url, http } = resolveApiAccess({}, { env, account: folder });
+    const { url, http } = resolveApiAccess({}, { env, serviceAccountDir: folder });
     assert.equal((await new HttpClient(http).fetch(`${url}/api/v1/pods`, {})).status, 200);
     assert.throws(
-      () => resolveApiAccess({}, { env: {}, account: folder }),
+      () => resolveApiAccess({}, { env: {}, serviceAccountDir: folder }),
       /set api_server or kubeconfig_file/,
     );
   }),

@@ -1,6 +1,7 @@
 /**
- * `kubernetes_sd_configs`: discovers this node's pods as targets. Relabelling maps them to log
- * files.
+ * Implements the agent's `kubernetes_sd_configs`: watches the Kubernetes API for the pods on this
+ * node, and reports their containers as targets. A target is a set of `__meta_kubernetes_*` labels,
+ * from which the user's relabelling rules derive the path of the log files to tail.
  */
 import { asItems, asString, asStrings } from "../../../core/agent/config/values.ts";
 import {
@@ -59,6 +60,7 @@ export class PodDiscovery implements Discovery {
       settings["attach_metadata.node"] === true ? [watch("nodes", "node", "metadata.name")] : [];
   }
 
+  /** Grows whenever a pod or node changes, so that callers know to read `targets()` again. */
   get version(): number {
     return [...this.#podWatches, ...this.#nodeWatches].reduce(
       (sum, { version }) => sum + version,

@@ -61,10 +61,9 @@ export async function openSources(
 
 async function* openJobSources(deps: JobSourceDeps): AsyncGenerator<Source> {
   const { journal, docker, syslog, pushApi, relabel } = deps.scrape;
-  if (
-    relabel.length === 0 &&
-    (docker.length > 0 || [journal, syslog].some((config) => config?.labels.length === 0))
-  )
+  const lacksStaticLabels =
+    docker.length > 0 || [journal, syslog].some((config) => config?.labels.length === 0);
+  if (lacksStaticLabels && relabel.length === 0)
     deps.logger.log("warn", "lines without a label are dropped: set labels or relabel_configs", {
       job: deps.job.name,
     });

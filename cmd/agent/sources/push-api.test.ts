@@ -1,4 +1,7 @@
-/** Tests the `loki_push_api` source. */
+/**
+ * Tests the agent's `loki_push_api` source, with which it acts as a relay: it accepts logs over
+ * HTTP, queues them and forwards them to a server.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getListenAddress, withHarness } from "../testing/harness.ts";

@@ -1,4 +1,8 @@
-/** The interface, dependencies and shared helpers of log sources. */
+/**
+ * A source is where the log-shipping agent gets lines from: files, the systemd journal, Docker,
+ * syslog, pushes or standard input. This file defines what every source implements and receives,
+ * and the retry loop for those that depend on another service.
+ */
 import type { ScrapeConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";
 import type { EntryProcessor, Job } from "../../../core/agent/processor.ts";
@@ -16,12 +20,14 @@ export interface Source {
   run(signal: AbortSignal): Promise<void>;
   /** Called after the source's last position has been flushed. */
   close?(): void;
+  /** Describes what is being read, for the agent's status pages. */
   targets(): TargetStatus[];
   /** Records the metrics that are computed at scrape time. */
   recordMetrics?(meter: Meter): void;
 }
 
 export interface SourceDeps {
+  /** Takes the lines, runs them through their pipeline and batches them for sending. */
   readonly processor: EntryProcessor;
   /** The positions saved by the previous run. */
   readonly savedPositions: ReadonlyMap<string, Position>;

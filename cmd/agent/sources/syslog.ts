@@ -31,32 +31,37 @@ const MAX_CACHE_SIZE = 4096;
 const MAX_WAITING_BYTES = 16 << 20;
 /** The estimated memory overhead of each waiting datagram. */
 const DATAGRAM_COST_BYTES = 512;
+const DEFAULT_MAX_MESSAGE_BYTES = 8192;
+const WARNING_INTERVAL_MS = 10_000;
 const HOST_LABEL = "__syslog_connection_hostname";
 
 export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
   const { job, scrape, processor, logger, meter } = deps;
   const { settings, labels } = scrape.syslog!;
-  const maxMessageBytes = Math.max(0, Number(settings["max_message_length"])) || 8192;
+  const maxMessageBytes =
+    Math.max(0, Number(settings["max_message_length"])) || DEFAULT_MAX_MESSAGE_BYTES;
   const handleMessage = createMessageHandler(deps);
   const resolveSender = createSenderResolver(deps);
   const controller = new AbortController();
   const connections = new Set<Promise<void>>();
   let datagramsProcessed = Promise.resolve();
   let waitingBytes = 0;
-  const read = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
+  const readConnection = async (chunks: AsyncIterable<Uint8Array>, peer: string) => {
     const frames = new SyslogFrames(maxMessageBytes);
-    const sender = await resolveSender(peer);
+    const senderLabels = await resolveSender(peer);
     for await (const chunk of chunks) {
-      for (const message of frames.add(chunk)) handleMessage(message, sender);
+      for (const message of frames.add(chunk)) handleMessage(message, senderLabels);
       await processor.waitForCapacity(job, controller.signal);
     }
-    for (const message of frames.end()) handleMessage(message, sender);
+    for (const message of frames.end()) handleMessage(message, senderLabels);
   };
   const { address, close } = await listenSyslog(settings, {
     onError: (error) =>
       logger.log("warn", "syslog connection failed", { job: job.name, error: error.message }),
     onConnection: (chunks, peer) => {
-      const reading: Promise<void> = read(chunks, peer).finally(() => connections.delete(reading));
+      const reading: Promise<void> = readConnection(chunks, peer).finally(() =>
+        connections.delete(reading),
+      );
       connections.add(reading);
     },
     onDatagram: (bytes, peer) => {
@@ -66,8 +71,8 @@ export async function openSyslog(deps: JobSourceDeps): Promise<Source> {
       const messages = SyslogFrames.splitDatagram(bytes, maxMessageBytes);
       waitingBytes += cost;
       datagramsProcessed = datagramsProcessed.then(async () => {
-        const sender = await resolveSender(peer);
-        for (const message of messages) handleMessage(message, sender);
+        const senderLabels = await resolveSender(peer);
+        for (const message of messages) handleMessage(message, senderLabels);
         await processor.waitForCapacity(job, controller.signal);
         waitingBytes -= cost;
       });
@@ -100,17 +105,17 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
     : () => undefined;
   const labelCache = new Map<string, LabelSet | undefined>();
   let nextWarningMs = 0;
-  return (text: string, sender: readonly Label[]): void => {
+  return (text: string, senderLabels: readonly Label[]): void => {
     const message = parseSyslog(text, parseRfc3164Time);
     if (message === undefined) {
       meter.count("promtail_syslog_target_parsing_errors_total", 1);
       if (clock.ticksMs() < nextWarningMs) return;
-      nextWarningMs = clock.ticksMs() + 10_000;
+      nextWarningMs = clock.ticksMs() + WARNING_INTERVAL_MS;
       const error = `got ${JSON.stringify(text.slice(0, 40))}, want a priority such as <13> in front`;
       logger.log("warn", "error parsing syslog stream", {
         job: job.name,
         // The sender's first label is its IP address.
-        from: sender[0]![1],
+        from: senderLabels[0]![1],
         error,
       });
       return;
@@ -118,7 +123,7 @@ function createMessageHandler({ job, scrape, processor, clock, meter, logger }: 
     const line = isOn("use_rfc5424_message") ? text : message.text;
     meter.count(`promtail_syslog_${line === "" ? "empty_messages" : "target_entries"}_total`, 1);
     const messageLabels = [
-      ...sender,
+      ...senderLabels,
       ...message.labels,
       ...(isOn("label_structured_data") ? message.data : []),
     ];

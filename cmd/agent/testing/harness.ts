@@ -42,10 +42,9 @@ export async function withHarness(run: (harness: Harness) => Promise<void>): Pro
         }
       },
       runAgentOnce: async (overrides) => {
-        const agent = await startAgent(
-          buildConfig({ url: server.url, folder, ...overrides }),
-          true,
-        );
+        const agent = await startAgent(buildConfig({ url: server.url, folder, ...overrides }), {
+          isOneShot: true,
+        });
         await agent.ended;
         return agent.messages;
       },

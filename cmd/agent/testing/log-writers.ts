@@ -27,17 +27,22 @@ const TICK_MS = 20;
 const ROTATIONS_KEPT = 500;
 
 /** Returns a line that is unique to its file and number. The padding varies its length. */
-export function formatLine(file: number, lineNumber: number): string {
-  return `w${file} ${lineNumber} ${"x".repeat((lineNumber * 37) % 100)}.`;
+export function formatLine(logIndex: number, lineNumber: number): string {
+  return `w${logIndex} ${lineNumber} ${"x".repeat((lineNumber * 37) % 100)}.`;
+}
+
+interface OpenLog {
+  readonly path: string;
+  /** -1 once the file is closed. */
+  descriptor: number;
+  lines: number;
+  /** Whether the log was renamed and its writer still writes to the old file. */
+  needsReopen: boolean;
 }
 
 export class LogWriters {
   readonly #options: WritersOptions;
-  /**
-   * `file` is the descriptor, or -1 once closed. `isMoved` means that the log was renamed and its
-   * writer has not reopened it yet.
-   */
-  readonly #logs: { readonly path: string; file: number; lines: number; isMoved: boolean }[];
+  readonly #logs: OpenLog[];
   #timer: ReturnType<typeof setInterval> | undefined;
   rotations = 0;
 
@@ -45,9 +50,9 @@ export class LogWriters {
     this.#options = options;
     this.#logs = Array.from({ length: options.files }, (_, index) => {
       const path = join(options.folder, `w${index}.log`);
-      const file = openSync(path, "a");
-      writeSync(file, `${formatLine(index, 0)}\n`);
-      return { path, file, lines: 1, isMoved: false };
+      const descriptor = openSync(path, "a");
+      writeSync(descriptor, `${formatLine(index, 0)}\n`);
+      return { path, descriptor, lines: 1, needsReopen: false };
     });
   }
 
@@ -63,8 +68,8 @@ export class LogWriters {
   stop(): void {
     clearInterval(this.#timer);
     for (const log of this.#logs) {
-      if (log.file >= 0) closeSync(log.file);
-      log.file = -1;
+      if (log.descriptor >= 0) closeSync(log.descriptor);
+      log.descriptor = -1;
     }
   }
 
@@ -79,28 +84,29 @@ export class LogWriters {
       }
       // Two writes let the agent see a partial line.
       const cut = random.int(0, text.length + 1);
-      writeSync(log.file, text.slice(0, cut));
-      writeSync(log.file, text.slice(cut));
-      if (log.isMoved) {
+      writeSync(log.descriptor, text.slice(0, cut));
+      writeSync(log.descriptor, text.slice(cut));
+      if (log.needsReopen) {
         if (random.chance(0.3)) this.#reopen(log);
-      } else if (random.chance(TICK_MS / 1000 / rotateSeconds)) this.#rotate(log, index % 2 === 1);
+      } else if (random.chance(TICK_MS / 1000 / rotateSeconds))
+        this.#rotate(log, { isCopyTruncate: index % 2 === 1 });
     }
   }
 
-  #rotate(log: { readonly path: string; isMoved: boolean }, isCopyTruncate: boolean): void {
+  #rotate(log: OpenLog, { isCopyTruncate }: { isCopyTruncate: boolean }): void {
     for (let index = ROTATIONS_KEPT; index > 0; index--) {
       if (existsSync(`${log.path}.${index}`))
         renameSync(`${log.path}.${index}`, `${log.path}.${index + 1}`);
     }
     (isCopyTruncate ? copyFileSync : renameSync)(log.path, `${log.path}.1`);
     if (isCopyTruncate) truncateSync(log.path);
-    log.isMoved = !isCopyTruncate;
+    log.needsReopen = !isCopyTruncate;
     this.rotations++;
   }
 
-  #reopen(log: { readonly path: string; file: number; isMoved: boolean }): void {
-    closeSync(log.file);
-    log.file = openSync(log.path, "a");
-    log.isMoved = false;
+  #reopen(log: OpenLog): void {
+    closeSync(log.descriptor);
+    log.descriptor = openSync(log.path, "a");
+    log.needsReopen = false;
   }
 }

@@ -5,6 +5,8 @@ import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
 import { getRowPairs, pairsToStrings } from "../../../core/storage/chunk/deduplicate.ts";
 
+const MAX_DECODED_BYTES = 1 << 28;
+
 export interface PushedLine {
   readonly labels: string;
   readonly line: string;
@@ -24,9 +26,11 @@ export class FakePushServer {
     readonly lines: readonly string[];
     readonly headers: Headers;
   }[] = [];
-  /** Produces the response to each push. `tries` is the number of earlier pushes. */
-  respond: (tries: number, lines: readonly PushedLine[]) => Response | Promise<Response> = () =>
-    new Response(null, { status: 204 });
+  /** Produces the response to each push. A test replaces it to simulate failures. */
+  respond: (
+    earlierPushCount: number,
+    lines: readonly PushedLine[],
+  ) => Response | Promise<Response> = () => new Response(null, { status: 204 });
 
   constructor(tls?: Bun.TLSOptions) {
     this.#server = Bun.serve({
@@ -54,7 +58,7 @@ export class FakePushServer {
     const body = new Uint8Array(await request.arrayBuffer());
     const headers = new Headers(request.headers);
     const tenant = request.headers.get("x-scope-orgid") ?? "";
-    const streams = decodeProto(snappyDecodeBlock(body, 1 << 28));
+    const streams = decodeProto(snappyDecodeBlock(body, MAX_DECODED_BYTES));
     const received = streams.flatMap(({ labelText: labels, rows: block }) =>
       Array.from({ length: block.rows }, (_, row): PushedLine => {
         const line = fromUtf8(block.text.subarray(block.starts[row]!, block.ends[row]!));

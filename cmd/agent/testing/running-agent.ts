@@ -14,7 +14,7 @@ export interface RunningAgent {
   stop(): Promise<void>;
 }
 
-export async function startAgent(yaml: string, isOneShot = false): Promise<RunningAgent> {
+export async function startAgent(yaml: string, { isOneShot = false } = {}): Promise<RunningAgent> {
   const messages: string[] = [];
   const logger: Logger = {
     log: (level, message, fields = {}) => {
@@ -45,7 +45,7 @@ export interface TestConfig {
   /** Extra YAML for the client block, the scrape config and the top level. */
   readonly client?: string;
   readonly scrape?: string;
-  readonly top?: string;
+  readonly topLevelYaml?: string;
   /** YAML that replaces the default file source. */
   readonly source?: string;
 }
@@ -62,7 +62,7 @@ clients:
   batchwait: 20ms
   backoff_config: {min_period: 10ms, max_period: 40ms}
   ${extra.client ?? ""}
-${extra.top ?? ""}
+${extra.topLevelYaml ?? ""}
 scrape_configs:
 - job_name: t
   ${extra.scrape ?? ""}

@@ -1,5 +1,7 @@
 /**
- * Helpers shared by the `compact` subcommands: flags, opening buckets, reports and interruption.
+ * Helpers shared by the `lokits compact` subcommands (verify, rebuild, migrate and so on), which
+ * work directly on a bucket of stored logs: common flags, opening the bucket, printing results as
+ * text or JSON, and stopping cleanly on Ctrl-C.
  */
 import type { ArgsDef } from "citty";
 import { toHex } from "../../../core/lib/bytes/text.ts";
@@ -44,7 +46,6 @@ export const RESUME_ARGS: ArgsDef = {
   },
 };
 
-/** Drops the subcommand name from the arguments. */
 export function dropSubcommandName(rawArgs: readonly string[]): string[] {
   return rawArgs.slice(1);
 }
@@ -81,7 +82,7 @@ export function createReportWriter(
  * Throws if a tenant is not in the index, because a typo would otherwise succeed without doing
  * anything.
  */
-export async function assertTenants(
+export async function assertTenantsExist(
   buckets: readonly Bucket[],
   tenants: readonly string[],
 ): Promise<void> {
@@ -117,7 +118,7 @@ export async function forEachBucket(
     logger: NOOP_LOGGER,
     mustExist: true,
   });
-  await assertTenants(
+  await assertTenantsExist(
     namedBuckets.map(({ bucket }) => bucket),
     tenants,
   );
@@ -166,11 +167,11 @@ export async function runInterruptible(
   }
 }
 
-export function hex64(value: bigint): string {
+export function formatHex64(value: bigint): string {
   return value.toString(16).padStart(16, "0");
 }
 
-export function hex32(value: number): string {
+export function formatHex32(value: number): string {
   const bytes = new Uint8Array(4);
   new DataView(bytes.buffer).setUint32(0, value);
   return toHex(bytes);

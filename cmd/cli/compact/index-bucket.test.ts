@@ -1,8 +1,4 @@
-/**
- * Tests indexBucket(), which builds the missing full-text index segments of a bucket. In its
- * report, `made` counts newly indexed chunks, `strays` counts references to deleted chunks, and
- * `outdated` counts legacy skip files of chunks that still exist.
- */
+/** Tests indexBucket(), which builds the missing full-text index segments of a bucket. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
@@ -18,9 +14,9 @@ import { type IndexBucketOptions, indexBucket } from "./index-bucket.ts";
 async function setUp() {
   const { objects, chunks } = await smallBucket({ form: "plain" });
   const bucket = openTestBucket(objects, { segments: createCliSegmentSettings() });
-  const findings: string[] = [];
-  const onFinding = ({ kind }: Finding) => void findings.push(kind);
-  const run = (overrides: Partial<IndexBucketOptions> = {}) =>
+  const findingKinds: string[] = [];
+  const onFinding = ({ kind }: Finding) => void findingKinds.push(kind);
+  const runIndexing = (overrides: Partial<IndexBucketOptions> = {}) =>
     indexBucket(bucket, {
       dryRun: false,
       signal: new AbortController().signal,
@@ -37,13 +33,13 @@ async function setUp() {
     };
     return (await verifyBucket({ ...runtime, ...options })).skipFiles;
   };
-  const keys = (prefix = SEGMENTS_PREFIX) =>
+  const listKeys = (prefix = SEGMENTS_PREFIX) =>
     Array.fromAsync(objects.list(prefix), ({ key }) => key);
-  return { objects, chunks, run, verify, keys, findings };
+  return { objects, chunks, runIndexing, verify, listKeys, findingKinds };
 }
 
 test("a dry run only counts the unindexed chunks, a real run indexes them, and a second run changes nothing", async () => {
-  const { objects, chunks, run, keys } = await setUp();
+  const { objects, chunks, runIndexing, listKeys } = await setUp();
   let bytes = 0;
   for (const key of chunks) bytes += (await objects.get(key))!.length;
   const expectedReport = {
@@ -54,53 +50,62 @@ test("a dry run only counts the unindexed chunks, a real run indexes them, and a
     strays: 0,
     outdated: 0,
   };
-  assert.deepEqual(await run({ dryRun: true }), { ...expectedReport, made: 0 });
-  assert.deepEqual(await keys(), []);
-  assert.deepEqual(await run(), { ...expectedReport, made: 5 });
-  const segments = await keys();
-  assert.deepEqual(await run(), { ...expectedReport, missing: 0, missingBytes: 0, made: 0 });
-  assert.deepEqual(await keys(), segments);
+  assert.deepEqual(await runIndexing({ dryRun: true }), { ...expectedReport, made: 0 });
+  assert.deepEqual(await listKeys(), []);
+  assert.deepEqual(await runIndexing(), { ...expectedReport, made: 5 });
+  const segments = await listKeys();
+  assert.deepEqual(await runIndexing(), {
+    ...expectedReport,
+    missing: 0,
+    missingBytes: 0,
+    made: 0,
+  });
+  assert.deepEqual(await listKeys(), segments);
 });
 
 test("legacy per-chunk skip files are reported by verify and removed by indexing", async () => {
-  const { objects, chunks, run, verify, keys } = await setUp();
-  for (const key of [chunks[0], "gone/1/1:2:3"])
+  const { objects, chunks, runIndexing, verify, listKeys } = await setUp();
+  const deletedChunk = "gone/1/1:2:3";
+  for (const key of [chunks[0], deletedChunk])
     await objects.put(LEGACY_SKIP_PREFIX + key, new Uint8Array(4));
-  await run({ dryRun: true });
+  await runIndexing({ dryRun: true });
   assert.deepEqual(await verify(), { files: 2, bytes: 8, outdated: 1, strays: 1 });
-  const { outdated, strays } = await run();
-  assert.deepEqual([outdated, strays, await keys(LEGACY_SKIP_PREFIX)], [1, 1, []]);
+  const { outdated: ofExistingChunks, strays: ofDeletedChunks } = await runIndexing();
+  assert.deepEqual(
+    [ofExistingChunks, ofDeletedChunks, await listKeys(LEGACY_SKIP_PREFIX)],
+    [1, 1, []],
+  );
 });
 
 test("an interrupted run resumes", async () => {
-  const { run } = await setUp();
+  const { runIndexing } = await setUp();
   const stop = new AbortController();
-  let read = 0;
-  const { complete, made } = await run({
+  let chunksRead = 0;
+  const { complete, made: indexedCount } = await runIndexing({
     signal: stop.signal,
     // Interrupt when the last of the five chunks has been read.
-    onChunk: () => ++read === 5 && stop.abort(),
+    onChunk: () => ++chunksRead === 5 && stop.abort(),
   });
-  assert.ok(!complete && made > 0 && made < 5, `${made} were made`);
-  assert.equal((await run()).made, 5 - made);
+  assert.ok(!complete && indexedCount > 0 && indexedCount < 5, `${indexedCount} were made`);
+  assert.equal((await runIndexing()).made, 5 - indexedCount);
 });
 
 test("a damaged chunk is reported and the others are indexed", async () => {
-  const { objects, chunks, run, findings } = await setUp();
+  const { objects, chunks, runIndexing, findingKinds } = await setUp();
   await objects.put(chunks[0]!, (await objects.get(chunks[0]!))!.subarray(0, 40));
-  assert.deepEqual([(await run()).made, findings], [4, ["damaged"]]);
+  assert.deepEqual([(await runIndexing()).made, findingKinds], [4, ["damaged"]]);
 });
 
 test("verify reports a corrupted segment, and indexing again repairs it", async () => {
-  const { objects, run, verify, keys, findings } = await setUp();
-  await run();
-  const key = (await keys())[0]!;
+  const { objects, runIndexing, verify, listKeys, findingKinds } = await setUp();
+  await runIndexing();
+  const key = (await listKeys())[0]!;
   const bytes = (await objects.get(key))!;
   bytes[10]! ^= 1;
   await objects.put(key, bytes);
   await verify();
-  assert.deepEqual(findings.splice(0), ["unusual"]);
-  assert.ok((await run()).made > 0);
+  assert.deepEqual(findingKinds.splice(0), ["unusual"]);
+  assert.ok((await runIndexing()).made > 0);
   await verify();
-  assert.deepEqual(findings, []);
+  assert.deepEqual(findingKinds, []);
 });

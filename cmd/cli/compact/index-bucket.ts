@@ -1,7 +1,10 @@
 /**
- * Builds the full-text index segments for all chunks of a bucket, and deletes the per-chunk "skip
- * files" that earlier releases used instead. An interrupted run can simply be repeated, because
- * chunks that are already indexed are not read again.
+ * The work behind `lokits compact index`. An index segment is lokits' full-text index over a group
+ * of chunks, which lets a query skip those that cannot match. Chunks written by Loki have none.
+ *
+ * This file builds the missing segments, and deletes the per-chunk "skip files" that earlier
+ * releases used instead. An interrupted run can simply be repeated, because chunks that are already
+ * indexed are not read again.
  */
 
 import { forEachConcurrent } from "../../../core/lib/concurrency/for-each-concurrent.ts";
@@ -70,19 +73,19 @@ export async function indexBucket(
    * All chunks in the bucket. The table's `kb` column is reused here to hold the object size in
    * bytes.
    */
-  const stored = new RefTable();
+  const storedChunks = new RefTable();
   const removeSkipFile = async ({ key }: { readonly key: string }) => {
     const chunk = parseLegacySkipKey(key);
     if (chunk === undefined) return;
     if (!dryRun) await objects.delete(key, { signal });
-    if (stored.find(chunk) === undefined) report.strays++;
+    if (storedChunks.find(chunk) === undefined) report.strays++;
     else report.outdated++;
   };
   try {
     for await (const { name, size } of listChunks(objects, { indexPrefix, signal }))
-      stored.add(name, { kb: size, entries: 0 });
-    report.chunks = stored.count;
-    await buildSegments(bucket, { stored, report }, options);
+      storedChunks.add(name, { kb: size, entries: 0 });
+    report.chunks = storedChunks.count;
+    await buildSegments(bucket, { storedChunks, report }, options);
     // Every item has size 0, so only the concurrency limit applies.
     const limits = { concurrency: CONCURRENT_DELETES, maxBytes: 1, sizeOf: () => 0, signal };
     report.complete = await forEachConcurrent(
@@ -99,12 +102,12 @@ export async function indexBucket(
 /** Indexes the chunks that no segment covers yet, and adds the counts to `report`. */
 async function buildSegments(
   bucket: Bucket,
-  { stored, report }: { readonly stored: RefTable; readonly report: IndexBucketReport },
+  { storedChunks, report }: { readonly storedChunks: RefTable; readonly report: IndexBucketReport },
   { signal, dryRun, onChunk, onFinding }: IndexBucketOptions,
 ): Promise<void> {
   const storedBytes = ({ tenant, fingerprint, ref }: ChunkLocation) => {
-    const row = stored.find({ tenant, fingerprint, ...ref });
-    return row === undefined ? 0 : stored.sizeAt(row).kb;
+    const row = storedChunks.find({ tenant, fingerprint, ...ref });
+    return row === undefined ? 0 : storedChunks.sizeAt(row).kb;
   };
   const { codecs, clock } = runtime;
   const locations = listIndexLocations(new Buckets([bucket]));
@@ -130,9 +133,9 @@ async function buildSegments(
     onUncovered,
   });
   const findings: Finding[] = [];
-  if (result.chunks === 0 && stored.count > 0 && result.failures.length === 0) {
-    const what = "names none of the stored chunks; if the index is elsewhere, use --config.file";
-    findings.push({ kind: "unusual", key: bucket.indexPrefix, what });
+  if (result.chunks === 0 && storedChunks.count > 0 && result.failures.length === 0) {
+    const problem = "names none of the stored chunks; if the index is elsewhere, use --config.file";
+    findings.push({ kind: "unusual", key: bucket.indexPrefix, what: problem });
   } else if (!dryRun) {
     const total = report.missingBytes;
     // The real run counts the uncovered chunks again.
@@ -142,15 +145,14 @@ async function buildSegments(
       verifies: true,
       onUncovered,
       onCovered: () => report.made++,
-      onChunk(chunk, what) {
+      onChunk(chunk, problem) {
         const bytes = storedBytes(chunk);
         onChunk?.(bytes, total);
-        // `what` describes the problem if the chunk could not be read.
-        if (what !== undefined)
+        if (problem !== undefined)
           findings.push({
             kind: bytes > 0 ? "damaged" : "missing",
             key: bucket.chunks.formatKey(chunk),
-            what,
+            what: problem,
           });
       },
     });

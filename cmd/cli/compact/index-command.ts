@@ -1,4 +1,8 @@
-/** `lokits compact index`: builds index segments for the chunks of a bucket that have none. */
+/**
+ * `lokits compact index`: builds the full-text index ("index segments") for the chunks of a bucket
+ * that lack it, such as those written by Loki. This file has the command's flags and output;
+ * index-bucket.ts does the work.
+ */
 import { type ArgsDef, defineCommand } from "citty";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
@@ -55,21 +59,26 @@ async function indexAndReport(
   segmentNoun: string,
   signal: AbortSignal,
 ): Promise<number> {
-  const progress = new Progress(`${segmentNoun}s`, { quiet: flags.on("quiet"), unit: "chunks" });
-  const emit = createReportWriter(flags, progress);
-  const dryRun = flags.on("dry-run");
+  const progress = new Progress(`${segmentNoun}s`, {
+    quiet: flags.isEnabled("quiet"),
+    unit: "chunks",
+  });
+  const printRecord = createReportWriter(flags, progress);
+  const dryRun = flags.isEnabled("dry-run");
   let findings = 0;
   const report = await indexBucket(bucket, {
     dryRun,
     signal,
-    // The progress display counts its unit, here chunks, in `lines`.
-    onChunk: (bytes, total) => progress.add({ bytes, lines: 1, total }),
+    onChunk: (bytes, total) => progress.add({ bytes, items: 1, totalBytes: total }),
     onFinding: (finding) => {
       findings++;
-      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
   });
-  await emit({ kind: "report", dryRun, ...report }, formatSummary(report, dryRun, segmentNoun));
+  await printRecord(
+    { kind: "report", dryRun, ...report },
+    formatSummary(report, dryRun, segmentNoun),
+  );
   if (!report.complete) return INTERRUPTED;
   return findings > 0 ? 1 : 0;
 }

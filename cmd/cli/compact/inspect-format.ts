@@ -8,15 +8,15 @@ import type { ChunkReport } from "../../../core/storage/repair/inspect-chunk.ts"
 import type { IndexReport } from "../../../core/storage/repair/inspect-index.ts";
 import type { SeriesRefs } from "../../../core/storage/tsdb/reader.ts";
 import { formatTextTable } from "../../terminal/text-table.ts";
-import { formatByteCount, hex32, hex64 } from "./bucket-tools.ts";
+import { formatByteCount, formatHex32, formatHex64 } from "./bucket-tools.ts";
 
 export function chunkToJson(report: ChunkReport): object {
   const { fingerprint, labels, fromMs, throughMs, checksum, blocks, problems, ...rest } = report;
   return {
     kind: "chunk",
     ...rest,
-    checksum: hex32(checksum),
-    ...(fingerprint !== undefined && { fingerprint: hex64(fingerprint) }),
+    checksum: formatHex32(checksum),
+    ...(fingerprint !== undefined && { fingerprint: formatHex64(fingerprint) }),
     ...(labels && { labels: toObject(labels) }),
     ...boundsToJson(fromMs, throughMs),
     entries: blocks.reduce((sum, { entries }) => sum + entries, 0),
@@ -34,10 +34,10 @@ export function* formatChunk(report: ChunkReport): Generator<string> {
   yield `chunk        ${key}`;
   if (report.tenant !== undefined) yield `tenant       ${report.tenant}`;
   if (labels !== undefined) yield `stream       ${printLabels(labels)}`;
-  if (fingerprint !== undefined) yield `fingerprint  ${hex64(fingerprint)}`;
+  if (fingerprint !== undefined) yield `fingerprint  ${formatHex64(fingerprint)}`;
   yield* formatBounds(report.fromMs, report.throughMs);
   if (report.format !== undefined) yield `format       ${report.format}, ${report.encoding}`;
-  yield `size         ${report.size} bytes, checksum ${hex32(report.checksum)}`;
+  yield `size         ${report.size} bytes, checksum ${formatHex32(report.checksum)}`;
   yield `content      ${entries} entries, ${uncompressedBytes} bytes, ${blocks.length} blocks`;
   if (symbols !== undefined)
     yield `symbols      ${symbols.count}, ${symbols.bytes} bytes, ${symbols.size} compressed`;
@@ -101,7 +101,7 @@ export function indexToJson({
   return {
     kind: "index",
     ...rest,
-    ...(checksum !== undefined && { checksum: hex32(checksum) }),
+    ...(checksum !== undefined && { checksum: formatHex32(checksum) }),
     ...boundsToJson(fromMs, throughMs),
     problems,
   };
@@ -111,7 +111,7 @@ export function* formatIndex(report: IndexReport): Generator<string> {
   const { key, size, version, tenants = [], labels = [] } = report;
   yield `index file   ${key}`;
   if (version !== undefined) {
-    yield `version      ${version}, checksum ${hex32(report.checksum!)}`;
+    yield `version      ${version}, checksum ${formatHex32(report.checksum!)}`;
     yield* formatBounds(report.fromMs, report.throughMs);
     yield `size         ${size} bytes, ${report.uncompressedSize} decompressed`;
     yield `tenants      ${tenants.length > 0 ? tenants.join(", ") : "one, named by its folder"}`;
@@ -126,18 +126,18 @@ export function* formatIndex(report: IndexReport): Generator<string> {
 export function* formatSeries({ labels, fingerprint, chunks }: SeriesRefs, json: boolean) {
   if (json) {
     const chunkRefs = chunks.map(({ fromMs, throughMs, checksum, ...ref }) => {
-      return { ...boundsToJson(fromMs, throughMs), checksum: hex32(checksum), ...ref };
+      return { ...boundsToJson(fromMs, throughMs), checksum: formatHex32(checksum), ...ref };
     });
     yield JSON.stringify({
       series: toObject(labels),
-      fingerprint: hex64(fingerprint),
+      fingerprint: formatHex64(fingerprint),
       chunks: chunkRefs,
     });
     return;
   }
-  yield `${hex64(fingerprint)} ${printLabels(labels)}`;
+  yield `${formatHex64(fingerprint)} ${printLabels(labels)}`;
   for (const { fromMs, throughMs, checksum, kb, entries } of chunks) {
-    yield `  ${formatMillis(fromMs)} ${formatMillis(throughMs)} ${hex32(checksum)} ${entries} entries, ${kb} KiB`;
+    yield `  ${formatMillis(fromMs)} ${formatMillis(throughMs)} ${formatHex32(checksum)} ${entries} entries, ${kb} KiB`;
   }
 }
 

@@ -52,7 +52,7 @@ async function inspect(rawArgs: readonly string[]): Promise<number> {
   const keys = [...flags.list("key"), ...flags.positionals];
   if (keys.length === 0) throw new UsageError("a key or a file is required");
   const read = await createReader(flags);
-  const printer = new Printer(flags);
+  const printer = new ReportPrinter(flags);
   let failed = false;
   for (const key of keys) {
     const found = await read(key);
@@ -84,8 +84,7 @@ async function createReader(flags: Flags): Promise<ReadObject> {
   };
 }
 
-/** Prints reports. `print` returns true if the object is damaged. */
-class Printer {
+class ReportPrinter {
   readonly output = new Output();
   readonly #isJson: boolean;
   readonly #includesLines: boolean;
@@ -93,10 +92,11 @@ class Printer {
 
   constructor(flags: Flags) {
     this.#isJson = flags.text("output") === "jsonl";
-    this.#includesLines = flags.on("lines");
-    this.#includesSeries = flags.on("series");
+    this.#includesLines = flags.isEnabled("lines");
+    this.#includesSeries = flags.isEnabled("series");
   }
 
+  /** Prints the report on a chunk or index file, and returns whether the object is damaged. */
   async print(name: string, bytes: Uint8Array): Promise<boolean> {
     return isIndex(name, bytes)
       ? await this.#printIndex(name, bytes)
@@ -137,6 +137,7 @@ const INDEX_MAGIC = [0xba, 0xaa, 0xd7, 0x00];
  * below 2^24.
  */
 function isIndex(name: string, bytes: Uint8Array): boolean {
-  const starts = (magic: readonly number[]) => magic.every((byte, at) => bytes[at] === byte);
-  return /\.tsdb(\.gz)?$/.test(name) || starts(GZIP_MAGIC) || starts(INDEX_MAGIC);
+  const startsWith = (magic: readonly number[]) =>
+    magic.every((byte, index) => bytes[index] === byte);
+  return /\.tsdb(\.gz)?$/.test(name) || startsWith(GZIP_MAGIC) || startsWith(INDEX_MAGIC);
 }

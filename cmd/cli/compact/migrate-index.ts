@@ -37,13 +37,15 @@ const COPY_ONLY_FLAGS = [
  * exit code.
  */
 export async function migrateIndexes(flags: Flags, signal: AbortSignal): Promise<number> {
-  const conflicting = COPY_ONLY_FLAGS.find((name) => flags.given(name));
+  const conflicting = COPY_ONLY_FLAGS.find((name) => flags.wasPassed(name));
   if (conflicting !== undefined)
     throw new UsageError(`--${conflicting} applies to a copy, but --index converts in place`);
   const config = await readConfigFile(flags.text("config.file"));
   const options = { ...(await loadPassOptions(flags, stderrLogger("error"))), signal };
   const work = (passOptions: PassOptions) => migrateAll(passOptions, { flags, config });
-  const exitCode = flags.on("dry-run") ? await work(options) : await runWithLease(options, work);
+  const exitCode = flags.isEnabled("dry-run")
+    ? await work(options)
+    : await runWithLease(options, work);
   return exitCode ?? EXIT_LEASE_HELD;
 }
 
@@ -58,9 +60,9 @@ async function migrateAll(
   { locations, codecs, schema, signal }: PassOptions,
   { flags, config }: { readonly flags: Flags; readonly config: Config | undefined },
 ): Promise<number> {
-  const dryRun = flags.on("dry-run");
-  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
-  const emit = createReportWriter(flags, progress);
+  const dryRun = flags.isEnabled("dry-run");
+  const progress = new Progress("migrate", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
+  const printRecord = createReportWriter(flags, progress);
   const totals = { tables: 0, chunks: 0, lines: 0, removed: 0, damaged: 0 };
   let complete = true;
   for (const [index, { store, prefix, chunks }] of locations.entries()) {
@@ -74,13 +76,14 @@ async function migrateAll(
       ...(signal !== undefined && { signal }),
       // The tables of a local index go to the store of the oldest period.
       local: index === 0 && config !== undefined ? openLocalIndex(config) : undefined,
-      onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+      onFinding: (finding) =>
+        printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
       onTable: (table) =>
-        emit(
+        printRecord(
           { kind: "table", ...table },
           `${table.table}: ${table.series} series, ${pluralize(table.chunks, "chunk")}, ${pluralize(table.lines, "line")}`,
         ),
-      onChunk: () => progress.add({ bytes: 0, lines: 1, total: 0 }),
+      onChunk: () => progress.add({ bytes: 0, items: 1, totalBytes: 0 }),
     });
     for (const name of ["tables", "chunks", "lines", "removed", "damaged"] as const)
       totals[name] += report[name];
@@ -89,7 +92,7 @@ async function migrateAll(
   progress.done();
   const newConfigYaml = config === undefined ? "" : formatMigratedConfig(config);
   const report = { complete, ...totals };
-  await emit(
+  await printRecord(
     { kind: "report", ...report, config: newConfigYaml },
     formatSummary(report, { dryRun, newConfigYaml }),
   );

@@ -21,7 +21,7 @@ import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
 import {
-  assertTenants,
+  assertTenantsExist,
   BUCKET_ARGS,
   createReportWriter,
   dropSubcommandName,
@@ -34,6 +34,9 @@ import {
 } from "./bucket-tools.ts";
 import { migrateIndexes } from "./migrate-index.ts";
 import { ResumeFile } from "./resume-file.ts";
+
+/** A timestamp later than any log line's, used when --from or --to is omitted. */
+const UNBOUNDED_NS = 2n ** 62n;
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -102,22 +105,21 @@ Examples:
 async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant", "to"] });
   if (flags.text("index") !== undefined) return await migrateIndexes(flags, signal);
-  if (flags.on("dry-run"))
+  if (flags.isEnabled("dry-run"))
     throw new UsageError("--dry-run requires --index: a copy has no dry run");
   const destination = parseDestination(flags);
   const tenants = parseTenantMapping(flags.list("tenant"));
   const window = { from: flags.text("from"), to: destination.end };
   const timeContext = { zone: UTC, now: runtime.clock.now(), prefersPast: false };
-  // The bounds are in nanoseconds, and ±2^62 stands for unbounded.
   const bounds = {
-    from: window.from === undefined ? -(2n ** 62n) : parseTime("from", window.from, timeContext),
-    to: window.to === undefined ? 2n ** 62n : parseTime("to", window.to, timeContext),
+    from: window.from === undefined ? -UNBOUNDED_NS : parseTime("from", window.from, timeContext),
+    to: window.to === undefined ? UNBOUNDED_NS : parseTime("to", window.to, timeContext),
   };
   if (bounds.from >= bounds.to)
     throw new UsageError(`--from ${window.from} is not before --to ${window.to}`);
   const source = await openBucketFromFlags(flags, NOOP_LOGGER);
   await assertTargetOutsideSource(flags, destination.address);
-  await assertTenants([source], [...(tenants?.keys() ?? [])]);
+  await assertTenantsExist([source], [...(tenants?.keys() ?? [])]);
   const target = await openBucket({
     store: destination.address,
     config: undefined,
@@ -135,8 +137,8 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     tenants: flags.list("tenant"),
     window,
   });
-  const progress = new Progress("migrate", { quiet: flags.on("quiet"), unit: "chunks" });
-  const emit = createReportWriter(flags, progress);
+  const progress = new Progress("migrate", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
+  const printRecord = createReportWriter(flags, progress);
   let bytesRead = 0;
   const report = await migrateBucket({
     store: source.objects,
@@ -157,17 +159,18 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
     onState: (state) => resume.save(state),
     onChunk: (bytes, total) => {
       bytesRead += bytes;
-      progress.add({ bytes, lines: 1, total });
+      progress.add({ bytes, items: 1, totalBytes: total });
     },
-    onFinding: (finding) => emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+    onFinding: (finding) =>
+      printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
     onTable: (table, tenant, lines) =>
-      emit(
+      printRecord(
         { kind: "table", table, tenant, lines },
         `${table} of ${tenant}: ${pluralize(lines, "line")}`,
       ),
   });
   progress.done();
-  await emit({ kind: "report", ...report }, formatSummary(report, bytesRead));
+  await printRecord({ kind: "report", ...report }, formatSummary(report, bytesRead));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
   // `isWhole` means that the target's index references every line written.

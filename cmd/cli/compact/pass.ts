@@ -36,7 +36,7 @@ import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import { REPORT_ARGS, runInterruptible } from "./bucket-tools.ts";
-import { formatJsonReport, formatTextReport, isUneventful, tableFailures } from "./report.ts";
+import { formatJsonReport, formatTextReport, isUneventful, listTableFailures } from "./report.ts";
 
 const args: ArgsDef = {
   store: { type: "string", description: "Bucket to compact", valueHint: "BUCKET" },
@@ -111,9 +111,9 @@ Examples:
 
 async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
-  const quiet = flags.on("quiet");
+  const quiet = flags.isEnabled("quiet");
   // Validate the flags before changing anything.
-  const streams = flags.count("streams") ?? 0;
+  const streams = flags.integer("streams") ?? 0;
   const joinAfterMs = readDurationFlagMs(flags, "join-after");
   const packAfterMs = readDurationFlagMs(flags, "pack-after");
   // A terminal gets a progress line instead of the usual log lines.
@@ -125,11 +125,11 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const options: LeasedOptions = {
     ...base,
     chunkMerge: { ...chunkMerge, afterMs: joinAfterMs ?? chunkMerge.afterMs },
-    dryRun: flags.on("dry-run"),
+    dryRun: flags.isEnabled("dry-run"),
     verifyAllIndexes: true,
     // Segments are built unless the flag is turned off under either of its names.
     buildsSegments: ["index-segments", "skip-files"].every(
-      (name) => !flags.given(name) || flags.on(name),
+      (name) => !flags.wasPassed(name) || flags.isEnabled(name),
     ),
     signal,
     ...(showsProgress && { onTable: drawTableProgress, onChunksMerged: drawMergeProgress }),
@@ -143,8 +143,8 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   if (quiet && formatReport === formatTextReport && !options.dryRun && isUneventful(report))
     return 0;
   const { sizeBytes } = options.retention;
-  await print([formatReport(report, { dryRun: flags.on("dry-run"), streams, sizeBytes })]);
-  if (tableFailures(report).length > 0) return 1;
+  await print([formatReport(report, { dryRun: flags.isEnabled("dry-run"), streams, sizeBytes })]);
+  if (listTableFailures(report).length > 0) return 1;
   return (report.retention?.unconfirmedReductions.length ?? 0) > 0 ? EXIT_UNCONFIRMED : 0;
 }
 
@@ -185,7 +185,7 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
   const config = flags.text("config.file");
   if (config !== undefined) return await loadConfiguredOptions(config, store, flags, logger);
   if (store === undefined) throw new UsageError("--store or --config.file is required");
-  if (flags.on("confirm")) throw new UsageError("--confirm requires --config.file");
+  if (flags.isEnabled("confirm")) throw new UsageError("--confirm requires --config.file");
   const { buckets, schema } = await openWritableBuckets({ store, config, logger });
   return {
     ...runtime,
@@ -230,7 +230,7 @@ async function loadConfiguredOptions(
   const app = { ...settings, verifyOnly: false, storage } as const;
   const requests = retention.enabled ? await openBucketRequests(app, logger) : undefined;
   // With --store, the working directory of the configuration belongs to another bucket.
-  if (requests !== undefined && store === undefined && !flags.on("dry-run")) {
+  if (requests !== undefined && store === undefined && !flags.isEnabled("dry-run")) {
     await importFromLoki(app, requests, logger).catch((err) =>
       logger.log("error", "failed to import pending deletes from Loki", { err }),
     );
@@ -245,7 +245,7 @@ async function loadConfiguredOptions(
     tenantLimits: limits,
     appliedDeletes: () => listAppliedDeletes(app, logger),
     unreadableTermMs: 2 * loaded.config.ms("compactor.compaction_interval"),
-    retention: { ...retention, confirmed: retention.confirmed || flags.on("confirm") },
+    retention: { ...retention, confirmed: retention.confirmed || flags.isEnabled("confirm") },
     ...(requests && {
       deletes: { requests, settings: deletes, barrier: createCliFlushBarrier(settings, logger) },
     }),

@@ -107,8 +107,8 @@ async function rebuildBucket(
   flags: Flags,
   signal: AbortSignal,
 ): Promise<{ code: number; chunks: number }> {
-  const replace = flags.on("replace");
-  const dryRun = flags.on("dry-run");
+  const replace = flags.isEnabled("replace");
+  const dryRun = flags.isEnabled("dry-run");
   const tenants = flags.list("tenant");
   const resume = new ResumeFile<readonly string[]>(flags.text("resume"), {
     tool: "rebuild",
@@ -117,11 +117,11 @@ async function rebuildBucket(
     replace,
     tenants,
   });
-  const progress = new Progress("rebuild", { quiet: flags.on("quiet"), unit: "chunks" });
-  const emit = createReportWriter(flags, progress);
+  const progress = new Progress("rebuild", { quiet: flags.isEnabled("quiet"), unit: "chunks" });
+  const printRecord = createReportWriter(flags, progress);
   const schema = parseSchemaFlags(flags);
   const filters = filtersByTenant(
-    flags.on("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
+    flags.isEnabled("ignore-deletes") || dryRun ? [] : await readDeletes(flags),
   );
   let damaged = 0;
   let deletedLines = 0;
@@ -140,7 +140,7 @@ async function rebuildBucket(
     marked: readMarkedChunks(bucket.objects),
     // If marks are corrupt, the unindexed chunks of an indexed table may hold deleted lines.
     skipIndexedTables: !(await areMarksReadable(bucket.objects)),
-    withoutMarked: flags.on("without-marked"),
+    withoutMarked: flags.isEnabled("without-marked"),
     applyDeletes: async (tenant, entry) => {
       const chunk = { ...entry, tenant: tenant as Tenant };
       const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
@@ -160,21 +160,20 @@ async function rebuildBucket(
     onDone: async (done) => {
       if (!dryRun) await resume.save(done);
     },
-    // The progress display counts its unit, here chunks, in `lines`.
-    onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
+    onObject: (bytes, total) => progress.add({ bytes, items: 1, totalBytes: total }),
     onFinding: (finding) => {
       damaged++;
-      return emit(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
+      return printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`);
     },
     onJob: (job) => {
       const { table, tenant, chunks, entries, series } = job;
       const text = dryRun
         ? `${table} of ${tenant} would get an index of ${pluralize(chunks, "chunk")}`
         : `${table} of ${tenant}: ${pluralize(chunks, "chunk")}, ${pluralize(entries, "line")}, ${series} series`;
-      return emit({ kind: "table", ...job }, text);
+      return printRecord({ kind: "table", ...job }, text);
     },
   });
-  await emit({ kind: "report", ...report }, formatSummary(report, dryRun));
+  await printRecord({ kind: "report", ...report }, formatSummary(report, dryRun));
   if (report.isPrefixGuessed && flags.text("index-prefix") === undefined && report.chunks > 0) {
     console.error(
       `warning: the table prefix is unknown, so tables are named ${DEFAULT_TABLE_PREFIX}…; a server that is configured otherwise (loki_index_ in Loki's charts) does not find them: set it with --config.file or --index-prefix`,

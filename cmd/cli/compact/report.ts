@@ -1,9 +1,7 @@
 /**
- * Formats the report of a compactor pass or dry run, as text or as one JSON object.
- *
- * The report has a field for each step: `compaction` merges index files, `retention` removes
- * expired and deleted lines, `sweep` deletes chunks that were marked earlier, `joined` merges small
- * chunks, `packed` recompresses old chunks, and `segments` updates the full-text index.
+ * Formats what `lokits compact` prints after a compactor pass or dry run, as text or as one JSON
+ * object. It covers each step of the pass: merging index files, applying retention and deletes,
+ * deleting marked chunks, merging small chunks, recompressing old ones, and full-text indexing.
  */
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { ChunkMergeReport } from "../../../core/storage/compactor/merge-chunks.ts";
@@ -23,16 +21,31 @@ export interface ReportOptions {
  * Collects the failures of all steps of a pass. An index segment failure is omitted if the same
  * table already failed in an earlier step.
  */
-export function tableFailures({ compaction, retention, joined, packed, segments }: PassReport) {
-  const earlier = [compaction, retention, joined, packed].flatMap((step) => step?.failures ?? []);
+export function listTableFailures({
+  compaction,
+  retention,
+  joined: chunkMerge,
+  packed: recompression,
+  segments,
+}: PassReport) {
+  const earlier = [compaction, retention, chunkMerge, recompression].flatMap(
+    (step) => step?.failures ?? [],
+  );
   const tables = new Set(earlier.map(({ table }) => table));
   return [...earlier, ...segments.failures.filter(({ table }) => !tables.has(table))];
 }
 
 /** Returns true if the pass changed nothing and nothing needs the operator's attention. */
 export function isUneventful(report: PassReport): boolean {
-  const { compaction, retention, sweep, segments, joined, packed } = report;
-  return ![
+  const {
+    compaction,
+    retention,
+    sweep,
+    segments,
+    joined: chunkMerge,
+    packed: recompression,
+  } = report;
+  const eventCounts = [
     compaction.filesIn,
     report.orphans,
     retention?.removals.total.chunks,
@@ -41,10 +54,11 @@ export function isUneventful(report: PassReport): boolean {
     retention?.unconfirmedReductions.length,
     sweep?.chunksDeleted,
     segments.written + segments.removed,
-    joined?.chunksBefore,
-    packed?.packed,
-    tableFailures(report).length,
-  ].some(Boolean);
+    chunkMerge?.chunksBefore,
+    recompression?.packed,
+    listTableFailures(report).length,
+  ];
+  return !eventCounts.some(Boolean);
 }
 
 /**
@@ -52,11 +66,11 @@ export function isUneventful(report: PassReport): boolean {
  * would also remove with --confirm, and `skipFiles` counts the chunks that lacked an index segment.
  */
 export function formatJsonReport(report: PassReport, { dryRun, streams }: ReportOptions): string {
-  const { compaction, retention, sweep, segments, packed } = report;
+  const { compaction, retention, sweep, segments, packed: recompression } = report;
   const { made, missing, missingKb, written, removed } = segments;
   // The failures of all steps are listed together, so each step's own list is dropped.
   const { failures: _, ...compacted } = compaction;
-  const allFailures = tableFailures(report);
+  const allFailures = listTableFailures(report);
   return JSON.stringify({
     dryRun,
     ...compacted,
@@ -89,12 +103,12 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
     ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
-    ...(packed && { packed: { ...packed, failures: undefined } }),
+    ...(recompression && { packed: { ...recompression, failures: undefined } }),
   });
 }
 
 export function formatTextReport(report: PassReport, options: ReportOptions): string {
-  const { compaction, retention, sweep, segments, packed } = report;
+  const { compaction, retention, sweep, segments, packed: recompression } = report;
   const { tables, filesIn, filesOut } = compaction;
   const verb = options.dryRun ? "would become" : "became";
   const lines = [
@@ -105,8 +119,8 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   if (sweep !== undefined && sweep.markFiles > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
   if (report.joined?.chunksBefore) lines.push(formatMergeReport(report.joined, options));
-  if (packed !== undefined && packed.chunks > 0)
-    lines.push(formatRecompressReport(packed, options));
+  if (recompression !== undefined && recompression.chunks > 0)
+    lines.push(formatRecompressReport(recompression, options));
   if (segments.missing > 0) {
     const size = `~${formatByteCount(1024 * segments.missingKb)} uncompressed`;
     lines.push(
@@ -118,7 +132,7 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   if (segments.removed > 0)
     lines.push(`index segments: ${segments.written} written, ${segments.removed} removed`);
   // A damaged file fails both compaction and retention of its table, but is listed once.
-  const failures = tableFailures(report);
+  const failures = listTableFailures(report);
   lines.push(
     ...new Set(failures.map(({ table, error }) => `failed: ${table}: ${errorMessage(error)}`)),
   );
@@ -134,12 +148,14 @@ function formatMergeReport(
 }
 
 function formatRecompressReport(report: RecompressReport, { dryRun }: ReportOptions): string {
-  const { chunks, kb, packed, bytesBefore, bytesAfter } = report;
+  const { chunks, kb, packed: shrunkChunks, bytesBefore, bytesAfter } = report;
   if (dryRun)
     return `packing: ${chunks} cold chunks, ~${formatByteCount(1024 * kb)} uncompressed, would be read`;
   const sizes =
-    packed > 0 ? `, ${formatByteCount(bytesBefore)} became ${formatByteCount(bytesAfter)}` : "";
-  return `packing: ${packed} of ${chunks} cold chunks are smaller${sizes}`;
+    shrunkChunks > 0
+      ? `, ${formatByteCount(bytesBefore)} became ${formatByteCount(bytesAfter)}`
+      : "";
+  return `packing: ${shrunkChunks} of ${chunks} cold chunks are smaller${sizes}`;
 }
 
 function formatRetention(

@@ -1,6 +1,7 @@
 /**
- * The `--resume` file of a long-running job. It is JSON with two fields: `work` identifies the job,
- * and `state` records its progress.
+ * The `--resume` file, in which long commands such as `lokits compact verify` save their progress,
+ * so that an interrupted run can continue. The file also records which job it belongs to, so that
+ * it is never applied to another bucket or to other options.
  */
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { UsageError } from "../../terminal/flags.ts";
@@ -35,8 +36,8 @@ export class ResumeFile<State> {
       throw error;
     });
     if (text === undefined) return undefined;
-    const { work, state } = parse(this.#path, text);
-    const saved = JSON.stringify(work);
+    const { work: savedJob, state } = parseResumeFile(this.#path, text);
+    const saved = JSON.stringify(savedJob);
     const current = JSON.stringify(this.#job);
     if (saved !== current)
       throw new UsageError(
@@ -64,7 +65,7 @@ export class ResumeFile<State> {
   }
 }
 
-function parse(path: string, text: string): { work: unknown; state: unknown } {
+function parseResumeFile(path: string, text: string): { work: unknown; state: unknown } {
   try {
     const json: unknown = JSON.parse(text);
     if (typeof json === "object" && json !== null && "work" in json && "state" in json) return json;

@@ -1,7 +1,6 @@
 /**
  * `lokits compact stats`: reads a bucket's index and prints its line, byte, chunk and stream counts
- * and its label cardinality. The `skipFiles` field counts full-text index segments, under their
- * former name.
+ * and its label cardinality.
  */
 import { type ArgsDef, defineCommand } from "citty";
 import { msToNs, printNanos } from "../../../core/model/time.ts";
@@ -60,28 +59,32 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
 
 async function printBucketStats(bucket: Bucket, flags: Flags): Promise<number> {
   const tenants = flags.list("tenant");
-  const top = flags.count("top") ?? DEFAULT_TOP;
-  const progress = new Progress("stats", { quiet: flags.on("quiet"), unit: "index files" });
+  const maxRows = flags.integer("top") ?? DEFAULT_TOP;
+  const progress = new Progress("stats", { quiet: flags.isEnabled("quiet"), unit: "index files" });
   const report = await bucketStats({
     store: bucket.objects,
     chunks: bucket.chunks,
     codecs: runtime.codecs,
     indexPrefix: bucket.indexPrefix,
     ...(tenants.length > 0 && { tenants }),
-    // The progress display counts its unit, here index files, in `lines`.
-    onFile: ({ size }, total) => progress.add({ bytes: size, lines: 1, total }),
+    onFile: ({ size }, total) => progress.add({ bytes: size, items: 1, totalBytes: total }),
   });
   progress.done();
   const output = new Output();
   const lines =
-    flags.text("output") === "jsonl" ? formatJson(report) : formatText(report, top || Infinity);
+    flags.text("output") === "jsonl" ? formatJson(report) : formatText(report, maxRows || Infinity);
   for (const line of lines) await output.line(line);
   await output.flush();
   for (const { problem } of report.problems) console.error(`lokits compact stats: ${problem}`);
   return report.problems.length > 0 ? 1 : 0;
 }
 
-function* formatJson({ tenants, tables, skipFiles, problems }: BucketStats): Generator<string> {
+function* formatJson({
+  tenants,
+  tables,
+  skipFiles: indexSegments,
+  problems,
+}: BucketStats): Generator<string> {
   for (const { fromMs, throughMs, ...rest } of tenants) {
     const times =
       rest.chunks > 0 ? { from: formatMillis(fromMs), through: formatMillis(throughMs) } : {};
@@ -89,12 +92,15 @@ function* formatJson({ tenants, tables, skipFiles, problems }: BucketStats): Gen
   }
   for (const { dayMs, ...rest } of tables)
     yield JSON.stringify({ kind: "table", ...rest, day: formatDay(dayMs) });
-  if (skipFiles.files > 0) yield JSON.stringify({ kind: "skip-files", ...skipFiles });
+  if (indexSegments.files > 0) yield JSON.stringify({ kind: "skip-files", ...indexSegments });
   for (const problem of problems) yield JSON.stringify({ kind: "problem", ...problem });
 }
 
-function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): Generator<string> {
-  const shown = tenants.slice(0, top);
+function* formatText(
+  { tenants, tables, skipFiles: indexSegments }: BucketStats,
+  maxRows: number,
+): Generator<string> {
+  const shown = tenants.slice(0, maxRows);
   // A leading space in a title right-aligns the column.
   yield* formatTextTable(
     ["tenant", " bytes", " lines", " chunks", " streams", "from", "through"],
@@ -105,13 +111,13 @@ function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): 
       tenant.chunks > 0 ? formatMillis(tenant.throughMs) : "",
     ]),
   );
-  yield* formatOmitted(tenants.length, top, "tenants");
+  yield* formatOmitted(tenants.length, maxRows, "tenants");
   yield "";
   const newest = tables.toReversed();
   yield* formatTextTable(
     ["table", "day", " bytes", " lines", " chunks", " streams", " files", " index"],
     newest
-      .slice(0, top)
+      .slice(0, maxRows)
       .map((table) => [
         table.table,
         formatDay(table.dayMs),
@@ -120,17 +126,17 @@ function* formatText({ tenants, tables, skipFiles }: BucketStats, top: number): 
         formatByteCount(table.indexBytes),
       ]),
   );
-  yield* formatOmitted(tables.length, top, "tables");
+  yield* formatOmitted(tables.length, maxRows, "tables");
   for (const tenant of shown) {
     yield "";
-    const rows = tenant.labels.slice(0, top);
+    const rows = tenant.labels.slice(0, maxRows);
     const cells = rows.map(({ name, values, exact }) => [name, formatEstimate(values, exact)]);
     yield* formatTextTable([`label (tenant ${tenant.tenant})`, " values"], cells);
-    yield* formatOmitted(tenant.labels.length, top, "labels");
+    yield* formatOmitted(tenant.labels.length, maxRows, "labels");
   }
-  if (skipFiles.files === 0) return;
+  if (indexSegments.files === 0) return;
   yield "";
-  yield `index segments: ${skipFiles.files}, ${formatByteCount(skipFiles.bytes)}`;
+  yield `index segments: ${indexSegments.files}, ${formatByteCount(indexSegments.bytes)}`;
 }
 
 function formatSizeCells(
@@ -140,8 +146,8 @@ function formatSizeCells(
   return [formatByteCount(bytes), String(lines), String(chunks), formatEstimate(streams, exact)];
 }
 
-function* formatOmitted(count: number, top: number, noun: string): Generator<string> {
-  if (count > top) yield `… ${count - top} ${noun} more: --top 0 shows all`;
+function* formatOmitted(count: number, maxRows: number, noun: string): Generator<string> {
+  if (count > maxRows) yield `… ${count - maxRows} ${noun} more: --top 0 shows all`;
 }
 
 function formatEstimate(count: number, exact: boolean): string {

@@ -1,7 +1,6 @@
 /**
  * `lokits compact verify`: checks a bucket and reports missing, truncated, damaged and orphaned
- * objects. An orphan is a chunk that no index file lists. In the report, `sound` means that no
- * fault was found, and `skipFiles` describes the full-text index segments.
+ * objects. An orphan is a chunk that no index file lists.
  */
 
 import { type ArgsDef, defineCommand } from "citty";
@@ -69,9 +68,9 @@ Examples:
 async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(rawArgs, { args });
   const share = parseSampleRate(flags.text("sample"));
-  const grace = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
+  const graceNs = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
   return await forEachBucket(flags, (bucket) =>
-    verifyAndReport(bucket, { flags, share, grace, signal }),
+    verifyAndReport(bucket, { flags, share, graceNs, signal }),
   );
 }
 
@@ -80,13 +79,13 @@ interface VerifyRun {
   /** The fraction of objects to read, from --sample. */
   readonly share: number;
   /** How old an unindexed chunk must be to count as orphaned, in nanoseconds. */
-  readonly grace: bigint;
+  readonly graceNs: bigint;
   readonly signal: AbortSignal;
 }
 
 async function verifyAndReport(
   bucket: Bucket,
-  { flags, share, grace, signal }: VerifyRun,
+  { flags, share, graceNs, signal }: VerifyRun,
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
   const resume = new ResumeFile<VerifyState>(flags.text("resume"), {
@@ -96,26 +95,25 @@ async function verifyAndReport(
   });
   const state = await resume.load();
   // A resumed run keeps its seed, so that it continues with the same sample.
-  const seed = state?.seed ?? flags.count("seed") ?? runtime.random.int(0, 2 ** 31);
-  const progress = new Progress("verify", { quiet: flags.on("quiet"), unit: "objects" });
-  const emit = createReportWriter(flags, progress);
+  const seed = state?.seed ?? flags.integer("seed") ?? runtime.random.int(0, 2 ** 31);
+  const progress = new Progress("verify", { quiet: flags.isEnabled("quiet"), unit: "objects" });
+  const printRecord = createReportWriter(flags, progress);
   const report = await verifyBucket({
     store: bucket.objects,
     codecs: runtime.codecs,
     clock: runtime.clock,
     indexPrefix: bucket.indexPrefix,
     sample: { share, seed },
-    graceMs: Number(grace / 1_000_000n),
+    graceMs: Number(graceNs / 1_000_000n),
     schemaFromMs: bucket.schema?.[0]?.fromMs,
     marked: readMarkedChunks(bucket.objects),
     signal,
     state,
     onState: (checkpoint) => resume.save(checkpoint),
-    // The progress display counts its unit, here objects, in `lines`.
-    onObject: (bytes, total) => progress.add({ bytes, lines: 1, total }),
-    onFinding: (finding) => emit(finding, formatFinding(finding)),
+    onObject: (bytes, total) => progress.add({ bytes, items: 1, totalBytes: total }),
+    onFinding: (finding) => printRecord(finding, formatFinding(finding)),
   });
-  await emit({ kind: "report", seed, ...report }, formatSummary(report));
+  await printRecord({ kind: "report", seed, ...report }, formatSummary(report));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
   return report.sound ? 0 : 1;
@@ -137,10 +135,10 @@ function formatFinding({ kind, key, what }: Finding): string {
 
 function formatSummary(report: VerifyReport): string {
   const {
-    read,
+    read: chunksRead,
     bytes,
     lines,
-    listed,
+    listed: storedChunks,
     named: indexedChunks,
     indexFiles,
     young: recentUnindexed,
@@ -148,7 +146,7 @@ function formatSummary(report: VerifyReport): string {
     findings,
     complete,
   } = report;
-  const { files, outdated, strays } = report.skipFiles;
+  const { files: segmentCount, outdated, strays } = report.skipFiles;
   const staleSegmentNotes = [
     ...(outdated > 0 ? [`${outdated} of another version`] : []),
     ...(strays > 0 ? [`${strays} of removed chunks`] : []),
@@ -156,13 +154,14 @@ function formatSummary(report: VerifyReport): string {
   const found = Object.entries(findings).filter(([, count]) => count > 0);
   const okMessage = recentUnindexed > 0 ? "no other findings" : "no problems found";
   const clauses = [
-    `${read} of ${listed} chunks read, ${formatByteCount(bytes)}, ${pluralize(lines, "line")}`,
+    `${chunksRead} of ${storedChunks} chunks read, ${formatByteCount(bytes)}, ${pluralize(lines, "line")}`,
     `${indexedChunks} listed in ${pluralize(indexFiles, "index file")}`,
   ];
   if (recentUnindexed > 0)
     clauses.push(`${recentUnindexed} not indexed yet: --grace 0s lists them`);
   if (marked > 0) clauses.push(`${marked} marked for deletion`);
-  if (files > 0) clauses.push([pluralize(files, "index segment"), ...staleSegmentNotes].join(", "));
+  if (segmentCount > 0)
+    clauses.push([pluralize(segmentCount, "index segment"), ...staleSegmentNotes].join(", "));
   if (staleSegmentNotes.length > 0) clauses.push("compact index repairs them");
   clauses.push(
     found.length === 0 ? okMessage : found.map(([kind, count]) => `${count} ${kind}`).join(", "),

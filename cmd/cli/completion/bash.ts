@@ -2,52 +2,16 @@
 import type { CommandDescription } from "../help/command-descriptions.ts";
 
 export function generateBashCompletion(commands: readonly CommandDescription[]): string {
-  // A name with a space, such as "compact verify", is a subcommand. `actions` lists a command's
-  // subcommands.
-  const names = commands.map(({ name }) => name).filter((name) => !name.includes(" "));
-  /**
-   * The flags that may precede a command. `labels` has just the shared flags, so its list is used.
-   */
+  const names = commands.filter((command) => !isSubcommand(command)).map(({ name }) => name);
+  // `labels` has only the flags that all commands share, which may also precede a command.
   const globalOptions = commands.find(({ name }) => name === "labels")!.options;
-  const cases = commands.map(({ name, options, actions }) => {
-    const words = [...actions, ...listFlags(options)].join(" ");
+  const subcommandCases = commands
+    .filter(isSubcommand)
+    .map(({ name }) => `    "${name}") command="${name}" ;;`);
+  const wordCases = commands.map(({ name, options, subcommandNames }) => {
+    const words = [...subcommandNames, ...listFlags(options)].join(" ");
     return `    "${name}") words="${words}" ;;`;
   });
-  const valueOptions = commands.flatMap(({ options }) =>
-    options.filter(({ takesValue }) => takesValue),
-  );
-  const choices = new Map<string, Set<string>>();
-  // These flags take an arbitrary value, so no words are offered after them.
-  const freeValueFlags = new Set<string>();
-  for (const option of valueOptions) {
-    const spellings = [
-      `--${option.name}`,
-      ...(option.short === undefined ? [] : [`-${option.short}`]),
-    ];
-    for (const spelling of spellings) {
-      if (option.choices.length === 0) freeValueFlags.add(spelling);
-      else choices.set(spelling, new Set([...(choices.get(spelling) ?? []), ...option.choices]));
-    }
-  }
-  const valueCases = [...choices].map(
-    ([spelling, values]) =>
-      `    ${spelling}) COMPREPLY=($(compgen -W "${[...values].join(" ")}" -- "$cur")); return ;;`,
-  );
-  // The same option can have different choices in different commands (--output does), so these
-  // per-command cases are tried first.
-  const commandValueCases = commands
-    .filter(({ name, actions }) => !name.includes(" ") && actions.length === 0)
-    .flatMap(({ name, options }) =>
-      options
-        .filter((option) => option.choices.length > 0)
-        .map((option) => {
-          const short = option.short === undefined ? "" : `|"${name} -${option.short}"`;
-          return `    "${name} --${option.name}"${short}) COMPREPLY=($(compgen -W "${option.choices.join(" ")}" -- "$cur")); return ;;`;
-        }),
-    );
-  const freeValuePattern = [...freeValueFlags]
-    .filter((spelling) => !choices.has(spelling))
-    .join("|");
   return `# bash completion for lokits
 _lokits() {
   local cur="\${COMP_WORDS[COMP_CWORD]}" prev="\${COMP_WORDS[COMP_CWORD-1]}"
@@ -66,22 +30,18 @@ _lokits() {
     esac
   done
   case "$command $prev" in
-${commandValueCases.join("\n")}
+${formatCommandValueCases(commands).join("\n")}
   esac
   case "$prev" in
-${valueCases.join("\n")}
-    ${freeValuePattern}) return ;;
+${formatValueCases(commands).join("\n")}
   esac
   case "$command $action" in
-${commands
-  .filter(({ name }) => name.includes(" "))
-  .map(({ name }) => `    "${name}") command="${name}" ;;`)
-  .join("\n")}
+${subcommandCases.join("\n")}
   esac
   case "$command" in
     "") words="${[...names, "help", ...listFlags(globalOptions)].join(" ")}" ;;
     help) words="${names.join(" ")}" ;;
-${cases.join("\n")}
+${wordCases.join("\n")}
   esac
   # The flags of serve may also have a single dash.
   if [[ "$command" == serve && "$cur" == -[^-]* ]]; then words="\${words//--/-}"; fi
@@ -89,6 +49,58 @@ ${cases.join("\n")}
 }
 complete -o default -F _lokits lokits
 `;
+}
+
+/** A subcommand's name has two words, such as "compact verify". */
+function isSubcommand({ name }: CommandDescription): boolean {
+  return name.includes(" ");
+}
+
+/**
+ * Returns the `case` branches that complete a flag's value in one particular command. They are
+ * tried first, because a flag such as --output has different choices in different commands.
+ */
+function formatCommandValueCases(commands: readonly CommandDescription[]): string[] {
+  const cases: string[] = [];
+  for (const command of commands) {
+    if (isSubcommand(command) || command.subcommandNames.length > 0) continue;
+    for (const option of command.options) {
+      if (option.choices.length === 0) continue;
+      const patterns = listSpellings(option).map((flag) => `"${command.name} ${flag}"`);
+      cases.push(formatChoicesCase(patterns.join("|"), option.choices));
+    }
+  }
+  return cases;
+}
+
+/**
+ * Returns the `case` branches that complete a flag's value in any command. The last branch offers
+ * no words, for the flags that take arbitrary text.
+ */
+function formatValueCases(commands: readonly CommandDescription[]): string[] {
+  const choicesByFlag = new Map<string, string[]>();
+  const freeTextFlags = new Set<string>();
+  for (const option of commands.flatMap(({ options }) => options)) {
+    if (!option.takesValue) continue;
+    for (const flag of listSpellings(option)) {
+      const earlierChoices = choicesByFlag.get(flag) ?? [];
+      if (option.choices.length === 0) freeTextFlags.add(flag);
+      else choicesByFlag.set(flag, [...earlierChoices, ...option.choices]);
+    }
+  }
+  const choiceCases = [...choicesByFlag].map(([flag, choices]) => formatChoicesCase(flag, choices));
+  const flagsWithoutChoices = [...freeTextFlags].filter((flag) => !choicesByFlag.has(flag));
+  return [...choiceCases, `    ${flagsWithoutChoices.join("|")}) return ;;`];
+}
+
+function formatChoicesCase(pattern: string, choices: readonly string[]): string {
+  const words = [...new Set(choices)].join(" ");
+  return `    ${pattern}) COMPREPLY=($(compgen -W "${words}" -- "$cur")); return ;;`;
+}
+
+/** Returns, for example, `--output` and `-o`. */
+function listSpellings({ name, short }: CommandDescription["options"][number]): string[] {
+  return short === undefined ? [`--${name}`] : [`--${name}`, `-${short}`];
 }
 
 function listFlags(options: CommandDescription["options"]): string[] {

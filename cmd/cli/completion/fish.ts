@@ -4,17 +4,17 @@ import type { CommandDescription } from "../help/command-descriptions.ts";
 export function generateFishCompletion(commands: readonly CommandDescription[]): string {
   const lines = ["# fish completion for lokits"];
   for (const command of commands) {
-    const { name, summary, actions } = command;
+    const { name, summary, subcommandNames } = command;
     const words = name.split(" ");
     const inCommand = words.map((word) => `__fish_seen_subcommand_from ${word}`).join("; and ");
     const hasSubcommands = commands.some((other) => other.name.startsWith(`${name} `));
-    // This condition holds until one of the command's subcommands (`actions`) has been typed.
-    const beforeAction = `${inCommand}; and not __fish_seen_subcommand_from ${actions.join(" ")}`;
+    // This condition holds until one of the command's subcommands has been typed.
+    const beforeAction = `${inCommand}; and not __fish_seen_subcommand_from ${subcommandNames.join(" ")}`;
     const condition = hasSubcommands ? beforeAction : inCommand;
     if (words.length === 1) {
       lines.push(`complete -c lokits -n __fish_use_subcommand -f -a ${name} -d ${quote(summary)}`);
     }
-    for (const action of actions)
+    for (const action of subcommandNames)
       lines.push(`complete -c lokits -n '${beforeAction}' -f -a ${action}`);
     lines.push(...formatOptions(command, `'${condition}'`));
     // Shared flags may also precede the command. `labels` has just those flags, so its list is

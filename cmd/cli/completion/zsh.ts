@@ -33,7 +33,7 @@ ${names.join("\n")}
   while (( at < CURRENT )) && (( ! \${commands[(I)\${words[at]}:*]} )); do (( at++ )); done
   if (( at >= CURRENT )); then
     _describe command commands
-    ${printArguments({ ...globals, positionals: [], actions: [] })}
+    ${printArguments({ ...globals, positionals: [], subcommandNames: [] })}
     return
   fi
   local command="\${words[at]}"
@@ -49,7 +49,7 @@ _lokits "$@"
 
 /** Builds the call to zsh's `_arguments` function that completes one command. */
 function printArguments(command: CommandDescription): string {
-  const { options, actions, positionals } = command;
+  const { options, subcommandNames, positionals } = command;
   // The flags of `serve` may also have a single dash.
   const prefixes = command.name === "serve" ? ["--", "-"] : ["--"];
   // In a spec, `*` makes the option repeatable. A trailing `+` or `=` lets the value share the
@@ -61,7 +61,7 @@ function printArguments(command: CommandDescription): string {
     const words = prefixes.map((prefix) => `'*${prefix}${name}${takesValue ? "=" : ""}${rest}'`);
     return [...letter, ...words];
   });
-  if (actions.length > 0) specs.push(`'1:action:(${actions.join(" ")})'`);
+  if (subcommandNames.length > 0) specs.push(`'1:action:(${subcommandNames.join(" ")})'`);
   else if (positionals.length > 0) specs.push("'*:argument:_files'");
   return `_arguments -s ${specs.join(" \\\n      ")}`;
 }

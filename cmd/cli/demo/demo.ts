@@ -46,7 +46,7 @@ Examples:
 async function demo(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, { args });
   const { positionals } = flags;
-  if (flags.on("serve")) {
+  if (flags.isEnabled("serve")) {
     if (positionals.length > 0)
       throw new UsageError("--serve takes no folder; lokits serve --store FOLDER serves one");
     // Port 0 selects a free port.

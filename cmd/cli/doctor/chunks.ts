@@ -12,17 +12,17 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { isBoltKey, TENANT_LABEL, tableNamed } from "../../../core/storage/tsdb/table.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { failure, ok, type Probe, type Result } from "./probe.ts";
+import { failure, ok, type Probe, type ProbeResult } from "./probe.ts";
 
-const VERIFY_FIX = "run `lokits compact verify` to list what is damaged or missing";
-const SCHEMA_FIX = "copy schema_config from the installation that wrote the bucket";
+const VERIFY_ADVICE = "run `lokits compact verify` to list what is damaged or missing";
+const SCHEMA_ADVICE = "copy schema_config from the installation that wrote the bucket";
 
 export function chunkProbe(bucket: Bucket, period: SchemaPeriod): Probe {
   const day = new Date(period.fromMs).toISOString().slice(0, 10);
   return {
     check: "chunk",
     subject: `period ${day} (${period.store}, ${period.schema})`,
-    fix: `check that objects can be read, also through any proxy; then ${VERIFY_FIX}`,
+    fix: `check that objects can be read, also through any proxy; then ${VERIFY_ADVICE}`,
     run: async (signal) => {
       for (const table of await bucket.files.tables()) {
         if (tableNamed(bucket.schema ?? [], table)?.period !== period) continue;
@@ -43,25 +43,26 @@ async function checkTable(
   period: SchemaPeriod,
   table: string,
   signal: AbortSignal,
-): Promise<Result | undefined> {
+): Promise<ProbeResult | undefined> {
   // Index files are either directly in the table or in one folder per tenant. One tenant is enough
   // for this check.
-  const {
-    folders: [folder = ""],
-    keys,
-  } = await bucket.files.folder(table);
-  const tenantKeys = folder === "" ? [] : (await bucket.files.folder(`${table}/${folder}`)).keys;
+  const { folders, keys } = await bucket.files.folder(table);
+  const tenantFolder = folders[0] ?? "";
+  const tenantKeys =
+    tenantFolder === "" ? [] : (await bucket.files.folder(`${table}/${tenantFolder}`)).keys;
   const allKeys = [...keys, ...tenantKeys];
   // Keep the files of the period's index type, BoltDB or TSDB.
   const files = allKeys.filter((key) => isBoltKey(key) === isBolt(period));
   if (files.length === 0 && allKeys.length > 0)
-    return failure(`${allKeys[0]} is not a ${period.store} index`, SCHEMA_FIX);
+    return failure(`${allKeys[0]} is not a ${period.store} index`, SCHEMA_ADVICE);
   for (const key of files) {
     signal.throwIfAborted();
     const file = await bucket.files.open(key);
     for (const { labels, fingerprint, chunks } of file?.reader.wholeSeries() ?? []) {
       const ref = chunks.findLast(({ fromMs }) => periodAt(bucket.schema ?? [], fromMs) === period);
-      const tenant = literalTenant(file?.isMultiTenant ? labelValue(labels, TENANT_LABEL) : folder);
+      const tenant = literalTenant(
+        file?.isMultiTenant ? labelValue(labels, TENANT_LABEL) : tenantFolder,
+      );
       if (ref !== undefined)
         return await checkChunk(bucket, period, { tenant, fingerprint, ref }, signal);
     }
@@ -74,7 +75,7 @@ async function checkChunk(
   period: SchemaPeriod,
   location: ChunkLocation,
   signal: AbortSignal,
-): Promise<Result> {
+): Promise<ProbeResult> {
   const { tenant, fingerprint, ref } = location;
   const key = chunks.formatKey(location);
   const detectedSchema = await chunks.detectSchema(location);
@@ -83,18 +84,18 @@ async function checkChunk(
   if (detectedSchema === undefined || bytes === undefined) {
     return failure(
       `the index references ${key}, which is missing`,
-      `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_FIX}`,
+      `compare chunk_delimiter and the order of bucketnames with Loki's, and look for a lifecycle rule; then ${VERIFY_ADVICE}`,
     );
   }
   if (chunkKey(detectedSchema, tenant, fingerprint, ref) !== key)
     return failure(
       `chunks are named as in schema ${detectedSchema}, not ${period.schema}`,
-      SCHEMA_FIX,
+      SCHEMA_ADVICE,
     );
   const chunkObject = { object: key, key, name: { tenant, fingerprint, ...ref } };
   // Passing undefined skips the comparison with the size recorded in the index.
   const { findings, lines } = await checkChunkObject(chunkObject, bytes, undefined, runtime.codecs);
   return findings.length === 0
     ? ok(`read ${key}; lines: ${lines}`)
-    : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_FIX);
+    : failure(`${key} is damaged: ${findings[0]!.what}`, VERIFY_ADVICE);
 }

@@ -27,11 +27,13 @@ else await doctorTests(minio);
 
 async function doctorTests(minio: Required<S3Service>): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "lokits-doctor-"));
-  // The five consecutive ports are the ingester's gRPC port, its gossip port, the gossip port in
-  // doctor's configuration, memcached's port, and one that stays closed.
-  const port = await freePorts(5);
-  const unreachableAddress = `127.0.0.1:${port + 4}`;
-  const memcached = await startMemcached(`127.0.0.1:${port + 3}`);
+  const grpcPort = await freePorts(5);
+  const ingesterGossipPort = grpcPort + 1;
+  const doctorGossipPort = grpcPort + 2;
+  const memcachedPort = grpcPort + 3;
+  const closedPort = grpcPort + 4;
+  const unreachableAddress = `127.0.0.1:${closedPort}`;
+  const memcached = await startMemcached(`127.0.0.1:${memcachedPort}`);
   // The proxy only records requests. All fault rates are zero, so its random seed, 1, is
   // irrelevant.
   const proxy = await startFaultyProxy(
@@ -59,19 +61,19 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
     server: {
       http_listen_address: "127.0.0.1",
       grpc_listen_address: "127.0.0.1",
-      grpc_listen_port: port,
+      grpc_listen_port: grpcPort,
     },
     common: {
       path_prefix: folder,
       instance_addr: "127.0.0.1",
       replication_factor: 1,
       ring: { kvstore: { store: "memberlist" } },
-      compactor_grpc_address: `127.0.0.1:${port}`,
+      compactor_grpc_address: `127.0.0.1:${grpcPort}`,
     },
     memberlist: {
       bind_addr: ["127.0.0.1"],
-      bind_port: port + 2,
-      join_members: [`127.0.0.1:${port + 1}`],
+      bind_port: doctorGossipPort,
+      join_members: [`127.0.0.1:${ingesterGossipPort}`],
       cluster_label: "ours",
     },
     limits_config: { query_timeout: "2m" },
@@ -118,7 +120,7 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   const memberArgs = [
     `-config.file=${file}`,
     "-target=ingester",
-    `-memberlist.bind-port=${port + 1}`,
+    `-memberlist.bind-port=${ingesterGossipPort}`,
     `-s3.endpoint=${minio.endpoint}`,
   ];
   const member = await startServer(memberArgs, { cwd: folder });
@@ -202,106 +204,136 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
   });
 
   /** Each case breaks the healthy configuration by replacing one piece of its text. */
-  const mistakes: [name: string, right: string | RegExp, wrong: string, wanted: RegExp][] = [
-    ["a misspelt key", "auth_enabled", "auth_enabld", /^error config: .*auth_enabld/s],
-    [
-      "a wrong secret",
-      aws.secret_access_key,
-      "wrong",
-      /^error storage: .*SignatureDoesNotMatch.* -> correct the key/,
-    ],
-    [
-      "no credentials",
-      /,"access_key_id[^}]*/g,
-      "",
-      /^error storage: .*NoCredentials.* -> give this process/,
-    ],
-    [
-      "a wrong endpoint",
-      proxy.endpoint,
-      `http://${unreachableAddress}`,
-      /^error storage: .* -> check the endpoint/,
-    ],
-    ["a wrong object prefix", '"prod"', '"prd"', /^error storage: .*some at prod.index/],
-    [
-      "a wrong index prefix",
-      '"index_"',
-      '"loki_"',
-      /^error storage: 2 of 2 index tables belong to no schema period/,
-    ],
-    ["a wrong schema version", "v11", "v12", /^error chunk: chunks are named as in schema v11/],
-    [
-      "an unresolvable join_members host",
-      `127.0.0.1:${port + 1}`,
-      "members.invalid",
-      /^error ring: members.invalid: ENOTFOUND -> correct the name/,
-    ],
-    ["a wrong cluster label", '"ours"', '"theirs"', /^error ring: .*another label/],
-    [
-      "a wrong ring prefix",
-      '"store":"memberlist"',
-      '"store":"memberlist","prefix":"x/"',
-      /^error ring: .*not x.ring/,
-    ],
-    [
-      "a Consul that is down",
-      '"store":"memberlist"',
-      `"store":"consul","consul":{"host":"${unreachableAddress}"}`,
-      /^error ring: Consul/,
-    ],
-    ["a process that serves alone", '_factor":1', '_factor":3', /^warning ring: .*keeps one copy/],
-    [
-      "too few ingesters",
+  const mistakes = [
+    {
+      name: "a misspelt key",
+      right: "auth_enabled",
+      wrong: "auth_enabld",
+      expected: /^error config: .*auth_enabld/s,
+    },
+    {
+      name: "a wrong secret",
+      right: aws.secret_access_key,
+      wrong: "wrong",
+      expected: /^error storage: .*SignatureDoesNotMatch.* -> correct the key/,
+    },
+    {
+      name: "no credentials",
+      right: /,"access_key_id[^}]*/g,
+      wrong: "",
+      expected: /^error storage: .*NoCredentials.* -> give this process/,
+    },
+    {
+      name: "a wrong endpoint",
+      right: proxy.endpoint,
+      wrong: `http://${unreachableAddress}`,
+      expected: /^error storage: .* -> check the endpoint/,
+    },
+    {
+      name: "a wrong object prefix",
+      right: '"prod"',
+      wrong: '"prd"',
+      expected: /^error storage: .*some at prod.index/,
+    },
+    {
+      name: "a wrong index prefix",
+      right: '"index_"',
+      wrong: '"loki_"',
+      expected: /^error storage: 2 of 2 index tables belong to no schema period/,
+    },
+    {
+      name: "a wrong schema version",
+      right: "v11",
+      wrong: "v12",
+      expected: /^error chunk: chunks are named as in schema v11/,
+    },
+    {
+      name: "an unresolvable join_members host",
+      right: `127.0.0.1:${ingesterGossipPort}`,
+      wrong: "members.invalid",
+      expected: /^error ring: members.invalid: ENOTFOUND -> correct the name/,
+    },
+    {
+      name: "a wrong cluster label",
+      right: '"ours"',
+      wrong: '"theirs"',
+      expected: /^error ring: .*another label/,
+    },
+    {
+      name: "a wrong ring prefix",
+      right: '"store":"memberlist"',
+      wrong: '"store":"memberlist","prefix":"x/"',
+      expected: /^error ring: .*not x.ring/,
+    },
+    {
+      name: "a Consul that is down",
+      right: '"store":"memberlist"',
+      wrong: `"store":"consul","consul":{"host":"${unreachableAddress}"}`,
+      expected: /^error ring: Consul/,
+    },
+    {
+      name: "a process that serves alone",
+      right: '_factor":1',
+      wrong: '_factor":3',
+      expected: /^warning ring: .*keeps one copy/,
+    },
+    {
+      name: "too few ingesters",
       // With another data directory, this is not the process that serves alone.
-      '","instance_addr":"127.0.0.1","replication_factor":1',
-      '/other","instance_addr":"127.0.0.1","replication_factor":3',
-      /^error ring: .*factor 3 needs 2/,
-    ],
-    [
-      "a wrong compactor address",
-      `127.0.0.1:${port}`,
-      unreachableAddress,
-      /^error peer: .*ECONNREFUSED/,
-    ],
-    [
-      "a cache that is down",
-      memcached.address,
-      `${memcached.address},${unreachableAddress}`,
-      /^error cache: .*ECONNREFUSED/,
-    ],
-    [
-      "a cache address that is not a memcached server",
-      memcached.address,
-      new URL(minio.endpoint).host,
-      /^error cache: .*is not a memcached server/,
-    ],
-    [
-      "a wrong Alertmanager path",
-      `${receiver.url}"`,
-      `${receiver.url}/api/v2/alerts"`,
-      /^error alertmanager: .*404/,
-    ],
-    [
-      "a wrong Alertmanager token",
-      'credentials":"right',
-      'credentials":"no',
-      /^error alertmanager: .*401 -> .*alertmanager_client/,
-    ],
-    ["a wrong remote write token", 'token":"right', 'token":"no', /^error remote-write: .*401/],
-    [
-      "an open port",
-      'grpc_listen_address":"127.0.0.1',
-      'grpc_listen_address":"0.0.0.0',
-      /^warning ports: gRPC 0.0.0.0.*cluster_auth/,
-    ],
-    [
-      "a cluster secret, which Loki does not support",
-      '"auth_enabled"',
-      `"cluster_auth":{"secret":"${"s".repeat(32)}"},"auth_enabled"`,
-      /^error (loki|ring): .*secret/,
-    ],
+      right: '","instance_addr":"127.0.0.1","replication_factor":1',
+      wrong: '/other","instance_addr":"127.0.0.1","replication_factor":3',
+      expected: /^error ring: .*factor 3 needs 2/,
+    },
+    {
+      name: "a wrong compactor address",
+      right: `127.0.0.1:${grpcPort}`,
+      wrong: unreachableAddress,
+      expected: /^error peer: .*ECONNREFUSED/,
+    },
+    {
+      name: "a cache that is down",
+      right: memcached.address,
+      wrong: `${memcached.address},${unreachableAddress}`,
+      expected: /^error cache: .*ECONNREFUSED/,
+    },
+    {
+      name: "a cache address that is not a memcached server",
+      right: memcached.address,
+      wrong: new URL(minio.endpoint).host,
+      expected: /^error cache: .*is not a memcached server/,
+    },
+    {
+      name: "a wrong Alertmanager path",
+      right: `${receiver.url}"`,
+      wrong: `${receiver.url}/api/v2/alerts"`,
+      expected: /^error alertmanager: .*404/,
+    },
+    {
+      name: "a wrong Alertmanager token",
+      right: 'credentials":"right',
+      wrong: 'credentials":"no',
+      expected: /^error alertmanager: .*401 -> .*alertmanager_client/,
+    },
+    {
+      name: "a wrong remote write token",
+      right: 'token":"right',
+      wrong: 'token":"no',
+      expected: /^error remote-write: .*401/,
+    },
+    {
+      name: "an open port",
+      right: 'grpc_listen_address":"127.0.0.1',
+      wrong: 'grpc_listen_address":"0.0.0.0',
+      expected: /^warning ports: gRPC 0.0.0.0.*cluster_auth/,
+    },
+    {
+      name: "a cluster secret, which Loki does not support",
+      right: '"auth_enabled"',
+      wrong: `"cluster_auth":{"secret":"${"s".repeat(32)}"},"auth_enabled"`,
+      expected: /^error (loki|ring): .*secret/,
+    },
   ];
-  for (const [name, right, wrong, expected] of mistakes)
+  for (const { name, right, wrong, expected } of mistakes)
     test(`doctor reports ${name}`, () =>
       assertReported(expected, healthyConfig.replaceAll(right, wrong)));
 

@@ -5,7 +5,11 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
 import { nsToMs } from "../../../core/model/time.ts";
-import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  REPEATABLE_CLIENT_FLAGS,
+} from "../../client/client-flags.ts";
 import { programState } from "../../platform/program-state.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
@@ -61,7 +65,7 @@ async function doctor(rawArgs: readonly string[]): Promise<number> {
   const { doctorArgs, serverArgs } = splitArguments(rawArgs);
   const flags = parseFlags(doctorArgs, {
     args: DOCTOR_ARGS,
-    repeatable: CLIENT_REPEATABLE,
+    repeatable: REPEATABLE_CLIENT_FLAGS,
     environment: CLIENT_ENVIRONMENT,
   });
   const output = flags.text("output") ?? "default";
@@ -73,7 +77,7 @@ async function doctor(rawArgs: readonly string[]): Promise<number> {
     await print([output === "jsonl" ? JSON.stringify(finding) : formatFinding(finding)]);
   }
   console.error(`passed: ${counts.ok}, warnings: ${counts.warning}, errors: ${counts.error}`);
-  const code = counts.error > 0 || (flags.on("strict") && counts.warning > 0) ? 1 : 0;
+  const code = counts.error > 0 || (flags.isEnabled("strict") && counts.warning > 0) ? 1 : 0;
   // Force an exit, because a check that timed out may still hold an open connection.
   if (programState.isProgram) setTimeout(() => process.exit(code), 200).unref();
   return code;
@@ -90,8 +94,8 @@ async function startChecks(
     onWait: (checkName: string) => console.error(`waiting for ${checkName}`),
   };
   const { checkRunningServer, runChecks } = await import("./run-checks.ts");
-  if (!flags.given("addr")) {
-    const clientFlag = Object.keys(CONNECTION_ARGS).find((name) => flags.given(name));
+  if (!flags.wasPassed("addr")) {
+    const clientFlag = Object.keys(CONNECTION_ARGS).find((name) => flags.wasPassed(name));
     if (clientFlag !== undefined) throw new UsageError(`--${clientFlag} needs --addr`);
     return runChecks(serverArgs, options);
   }
@@ -134,7 +138,8 @@ function readTimeout(text: string): number {
 
 function formatFinding(finding: Finding): string {
   const { status, check, subject, message } = finding;
-  const text = `${status.padEnd(8)}${check} ${subject}: ${message}${finding.status === "ok" ? "" : `\nfix: ${finding.fix}`}`;
+  const adviceLine = finding.status === "ok" ? "" : `\nfix: ${finding.fix}`;
+  const text = `${status.padEnd(8)}${check} ${subject}: ${message}${adviceLine}`;
   // Indent continuation lines past the status column.
   return text.replaceAll("\n", "\n        ");
 }

@@ -12,7 +12,7 @@ import { isBolt, type Schema } from "../../../core/model/schema.ts";
 import { sharesRings } from "../../server/cluster/rings.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { UsageError } from "../../terminal/flags.ts";
-import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
+import { failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";
 
 export interface LokiRelease {
   readonly major: number;
@@ -55,7 +55,7 @@ function* checkSharedBucket(
   config: Config,
   schema: Schema,
   release: LokiRelease,
-): Generator<Result> {
+): Generator<ProbeResult> {
   if (!isBefore(release, 3, 8))
     yield warning("lokits is not tested with releases after 3.7", "test the migration on a copy");
   if (isBefore(release, 2, 9) && schema.some((period) => period.schema === "v13"))
@@ -79,7 +79,7 @@ export function* checkSharedCluster(
   config: Config,
   schema: Schema,
   release: LokiRelease,
-): Generator<Result> {
+): Generator<ProbeResult> {
   if (isBefore(release, 2, 9))
     yield failure(
       "releases before 2.9 are not supported in one cluster",

@@ -1,24 +1,29 @@
-/** Defines a probe, which is one read-only check of `lokits doctor`, and runs it with a timeout. */
+/**
+ * The building block of `lokits doctor`, which diagnoses a deployment. A probe is one read-only
+ * check, such as "can the bucket be listed?". It returns results that are ok, a warning or an
+ * error; the last two come with advice on how to fix the problem.
+ */
 import { withTimeout } from "../../../core/lib/concurrency/timeout.ts";
 import { runtime } from "../../platform/runtime.ts";
 
-export type Result =
+export type ProbeResult =
   | { readonly status: "ok"; readonly message: string }
   | { readonly status: "warning" | "error"; readonly message: string; readonly fix: string };
 
-export const ok = (message: string): Result => ({ status: "ok", message });
-export const warning = (message: string, fix: string): Result => ({
+export const ok = (message: string): ProbeResult => ({ status: "ok", message });
+export const warning = (message: string, fix: string): ProbeResult => ({
   status: "warning",
   message,
   fix,
 });
-export const failure = (message: string, fix: string): Result => ({
+export const failure = (message: string, fix: string): ProbeResult => ({
   status: "error",
   message,
   fix,
 });
 
 export interface Probe {
+  /** The kind of check, as printed in the report. */
   readonly check:
     | "config"
     | "storage"
@@ -41,10 +46,11 @@ export interface Probe {
   /** The suggested fix if `run` throws an error that is not in COMMON_FIXES. */
   readonly fix: string;
   /** The signal is aborted when the probe is over. */
-  run(signal: AbortSignal): Promise<readonly Result[]>;
+  run(signal: AbortSignal): Promise<readonly ProbeResult[]>;
 }
 
-export type Finding = Pick<Probe, "check" | "subject"> & Result;
+/** One line of the report: a result, with the check and subject that it belongs to. */
+export type Finding = Pick<Probe, "check" | "subject"> & ProbeResult;
 
 /** Suggested fixes by system or object store error code. */
 const COMMON_FIXES: readonly (readonly [RegExp, string])[] = [
@@ -77,14 +83,14 @@ export async function runProbe(
   const controller = new AbortController();
   const results = await withTimeout({ clock: runtime.clock, ms: timeoutMs }, () =>
     run(controller.signal),
-  ).catch((error: unknown) => [diagnose(error, fix)]);
+  ).catch((error: unknown) => [diagnoseError(error, fix)]);
   // Closes the connections that the check has left open.
   controller.abort();
   return results.map((result) => ({ check, subject, ...result }));
 }
 
 /** Converts an exception to an error result, with a specific fix if the cause is a common one. */
-export function diagnose(error: unknown, defaultFix: string): Result {
+export function diagnoseError(error: unknown, defaultFix: string): ProbeResult {
   const { code = "", message = String(error) } = error as { code?: string; message?: string };
   const text = message.includes(code) ? message : `${code}: ${message}`;
   return failure(text, COMMON_FIXES.find(([cause]) => cause.test(text))?.[1] ?? defaultFix);

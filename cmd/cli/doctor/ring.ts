@@ -22,7 +22,7 @@ import { readGossipTls } from "../../server/cluster/gossip-tls.ts";
 import { hasOnlyRunAlone } from "../../server/cluster/peer-history.ts";
 import { openConsulOrEtcd } from "../../server/cluster/ring-stores.ts";
 import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
-import { diagnose, failure, ok, type Probe, type Result, warning } from "./probe.ts";
+import { diagnoseError, failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";
 
 const DIAL_TIMEOUT_MS = 5000;
 const GOSSIP_FIX =
@@ -35,7 +35,7 @@ export function ringProbes(config: Config): Probe[] {
   // first so that it is the one checked.
   const probes = new Map<string, Probe>();
   for (const name of new Set(["ingester", ...Object.keys(RING_KEYS)] as RingName[])) {
-    const { store, block } = findRingBackend(config, name)!;
+    const { store, block: settingsPrefix } = findRingBackend(config, name)!;
     if (store === "memberlist") {
       probes.set(store, {
         check: "ring",
@@ -45,21 +45,24 @@ export function ringProbes(config: Config): Probe[] {
       });
       continue;
     }
-    const subject = `${store} ${config.value(`${block}.${store}.${store === "etcd" ? "endpoints" : "host"}`)}`;
+    const addressSetting = `${settingsPrefix}.${store}.${store === "etcd" ? "endpoints" : "host"}`;
+    const subject = `${store} ${config.value(addressSetting)}`;
     const run = async (signal: AbortSignal) => {
-      const server = await openConsulOrEtcd(config, block, signal, store);
+      const server = await openConsulOrEtcd(config, settingsPrefix, signal, store);
       const members = toMembers(decodeRing((await server.get(ringKey(config, name))).bytes));
       return name === "ingester" ? checkIngesters(config, members) : [ok("answers")];
     };
-    const fix = `check the address and the credentials in ${block}.${store}`;
+    const fix = `check the address and the credentials in ${settingsPrefix}.${store}`;
     if (!probes.has(subject)) probes.set(subject, { check: "ring", subject, fix, run });
   }
   return [...probes.values()];
 }
 
-async function checkGossip(config: Config): Promise<Result[]> {
+async function checkGossip(config: Config): Promise<ProbeResult[]> {
   const { addresses, failures } = await resolveSeeds(config);
-  const unresolved = failures.map((error) => diagnose(error, "correct memberlist.join_members"));
+  const unresolved = failures.map((error) =>
+    diagnoseError(error, "correct memberlist.join_members"),
+  );
   const tls = await readGossipTls(config);
   const transport = await openTcpTransport({
     // Without bind addresses, the transport is only a client.
@@ -89,12 +92,12 @@ async function checkGossip(config: Config): Promise<Result[]> {
   }
   // No seed answered. That is an error only if one of them is another process.
   if (await includesPeer(config, addresses))
-    return [...unresolved, diagnose(lastError, GOSSIP_FIX)];
+    return [...unresolved, diagnoseError(lastError, GOSSIP_FIX)];
   return unresolved.length > 0 ? unresolved : [ok("join_members names no other process")];
 }
 
 /** Checks the ingester ring in the gossip state that a memberlist member sent. */
-function checkGossipState(config: Config, state: Uint8Array): Result[] {
+function checkGossipState(config: Config, state: Uint8Array): ProbeResult[] {
   if (findRingBackend(config, "ingester")?.store !== "memberlist") return [ok("answers")];
   // Infinity keeps the tombstones of departed members indefinitely.
   const codec = ringCodec(runtime.clock, Infinity);
@@ -112,7 +115,7 @@ function checkGossipState(config: Config, state: Uint8Array): Result[] {
   return checkIngesters(config, new GossipRingStore(store, codec, runtime.clock).read(key));
 }
 
-function checkIngesters(config: Config, members: RingMembers): Result[] {
+function checkIngesters(config: Config, members: RingMembers): ProbeResult[] {
   const { replicationFactor, heartbeatTimeoutMs } = ringConfig(config, "ingester").lookup;
   if (members.size === 0)
     return [

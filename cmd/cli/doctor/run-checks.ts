@@ -9,7 +9,7 @@ import { UsageError } from "../../terminal/flags.ts";
 import { configProbe, portsProbe } from "./config.ts";
 import { lokiProbe, parseLokiVersion } from "./loki-compatibility.ts";
 import { cacheProbes, oidcProbes, peerProbes } from "./peers.ts";
-import { diagnose, type Finding, type Probe, runProbe } from "./probe.ts";
+import { diagnoseError, type Finding, type Probe, runProbe } from "./probe.ts";
 import { receiverProbes } from "./receivers.ts";
 import { ringProbes } from "./ring.ts";
 import { runningServerProbes } from "./running-server.ts";
@@ -40,7 +40,7 @@ export async function* runChecks(
     yield {
       check: "config",
       subject: "file",
-      ...diagnose(error, "correct the configuration; nothing else was checked"),
+      ...diagnoseError(error, "correct the configuration; nothing else was checked"),
     };
     return;
   }

@@ -7,9 +7,9 @@ import { lokits } from "../../testing/process.ts";
 
 test("a healthy server passes, and rejected lines and missing credentials are reported", async () => {
   const sha256 = createHash("sha256").update("token").digest("hex");
-  const more = `auth: {tokens: [{sha256: ${sha256}, read: [shop], write: [shop]}]}
+  const extraYaml = `auth: {tokens: [{sha256: ${sha256}, read: [shop], write: [shop]}]}
 limits_config: {max_line_size: 10}`;
-  await withServer({ extraYaml: more }, async ({ url }) => {
+  await withServer({ extraYaml }, async ({ url }) => {
     const authorization = bearer("token");
     await sendPush(url, "short", { authorization });
     const healthy = await lokits(["doctor", "--addr", url, "--bearer-token=token", "--strict"]);

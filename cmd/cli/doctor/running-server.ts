@@ -7,18 +7,18 @@ import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { authHint, type Client } from "../../client/client.ts";
 import { fetchWithTransport } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
+import { failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";
 
 const MAX_CLOCK_SKEW_SECONDS = 30;
 const MAX_ERROR_CHARS = 300;
 
-type Check = (client: Client, signal: AbortSignal) => Promise<Result[]>;
+type Check = (client: Client, signal: AbortSignal) => Promise<ProbeResult[]>;
 
 export function runningServerProbes(client: Client): Probe[] {
   const fix = "check that the server runs, and that --addr has its scheme, port and path prefix";
   const createProbe = (check: Probe["check"], run: Check): Probe => ({
     check,
-    subject: client.base,
+    subject: client.baseUrl,
     fix,
     run: (signal) => run(client, signal),
   });
@@ -34,10 +34,10 @@ export function runningServerProbes(client: Client): Probe[] {
 /** Unlike the client's own methods, this returns error responses too. */
 function get(client: Client, path: string, signal: AbortSignal): Promise<Response> {
   const headers = { ...client.headers, Accept: "application/json" };
-  return fetchWithTransport(client.base + path, { ...client.transport, headers, signal });
+  return fetchWithTransport(client.baseUrl + path, { ...client.transport, headers, signal });
 }
 
-async function describeErrorResponse(response: Response): Promise<Result> {
+async function describeErrorResponse(response: Response): Promise<ProbeResult> {
   const { status } = response;
   const text = (await response.text()).trim().slice(0, MAX_ERROR_CHARS);
   if (status === 404) {
@@ -53,7 +53,7 @@ async function describeErrorResponse(response: Response): Promise<Result> {
   return failure(`status ${status}: ${text}`, authHint(status, text).trim() || generalFix);
 }
 
-async function checkReady(client: Client, signal: AbortSignal): Promise<Result[]> {
+async function checkReady(client: Client, signal: AbortSignal): Promise<ProbeResult[]> {
   const response = await get(client, "/ready", signal);
   if (response.status === 404) throw new Error("/ready does not exist at this address");
   if (!response.ok) return [await describeErrorResponse(response)];
@@ -73,14 +73,14 @@ async function checkReady(client: Client, signal: AbortSignal): Promise<Result[]
 
 /** Sends a read request without the client's credentials and certificate. */
 async function checkAuthentication(
-  { base, headers, transport }: Client,
+  { baseUrl, headers, transport }: Client,
   signal: AbortSignal,
-): Promise<Result[]> {
+): Promise<ProbeResult[]> {
   const { cert, key: _key, ...tls } = transport.tls ?? {};
   let response: Response;
   try {
     const tenantHeader = { "X-Scope-OrgID": headers["X-Scope-OrgID"] ?? "fake" };
-    response = await fetchWithTransport(`${base}/loki/api/v1/labels?since=1m`, {
+    response = await fetchWithTransport(`${baseUrl}/loki/api/v1/labels?since=1m`, {
       ...transport,
       tls,
       headers: tenantHeader,
@@ -92,7 +92,7 @@ async function checkAuthentication(
   }
   if (response.status === 401 || response.status === 403) return [ok("queries need credentials")];
   if (!response.ok) return [await describeErrorResponse(response)];
-  const { hostname } = new URL(base);
+  const { hostname } = new URL(baseUrl);
   if (hostname === "localhost" || isLoopback(hostname)) {
     return [ok("queries need no credentials on this loopback address")];
   }
@@ -101,7 +101,7 @@ async function checkAuthentication(
   ];
 }
 
-async function checkQuery(client: Client, signal: AbortSignal): Promise<Result[]> {
+async function checkQuery(client: Client, signal: AbortSignal): Promise<ProbeResult[]> {
   const parameters = new URLSearchParams({ query: ALL_STREAMS, since: "1h", limit: "1" });
   const response = await get(client, `/loki/api/v1/query_range?${parameters}`, signal);
   if (response.status === 400) {
@@ -130,7 +130,7 @@ async function checkQuery(client: Client, signal: AbortSignal): Promise<Result[]
   ];
 }
 
-async function checkRing(client: Client, signal: AbortSignal): Promise<Result[]> {
+async function checkRing(client: Client, signal: AbortSignal): Promise<ProbeResult[]> {
   const response = await get(client, "/ring", signal);
   if (!response.ok) return [await describeErrorResponse(response)];
   // A process that does not use the ring responds with an explanatory page.
@@ -220,10 +220,10 @@ const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
 /** A sample in the Prometheus text format, with its metric name and value. */
 const SAMPLE_LINE = /^(\w+)(?:\{.*\})? (\S+)$/gm;
 
-async function checkMetrics(client: Client, signal: AbortSignal): Promise<Result[]> {
+async function checkMetrics(client: Client, signal: AbortSignal): Promise<ProbeResult[]> {
   const response = await get(client, "/metrics", signal);
   if (!response.ok) return [await describeErrorResponse(response)];
-  const results: Result[] = [];
+  const results: ProbeResult[] = [];
   for (const [line, name, value] of (await response.text()).matchAll(SAMPLE_LINE)) {
     const symptom = SYMPTOMS_BY_METRIC[name!];
     if (symptom === undefined || Number(value) === (symptom.healthyValue ?? 0)) continue;

@@ -15,7 +15,7 @@ import { createServerBuckets } from "../../stores/open-buckets.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";
 import { chunkProbe } from "./chunks.ts";
 import { deletesProbe } from "./deletes.ts";
-import { failure, ok, type Probe, type Result, warning } from "./probe.ts";
+import { failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";
 
 const FEW_RETRIES = { maxAttempts: 3 };
 /** The maximum number of top-level folders to search for a misplaced index. */
@@ -77,13 +77,14 @@ async function checkTables(
   store: PeriodStore,
   bucket: Bucket,
   folders: readonly string[],
-): Promise<Result[]> {
+): Promise<ProbeResult[]> {
   const tables = folders.filter((name) => tableNumber(name) !== undefined);
   if (tables.length === 0) return [await explainEmpty(settings, store, bucket)];
   const unmatchedTables = tables.filter((name) => tableNamed(settings.schema, name) === undefined);
   if (unmatchedTables.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
+  const createResult = unmatchedTables.length === tables.length ? failure : warning;
   return [
-    (unmatchedTables.length === tables.length ? failure : warning)(
+    createResult(
       `${unmatchedTables.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unmatchedTables[0]}`,
       "copy schema_config from the installation that wrote them: every period, with its from and index.prefix",
     ),
@@ -94,7 +95,7 @@ async function explainEmpty(
   { loaded, schema }: CheckedSettings,
   store: PeriodStore,
   bucket: Bucket,
-): Promise<Result> {
+): Promise<ProbeResult> {
   const message = `no index tables below ${store.indexPrefix}`;
   const fix =
     "unless this store is new, correct its bucket or directory, object_prefix (storage_prefix) or index.path_prefix";

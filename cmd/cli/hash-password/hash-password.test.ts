@@ -2,13 +2,13 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lokits } from "../../testing/process.ts";
-import { SecretLine } from "./secret-prompt.ts";
+import { HiddenLineEditor } from "./secret-prompt.ts";
 
-const hash = (stdin: string | Uint8Array, ...args: string[]) =>
+const runHashPassword = (stdin: string | Uint8Array, ...args: string[]) =>
   lokits(["hash-password", ...args], { stdin });
 
 test("a password from stdin verifies against the printed hash", async () => {
-  const { code, stdout } = await hash("open sesame");
+  const { code, stdout } = await runHashPassword("open sesame");
   assert.equal(code, 0);
   assert.match(stdout, /^\$argon2id\$v=19\$m=65536,t=2,p=1\$\S+\n$/);
   assert.ok(await Bun.password.verify("open sesame", stdout.trim()));
@@ -16,7 +16,13 @@ test("a password from stdin verifies against the printed hash", async () => {
 
 test("flags select bcrypt and the cost, and a trailing newline is ignored", async () => {
   for (const end of ["", "\n", "\r\n"]) {
-    const { stdout } = await hash(`ß:pass${end}`, "--algorithm", "bcrypt", "--cost", "10");
+    const { stdout } = await runHashPassword(
+      `ß:pass${end}`,
+      "--algorithm",
+      "bcrypt",
+      "--cost",
+      "10",
+    );
     assert.match(stdout, /^\$2b\$10\$[./A-Za-z0-9]{53}\n$/);
     assert.ok(await Bun.password.verify("ß:pass", stdout.trim()));
   }
@@ -41,7 +47,7 @@ test("invalid passwords and costs are rejected without printing the password", a
     ["hunter2", ["--cost=99"], 2, /--cost is 99, want 2 to 20/],
   ];
   for (const [stdin, args, code, message] of cases) {
-    const finished = await hash(stdin, ...args);
+    const finished = await runHashPassword(stdin, ...args);
     assert.equal(finished.code, code, String(message));
     assert.match(finished.stderr, message);
     assert.equal(finished.stdout, "");
@@ -49,10 +55,10 @@ test("invalid passwords and costs are rejected without printing the password", a
   }
 });
 
-test("SecretLine applies editing keys until the line ends", () => {
+test("HiddenLineEditor applies editing keys until the line ends", () => {
   const typed = (...keys: string[]) => {
-    const line = new SecretLine();
-    return keys.map((key) => line.type(key)).at(-1);
+    const line = new HiddenLineEditor();
+    return keys.map((key) => line.handleKeys(key)).at(-1);
   };
   assert.deepEqual(typed("a", "b", "\r"), { text: "ab" });
   assert.deepEqual(typed("pasted all at once\n"), { text: "pasted all at once" });

@@ -58,7 +58,7 @@ async function run(rawArgs: readonly string[]): Promise<number> {
   }
   // The 1 is the minimum that the parser accepts. hashOptions applies the default and the
   // algorithm's range.
-  const options = hashOptions(flags.text("algorithm")!, flags.count("cost", 1));
+  const options = hashOptions(flags.text("algorithm")!, flags.integer("cost", 1));
   const password = process.stdin.isTTY ? await promptWithConfirmation() : await readStdin();
   if (password === undefined) return INTERRUPTED;
   checkPassword(password, options);

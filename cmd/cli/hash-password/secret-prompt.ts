@@ -1,11 +1,11 @@
 /** Asks for a secret at the terminal without showing it. */
 
 /** A minimal line editor for raw-mode key presses. */
-export class SecretLine {
+export class HiddenLineEditor {
   #text = "";
 
   /** Returns the text on Enter, "interrupted" on Ctrl-C or Ctrl-D, and otherwise undefined. */
-  type(keys: string): { readonly text: string } | "interrupted" | undefined {
+  handleKeys(keys: string): { readonly text: string } | "interrupted" | undefined {
     for (const key of keys) {
       if (key === "\r" || key === "\n") return { text: this.#text };
       if (key === CTRL_C || key === CTRL_D) return "interrupted";
@@ -26,7 +26,7 @@ const DELETE = "\x7f";
 /** Returns undefined if the user cancels. The prompt goes to stderr to keep stdout clean. */
 export async function promptSecret(prompt: string): Promise<string | undefined> {
   const { stdin, stderr } = process;
-  const line = new SecretLine();
+  const line = new HiddenLineEditor();
   const decoder = new TextDecoder();
   // Disable echo before prompting, so that no input is shown.
   stdin.setRawMode(true);
@@ -35,7 +35,7 @@ export async function promptSecret(prompt: string): Promise<string | undefined> 
   try {
     return await new Promise<string | undefined>((resolve) => {
       onData = (bytes) => {
-        const typed = line.type(decoder.decode(bytes, { stream: true }));
+        const typed = line.handleKeys(decoder.decode(bytes, { stream: true }));
         if (typed !== undefined) resolve(typed === "interrupted" ? undefined : typed.text);
       };
       stdin.on("data", onData);

@@ -11,8 +11,7 @@ export interface CommandDescription {
   readonly details: string;
   readonly options: readonly OptionDescription[];
   readonly positionals: readonly { name: string; summary: string; required: boolean }[];
-  /** The names of the command's subcommands. */
-  readonly actions: readonly string[];
+  readonly subcommandNames: readonly string[];
 }
 
 export interface OptionDescription {
@@ -28,7 +27,7 @@ export interface OptionDescription {
 export async function describeCommand(
   name: string,
   command: CommandDef,
-  actions: readonly string[],
+  subcommandNames: readonly string[],
 ): Promise<CommandDescription> {
   const [summary = "", ...rest] = (await resolveDescription(command)).split("\n");
   const entries = Object.entries((command.args ?? {}) as ArgsDef).filter(([option]) =>
@@ -48,7 +47,7 @@ export async function describeCommand(
       .map(([argName, { description = "", required = false }]) => {
         return { name: argName, summary: description, required: required === true };
       }),
-    actions,
+    subcommandNames,
   };
 }
 

@@ -2,7 +2,7 @@
  * Implements `lokits help COMMAND`, which prints the help of one command, and `--help-long`, which
  * prints the help of all commands.
  */
-import { ACTIONS, COMMANDS } from "../commands.ts";
+import { COMMANDS, SUBCOMMAND_NAMES } from "../commands.ts";
 
 /**
  * Prints help by running the CLI again, through the given callback, with `--help` appended. Returns
@@ -16,7 +16,7 @@ export async function help(
   let code = await runCli(["--help"]);
   for (const name of Object.keys(COMMANDS)) {
     // Only the subcommands of `compact` get their own help here.
-    const subcommands = name === "compact" ? (ACTIONS[name] ?? []) : [];
+    const subcommands = name === "compact" ? (SUBCOMMAND_NAMES[name] ?? []) : [];
     for (const commandPath of [[name], ...subcommands.map((action) => [name, action])])
       code = Math.max(code, await runCli([...commandPath, "--help"]));
   }

@@ -15,12 +15,12 @@ Examples:
   lokits man > /usr/local/share/man/man1/lokits.1`,
     },
     run: async () => {
-      await writeStdout(printMan(await describeCommands()));
+      await writeStdout(formatManPage(await describeCommands()));
       return 0;
     },
   });
 
-function printMan(commands: readonly CommandDescription[]): string {
+function formatManPage(commands: readonly CommandDescription[]): string {
   return `.TH LOKITS 1 "" "lokits ${VERSION}" "User Commands"
 .SH NAME
 lokits \\- a log database for Grafana Loki\\(aqs buckets, and a CLI for them
@@ -29,7 +29,7 @@ lokits \\- a log database for Grafana Loki\\(aqs buckets, and a CLI for them
 .I command
 .RI [ options ]
 .SH COMMANDS
-${commands.map(printCommand).join("\n")}
+${commands.map(formatCommand).join("\n")}
 .SH ENVIRONMENT
 LOKI_ADDR, LOKI_ORG_ID, LOKI_USERNAME, LOKI_PASSWORD, LOKI_BEARER_TOKEN and the
 other variables listed above provide defaults for their options.
@@ -40,32 +40,32 @@ With a \\-\\-fail\\-on option, 1 means that its condition was met, and 3 a failu
 `;
 }
 
-function printCommand({
+function formatCommand({
   name,
   summary,
   details,
   options,
   positionals,
-  actions,
+  subcommandNames,
 }: CommandDescription): string {
   const argumentNames = positionals.map(({ name: argName, required }) =>
     required ? argName : `[${argName}]`,
   );
-  const subcommandChoices = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
+  const subcommandChoices = subcommandNames.length > 0 ? [`[${subcommandNames.join("|")}]`] : [];
   const lines = [
     `.SS "${escapeTroff(["lokits", name, ...subcommandChoices, ...argumentNames].join(" "))}"`,
     escapeTroff(summary),
     ...positionals.map(
       ({ name: argName, summary: text }) => `.TP\n.I ${argName}\n${escapeTroff(text)}`,
     ),
-    ...options.map(printOption),
+    ...options.map(formatOption),
   ];
   // `.nf` and `.fi` turn line filling off and on, so that examples keep their layout.
   if (details !== "") lines.push(".PP", ".nf", escapeTroff(details), ".fi");
   return lines.join("\n");
 }
 
-function printOption({
+function formatOption({
   name,
   short,
   summary,
@@ -91,7 +91,7 @@ function escapeTroff(text: string): string {
     .replaceAll("\\", "\\e")
     .replaceAll(/[-'`^~]/g, (mark) => TROFF_ESCAPES[mark]!)
     .replaceAll(/^\./gm, "\\&.")
-    .replaceAll(/[^\n\x20-\x7e]/gu, (letter) => `\\[u${hex(letter)}]`);
+    .replaceAll(/[^\n\x20-\x7e]/gu, (letter) => `\\[u${formatCodePoint(letter)}]`);
 }
 
 const TROFF_ESCAPES: Readonly<Record<string, string>> = {
@@ -102,6 +102,6 @@ const TROFF_ESCAPES: Readonly<Record<string, string>> = {
   "~": "\\(ti",
 };
 
-function hex(letter: string): string {
+function formatCodePoint(letter: string): string {
   return letter.codePointAt(0)!.toString(16).toUpperCase().padStart(4, "0");
 }

@@ -9,7 +9,7 @@ import { test } from "node:test";
 import { renderFlagReference } from "../../../scripts/generate/flag-reference.ts";
 import { lokits } from "../../testing/process.ts";
 import { describeCommands } from "../commands.ts";
-import { groupOptions, printUsage } from "./usage.ts";
+import { formatUsage, groupOptions } from "./usage.ts";
 
 const commands = await describeCommands();
 
@@ -25,7 +25,7 @@ test("every option of every command is in exactly one group", () => {
 
 test("help fits the terminal, and says the same at any width", () => {
   const renderNormalized = (command: (typeof commands)[number], width: number) => {
-    const text = printUsage(command, { width, bold: false });
+    const text = formatUsage(command, { width, bold: false });
     // Examples are exempt, because wrapping would change a query or path.
     const prose = `${text}\n`.replace(/^Examples\n([ ].*\n|\n)+/m, "");
     for (const line of prose.split("\n")) assert.ok(line.length <= width, line);
@@ -42,7 +42,7 @@ test("a long example wraps between options with a backslash", () => {
   const command = { ...commands.find(({ name }) => name === "fmt")! };
   const details =
     'Examples:\n  lokits query \'{app="shop"} |= "card number"\' --from yesterday --limit 0 -o raw';
-  const text = printUsage({ ...command, details }, { width: 60, bold: false });
+  const text = formatUsage({ ...command, details }, { width: 60, bold: false });
   assert.match(
     text,
     /^ {2}lokits query '\{app="shop"\} \|= "card number"' \\\n {4}--from yesterday --limit 0 -o raw$/m,
@@ -74,7 +74,7 @@ test("help output matches its snapshots at four terminal widths", () => {
     const command = commands.find((item) => item.name === name)!;
     for (const width of [60, 80, 120, 200]) {
       const file = join(SNAPSHOT_DIR, `${name}-${width}.txt`);
-      const text = `${printUsage(command, { width, bold: false })}\n`;
+      const text = `${formatUsage(command, { width, bold: false })}\n`;
       // Run with RECORD=1 to update the snapshots.
       if (process.env["RECORD"] === "1") writeFileSync(file, text);
       assert.equal(text, readFileSync(file, "utf8"), `${name} at ${width}`);

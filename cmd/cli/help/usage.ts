@@ -17,14 +17,13 @@ export interface UsageOptions {
   readonly bold: boolean;
 }
 
-/** Returns the help text of one command. The caller prints it. */
-export function printUsage(
+export function formatUsage(
   command: CommandDescription,
   { width: requestedWidth, bold }: UsageOptions,
 ): string {
   const width = Math.min(Math.max(requestedWidth, MIN_WIDTH), MAX_WIDTH);
   const heading = (text: string) => (bold ? `\x1b[1m${text}\x1b[22m` : text);
-  const { name, summary, details, options, positionals, actions } = command;
+  const { name, summary, details, options, positionals, subcommandNames } = command;
   const lines = [
     ...wrapText(summary, width),
     "",
@@ -34,7 +33,7 @@ export function printUsage(
   // Each formatted paragraph ends with a blank line. The last one is dropped.
   if (details !== "")
     lines.push("", ...details.split("\n\n").flatMap(formatParagraph).slice(0, -1));
-  if (positionals.length > 0 && actions.length === 0) {
+  if (positionals.length > 0 && subcommandNames.length === 0) {
     lines.push("", heading("Arguments"));
     for (const { name: argName, summary: text } of positionals) {
       lines.push(...formatRow(`  ${argName.toUpperCase()}`, text, width));
@@ -76,11 +75,16 @@ export function groupOptions(
   return all.filter(([, group]) => group.length > 0);
 }
 
-function formatUsageLine({ name, options, positionals, actions }: CommandDescription): string {
+function formatUsageLine({
+  name,
+  options,
+  positionals,
+  subcommandNames,
+}: CommandDescription): string {
   const words = positionals.map(({ name: argName, required }) =>
     required ? argName.toUpperCase() : `[${argName.toUpperCase()}…]`,
   );
-  const subcommandChoices = actions.length > 0 ? [`[${actions.join("|")}]`] : [];
+  const subcommandChoices = subcommandNames.length > 0 ? [`[${subcommandNames.join("|")}]`] : [];
   // Every command has --help, which does not count.
   const optionsHint = options.length > 1 ? ["[options]"] : [];
   return [

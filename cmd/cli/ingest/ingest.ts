@@ -10,12 +10,12 @@ import { createLabels } from "../../../core/lib/labels/labels.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { NS_PER_SECOND, printSeconds } from "../../../core/model/time.ts";
-import { shouldRunAgent } from "../../agent/detect-mode.ts";
+import { shouldRunAgent } from "../../agent/choose-ingest-mode.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
-  CLIENT_REPEATABLE,
   GLOBAL_ARGS,
+  REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
@@ -111,19 +111,19 @@ Examples:
 async function ingest(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, {
     args,
-    repeatable: ["label", ...CLIENT_REPEATABLE],
+    repeatable: ["label", ...REPEATABLE_CLIENT_FLAGS],
     environment: CLIENT_ENVIRONMENT,
   });
   const userLabels = createLabels(new Map(flags.list("label").map(parseLabelFlag)));
-  const fromJson = flags.on("from-json");
+  const fromJson = flags.isEnabled("from-json");
   const isStdin = flags.positionals.length === 0;
   if (userLabels.length === 0 && isStdin && !fromJson)
     throw new UsageError("standard input needs a --label");
   // This call only validates the flags before any input is read, so the modification time is a
   // placeholder.
   parseTimestampFlags(flags, { modifiedMs: 0 });
-  const isMultiline = flags.on("multiline");
-  const { inputs, unread } = await openFiles(flags.positionals, {
+  const isMultiline = flags.isEnabled("multiline");
+  const { inputs, unreadableNamedCount } = await openFiles(flags.positionals, {
     labels: [],
     zone: resolveTimezone(flags).name,
     layout: flags.text("time-format"),
@@ -131,30 +131,15 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
     onReadError: warn,
     onNote: warn,
   });
-  const store = flags.text("store");
-  const warnUnused = (where: string, names: readonly string[]) => {
-    for (const name of names.filter(flags.given)) warn(`--${name} has no effect ${where}`);
-  };
-  if (store === undefined) warnUnused("without --store", ["store-config", "config.file"]);
-  else warnUnused("with --store", ["addr"]);
-  if (fromJson) warnUnused("with --from-json", ["detect-level"]);
+  warnAboutUnusedFlags(flags);
   // This keeps repeated lines from being dropped as duplicates.
   const distinct = new DistinctEntries({ comparesMetadata: fromJson });
-  const sink: Sink =
-    store === undefined
-      ? new ServerSink(flags, distinct)
-      : await StoreSink.open({
-          store,
-          config: flags.text("store-config") ?? flags.text("config.file"),
-          tenant: flags.text("org-id"),
-          isExport: fromJson,
-          distinct,
-        });
-  const progress = new Progress("ingest", { quiet: flags.on("quiet") });
+  const sink = await openSink(flags, distinct);
+  const progress = new Progress("ingest", { quiet: flags.isEnabled("quiet") });
   const untimed: UntimedLines = { count: 0, leadingCount: 0, example: "" };
   const guard = new TimestampFieldGuard(sink, flags);
   let lines = 0;
-  let timeRange: { first: bigint; last: bigint } | undefined;
+  let timeRange: TimeRange | undefined;
   /**
    * The input being read. It must be closed on failure, because an open pipe would keep the process
    * alive.
@@ -178,7 +163,7 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       const lineBatches = readLineBatches(logReader, {
         isMultiline,
         signal,
-        detectsLevel: flags.on("detect-level"),
+        detectsLevel: flags.isEnabled("detect-level"),
       });
       const isPipe = logReader.file.size === undefined;
       // Flush periodically while a pipe is idle, so that slow input such as `tail -f` arrives
@@ -186,16 +171,14 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       const batches = isPipe ? deliverWhileWaiting(lineBatches, () => sink.flush?.()) : lineBatches;
       for await (const lineBatch of batches) {
         const batch: Batch = reader.read(lineBatch);
-        for (const { entries } of batch.streams) {
-          for (const { time } of entries) {
-            timeRange ??= { first: time, last: time };
-            if (time < timeRange.first) timeRange.first = time;
-            if (time > timeRange.last) timeRange.last = time;
-          }
-        }
+        timeRange = extendTimeRange(timeRange, batch);
         await guard.send(batch, { lines: lineBatch.lines.length, reader });
         for (const { entries } of batch.streams) lines += entries.length;
-        progress.add({ bytes: lineBatch.bytes, lines: lineBatch.lines.length, total: input.bytes });
+        progress.add({
+          bytes: lineBatch.bytes,
+          items: lineBatch.lines.length,
+          totalBytes: input.bytes,
+        });
       }
       input.done(logReader);
       logReader.close();
@@ -218,25 +201,65 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   // A read that waits on an idle pipe would keep the process alive.
   if (signal.aborted) process.stdin.destroy();
   progress.done();
-  if (!fromJson && !flags.given("timestamp-field"))
+  if (!fromJson && !flags.wasPassed("timestamp-field"))
     describeGuessedTimes(inputs, resolveTimezone(flags).name, {
-      isZoneGiven: flags.given("timezone"),
+      isZoneGiven: flags.wasPassed("timezone"),
     }).forEach(warn);
   if (untimed.count > 0) console.error(formatUntimedWarning(untimed, lines));
-  // Print the time range of old lines, because a query covers only the last hour by default and
-  // would miss them.
-  if (
-    timeRange &&
-    timeRange.first < runtime.clock.now() - 3600n * NS_PER_SECOND &&
-    !flags.on("quiet")
-  )
-    console.error(
-      `time range: --from ${printSeconds(timeRange.first)} --to ${printSeconds(timeRange.last + NS_PER_SECOND)}`,
-    );
+  if (timeRange !== undefined && !flags.isEnabled("quiet")) printRangeOfOldLines(timeRange);
   console.error(`${signal.aborted ? "interrupted: " : ""}${pluralize(lines, "line")} ingested`);
   if (signal.aborted) return INTERRUPTED;
-  // `unread` counts the named files that could not be read.
-  return unread > 0 ? 1 : 0;
+  return unreadableNamedCount > 0 ? 1 : 0;
+}
+
+function warnAboutUnusedFlags(flags: Flags): void {
+  const warnUnused = (condition: string, names: readonly string[]) => {
+    for (const name of names.filter(flags.wasPassed)) warn(`--${name} has no effect ${condition}`);
+  };
+  if (flags.text("store") === undefined)
+    warnUnused("without --store", ["store-config", "config.file"]);
+  else warnUnused("with --store", ["addr"]);
+  if (flags.isEnabled("from-json")) warnUnused("with --from-json", ["detect-level"]);
+}
+
+/** Opens the destination of the lines: the bucket of --store, or else the server. */
+async function openSink(flags: Flags, distinct: DistinctEntries): Promise<Sink> {
+  const store = flags.text("store");
+  if (store === undefined) return new ServerSink(flags, distinct);
+  return await StoreSink.open({
+    store,
+    config: flags.text("store-config") ?? flags.text("config.file"),
+    tenant: flags.text("org-id"),
+    isExport: flags.isEnabled("from-json"),
+    distinct,
+  });
+}
+
+/** The oldest and the newest timestamp read, in nanoseconds. */
+interface TimeRange {
+  first: bigint;
+  last: bigint;
+}
+
+function extendTimeRange(previous: TimeRange | undefined, batch: Batch): TimeRange | undefined {
+  let range = previous;
+  for (const { entries } of batch.streams) {
+    for (const { time } of entries) {
+      range ??= { first: time, last: time };
+      if (time < range.first) range.first = time;
+      if (time > range.last) range.last = time;
+    }
+  }
+  return range;
+}
+
+/** A query covers only the last hour by default, so older lines need these flags to be found. */
+function printRangeOfOldLines({ first, last }: TimeRange): void {
+  const oneHourAgo = runtime.clock.now() - 3600n * NS_PER_SECOND;
+  if (first >= oneHourAgo) return;
+  console.error(
+    `time range: --from ${printSeconds(first)} --to ${printSeconds(last + NS_PER_SECOND)}`,
+  );
 }
 
 /** The lines in which no timestamp was found. */
@@ -330,10 +353,10 @@ function parseTimestampFlags(
   const field = flags.text("timestamp-field");
   const format = flags.text("timestamp-format");
   if (field === undefined && format === undefined) return { modifiedMs };
-  if (field === undefined && !flags.on("from-json")) {
+  if (field === undefined && !flags.isEnabled("from-json")) {
     throw new UsageError("--timestamp-format requires --timestamp-field");
   }
-  const zone = flags.given("timezone") ? resolveTimezone(flags) : undefined;
+  const zone = flags.wasPassed("timezone") ? resolveTimezone(flags) : undefined;
   return {
     modifiedMs,
     time: {

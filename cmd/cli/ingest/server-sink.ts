@@ -53,7 +53,7 @@ export class ServerSink implements Sink {
 
   /** Called when the import fails. Returns a description of what the server has stored. */
   async abandon(): Promise<string> {
-    return this.#writer.report();
+    return this.#writer.describeStoredLines();
   }
 }
 
@@ -64,18 +64,18 @@ export class ServerSink implements Sink {
 class PushWriter implements SortedWriter {
   readonly #client: Client;
   readonly #progress: Progress;
-  readonly #fallback: MetadataFallback;
+  readonly #metadataFallback: MetadataFallback;
   readonly #rateLimitRetries: number;
   readonly #pending = new Map<Labels, Entry[]>();
   #pendingBytes = 0;
   #pendingLines = 0;
-  #acknowledged = 0;
+  #acknowledgedLines = 0;
   #lastError = "";
 
   constructor(flags: Flags) {
-    this.#fallback = new MetadataFallback({ isExport: flags.on("from-json") });
+    this.#metadataFallback = new MetadataFallback({ isExport: flags.isEnabled("from-json") });
     this.#client = new Client(flags);
-    this.#progress = new Progress("send", { quiet: flags.on("quiet") });
+    this.#progress = new Progress("send", { quiet: flags.isEnabled("quiet") });
     // An explicit --retries leaves all retrying to the client.
     this.#rateLimitRetries = flags.text("retries") === undefined ? RATE_LIMIT_RETRIES : 0;
   }
@@ -85,12 +85,15 @@ class PushWriter implements SortedWriter {
       const entry = entryAt(block, row);
       if (!this.#pending.has(labels)) {
         this.#pending.set(labels, []);
-        this.#pendingBytes += labelBytes(labels);
+        this.#pendingBytes += estimateJsonBytes(labels);
       }
       this.#pending.get(labels)!.push(entry);
       this.#pendingLines++;
       this.#pendingBytes +=
-        ENTRY_OVERHEAD_BYTES + block.ends[row]! - block.starts[row]! + labelBytes(entry.metadata);
+        ENTRY_OVERHEAD_BYTES +
+        block.ends[row]! -
+        block.starts[row]! +
+        estimateJsonBytes(entry.metadata);
       if (this.#pendingBytes >= TARGET_REQUEST_BYTES) await this.flush();
     }
   }
@@ -101,14 +104,17 @@ class PushWriter implements SortedWriter {
       streams: Array.from(this.#pending, ([labels, entries]) => ({ labels, entries })),
     };
     try {
-      await this.#push(this.#fallback.isUsed ? this.#fallback.apply(batch) : batch);
+      await this.#push(this.#metadataFallback.isUsed ? this.#metadataFallback.apply(batch) : batch);
     } catch (error) {
-      if (this.#fallback.isUsed || !/structured metadata.*disallowed/s.test(this.#lastError))
+      if (
+        this.#metadataFallback.isUsed ||
+        !/structured metadata.*disallowed/s.test(this.#lastError)
+      )
         throw error;
-      await this.#push(this.#fallback.apply(batch));
+      await this.#push(this.#metadataFallback.apply(batch));
     }
-    this.#progress.add({ bytes: this.#pendingBytes, lines: this.#pendingLines, total: 0 });
-    this.#acknowledged += this.#pendingLines;
+    this.#progress.add({ bytes: this.#pendingBytes, items: this.#pendingLines, totalBytes: 0 });
+    this.#acknowledgedLines += this.#pendingLines;
     this.#pending.clear();
     this.#pendingBytes = 0;
     this.#pendingLines = 0;
@@ -120,13 +126,13 @@ class PushWriter implements SortedWriter {
   }
 
   /** Describes how many lines the server stored, for the error message of a failed run. */
-  report(): string {
+  describeStoredLines(): string {
     const failed =
       this.#pendingLines === 0 ? "" : ` and may have stored part of the next ${this.#pendingLines}`;
     const hint = /too far behind|out of order|too old/.test(this.#lastError)
       ? ". Lines older than their stream need another --label; --store takes lines of any age"
       : "";
-    return `the server acknowledged ${this.#acknowledged}${failed}${hint}`;
+    return `the server acknowledged ${this.#acknowledgedLines}${failed}${hint}`;
   }
 
   async #push({ streams }: Batch): Promise<void> {
@@ -156,6 +162,6 @@ class PushWriter implements SortedWriter {
 }
 
 /** Estimates the JSON size of labels. Each pair adds six bytes of quotes and separators. */
-function labelBytes(labels: Labels): number {
+function estimateJsonBytes(labels: Labels): number {
   return labels.reduce((size, [name, value]) => size + name.length + value.length + 6, 0);
 }

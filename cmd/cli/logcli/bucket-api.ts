@@ -1,6 +1,7 @@
 /**
- * Answers the metadata commands from a bucket, with the server's routes in this process. It is loaded
- * on demand, which keeps the storage code out of the bundle for searches.
+ * Lets commands such as `lokits labels --store …` work without a server. They normally call Loki's
+ * HTTP API, so this file runs the server's own routes in this process, on top of the bucket. It is
+ * imported on demand, so that other commands do not load the storage code.
  */
 
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
@@ -18,7 +19,7 @@ import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import { openBuckets } from "../../stores/open-buckets.ts";
 import { createRemoteSchemaConfigReader } from "../../stores/remote-schema.ts";
 import type { Flags } from "../../terminal/flags.ts";
-import { parseWindow } from "../../terminal/time-flags.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { resolveBucketTenant } from "../query/bucket.ts";
 
 interface BucketLocation {
@@ -41,6 +42,7 @@ export async function openBucketQuerier(flags: Flags, location: BucketLocation) 
   return { query, buckets, tenant, limits };
 }
 
+/** Returns the bucket's implementation of `LokiApi` (see loki-api.ts). */
 export async function openBucketApi(flags: Flags, location: BucketLocation, signal?: AbortSignal) {
   const { query, buckets, tenant, limits } = await openBucketQuerier(flags, location);
   const services = { limits, clock: runtime.clock, metrics: new Metrics() };
@@ -63,14 +65,14 @@ export async function openBucketApi(flags: Flags, location: BucketLocation, sign
       if (!response.ok) throw new Error((await response.text()).trim());
       return await response.json();
     },
-    window: () => {
-      const { start, end } = parseWindow(flags, runtime.clock.now());
-      const first = BigInt(bounds.fromMs);
+    timeRangeParams: () => {
+      const { start, end } = parseTimeRangeFlags(flags, runtime.clock.now());
+      const bucketStartMs = BigInt(bounds.fromMs);
       // The bucket's upper bound is inclusive, but `end` is exclusive.
-      const last = BigInt(bounds.throughMs + 1);
+      const bucketEndMs = BigInt(bounds.throughMs + 1);
       return new URLSearchParams({
-        start: String(start ?? first * 1_000_000n),
-        end: String(end ?? last * 1_000_000n),
+        start: String(start ?? bucketStartMs * 1_000_000n),
+        end: String(end ?? bucketEndMs * 1_000_000n),
       });
     },
   };

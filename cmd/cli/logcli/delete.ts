@@ -8,7 +8,7 @@ import { getListField, readResponseJson } from "../../client/response.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
-import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
+import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { API_ARGS, parseApiFlags } from "./loki-api.ts";
 
 const args: ArgsDef = {
@@ -70,7 +70,7 @@ async function create(flags: Flags): Promise<number> {
   if (query === undefined)
     throw new UsageError("a query is required to select the lines to delete");
   const now = runtime.clock.now();
-  const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
+  const { start, end } = defaultToLastHour(parseTimeRangeFlags(flags, now), now);
   const seconds = (time: bigint) => String(time / 1_000_000_000n);
   const params = new URLSearchParams({
     query,
@@ -126,7 +126,7 @@ async function cancel(flags: Flags): Promise<number> {
   const id = flags.text("request-id");
   if (id === undefined) throw new UsageError("--request-id is required");
   const params = new URLSearchParams({ request_id: id });
-  if (flags.on("force")) params.set("force", "true");
+  if (flags.isEnabled("force")) params.set("force", "true");
   await send(flags, "DELETE", params);
   await printOutcome(flags, `Delete request ${id} cancelled successfully`, {
     request_id: id,
@@ -145,7 +145,7 @@ async function printOutcome(
 
 async function send(flags: Flags, method: string, params: URLSearchParams): Promise<Response> {
   const client = new Client(flags);
-  if (!flags.on("quiet")) client.logRequest(PATH, params);
+  if (!flags.isEnabled("quiet")) client.logRequest(PATH, params);
   return await client.send(withParams(PATH, params), { method }).catch((error: Error) => {
     if (error.message.includes("404 page not found"))
       error.message +=

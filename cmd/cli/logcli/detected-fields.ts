@@ -58,10 +58,10 @@ async function detectedFields(rawArgs: readonly string[]): Promise<number> {
   const [query, field] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);
-  const params = api.window();
+  const params = api.timeRangeParams();
   params.set("query", query);
-  params.set("limit", String(flags.count("limit", 1)));
-  params.set("line_limit", String(flags.count("line-limit", 1)));
+  params.set("limit", String(flags.integer("limit", 1)));
+  params.set("line_limit", String(flags.integer("line-limit", 1)));
   params.set("step", String(Number(parseDuration("step", flags.text("step")!)) / 1e9));
   const path =
     field === undefined

@@ -37,7 +37,7 @@ async function labels(rawArgs: readonly string[]): Promise<number> {
     label === undefined
       ? "/loki/api/v1/labels"
       : `/loki/api/v1/label/${encodeURIComponent(label)}/values`;
-  const params = api.window();
+  const params = api.timeRangeParams();
   if (selector !== undefined) params.set("query", selector);
   const body = await api.get(path, params);
   const isJson = flags.text("output") === "jsonl";

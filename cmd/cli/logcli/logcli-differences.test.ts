@@ -7,10 +7,10 @@ import { lokits } from "../../testing/process.ts";
 test("--since counts back from --to and accepts days, unlike in logcli", async () => {
   await withFakeLoki(
     () => Response.json({ status: "success", data: [] }),
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const to = ["--to", "2023-11-14T22:50:00Z"];
-      assert.equal((await lokits(["labels", ...addr, ...to, "--since", "10m"])).code, 0);
-      assert.equal((await lokits(["labels", ...addr, ...to, "--since", "1d"])).code, 0);
+      assert.equal((await lokits(["labels", ...addrFlags, ...to, "--since", "10m"])).code, 0);
+      assert.equal((await lokits(["labels", ...addrFlags, ...to, "--since", "1d"])).code, 0);
       // This is the --to time in Unix seconds.
       const end = 1_700_002_200;
       const starts = requests.map(({ params }) => Number(params.get("start")) / 1e9);
@@ -28,8 +28,8 @@ test("a scalar's timestamp is printed in seconds, where logcli prints millisecon
           status: "success",
           data: { resultType: "scalar", result: [time, "2"] },
         }),
-      async (addr) => {
-        const { stdout } = await lokits(["instant-query", "1+1", "-q", ...addr]);
+      async (addrFlags) => {
+        const { stdout } = await lokits(["instant-query", "1+1", "-q", ...addrFlags]);
         assert.deepEqual(JSON.parse(stdout), [1_700_002_200, "2"]);
       },
     );
@@ -39,8 +39,8 @@ test("a scalar's timestamp is printed in seconds, where logcli prints millisecon
 test("a 400 response is not retried, unlike in logcli", async () => {
   await withFakeLoki(
     () => new Response("parse error at line 1", { status: 400 }),
-    async (addr, requests) => {
-      const { code } = await lokits(["query", '{app="x"}', "--retries", "3", ...addr]);
+    async (addrFlags, requests) => {
+      const { code } = await lokits(["query", '{app="x"}', "--retries", "3", ...addrFlags]);
       assert.equal(code, 1);
       assert.equal(requests.length, 1);
     },

@@ -9,8 +9,8 @@ import { test } from "node:test";
 import { GOLDEN } from "../../../fixtures/golden/recordings.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
-const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
+const LINE_TIME_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const TIME_RANGE_FLAGS = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 
 interface RecordedRequest {
   readonly method: string;
@@ -25,7 +25,7 @@ interface RecordedRequest {
  */
 async function withStubServer<T>(
   response: unknown,
-  run: (addr: string[], requests: RecordedRequest[]) => Promise<T>,
+  run: (addrFlags: string[], requests: RecordedRequest[]) => Promise<T>,
 ): Promise<T> {
   const requests: RecordedRequest[] = [];
   const server = Bun.serve({
@@ -56,11 +56,11 @@ function streamsResponse(...list: [Record<string, string>, ...[bigint, string][]
 
 test("query prints common labels once and pads the rest; raw omits labels and jsonl keeps all", async () => {
   const response = streamsResponse(
-    [{ a: "b", c: "d" }, [T0 + 1n, "hello x=2 "]],
-    [{ a: "b", c: "longer" }, [T0, "other"]],
+    [{ a: "b", c: "d" }, [LINE_TIME_NS + 1n, "hello x=2 "]],
+    [{ a: "b", c: "longer" }, [LINE_TIME_NS, "other"]],
   );
-  await withStubServer(response, async (addr, requests) => {
-    const query = ["query", '{a="b"}', ...addr, ...WINDOW];
+  await withStubServer(response, async (addrFlags, requests) => {
+    const query = ["query", '{a="b"}', ...addrFlags, ...TIME_RANGE_FLAGS];
     const plain = await lokits([...query, "-z", "UTC", "--limit", "2"]);
     assert.equal(
       plain.stdout,
@@ -155,26 +155,32 @@ test("metric results are indented JSON without a trailing newline", async () => 
   const result = [{ metric: { a: "b" }, values: [[1795416960, "1"]] }];
   await withStubServer(
     { status: "success", data: { resultType: "matrix", result } },
-    async (addr) => {
-      const { stdout } = await lokits(["query", 'rate({a="b"}[1m])', ...addr, ...WINDOW, "-q"]);
+    async (addrFlags) => {
+      const { stdout } = await lokits([
+        "query",
+        'rate({a="b"}[1m])',
+        ...addrFlags,
+        ...TIME_RANGE_FLAGS,
+        "-q",
+      ]);
       assert.equal(stdout, JSON.stringify(result, null, 2));
     },
   );
   const vector = [{ metric: {}, value: [1795416960.5, "+Inf"] }];
   await withStubServer(
     { status: "success", data: { resultType: "vector", result: vector } },
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const now = ["--now", "2026-11-23T06:55:45Z"];
       const { stdout } = await lokits([
         "instant-query",
         'rate({a="b"}[1m])',
-        ...addr,
+        ...addrFlags,
         ...now,
         "-q",
       ]);
       assert.equal(stdout, JSON.stringify(vector, null, 2));
       assert.equal(requests[0]!.path, "/loki/api/v1/query");
-      assert.equal(requests[0]!.params.get("time"), String(T0));
+      assert.equal(requests[0]!.params.get("time"), String(LINE_TIME_NS));
     },
   );
 });
@@ -194,8 +200,8 @@ test("--stats prints the response's statistics under logcli's names", async () =
     cache: { chunk: { requests: 4 } },
   };
   const response = { status: "success", data: { resultType: "streams", result: [], stats } };
-  await withStubServer(response, async (addr) => {
-    const { stderr } = await lokits(["query", '{a="b"}', ...addr, "-q", "--stats"]);
+  await withStubServer(response, async (addrFlags) => {
+    const { stderr } = await lokits(["query", '{a="b"}', ...addrFlags, "-q", "--stats"]);
     const printed = new Map(
       stderr.split("\n").map((line) => line.split(/\s*\t\s*/) as [string, string]),
     );
@@ -218,10 +224,13 @@ test("--stats prints the response's statistics under logcli's names", async () =
 });
 
 test("labels, series, stats, volume and detected-fields match logcli's requests and output", async () => {
-  await withStubServer({ status: "success", data: ["a", "c"] }, async (addr, requests) => {
-    assert.equal((await lokits([...addr, "-q", "labels", ...WINDOW])).stdout, "a\nc\n");
+  await withStubServer({ status: "success", data: ["a", "c"] }, async (addrFlags, requests) => {
     assert.equal(
-      (await lokits(["labels", "c", ...addr, "-o", "jsonl"])).stdout.split("\n")[0],
+      (await lokits([...addrFlags, "-q", "labels", ...TIME_RANGE_FLAGS])).stdout,
+      "a\nc\n",
+    );
+    assert.equal(
+      (await lokits(["labels", "c", ...addrFlags, "-o", "jsonl"])).stdout.split("\n")[0],
       '{"label":"c","value":"a"}',
     );
     assert.deepEqual(
@@ -230,15 +239,15 @@ test("labels, series, stats, volume and detected-fields match logcli's requests 
     );
     assert.equal(requests[0]!.params.get("start"), "1795416600000000000");
   });
-  await withStubServer({ status: "success" }, async (addr) => {
-    assert.equal((await lokits(["labels", ...addr])).stdout, "");
+  await withStubServer({ status: "success" }, async (addrFlags) => {
+    assert.equal((await lokits(["labels", ...addrFlags])).stdout, "");
   });
   const sets = [{ a: "b", c: "d" }, { c: "e" }, { c: "e", b: 'q"' }];
-  await withStubServer({ status: "success", data: sets }, async (addr, requests) => {
-    const { stdout } = await lokits(["series", '{c=~".+"}', ...addr]);
+  await withStubServer({ status: "success", data: sets }, async (addrFlags, requests) => {
+    const { stdout } = await lokits(["series", '{c=~".+"}', ...addrFlags]);
     assert.equal(stdout, '{a="b", c="d"}\n{c="e"}\n{b="q\\"", c="e"}\n');
     assert.equal(requests[0]!.params.get("match"), '{c=~".+"}');
-    const analyzed = await lokits(["series", "{}", "--analyze-labels", ...addr]);
+    const analyzed = await lokits(["series", "{}", "--analyze-labels", ...addrFlags]);
     assert.equal(
       analyzed.stdout,
       `Total Streams:  3
@@ -251,16 +260,19 @@ b           1              1
 `,
     );
   });
-  await withStubServer({ streams: 2, chunks: 3, bytes: 1_234_567, entries: 40 }, async (addr) => {
-    const { stdout } = await lokits(["stats", '{a="b"}', ...addr]);
-    assert.equal(stdout, "{\n  bytes: 1.2MB\n  chunks: 3\n  streams: 2\n  entries: 40\n}\n");
-  });
+  await withStubServer(
+    { streams: 2, chunks: 3, bytes: 1_234_567, entries: 40 },
+    async (addrFlags) => {
+      const { stdout } = await lokits(["stats", '{a="b"}', ...addrFlags]);
+      assert.equal(stdout, "{\n  bytes: 1.2MB\n  chunks: 3\n  streams: 2\n  entries: 40\n}\n");
+    },
+  );
   const result = [{ metric: { a: "b" }, value: [1795416960, "77"] }];
   await withStubServer(
     { status: "success", data: { resultType: "vector", result } },
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const flags = ["--targetLabels", "a", "--targetLabels", "c", "--aggregateByLabels"];
-      const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addr]);
+      const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addrFlags]);
       assert.equal(stdout, JSON.stringify(result, null, 2));
       const { params } = requests[0]!;
       // The default limit is 30, and the default step of volume_range is one hour.
@@ -268,7 +280,7 @@ b           1              1
         ["targetLabels", "aggregateBy", "limit"].map((name) => params.get(name)),
         ["a,c", "labels", "30"],
       );
-      await lokits(["volume_range", '{a="b"}', ...addr]);
+      await lokits(["volume_range", '{a="b"}', ...addrFlags]);
       assert.equal(requests[1]!.params.get("step"), "3600");
     },
   );
@@ -276,8 +288,8 @@ b           1              1
     { label: "status", type: "int", cardinality: 3 },
     { label: "level", type: "string", cardinality: 2 },
   ];
-  await withStubServer({ fields, limit: 100 }, async (addr) => {
-    const { stdout } = await lokits(["detected-fields", '{a="b"}', ...addr]);
+  await withStubServer({ fields, limit: 100 }, async (addrFlags) => {
+    const { stdout } = await lokits(["detected-fields", '{a="b"}', ...addrFlags]);
     assert.equal(
       stdout,
       "label: level\t\ttype: string\t\tcardinality: 2\nlabel: status\t\ttype: int\t\tcardinality: 3\n",
@@ -286,8 +298,14 @@ b           1              1
 });
 
 test("delete creates, lists and cancels", async () => {
-  await withStubServer(undefined, async (addr, requests) => {
-    const created = await lokits(["delete", "create", '{a="b"}', ...WINDOW, ...addr]);
+  await withStubServer(undefined, async (addrFlags, requests) => {
+    const created = await lokits([
+      "delete",
+      "create",
+      '{a="b"}',
+      ...TIME_RANGE_FLAGS,
+      ...addrFlags,
+    ]);
     assert.equal(created.stdout, "Delete request created successfully\n");
     assert.match(created.stderr, /^Deleting from 2026-11-23T06:50:00Z to 2026-11-23T07:00:00Z$/m);
     const { method, params } = requests[0]!;
@@ -295,11 +313,11 @@ test("delete creates, lists and cancels", async () => {
       [method, params.get("start"), params.get("end")],
       ["POST", "1795416600", "1795417200"],
     );
-    const cancelled = await lokits(["delete", "cancel", "--request-id", "79eefd34", ...addr]);
+    const cancelled = await lokits(["delete", "cancel", "--request-id", "79eefd34", ...addrFlags]);
     assert.equal(cancelled.stdout, "Delete request 79eefd34 cancelled successfully\n");
     assert.equal(requests[1]!.method, "DELETE");
-    assert.equal((await lokits(["delete", "cancel", ...addr])).code, 2);
-    assert.equal((await lokits(["delete", "drop", ...addr])).code, 2);
+    assert.equal((await lokits(["delete", "cancel", ...addrFlags])).code, 2);
+    assert.equal((await lokits(["delete", "drop", ...addrFlags])).code, 2);
   });
   const request = {
     request_id: "79eefd34",
@@ -308,9 +326,9 @@ test("delete creates, lists and cancels", async () => {
     query: '{a="b"}',
     status: "received",
   };
-  await withStubServer([request], async (addr) => {
+  await withStubServer([request], async (addrFlags) => {
     assert.equal(
-      (await lokits(["delete", "list", ...addr])).stdout,
+      (await lokits(["delete", "list", ...addrFlags])).stdout,
       `Found 1 delete requests:
 Request ID: 79eefd34
 Query: {a="b"}
@@ -326,8 +344,8 @@ Status: received
 test("errors use logcli's wording, and commands accept the global flags", async () => {
   const server = Bun.serve({ port: 0, fetch: () => new Response("parse error", { status: 400 }) });
   try {
-    const addr = ["--addr", server.url.href.replace(/\/$/, "")];
-    const run = await lokits(["query", "{a", ...addr, "-q"]);
+    const addrFlags = ["--addr", server.url.href.replace(/\/$/, "")];
+    const run = await lokits(["query", "{a", ...addrFlags, "-q"]);
     assert.equal(run.code, 1);
     assert.match(
       run.stderr,
@@ -337,19 +355,19 @@ test("errors use logcli's wording, and commands accept the global flags", async 
   } finally {
     await server.stop(true);
   }
-  await withStubServer({ status: "success", data: ["a"] }, async (addr) => {
+  await withStubServer({ status: "success", data: ["a"] }, async (addrFlags) => {
     const flags = ["--stats", "-z", "UTC", "--compress", "--cpuprofile", "x", "--log.level=error"];
-    assert.equal((await lokits([...flags, ...addr, "labels"])).stdout, "a\n");
-    assert.equal((await lokits(["labels", ...flags, ...addr])).stdout, "a\n");
-    assert.equal((await lokits(["labels", "--stdin", ...addr])).code, 2);
+    assert.equal((await lokits([...flags, ...addrFlags, "labels"])).stdout, "a\n");
+    assert.equal((await lokits(["labels", ...flags, ...addrFlags])).stdout, "a\n");
+    assert.equal((await lokits(["labels", "--stdin", ...addrFlags])).code, 2);
   });
   // Aggregating by label name yields labels with empty values, which must be kept.
   const empty = [{ metric: { pod: "" }, value: [1795416960, "77"] }];
   await withStubServer(
     { status: "success", data: { resultType: "vector", result: empty } },
-    async (addr) => {
+    async (addrFlags) => {
       const flags = ["--targetLabels", "pod", "--aggregateByLabels", "-q"];
-      const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addr]);
+      const { stdout } = await lokits(["volume", '{a="b"}', ...flags, ...addrFlags]);
       assert.equal(stdout, JSON.stringify(empty, null, 2));
     },
   );
@@ -358,10 +376,10 @@ test("errors use logcli's wording, and commands accept the global flags", async 
 test("flags set the tenant, tags, token and custom headers", async () => {
   await inFolder(async (cwd) => {
     await Bun.write(join(cwd, "token"), "s3cret\n");
-    await withStubServer({ status: "success" }, async (addr, requests) => {
+    await withStubServer({ status: "success" }, async (addrFlags, requests) => {
       const flags = ["--org-id", "t1", "--query-tags", "Source=ci", "--header", "X-Own: yes"];
       const auth = ["--bearer-token-file", "token", "--auth-header", "X-Auth"];
-      const run = await lokits(["labels", ...flags, ...auth, ...addr], { cwd });
+      const run = await lokits(["labels", ...flags, ...auth, ...addrFlags], { cwd });
       assert.equal(run.code, 0, run.stderr);
       const { headers } = requests[0]!;
       assert.deepEqual(

@@ -8,8 +8,8 @@ import { Client } from "../../client/client.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
-  CLIENT_REPEATABLE,
   GLOBAL_ARGS,
+  REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
@@ -20,8 +20,8 @@ import {
   rejectExtraArgs,
   UsageError,
 } from "../../terminal/flags.ts";
-import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
-import { OUTPUT_ARG, STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
+import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { OUTPUT_ARG, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 
 export interface LokiApi {
@@ -31,14 +31,14 @@ export interface LokiApi {
    * Returns the time range of the flags as `start` and `end` parameters. It defaults to the last
    * hour on a server, and to all data in a bucket.
    */
-  window(): URLSearchParams;
+  timeRangeParams(): URLSearchParams;
 }
 
 /** Flags shared by the metadata commands. */
 export const API_ARGS: ArgsDef = {
   ...CLIENT_ARGS,
   ...STORE_ARGS,
-  ...WINDOW_ARGS,
+  ...TIME_RANGE_ARGS,
   output: OUTPUT_ARG,
   ...GLOBAL_ARGS,
 };
@@ -47,7 +47,7 @@ export function parseApiFlags(
   rawArgs: readonly string[],
   { args, repeatable = [] }: Omit<FlagsOptions, "environment">,
 ): Flags {
-  const all = [...repeatable, ...CLIENT_REPEATABLE];
+  const all = [...repeatable, ...REPEATABLE_CLIENT_FLAGS];
   const flags = parseFlags(rawArgs, { args, repeatable: all, environment: CLIENT_ENVIRONMENT });
   rejectExtraArgs(flags, args);
   return { ...flags, positionals: flags.positionals.map(expandAngleSelectors) };
@@ -58,7 +58,8 @@ export function parseApiFlags(
  * errors get a syntax hint.
  */
 export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
-  if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
+  if (flags.isEnabled("stdin"))
+    throw new UsageError("--stdin is not supported here, only by query");
   const store = flags.text("store");
   const config = flags.text("config.file");
   const isLocal = store !== undefined || config !== undefined;
@@ -80,12 +81,12 @@ function createServerApi(flags: Flags, signal?: AbortSignal): LokiApi {
   const client = new Client(flags, "Error doing request", signal);
   return {
     get: async (path, params) => {
-      if (!flags.on("quiet")) client.logRequest(path, params);
+      if (!flags.isEnabled("quiet")) client.logRequest(path, params);
       return await client.get(path, params);
     },
-    window: () => {
+    timeRangeParams: () => {
       const now = runtime.clock.now();
-      const { start, end } = defaultToLastHour(parseWindow(flags, now), now);
+      const { start, end } = defaultToLastHour(parseTimeRangeFlags(flags, now), now);
       return new URLSearchParams({ start: String(start), end: String(end) });
     },
   };

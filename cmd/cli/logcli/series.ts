@@ -37,12 +37,12 @@ async function series(rawArgs: readonly string[]): Promise<number> {
   const [matcher] = flags.positionals;
   if (matcher === undefined) throw new UsageError("a matcher is required");
   const api = await openApi(flags);
-  const params = api.window();
+  const params = api.timeRangeParams();
   params.set("match", matcher);
   const body = await api.get("/loki/api/v1/series", params);
   const sets = getListField<LabelSet>(body, "data");
   const isJson = flags.text("output") === "jsonl";
-  if (flags.on("analyze-labels")) await print(analyze(sets, isJson));
+  if (flags.isEnabled("analyze-labels")) await print(analyze(sets, isJson));
   else
     await print(sets.map((set) => (isJson ? JSON.stringify(set) : printLabels(createLabels(set)))));
   printWarnings(body);

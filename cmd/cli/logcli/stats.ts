@@ -29,7 +29,7 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);
-  const params = api.window();
+  const params = api.timeRangeParams();
   params.set("query", query);
   const body = await api.get("/loki/api/v1/index/stats", params);
   const bytes = getNumberField(body, "bytes");
@@ -57,7 +57,7 @@ async function stats(rawArgs: readonly string[]): Promise<number> {
 }
 
 async function countStreams(api: LokiApi, selector: string): Promise<number> {
-  const params = api.window();
+  const params = api.timeRangeParams();
   params.set("match[]", selector);
   return getListField(await api.get("/loki/api/v1/series", params), "data").length;
 }

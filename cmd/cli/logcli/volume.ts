@@ -5,7 +5,7 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { parseQueryResult } from "../../client/query-result.ts";
 import { UsageError } from "../../terminal/flags.ts";
-import { formatMetricJson, formatMetricLines } from "../../terminal/metric-format.ts";
+import { formatMetricJson, formatMetricJsonLines } from "../../terminal/metric-format.ts";
 import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
 import { print, writeStdout } from "../../terminal/output.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
@@ -72,12 +72,12 @@ async function volume(
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   const api = await openApi(flags);
-  const params = api.window();
+  const params = api.timeRangeParams();
   params.set("query", query);
-  params.set("limit", String(flags.count("limit", 1)));
+  params.set("limit", String(flags.integer("limit", 1)));
   const targets = flags.list("targetLabels");
   if (targets.length > 0) params.set("targetLabels", targets.join(","));
-  if (flags.on("aggregateByLabels")) params.set("aggregateBy", "labels");
+  if (flags.isEnabled("aggregateByLabels")) params.set("aggregateBy", "labels");
   const step = flags.text("step");
   if (isRangeQuery) params.set("step", String(Number(parseDuration("step", step!)) / 1e9));
   const path = `/loki/api/v1/index/${isRangeQuery ? "volume_range" : "volume"}`;
@@ -85,8 +85,8 @@ async function volume(
   const result = parseQueryResult(body);
   if (result.kind === "streams")
     throw new Error("the server returned log lines instead of volumes");
-  if (flags.text("output") === "jsonl") await print(formatMetricLines(result));
-  else if (flags.on("table") || process.stdout.isTTY === true)
+  if (flags.text("output") === "jsonl") await print(formatMetricJsonLines(result));
+  else if (flags.isEnabled("table") || process.stdout.isTTY === true)
     await print(formatMetricTable(result, { zone: resolveTimezone(flags), width: tableWidth() }));
   else await writeStdout(formatMetricJson(result));
   printWarnings(body);

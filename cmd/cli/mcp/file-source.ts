@@ -16,26 +16,26 @@ import { resolveTimezone } from "../../terminal/timezone.ts";
 import { explainEmptyResult } from "../query/empty-result.ts";
 import { describeFileError, expandPaths } from "../query/expand-paths.ts";
 import { findFileBlindSpot } from "../query/file-gate-check.ts";
-import { queryPlainFiles } from "../query/file-query.ts";
-import type { InputFile } from "../query/input-file.ts";
-import { type NamedLog, openLogs } from "../query/input-files.ts";
-import { parseSearchInput, translateForFiles } from "../query/search-syntax.ts";
+import { queryInputFiles } from "../query/file-query.ts";
 import {
   buildColourAwareFilters,
   getLooksLikeRegexWarning,
   isPlainSearch,
   searchToLogql,
-} from "../query/search-text.ts";
+} from "../query/grep-to-logql.ts";
+import type { InputFile } from "../query/input-file.ts";
+import { type NamedLog, openResolvedFiles } from "../query/input-files.ts";
+import { parseSearchInput, translateForFiles } from "../query/search-syntax.ts";
 import { describeGuessedTimes, describeMissingTimes } from "../query/timestamp-notes.ts";
 import { adaptToWrappedLogs } from "../query/wrapped-query.ts";
 import { readFileLines } from "../summary/read-lines.ts";
-import type { Source } from "./source.ts";
+import type { LogSource } from "./source.ts";
 
 const ALL_FILES = '{filename=~".+"}';
 const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
 /** Creates the source for the paths on the command line. Throws if one of them cannot be opened. */
-export async function fileSource(flags: Flags): Promise<Source> {
+export async function openFileSource(flags: Flags): Promise<LogSource> {
   if (flags.positionals.includes("-"))
     throw new UsageError("standard input carries the protocol; specify files instead");
   const cache: LogCache = new Map();
@@ -55,16 +55,19 @@ export async function fileSource(flags: Flags): Promise<Source> {
     async open(addWarning, signal) {
       const pacer = new Pacer(systemClock, signal);
       const streams = new Set<ByteStream>();
-      const { logs, found } = await listLogs(flags.positionals, cache, addWarning, ({ message }) =>
-        addWarning(message),
+      const { logs, foundInFolders } = await listLogs(
+        flags.positionals,
+        cache,
+        addWarning,
+        ({ message }) => addWarning(message),
       );
       const trackedLogs = logs.map(({ file, path }) => ({
         path,
         file: trackStreams(file, streams, pacer),
       }));
-      const files = await openLogs(trackedLogs, {
+      const files = await openResolvedFiles(trackedLogs, {
         ...readOptions,
-        found,
+        foundInFolders,
         onReadError: addWarning,
         onNote: addWarning,
       });
@@ -81,9 +84,9 @@ export async function fileSource(flags: Flags): Promise<Source> {
             );
           [
             ...describeMissingTimes(inputs),
-            ...describeGuessedTimes(inputs, zone, { isZoneGiven: flags.given("timezone") }),
+            ...describeGuessedTimes(inputs, zone, { isZoneGiven: flags.wasPassed("timezone") }),
           ].forEach(addWarning);
-          return queryPlainFiles({ ...query, text, signal }, files, {
+          return queryInputFiles({ ...query, text, signal }, files, {
             zone,
             numbered: true,
             onNote: () => {},
@@ -107,7 +110,7 @@ export async function fileSource(flags: Flags): Promise<Source> {
             { ...query, text: adaptToWrappedLogs(query.text, inputs) },
             {
               runQuery: (other) =>
-                queryPlainFiles(other, files, { zone, numbered: false, onNote: () => {} }),
+                queryInputFiles(other, files, { zone, numbered: false, onNote: () => {} }),
               isFileSearch: true,
               isServer: false,
             },
@@ -136,17 +139,16 @@ export async function fileSource(flags: Flags): Promise<Source> {
 type LogCache = Map<string, { readonly version: string; readonly files: readonly LogFile[] }>;
 
 /**
- * Expands the patterns into log files. `found` holds the paths that were discovered inside folders.
- * Failures of those paths go to `onWarning`, and failures of explicitly named paths go to
- * `onError`.
+ * Expands the patterns into log files. A file that cannot be opened goes to `onError` if the user
+ * named it, and to `onWarning` if it was only found in a folder.
  */
 async function listLogs(
   patterns: readonly string[],
   cache: LogCache,
   onWarning: (text: string) => void,
   onError: (error: Error) => void,
-): Promise<{ logs: NamedLog[]; found: ReadonlySet<string> }> {
-  const { paths, found, errors } = await expandPaths(patterns, onError);
+): Promise<{ logs: NamedLog[]; foundInFolders: ReadonlySet<string> }> {
+  const { paths, foundInFolders, errors } = await expandPaths(patterns, onError);
   errors.forEach(onWarning);
   const current = new Set(paths);
   for (const path of cache.keys()) if (!current.has(path)) cache.delete(path);
@@ -161,11 +163,11 @@ async function listLogs(
       for (const file of cache.get(path)!.files) logs.push({ file, path });
     } catch (error) {
       const message = `${path}: ${describeFileError(error)}`;
-      if (found.has(path)) onWarning(message);
+      if (foundInFolders.has(path)) onWarning(message);
       else onError(error instanceof UsageError ? error : new Error(message));
     }
   }
-  return { logs, found };
+  return { logs, foundInFolders };
 }
 
 /**
@@ -220,25 +222,25 @@ async function collectLineLabels(
   name: string | undefined,
   limit: number,
 ): Promise<string[]> {
-  const found = new Set(name === undefined ? ["filename"] : []);
+  const collected = new Set(name === undefined ? ["filename"] : []);
   const bounds = new LineBounds();
   for (const file of inputFiles) {
     const reader = await file.open();
     for (
       let text = await reader.next();
-      text !== undefined && found.size < limit;
+      text !== undefined && collected.size < limit;
       text = await reader.next()
     ) {
       bounds.split(text);
       const { symbols, pairs } = reader.timestamper.labels.column(text, bounds);
       // `pairs` holds alternating name and value indexes into `symbols`.
-      for (let at = 0; at < pairs.length; at += 2) {
-        if (name === undefined) found.add(symbols[pairs[at]!]!);
-        else if (symbols[pairs[at]!] === name) found.add(symbols[pairs[at + 1]!]!);
+      for (let index = 0; index < pairs.length; index += 2) {
+        if (name === undefined) collected.add(symbols[pairs[index]!]!);
+        else if (symbols[pairs[index]!] === name) collected.add(symbols[pairs[index + 1]!]!);
       }
     }
     file.done(reader);
     reader.close();
   }
-  return [...found].sort();
+  return [...collected].sort();
 }

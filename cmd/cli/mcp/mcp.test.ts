@@ -14,7 +14,7 @@ import type { ArgsDef } from "citty";
 import { parseFlags } from "../../terminal/flags.ts";
 import { inFolder, lokits, program } from "../../testing/process.ts";
 import { buildUnlimitedQuery } from "../summary/read-lines.ts";
-import { fileSource } from "./file-source.ts";
+import { openFileSource } from "./file-source.ts";
 import { command as mcpCommand } from "./mcp.ts";
 
 /**
@@ -173,7 +173,7 @@ test("a cancelled call stops reading files", () =>
   inFolder(async (folder) => {
     const path = join(folder, "ci.log");
     writeFileSync(path, LOG.repeat(30));
-    const source = await fileSource(parseFlags([path], { args: mcpCommand.args as ArgsDef }));
+    const source = await openFileSource(parseFlags([path], { args: mcpCommand.args as ArgsDef }));
     const cancel = new AbortController();
     const session = await source.open(() => {}, cancel.signal);
     cancel.abort();

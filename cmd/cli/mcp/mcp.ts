@@ -6,8 +6,8 @@ import { type ArgsDef, defineCommand } from "citty";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
-  CLIENT_REPEATABLE,
   GLOBAL_ARGS,
+  REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
@@ -40,23 +40,23 @@ Examples:
   run: async ({ rawArgs }) => {
     const flags = parseFlags(rawArgs, {
       args,
-      repeatable: CLIENT_REPEATABLE,
+      repeatable: REPEATABLE_CLIENT_FLAGS,
       environment: CLIENT_ENVIRONMENT,
     });
     const hasFiles = flags.positionals.length > 0;
     const sourceCount = [
       hasFiles,
-      ["store", "config.file"].some(flags.given),
-      flags.given("addr"),
+      ["store", "config.file"].some(flags.wasPassed),
+      flags.wasPassed("addr"),
     ].filter(Boolean).length;
     // Without a source on the command line, the address may still come from LOKI_ADDR.
     if (sourceCount > 1 || (sourceCount === 0 && flags.text("addr") === undefined))
       throw new UsageError("specify one source: files, --store or --addr");
-    if (!hasFiles && ["time-format", "timestamp-field"].some(flags.given))
+    if (!hasFiles && ["time-format", "timestamp-field"].some(flags.wasPassed))
       throw new UsageError("--time-format and --timestamp-field are for files");
     const source = hasFiles
-      ? await (await import("./file-source.ts")).fileSource(flags)
-      : await (await import("./remote-source.ts")).remoteSource(flags);
+      ? await (await import("./file-source.ts")).openFileSource(flags)
+      : await (await import("./remote-source.ts")).openRemoteSource(flags);
     // The MCP SDK is imported lazily, because --help loads every command module. The server runs
     // until stdin is closed.
     (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));

@@ -12,23 +12,23 @@ import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts"
 import {
   buildUnlimitedQuery,
   hasBucketFlag,
-  openRemote,
+  openBucketOrServer,
   type QueryRunner,
   readQueryLines,
 } from "../summary/read-lines.ts";
-import type { Source } from "./source.ts";
+import type { LogSource } from "./source.ts";
 
 /**
  * Creates the source. A bucket is reopened for each tool call, so that results reflect new lines
  * and deletions.
  */
-export async function remoteSource(flags: Flags): Promise<Source> {
+export async function openRemoteSource(flags: Flags): Promise<LogSource> {
   // Open the source once now, so that invalid flags or a missing bucket fail at startup.
   await openApi(flags);
   return {
     kind: hasBucketFlag(flags) ? "bucket" : "server",
     async open(addWarning, signal) {
-      const remote = await openRemote(flags);
+      const remote = await openBucketOrServer(flags);
       const runQuery: QueryRunner = (query) => remote({ ...query, signal });
       return {
         runQuery,
@@ -42,7 +42,7 @@ export async function remoteSource(flags: Flags): Promise<Source> {
           }),
         async labels(name, { start, end }) {
           const api = await openApi(flags, signal);
-          const params = api.window();
+          const params = api.timeRangeParams();
           if (start !== undefined) params.set("start", String(start));
           if (end !== undefined) params.set("end", String(end));
           const body = await api.get(

@@ -1,21 +1,22 @@
 /**
- * The interface through which the tools of `lokits mcp` read logs. The source is chosen at startup,
- * so a tool call cannot reach other files, servers or tenants.
+ * `lokits mcp` offers an AI assistant tools for reading logs, over the Model Context Protocol. This
+ * interface hides from those tools whether the logs are in files, in a bucket or on a server. The
+ * source is chosen at startup, so a tool call cannot reach other files, servers or tenants.
  */
 import type { Window } from "../../terminal/time-flags.ts";
 import type { UserQuery } from "../query/user-query.ts";
-import type { Batches, QueryRunner } from "../summary/read-lines.ts";
+import type { LineBatches, QueryRunner } from "../summary/read-lines.ts";
 
-export interface Source {
+export interface LogSource {
   readonly kind: "files" | "bucket" | "server";
   /**
    * Opens a session for one tool call. The callback receives warnings for the result, and `signal`
    * cancels the call.
    */
-  open(addWarning: (text: string) => void, signal: AbortSignal): Promise<Session>;
+  open(addWarning: (text: string) => void, signal: AbortSignal): Promise<ToolCallSession>;
 }
 
-export interface Session {
+export interface ToolCallSession {
   readonly runQuery: QueryRunner;
   /** Translates the search syntax to LogQL. */
   translateSearch(text: string, window: Window): Promise<string>;
@@ -30,6 +31,6 @@ export interface Session {
    * Streams log lines. For files, `selection` is a file name, or undefined for all files. For a
    * server or bucket it is a log query.
    */
-  lines(selection: string | undefined, window: Partial<Window>): Batches;
+  lines(selection: string | undefined, window: Partial<Window>): LineBatches;
   close(): void;
 }

@@ -8,12 +8,12 @@ import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import {
+  GREP_FLAGS,
   getLooksLikeRegexWarning,
   hasNoSelector,
-  parseSearchFlags,
+  parseGrepFlags,
   searchToLogql,
-  TEXT_FLAGS,
-} from "./search-text.ts";
+} from "./grep-to-logql.ts";
 
 /**
  * Matches input such as `app="shop"`. The user probably forgot the braces, so it should cause a
@@ -29,18 +29,18 @@ export function toAllStreamsQuery(
   text: string,
   flags: Flags,
 ): { text: string; flags: Flags } | undefined {
-  const search = parseSearchFlags(flags);
+  const search = parseGrepFlags(flags);
   if (
-    flags.on("format") ||
+    flags.isEnabled("format") ||
     text.trim() === "" ||
     !hasNoSelector(expandAngleSelectors(text), search)
   )
     return undefined;
-  if (BARE_MATCHER.test(text) && !TEXT_FLAGS.some(flags.on)) return undefined;
+  if (BARE_MATCHER.test(text) && !GREP_FLAGS.some(flags.isEnabled)) return undefined;
   const warning = getLooksLikeRegexWarning(text, search);
   if (warning !== undefined) warn(warning);
   return {
     text: searchToLogql(text, ALL_STREAMS, search),
-    flags: { ...flags, on: (name) => !TEXT_FLAGS.includes(name) && flags.on(name) },
+    flags: { ...flags, isEnabled: (name) => !GREP_FLAGS.includes(name) && flags.isEnabled(name) },
   };
 }

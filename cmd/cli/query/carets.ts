@@ -1,4 +1,7 @@
-/** Marks a position in a query by printing its line with carets below. */
+/**
+ * Points at a syntax error in a query by printing carets (`^^^`) below it. Positions are measured
+ * in terminal columns, so that the carets also line up after wide or invisible characters.
+ */
 
 /**
  * Matches characters that occupy two terminal columns: ideographs, kana, hangul, fullwidth forms
@@ -36,14 +39,14 @@ export function lineWithCarets(
   const suffix = last < cells.length ? "…" : "";
   // No cell is marked if the position is past the end of the line. A single caret then follows the
   // text.
-  const marked = shown.findIndex(({ isMarked }) => isMarked);
-  const before = marked < 0 ? shown : shown.slice(0, marked);
-  const underlined = marked < 0 ? [] : shown.slice(marked).filter(({ isMarked }) => isMarked);
-  return [
-    prefix + shown.map((cell) => cell.text).join("") + suffix,
-    " ".repeat(prefix.length + totalWidth(before)) +
-      "^".repeat(Math.max(1, totalWidth(underlined))),
-  ];
+  const firstMarkedIndex = shown.findIndex(({ isMarked }) => isMarked);
+  const before = firstMarkedIndex < 0 ? shown : shown.slice(0, firstMarkedIndex);
+  const underlined =
+    firstMarkedIndex < 0 ? [] : shown.slice(firstMarkedIndex).filter(({ isMarked }) => isMarked);
+  const shownText = shown.map((cell) => cell.text).join("");
+  const indent = " ".repeat(prefix.length + totalWidth(before));
+  const carets = "^".repeat(Math.max(1, totalWidth(underlined)));
+  return [prefix + shownText + suffix, indent + carets];
 }
 
 function toCells(line: string, { start, end }: { start: number; end: number }): Cell[] {
@@ -65,8 +68,8 @@ function toCells(line: string, { start, end }: { start: number; end: number }): 
  */
 function findVisibleRange(cells: readonly Cell[], columns: number): [first: number, last: number] {
   if (totalWidth(cells) <= columns) return [0, cells.length];
-  const marked = cells.findIndex(({ isMarked }) => isMarked);
-  const position = marked < 0 ? cells.length : marked;
+  const firstMarkedIndex = cells.findIndex(({ isMarked }) => isMarked);
+  const position = firstMarkedIndex < 0 ? cells.length : firstMarkedIndex;
   // Reserve a column for "…" at each end, and show more text before the position than after it.
   const available = Math.max(8, columns - 2);
   let first = position;

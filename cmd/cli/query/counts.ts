@@ -1,7 +1,7 @@
 /**
  * `query -c` and `-l`: prints match counts per file, or the names of matching files, as grep does.
  * The fast path counts matches directly in the raw bytes. When that is not possible, the caller
- * runs the full query and passes its result to `countEntries`.
+ * runs the full query and passes its result to `countResultLines`.
  */
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -18,7 +18,7 @@ import { type InputFiles, selectWorker } from "./input-files.ts";
 type Counts = ReadonlyMap<string, number>;
 
 /** Counts the matching lines of a query result per file name. Context lines are not counted. */
-export async function countEntries(
+export async function countResultLines(
   lines: AsyncIterable<readonly OutputEntry[]>,
   { inputs }: InputFiles,
 ): Promise<Counts> {
@@ -34,8 +34,8 @@ export async function countEntries(
 }
 
 /**
- * Creates the selector that counts the matches of a LogQL query. Returns undefined unless the query selects every file and
- * can be decided from the text of a line alone.
+ * Creates the line matcher for `countInRawBytes`. Returns undefined unless the LogQL query selects
+ * every file and can be decided from the text of a line alone.
  */
 export function createQueryCounter(
   query: string,
@@ -58,7 +58,7 @@ export function createQueryCounter(
  * the full query is needed. Pipes are excluded, because they could not be read again for that
  * fallback.
  */
-export async function countInText(
+export async function countInRawBytes(
   selector: ParallelSelector | undefined,
   { inputs }: InputFiles,
   { ignoresColours }: { ignoresColours: boolean },

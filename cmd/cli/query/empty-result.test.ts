@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { compileSearch } from "../../../core/logql/search/translate.ts";
 import { explainEmptyResult } from "./empty-result.ts";
-import { queryPlainFiles } from "./file-query.ts";
+import { queryInputFiles } from "./file-query.ts";
+import { searchToLogql } from "./grep-to-logql.ts";
 import { openFiles } from "./input-files.ts";
-import { searchToLogql } from "./search-text.ts";
 import { withSyntaxHint } from "./syntax-hints.ts";
 import type { UserQuery } from "./user-query.ts";
 
@@ -42,7 +42,7 @@ const runQuery = async (userQuery: UserQuery) => {
     onNote: assert.fail,
   });
   const text = searchToLogql(userQuery.text, '{filename=~".+"}', DEFAULT_SEARCH);
-  return await queryPlainFiles({ ...userQuery, text }, files, QUERY_OPTIONS);
+  return await queryInputFiles({ ...userQuery, text }, files, QUERY_OPTIONS);
 };
 
 const explain = (text: string, bounds: Partial<UserQuery> = {}) =>

@@ -1,6 +1,7 @@
 /**
- * Explains an empty result: no stream matches, the lines are outside the time range, or a stage
- * dropped them all. A small sample of the selected streams is enough to decide.
+ * When `lokits query` finds nothing, this file works out why: no stream matches, the lines are
+ * outside the time range, or a stage of the pipeline dropped them all. It fetches a small sample of
+ * the selected streams and runs the pipeline on it stage by stage.
  */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -69,7 +70,7 @@ interface DiagnosisContext {
 }
 
 async function findReason(log: LogExpr, context: DiagnosisContext): Promise<string | undefined> {
-  const lines = await fetchNewest(context, context.window, SAMPLE_LINES);
+  const lines = await fetchNewestLines(context, context.window, SAMPLE_LINES);
   if (lines.length > 0) return describeDroppingStage(log, lines);
   const { selector = "the text", window, source } = context;
   const now = systemClock.now();
@@ -77,7 +78,7 @@ async function findReason(log: LogExpr, context: DiagnosisContext): Promise<stri
     ? { start: now - SERVER_LOOKBACK_NS, end: now }
     : { start: undefined, end: undefined };
   const isBounded = window.start !== undefined || window.end !== undefined;
-  const [newestOutsideRange] = isBounded ? await fetchNewest(context, widestRange, 1) : [];
+  const [newestOutsideRange] = isBounded ? await fetchNewestLines(context, widestRange, 1) : [];
   if (newestOutsideRange === undefined) {
     const when = source.isServer ? " in the last 30 days" : "";
     return context.selector === undefined
@@ -89,7 +90,7 @@ async function findReason(log: LogExpr, context: DiagnosisContext): Promise<stri
 }
 
 /** Fetches up to `limit` of the newest lines that match `selector` in the given time range. */
-export async function fetchNewest(
+export async function fetchNewestLines(
   { selector, userQuery, source }: DiagnosisContext,
   { start, end }: Pick<UserQuery, "start" | "end">,
   limit: number,
@@ -117,15 +118,18 @@ export async function fetchNewest(
 function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): string | undefined {
   const dropped = findDroppingStage(log, lines, portableSearch);
   if (dropped === undefined) return undefined;
-  // `before` is the number of sample lines that reached the stage.
-  const { stage, before, label } = dropped;
+  const { stage, before: linesReachingStage, label } = dropped;
   const sampleNote = lines.length === SAMPLE_LINES ? ` of the newest ${SAMPLE_LINES}` : "";
-  const text = `${stage} ${before === 1 ? "did not match the only remaining line" : `matched none of the remaining ${before} lines`}${sampleNote}`;
+  const outcome =
+    linesReachingStage === 1
+      ? "did not match the only remaining line"
+      : `matched none of the remaining ${linesReachingStage} lines`;
+  const text = `${stage} ${outcome}${sampleNote}`;
   if (label === undefined) return text;
   const values = label.values.map((value) => JSON.stringify(value)).join(", ");
   return values === ""
     ? `${text}; none has a label ${label.name}`
-    : `${text}; ${before === 1 ? "its" : "their"} ${label.name} is ${values}`;
+    : `${text}; ${linesReachingStage === 1 ? "its" : "their"} ${label.name} is ${values}`;
 }
 
 /** Returns the time range that the query read. */

@@ -16,21 +16,23 @@ export interface Outcome {
   /** False if some data could not be read. */
   readonly isComplete: boolean;
   /** An explicitly named file could not be read. */
-  readonly isFailed?: boolean;
+  readonly hasUnreadableFile?: boolean;
 }
 
 export function getExitCode(
   flags: Flags,
-  { found, isComplete, isFailed = false }: Outcome,
+  { found, isComplete, hasUnreadableFile = false }: Outcome,
 ): number {
-  if (flags.on("fail-on-match") && found > 0) return 1;
-  const hasFailed = isFailed || (flags.on("strict") && !isComplete);
+  if (flags.isEnabled("fail-on-match") && found > 0) return 1;
+  const hasFailed = hasUnreadableFile || (flags.isEnabled("strict") && !isComplete);
   if (!isGate(flags)) return hasFailed ? 1 : 0;
   // Finding nothing in incomplete data proves nothing, so the gate cannot decide.
   if (hasFailed || (found === 0 && !isComplete)) return EXIT_GATE_ERROR;
   // When both flags are set, --fail-on-empty refers to empty input instead of an empty result. The
   // caller has already checked the input.
-  return flags.on("fail-on-empty") && !flags.on("fail-on-match") && found === 0 ? 1 : 0;
+  return flags.isEnabled("fail-on-empty") && !flags.isEnabled("fail-on-match") && found === 0
+    ? 1
+    : 0;
 }
 
 /**
@@ -38,7 +40,7 @@ export function getExitCode(
  * not have matched, for example because of a misspelt label.
  */
 export function isStrictGate(flags: Flags): boolean {
-  return flags.on("fail-on-match") && flags.on("fail-on-empty");
+  return flags.isEnabled("fail-on-match") && flags.isEnabled("fail-on-empty");
 }
 
 /** Gives the error exit code 3 if a --fail-on flag is set. */
@@ -49,5 +51,5 @@ export function withExitCode(flags: Flags, error: unknown): unknown {
 }
 
 function isGate(flags: Flags): boolean {
-  return flags.on("fail-on-match") || flags.on("fail-on-empty");
+  return flags.isEnabled("fail-on-match") || flags.isEnabled("fail-on-empty");
 }

@@ -1,4 +1,7 @@
-/** Expands file names, globs and folders into a list of files. */
+/**
+ * Expands the file names, globs and folders on a command line, as in `lokits query error logs/`,
+ * into the list of files to read.
+ */
 import { lstatSync, readdirSync, realpathSync, statSync } from "node:fs";
 import fs from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -11,7 +14,7 @@ export interface ExpandedPaths {
   /** Error messages for unreadable folder entries, such as dangling links. */
   readonly errors: readonly string[];
   /** Files found by walking a folder. Unlike explicitly named files, these may be skipped. */
-  readonly found: ReadonlySet<string>;
+  readonly foundInFolders: ReadonlySet<string>;
   /** Hidden folder entries that may hold logs and were left out. */
   readonly hidden: readonly string[];
 }
@@ -29,7 +32,7 @@ export async function expandPaths(
   onError?: (error: Error) => void,
 ): Promise<ExpandedPaths> {
   const paths = new Set<string>();
-  const found = new Set<string>();
+  const foundInFolders = new Set<string>();
   const errors: string[] = [];
   const hidden: string[] = [];
   const named = new Set<string>();
@@ -42,14 +45,14 @@ export async function expandPaths(
       }
       for (const file of walkFolder(path, errors, hidden)) {
         paths.add(file);
-        found.add(file);
+        foundInFolders.add(file);
       }
     }
   }
   return {
-    paths: deduplicate([...paths], found),
+    paths: deduplicate([...paths], foundInFolders),
     errors,
-    found,
+    foundInFolders,
     hidden: hidden.filter((path) => !named.has(resolve(path))),
   };
 }
@@ -104,14 +107,14 @@ function* walkFolder(folder: string, errors: string[], hidden: string[]): Genera
  * Drops files found in folders that resolve to an already listed file. A folder may contain both a
  * file and symlinks to it, as `/var/log` does for containers.
  */
-function deduplicate(paths: readonly string[], found: ReadonlySet<string>): string[] {
+function deduplicate(paths: readonly string[], foundInFolders: ReadonlySet<string>): string[] {
   const seen = new Set<string>();
   return paths.filter((path) => {
-    if (found.size === 0) return true;
+    if (foundInFolders.size === 0) return true;
     const real = exists(path) ? realpathSync(path) : path;
     const isNew = !seen.has(real);
     seen.add(real);
-    return isNew || !found.has(path);
+    return isNew || !foundInFolders.has(path);
   });
 }
 

@@ -26,19 +26,22 @@ test("-C, --explain and the extension stages agree on files, a server and its bu
     await assertFeaturesWork("server", serverArgs);
 
     // This exceeds the server's page and entry limits; --limit 0 uses one streaming response.
-    const many = Array.from({ length: 12_000 }, (_, index) => `line ${index}`);
-    for (let at = 0; at < many.length; at += 4000) {
+    const manyLines = Array.from({ length: 12_000 }, (_, index) => `line ${index}`);
+    for (let batchStart = 0; batchStart < manyLines.length; batchStart += 4000) {
       await pushLines(
         server.url,
         { filename: "many" },
-        many
-          .slice(at, at + 4000)
-          .map((line, index) => [start + BigInt(at + index), line] as [bigint, string]),
+        manyLines
+          .slice(batchStart, batchStart + 4000)
+          .map((line, index) => [start + BigInt(batchStart + index), line] as [bigint, string]),
       );
     }
     const all = ['{filename="many"}', "--forward", "-o", "raw", "--limit"];
-    assert.deepEqual(await runQuery([...all, "0", ...serverArgs], cwd), many);
-    assert.deepEqual(await runQuery([...all, "2500", ...serverArgs], cwd), many.slice(0, 2500));
+    assert.deepEqual(await runQuery([...all, "0", ...serverArgs], cwd), manyLines);
+    assert.deepEqual(
+      await runQuery([...all, "2500", ...serverArgs], cwd),
+      manyLines.slice(0, 2500),
+    );
 
     const chunks = join(cwd, "lokits-data/chunks");
     await flush(server.url, chunks);
@@ -49,34 +52,34 @@ test("-C, --explain and the extension stages agree on files, a server and its bu
       source: string,
       sourceArgs: readonly string[],
     ): Promise<void> {
-      const raw = (query: string, ...extraArgs: string[]) =>
+      const queryRawLines = (query: string, ...extraArgs: string[]) =>
         runQuery(
           [`{filename="a.log"} ${query}`, ...sourceArgs, "-o", "raw", "--forward", ...extraArgs],
           cwd,
         );
       assert.deepEqual(
-        await raw('|= "ERROR"', "-C", "1"),
+        await queryRawLines('|= "ERROR"', "-C", "1"),
         ["two", "three ERROR", "four", "--", "six", "seven ERROR", "eight"],
         source,
       );
       assert.deepEqual(
-        await raw('|= "ERROR"', "-B", "1", "--limit", "1"),
+        await queryRawLines('|= "ERROR"', "-B", "1", "--limit", "1"),
         ["two", "three ERROR"],
         source,
       );
       assert.deepEqual(
-        await raw('|= "ERROR"', "-A", "2"),
+        await queryRawLines('|= "ERROR"', "-A", "2"),
         ["three ERROR", "four", "five", "--", "seven ERROR", "eight"],
         source,
       );
       // The label `first` is a line's first letter. There are five distinct ones: o, t, f, s and e.
       const parsed = '| regexp "(?P<first>^.)(?P<rest>.*)"';
       assert.deepEqual(
-        await raw(`${parsed} | distinct first | sort by first desc`),
+        await queryRawLines(`${parsed} | distinct first | sort by first desc`),
         ["two", "six", "one", "four", "eight"],
         source,
       );
-      assert.deepEqual(await raw("| last 2"), ["seven ERROR", "eight"], source);
+      assert.deepEqual(await queryRawLines("| last 2"), ["seven ERROR", "eight"], source);
       const counted = await runQuery(
         [
           `count_distinct(sum by (first) (count_over_time({filename="a.log"} ${parsed} [1h])))`,

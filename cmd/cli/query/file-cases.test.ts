@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { unpack } from "../../../fixtures/unpack.ts";
 import { type CommandResult, inFolder, lokits, program } from "../../testing/process.ts";
-import { queryPlainFiles } from "./file-query.ts";
+import { queryInputFiles } from "./file-query.ts";
+import { searchToLogql } from "./grep-to-logql.ts";
 import { openFiles } from "./input-files.ts";
-import { searchToLogql } from "./search-text.ts";
 import type { UserQuery } from "./user-query.ts";
 
 const SAMPLES_DIR = unpack("files/samples.tar.gz");
@@ -48,7 +48,7 @@ async function querySamples(
   );
   const query = searchToLogql(text, '{filename=~".+"}', DEFAULT_SEARCH);
   const options = { zone, numbered: false, onNote: () => {} };
-  const response = await queryPlainFiles(
+  const response = await queryInputFiles(
     { ...UNLIMITED_QUERY, ...overrides, text: query },
     files,
     options,
@@ -71,7 +71,7 @@ test("timestamps are detected in every sample format", async () => {
   // The access log's times have the offset +0200.
   await assertTimes(
     "formats/access.log",
-    ...["01", "05", "09"].map((at) => `10-28T01:00:${at}.000`),
+    ...["01", "05", "09"].map((time) => `10-28T01:00:${time}.000`),
   );
   const precise = seconds("01.123", "02.456", "03.789");
   await assertTimes("formats/app.jsonl", ...precise);
@@ -87,7 +87,7 @@ test("timestamps are detected in every sample format", async () => {
     precise[2]!,
   );
   await assertTimes("formats/journal.json", ...seconds("01.123", "02.123", "03.123"));
-  const minutes = ["00:01", "00:07", "01:12", "02:00"].map((at) => `10-28T03:${at}.000`);
+  const minutes = ["00:01", "00:07", "01:12", "02:00"].map((time) => `10-28T03:${time}.000`);
   await assertTimes("formats/syslog.log", ...minutes);
   await assertTimes("ingest-times/expiry.log", ...seconds("01.000", "02.000", "03.000"));
   await assertTimes("ingest-times/expiry.jsonl", ...seconds("01.000", "02.000", "03.500"));
@@ -97,7 +97,7 @@ test("timestamps are detected in every sample format", async () => {
   const local = await querySamples("ingest-times/local.log", { zone: "Europe/Berlin" });
   assert.deepEqual(
     local.times.slice(0, 3),
-    ["01.000", "02.000", "03.000"].map((at) => `10-28T01:00:${at}`),
+    ["01.000", "02.000", "03.000"].map((time) => `10-28T01:00:${time}`),
   );
 });
 
@@ -108,8 +108,8 @@ test("rotated files are merged in time order and filtered by line timestamps", a
   const all = await querySamples(names);
   assert.equal(all.lines.length, 8);
   assert.deepEqual(all.times, all.times.toSorted());
-  const at = (hour: number) => BigInt(Date.UTC(2026, 11, 18, hour)) * 1_000_000n;
-  const some = await querySamples(names, { start: at(11), end: at(12) });
+  const hourToNs = (hour: number) => BigInt(Date.UTC(2026, 11, 18, hour)) * 1_000_000n;
+  const some = await querySamples(names, { start: hourToNs(11), end: hourToNs(12) });
   assert.deepEqual(some.times, ["12-18T11:00:00.000", "12-18T11:30:00.000"]);
   const last = await querySamples(names, { limit: 2 });
   assert.deepEqual(last.times, ["12-18T14:00:00.000", "12-18T14:45:00.000"]);

@@ -1,9 +1,10 @@
 /**
- * Checks whether an empty result on files or pipes can be trusted. This matters for a "gate": a
- * query with --fail-on-match, which passes a CI job when nothing matches. A "blind spot" is a
- * reason why the query could have missed lines. On top of the general checks in gate-check.ts, this
- * file looks for text obscured by colour codes, JSON escapes or UTF-16, and for hidden files that
- * were skipped.
+ * `lokits query ERROR build.log --fail-on-match` passes a CI job when nothing matches. That would
+ * be a false pass if the query was unable to see the errors, so this file looks for such blind
+ * spots.
+ *
+ * It adds the checks that are specific to files to the general ones of gate-check.ts: text obscured
+ * by colour codes, JSON escapes or UTF-16, and hidden files that were skipped.
  */
 
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";
@@ -11,8 +12,8 @@ import { COLOUR_STARTS, DOCKER_START } from "../../../core/lib/log-format/unwrap
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { printStage } from "../../../core/logql/syntax/print.ts";
 import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
-import { fetchNewest, type QuerySource } from "./empty-result.ts";
-import { queryPlainFiles } from "./file-query.ts";
+import { fetchNewestLines, type QuerySource } from "./empty-result.ts";
+import { queryInputFiles } from "./file-query.ts";
 import { type BlindSpot, findBlindSpot } from "./gate-check.ts";
 import type { InputFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
@@ -38,7 +39,7 @@ export async function findFileBlindSpot(
       const [labelName] = inputs[0]!.stream.labels[0]!;
       const text = adaptToWrappedLogs(query.text.replace(/^\{\}/, `{${labelName}=~".+"}`), inputs);
       const forwardQuery: UserQuery = { ...query, text, direction: "forward", isLast: false };
-      return queryPlainFiles(forwardQuery, files, { zone, numbered: false, onNote: () => {} });
+      return queryInputFiles(forwardQuery, files, { zone, numbered: false, onNote: () => {} });
     },
   };
   if (inputs.some(({ isEmpty }) => !isEmpty)) {
@@ -95,13 +96,13 @@ async function findEncodedText(
     const hasLine = async (pipeline: string) => {
       const probeQuery = `${printMatchers(matchers)} ${pipeline}`;
       const context = { selector: probeQuery, window: userQuery, userQuery, source: querySource };
-      const lines = await fetchNewest(context, userQuery, 1);
+      const lines = await fetchNewestLines(context, userQuery, 1);
       return lines.length > 0;
     };
     if (await hasLine(UTF16_FILTERS))
       return "the input mixes UTF-16 with another encoding: some of its lines are unreadable";
-    const end = stages.findIndex(({ kind }) => kind !== "line-filter");
-    const filters = stages.slice(0, end < 0 ? undefined : end);
+    const firstOtherStageIndex = stages.findIndex(({ kind }) => kind !== "line-filter");
+    const filters = stages.slice(0, firstOtherStageIndex < 0 ? undefined : firstOtherStageIndex);
     // Only positive filters, such as `|=` and `|~`, can miss a line because of its encoding.
     if (!filters.some((stage) => stage.kind === "line-filter" && stage.op.startsWith("|")))
       continue;

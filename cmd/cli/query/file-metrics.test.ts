@@ -9,8 +9,8 @@ import { createMemoryFile } from "../../../adapters/disk/log-file.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { Random } from "../../../core/sim/random.ts";
-import { queryPlainFiles } from "./file-query.ts";
-import { openLogs } from "./input-files.ts";
+import { queryInputFiles } from "./file-query.ts";
+import { openResolvedFiles } from "./input-files.ts";
 import { buildUserQuery, parseQueryFlags } from "./query-args.ts";
 
 /**
@@ -24,14 +24,17 @@ async function countByLevel(bytes: Uint8Array, { isSeekable }: { isSeekable: boo
   const notes: string[] = [];
   const onNote = (text: string) => void notes.push(text);
   const options = { labels: [], zone: "UTC", numbered: false, onNote, onReadError: onNote };
-  const files = await openLogs([{ file, path: file.name }], { ...options, found: new Set() });
+  const files = await openResolvedFiles([{ file, path: file.name }], {
+    ...options,
+    foundInFolders: new Set(),
+  });
   const text = 'sum by (detected_level) (count_over_time({filename=~".+"}[10m]))';
   const query = buildUserQuery(parseQueryFlags([text]), {
     text,
     instant: false,
     isFileSearch: true,
   });
-  const response = await queryPlainFiles(query, files, options);
+  const response = await queryInputFiles(query, files, options);
   assert.ok(response.kind === "metric");
   return { output: [response.result, notes], passes: files.inputs[0]!.timestampers.length };
 }

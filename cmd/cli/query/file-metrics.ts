@@ -125,7 +125,8 @@ function describeUntimedLines({ lines, untimed }: { lines: number; untimed: numb
     : `${untimed} of ${lines} lines have no recognised timestamp and use the previous line's: ${hint}`;
 }
 
-export async function explain(
+/** Returns the query plan for --explain. With --analyze, it also runs the query. */
+export async function explainFileQuery(
   expr: Expr,
   userQuery: UserQuery,
   files: InputFiles,

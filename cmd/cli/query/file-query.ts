@@ -1,4 +1,7 @@
-/** Runs queries on log files and piped input. */
+/**
+ * Runs a LogQL query on log files or piped input that have already been opened, and returns the
+ * same kind of response as a query on a server or bucket, so that all three are printed alike.
+ */
 
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -20,7 +23,7 @@ import { ALL_TIME, createDiagnostics } from "./user-query.ts";
  * Runs any query on opened files. The code for metric queries and --explain is loaded only when
  * needed.
  */
-export async function queryPlainFiles(
+export async function queryInputFiles(
   userQuery: UserQuery,
   files: InputFiles,
   options: FileQueryOptions,
@@ -28,8 +31,9 @@ export async function queryPlainFiles(
   const expr = parseQuery(userQuery.text);
   if (expr.kind === "log" && userQuery.explain === undefined)
     return queryFileLines(expr, userQuery, files.inputs, options);
-  const { explain, queryFileMetrics } = await import("./file-metrics.ts");
-  if (userQuery.explain !== undefined) return await explain(expr, userQuery, files, options);
+  const { explainFileQuery, queryFileMetrics } = await import("./file-metrics.ts");
+  if (userQuery.explain !== undefined)
+    return await explainFileQuery(expr, userQuery, files, options);
   return await queryFileMetrics(expr, userQuery, files, options);
 }
 

@@ -1,6 +1,6 @@
 /**
- * `query -f` over files: prints their last lines, then follows them through rotation. Each file is
- * read in two parts: `existingLines` is its existing content, and `futureLines` is what is appended later.
+ * Implements `lokits query -f` on files, which works like `tail -F` with a filter: it prints the
+ * last matching lines, then new matches as they are written, also after a file is rotated.
  */
 
 import { type FollowedFile, openFollowedFile } from "../../../adapters/disk/followed-file.ts";
@@ -15,7 +15,7 @@ import type { OutputEntry } from "../../terminal/output.ts";
 import { expandPaths } from "./expand-paths.ts";
 import { queryFileLines } from "./file-query.ts";
 import type { FileQueryOptions } from "./input-files.ts";
-import { type InputFiles, type InputFilesOptions, openLogs } from "./input-files.ts";
+import { type InputFiles, type InputFilesOptions, openResolvedFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 
 export interface FollowResult {
@@ -42,7 +42,7 @@ export async function followFiles(
   if (!isLogExpr(parsed)) throw new UsageError("a metric query cannot be followed");
   const followed = new Map<string, FollowedFile>();
   const logs: { file: LogFile; path: string }[] = [];
-  const { paths, found } = await expandPaths(patterns);
+  const { paths, foundInFolders } = await expandPaths(patterns);
   for (const path of paths) {
     const [file, ...others] = await openLogFiles(path);
     // Only a single, seekable file can be followed. Compressed files and archives have no `openAt`
@@ -53,7 +53,7 @@ export async function followFiles(
     followed.set(path, follower);
     logs.push({ file: follower.existingLines, path });
   }
-  const files = await openLogs(logs, { ...options, found });
+  const files = await openResolvedFiles(logs, { ...options, foundInFolders });
   const expr = parseQuery((options.adapt?.(files) ?? userQuery).text) as LogExpr;
   const quietOptions = { ...options, onNote: () => {} };
   async function* lines(): AsyncGenerator<readonly OutputEntry[]> {

@@ -1,8 +1,10 @@
 /**
- * A gate is a query with --fail-on-match. It passes when nothing matches, so a misspelt field
- * would pass unnoticed. This file checks whether the query could have matched. It sends follow-up
- * queries to the same source instead of inspecting a sample, so even a label on a single line is
- * found.
+ * Guards against false passes when `lokits query --fail-on-match` is used as a CI gate.
+ *
+ * The gate passes when nothing matches, so `| json | stauts >= 500`, with its misspelt field, would
+ * always pass. After an empty result, this file therefore checks whether the query could have
+ * matched. It sends follow-up queries ("probes") to the same source instead of inspecting a sample,
+ * so even a label on a single line is found.
  */
 
 import { labelValue } from "../../../core/lib/labels/labels.ts";
@@ -27,7 +29,7 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import { warn } from "../../terminal/stderr-log.ts";
-import { fetchNewest, getScannedRange, type QuerySource } from "./empty-result.ts";
+import { fetchNewestLines, getScannedRange, type QuerySource } from "./empty-result.ts";
 import type { UserQuery } from "./user-query.ts";
 
 /** A reason why an empty result proves nothing. */
@@ -72,13 +74,13 @@ export async function findBlindSpot(
 
 /** Warns, or throws if the gate must fail. */
 export function reportBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
-  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.on("allow-empty"))) return;
+  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.isEnabled("allow-empty")))
+    return;
   const message = escapeForTerminal(blindSpot.message);
-  if (flags.on("fail-on-empty") || (blindSpot.kind === "selector" && !flags.on("allow-empty")))
-    throw new Error(message);
-  warn(
-    `${message} (--fail-on-empty fails on that${blindSpot.kind === "empty" ? ", --allow-empty accepts it" : ""})`,
-  );
+  const isFatalSelector = blindSpot.kind === "selector" && !flags.isEnabled("allow-empty");
+  if (flags.isEnabled("fail-on-empty") || isFatalSelector) throw new Error(message);
+  const allowEmptyHint = blindSpot.kind === "empty" ? ", --allow-empty accepts it" : "";
+  warn(`${message} (--fail-on-empty fails on that${allowEmptyHint})`);
 }
 
 /**
@@ -107,7 +109,7 @@ async function checkScan(
     (selector: string, window = scanned): Probe =>
     (stages, limit = 1) => {
       const probeQuery = [selector, ...stages.map(printStage)].join(" ");
-      return fetchNewest(
+      return fetchNewestLines(
         { selector: probeQuery, window, userQuery, source: querySource },
         window,
         limit,

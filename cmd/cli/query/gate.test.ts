@@ -36,74 +36,159 @@ const FILES: Readonly<Record<string, string>> = {
 const HOURLY_COUNT_QUERY = 'count_over_time({} |= "boom" [1h])';
 const FAIL_ON_MATCH = "--fail-on-match";
 
-/**
- * Each case lists the arguments of `lokits query`, the expected exit code and the expected stdout
- * plus stderr. Exit code 1 means that a --fail-on condition was met, 2 is a usage error, and 3
- * means that the input could not be checked.
- */
-const CASES: readonly (readonly [args: string[], code: number, output: RegExp | string])[] = [
-  [["x", "empty.log", FAIL_ON_MATCH], 3, /no lines/],
-  [["x", "empty.log", FAIL_ON_MATCH, "--allow-empty"], 0, ""],
-  [['{app="x"} |= "boom"', "plain.log", FAIL_ON_MATCH], 3, /matches no file/],
-  [["boom", "plain.log", FAIL_ON_MATCH, "--to", "2020-01-01", "-q"], 3, /no timestamp was found/],
-  [['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", FAIL_ON_MATCH], 1, /"1"/],
-  [['count_over_time(|= "boom" [1h])', "plain.log", FAIL_ON_MATCH], 3, /parse error/],
-  [["ERROR.*boom", "plain.log", FAIL_ON_MATCH], 0, /add -E/],
-  [["-E", "ERROR.*\\<boom", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
-  [["-E", "ERROR.*(boom|bang)", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
-  [["-ic", "BOOM", "plain.log", "pod.log"], 0, /pod.log:0\n.*plain.log:1\n$/],
-  [["-E", "|x", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
-  [["-E", "(", "plain.log", FAIL_ON_MATCH], 2, /-E: /],
-  [['| json | status="502"', "journal.log", FAIL_ON_MATCH], 1, /web1 shop/],
-  [
-    ['count_over_time({} |= "boom" [1m])', "month.log", FAIL_ON_MATCH],
-    3,
-    /between them are not counted/,
-  ],
-  [[HOURLY_COUNT_QUERY, "month.log", FAIL_ON_MATCH], 1, /"1"/],
-  [
-    [HOURLY_COUNT_QUERY, "month.log", FAIL_ON_MATCH, "--to", "2024-05-14T09:45:00Z", "-z", "UTC"],
-    1,
-    /"1"/,
-  ],
-  [
-    [HOURLY_COUNT_QUERY, "pod.log", FAIL_ON_MATCH, "--to", "2024-05-14T10:45:00Z", "-z", "UTC"],
-    0,
-    "[]",
-  ],
-  [["boom", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 1, /a boom/],
-  [["bang", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 0, ""],
-  [["*** FAILED ***", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], 0, ""],
-  [["bang", "plain.log", "--fail-on-empty", "-q"], 1, ""],
-  [["<nil>", "plain.log", FAIL_ON_MATCH], 1, /a boom/],
-  [["boom", "plain.log", FAIL_ON_MATCH, "--explain"], 2, /does not work/],
-  [['{a="b"}', "--store", "empty.log", "-f"], 2, /--follow does not work on a bucket/],
-  [["boom", "plain.log", "--step", "1m"], 0, /--step has no effect/],
-  [["error: could", "colour.log", FAIL_ON_MATCH], 1, FILES["colour.log"]!],
-  [["error: no", "caret.log", FAIL_ON_MATCH], 1, /linker/],
-  [["error: no", "late.log", FAIL_ON_MATCH], 1, /linker/],
-  [["-c", "error: no", "late.log"], 0, "1\n"],
-  [["-cE", "^error: n.", "late.log"], 0, "1\n"],
-  [["-c", "| json | status > 500", "stern.log"], 0, "2\n"],
-  [["-c", '| json | status > 500 | stream="stdout"', "docker.log"], 0, "1\n"],
-  [["-c", '| json | __error__=""', "docker.log"], 0, "3\n"],
-  [["-c", '| json | line_format "{{.log}}" | json | status="502"', "docker.log"], 0, "1\n"],
+const CONDITION_MET = 1;
+const USAGE_ERROR = 2;
+const COULD_NOT_CHECK = 3;
+
+/** The arguments of `lokits query`, with the expected exit code and stdout plus stderr. */
+const CASES: readonly { args: string[]; code: number; output: RegExp | string }[] = [
+  { args: ["x", "empty.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /no lines/ },
+  { args: ["x", "empty.log", FAIL_ON_MATCH, "--allow-empty"], code: 0, output: "" },
+  {
+    args: ['{app="x"} |= "boom"', "plain.log", FAIL_ON_MATCH],
+    code: COULD_NOT_CHECK,
+    output: /matches no file/,
+  },
+  {
+    args: ["boom", "plain.log", FAIL_ON_MATCH, "--to", "2020-01-01", "-q"],
+    code: COULD_NOT_CHECK,
+    output: /no timestamp was found/,
+  },
+  {
+    args: ['sum(count_over_time(<filename=~".+">[1h]))', "plain.log", FAIL_ON_MATCH],
+    code: CONDITION_MET,
+    output: /"1"/,
+  },
+  {
+    args: ['count_over_time(|= "boom" [1h])', "plain.log", FAIL_ON_MATCH],
+    code: COULD_NOT_CHECK,
+    output: /parse error/,
+  },
+  { args: ["ERROR.*boom", "plain.log", FAIL_ON_MATCH], code: 0, output: /add -E/ },
+  {
+    args: ["-E", "ERROR.*\\<boom", "plain.log", FAIL_ON_MATCH],
+    code: CONDITION_MET,
+    output: /a boom/,
+  },
+  {
+    args: ["-E", "ERROR.*(boom|bang)", "plain.log", FAIL_ON_MATCH],
+    code: CONDITION_MET,
+    output: /a boom/,
+  },
+  { args: ["-ic", "BOOM", "plain.log", "pod.log"], code: 0, output: /pod.log:0\n.*plain.log:1\n$/ },
+  { args: ["-E", "|x", "plain.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /a boom/ },
+  { args: ["-E", "(", "plain.log", FAIL_ON_MATCH], code: USAGE_ERROR, output: /-E: / },
+  {
+    args: ['| json | status="502"', "journal.log", FAIL_ON_MATCH],
+    code: CONDITION_MET,
+    output: /web1 shop/,
+  },
+  {
+    args: ['count_over_time({} |= "boom" [1m])', "month.log", FAIL_ON_MATCH],
+    code: COULD_NOT_CHECK,
+    output: /between them are not counted/,
+  },
+  { args: [HOURLY_COUNT_QUERY, "month.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /"1"/ },
+  {
+    args: [
+      HOURLY_COUNT_QUERY,
+      "month.log",
+      FAIL_ON_MATCH,
+      "--to",
+      "2024-05-14T09:45:00Z",
+      "-z",
+      "UTC",
+    ],
+    code: CONDITION_MET,
+    output: /"1"/,
+  },
+  {
+    args: [
+      HOURLY_COUNT_QUERY,
+      "pod.log",
+      FAIL_ON_MATCH,
+      "--to",
+      "2024-05-14T10:45:00Z",
+      "-z",
+      "UTC",
+    ],
+    code: 0,
+    output: "[]",
+  },
+  {
+    args: ["boom", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"],
+    code: CONDITION_MET,
+    output: /a boom/,
+  },
+  { args: ["bang", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], code: 0, output: "" },
+  { args: ["*** FAILED ***", "plain.log", FAIL_ON_MATCH, "--fail-on-empty"], code: 0, output: "" },
+  { args: ["bang", "plain.log", "--fail-on-empty", "-q"], code: CONDITION_MET, output: "" },
+  { args: ["<nil>", "plain.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /a boom/ },
+  {
+    args: ["boom", "plain.log", FAIL_ON_MATCH, "--explain"],
+    code: USAGE_ERROR,
+    output: /does not work/,
+  },
+  {
+    args: ['{a="b"}', "--store", "empty.log", "-f"],
+    code: USAGE_ERROR,
+    output: /--follow does not work on a bucket/,
+  },
+  { args: ["boom", "plain.log", "--step", "1m"], code: 0, output: /--step has no effect/ },
+  {
+    args: ["error: could", "colour.log", FAIL_ON_MATCH],
+    code: CONDITION_MET,
+    output: FILES["colour.log"]!,
+  },
+  { args: ["error: no", "caret.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /linker/ },
+  { args: ["error: no", "late.log", FAIL_ON_MATCH], code: CONDITION_MET, output: /linker/ },
+  { args: ["-c", "error: no", "late.log"], code: 0, output: "1\n" },
+  { args: ["-cE", "^error: n.", "late.log"], code: 0, output: "1\n" },
+  { args: ["-c", "| json | status > 500", "stern.log"], code: 0, output: "2\n" },
+  { args: ["-c", '| json | status > 500 | stream="stdout"', "docker.log"], code: 0, output: "1\n" },
+  { args: ["-c", '| json | __error__=""', "docker.log"], code: 0, output: "3\n" },
+  {
+    args: ["-c", '| json | line_format "{{.log}}" | json | status="502"', "docker.log"],
+    code: 0,
+    output: "1\n",
+  },
   // 09:38:22 is the `ts` of the object with status 502.
-  [["| json | status > 500", "indented.json", "-o", "jsonl", "-z", "UTC"], 0, /^.*09:38:22.*\n$/],
-  [["ERROR", "mixed.log", FAIL_ON_MATCH], 3, /mixes UTF-16/],
-  [["x", "month.log", FAIL_ON_MATCH, "--since", "1h", "--allow-empty"], 0, ""],
-  [["-iw", "ERROR", "colour.log", "-c"], 0, "1\n"],
-  [["-E", "^error: c", "colour.log"], 0, FILES["colour.log"]!],
-  [["error", "colour.log", "-o", "github"], 0, /^::error .*::error: could not compile\n$/],
-  [['| json | level="error" |= "pod/web"', "pod.log", "-o", "raw"], 0, POD_LINE],
-  [['{container="app"}', "pod.log", "-o", "raw"], 0, POD_LINE],
-  [["sum by (container) (count_over_time({}[1h]))", "pod.log"], 0, /"app".*"proxy"/s],
-  [['|= "boom"', "plain.log", "pod.log", "-q"], 0, /filename=".*plain.log"/],
-  [
-    ["user", "pod.log", "-o", "pretty", "-z", "UTC"],
-    0,
-    "2024-05-14T09:30:07Z ERROR [web app] no user info id=12345678901234567891\n  stack: a\n  | b^G\n",
-  ],
+  {
+    args: ["| json | status > 500", "indented.json", "-o", "jsonl", "-z", "UTC"],
+    code: 0,
+    output: /^.*09:38:22.*\n$/,
+  },
+  { args: ["ERROR", "mixed.log", FAIL_ON_MATCH], code: COULD_NOT_CHECK, output: /mixes UTF-16/ },
+  {
+    args: ["x", "month.log", FAIL_ON_MATCH, "--since", "1h", "--allow-empty"],
+    code: 0,
+    output: "",
+  },
+  { args: ["-iw", "ERROR", "colour.log", "-c"], code: 0, output: "1\n" },
+  { args: ["-E", "^error: c", "colour.log"], code: 0, output: FILES["colour.log"]! },
+  {
+    args: ["error", "colour.log", "-o", "github"],
+    code: 0,
+    output: /^::error .*::error: could not compile\n$/,
+  },
+  {
+    args: ['| json | level="error" |= "pod/web"', "pod.log", "-o", "raw"],
+    code: 0,
+    output: POD_LINE,
+  },
+  { args: ['{container="app"}', "pod.log", "-o", "raw"], code: 0, output: POD_LINE },
+  {
+    args: ["sum by (container) (count_over_time({}[1h]))", "pod.log"],
+    code: 0,
+    output: /"app".*"proxy"/s,
+  },
+  { args: ['|= "boom"', "plain.log", "pod.log", "-q"], code: 0, output: /filename=".*plain.log"/ },
+  {
+    args: ["user", "pod.log", "-o", "pretty", "-z", "UTC"],
+    code: 0,
+    output:
+      "2024-05-14T09:30:07Z ERROR [web app] no user info id=12345678901234567891\n  stack: a\n  | b^G\n",
+  },
 ];
 
 test("file queries give the expected output and exit code, and fail if the input could not be checked", () =>
@@ -111,9 +196,9 @@ test("file queries give the expected output and exit code, and fail if the input
     for (const [name, text] of Object.entries(FILES)) writeFileSync(join(folder, name), text);
     const resolvePath = (arg: string) => (arg in FILES ? join(folder, arg) : arg);
     const results = await runCommands(
-      CASES.map(([args]) => ({ args: ["query", ...args.map(resolvePath)] })),
+      CASES.map(({ args }) => ({ args: ["query", ...args.map(resolvePath)] })),
     );
-    const mismatches = CASES.flatMap(([args, code, output], index) => {
+    const mismatches = CASES.flatMap(({ args, code, output }, index) => {
       const result = results[index]!;
       const text = result.stdout + result.stderr;
       const outputMatches = typeof output === "string" ? text === output : output.test(text);
@@ -192,14 +277,16 @@ test("--fail-on-match warns if the query could not have matched, and exits with 
         return [{ args }, { args: [...args, "--fail-on-empty"] }];
       }),
     ]);
-    const mismatches = cases.flatMap(([query, input, message, code = 0], index) =>
-      [code, message ? 3 : 0].flatMap((expected, offset) => {
-        const { code, stderr } = results[2 * index + offset]!;
-        return code === expected && (message ?? /^$/).test(stderr)
-          ? []
-          : `${query} ${input}: ${code} ${stderr}`;
-      }),
-    );
+    const mismatches: string[] = [];
+    for (const [query, input, message, codeWithOneFlag = 0] of cases) {
+      const codeWithBothFlags = message ? COULD_NOT_CHECK : 0;
+      for (const expectedCode of [codeWithOneFlag, codeWithBothFlags]) {
+        const { code, stderr } = results.shift()!;
+        const stderrMatches = message ? message.test(stderr) : stderr === "";
+        if (code !== expectedCode || !stderrMatches)
+          mismatches.push(`${query} ${input}: ${code} ${stderr}`);
+      }
+    }
     for (const [label, code] of Object.entries({ rare: 0, stauts: 3 })) {
       const args = ["query", `| json | ${label} > 1`, FAIL_ON_MATCH, "--fail-on-empty"];
       const piped = await lokits(args, { stdin: app });

@@ -61,7 +61,7 @@ export interface InputFiles {
   /** The files, sorted by first timestamp. */
   readonly inputs: readonly InputFile[];
   /** The number of explicitly named files that could not be read. */
-  readonly unread: number;
+  readonly unreadableNamedCount: number;
   /** The number of unreadable files that were found by walking folders. */
   readonly skipped: number;
   /** Whether a file in a folder was skipped as binary, though it may be a damaged log. */
@@ -96,7 +96,7 @@ export async function openFiles(
 ): Promise<InputFiles> {
   const { onReadError } = options;
   const isStdin = patterns.length === 0;
-  const { paths, errors, found, hidden } = await expandPaths(isStdin ? ["-"] : patterns);
+  const { paths, errors, foundInFolders, hidden } = await expandPaths(isStdin ? ["-"] : patterns);
   for (const message of errors) onReadError(message);
   const logs: NamedLog[] = [];
   const failures: Failure[] = [];
@@ -112,7 +112,7 @@ export async function openFiles(
       failures.push({ name: path, path, error });
     }
   }
-  const files = await openLogs(logs, { ...options, found, failures });
+  const files = await openResolvedFiles(logs, { ...options, foundInFolders, failures });
   const denied = errors.filter((message) => message.endsWith("permission denied"));
   return { ...files, hidden, skipped: files.skipped + denied.length };
 }
@@ -133,15 +133,23 @@ interface Failure {
  * Opens files whose paths are already resolved, and sorts them oldest first. Binary files that were
  * found in folders are skipped.
  */
-export async function openLogs(
+export async function openResolvedFiles(
   files: readonly NamedLog[],
   options: InputFilesOptions & {
-    /** Paths that were found in folders. */
-    readonly found: ReadonlySet<string>;
+    readonly foundInFolders: ReadonlySet<string>;
     readonly failures?: readonly Failure[];
   },
 ): Promise<InputFiles> {
-  const { labels, zone, layout, field, isMultiline = false, onReadError, onNote, found } = options;
+  const {
+    labels,
+    zone,
+    layout,
+    field,
+    isMultiline = false,
+    onReadError,
+    onNote,
+    foundInFolders,
+  } = options;
   const failures = [...(options.failures ?? [])];
   const bytesPerFile = Math.floor(BUFFER_BUDGET_BYTES / Math.max(1, files.length));
   const bufferBytes =
@@ -178,15 +186,15 @@ export async function openLogs(
         onNote,
         keepsOpen,
       });
-      if (!input.isBinary || !found.has(path)) inputs.push(input);
+      if (!input.isBinary || !foundInFolders.has(path)) inputs.push(input);
       else binaries.push(file.name);
     } catch (error) {
       failures.push({ name: file.name, path, error });
     }
   }
   const messages = failures.map(({ name, error }) => `${name}: ${describeFileError(error)}`);
-  const unread = failures.filter(({ path }) => !found.has(path)).length;
-  if (inputs.length === 0 && unread > 0) throw new Error(messages.join("\n"));
+  const unreadableNamedCount = failures.filter(({ path }) => !foundInFolders.has(path)).length;
+  if (inputs.length === 0 && unreadableNamedCount > 0) throw new Error(messages.join("\n"));
   for (const message of messages) onReadError(message);
   const possibleLog = binaries.find((name) => !MEDIA_FILE.test(name));
   if (binaries.length > 0)
@@ -195,8 +203,8 @@ export async function openLogs(
     );
   return {
     inputs: inputs.sort(compareByAge),
-    unread,
-    skipped: failures.length - unread,
+    unreadableNamedCount,
+    skipped: failures.length - unreadableNamedCount,
     hasSkippedBinaries: possibleLog !== undefined,
   };
 }

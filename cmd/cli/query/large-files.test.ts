@@ -11,7 +11,7 @@ const COLOURED = "\x1b[31merror\x1b[0m: disk 2";
 const FILLER = `${"x".repeat(1 << 21)}\nok`;
 const LOG = `${[PLAIN, FILLER, COLOURED, FILLER, PLAIN].join("\n")}\n`;
 
-test("a large file, which the kernels scan in its read buffer, has the same counts as a pipe", () =>
+test("a large log gives the same match counts from a file as from a pipe", () =>
   inFolder(async (cwd) => {
     const lines = Array.from(
       { length: 150_000 },

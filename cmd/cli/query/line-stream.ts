@@ -28,7 +28,7 @@ interface StreamRecord {
 }
 
 /** Returns undefined if the server does not support streaming. An error response throws. */
-export async function openStream(
+export async function openLineStream(
   client: Client,
   params: URLSearchParams,
   quiet: boolean,
@@ -39,7 +39,7 @@ export async function openStream(
   const isNdjson =
     response.headers.get("content-type")?.startsWith("application/x-ndjson") === true;
   if (isNdjson) {
-    if (!quiet) logToStderr(client.base + path);
+    if (!quiet) logToStderr(client.baseUrl + path);
     return response;
   }
   await response.body?.cancel();

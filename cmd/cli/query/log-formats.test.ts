@@ -1,6 +1,7 @@
 /**
- * Generates 1,000 lines in each common log format across four rotated files, two of them
- * compressed, and checks timestamps, order and hourly counts.
+ * Tests that `lokits query` finds the timestamps in common log formats without being told the
+ * format. For each one, it generates 1,000 lines across four rotated files, two of them compressed,
+ * and checks the timestamps, the order and the hourly counts.
  */
 import assert from "node:assert/strict";
 import { utimesSync, writeFileSync } from "node:fs";
@@ -10,7 +11,7 @@ import { gzipSync, zstdCompressSync } from "node:zlib";
 import { Random } from "../../../core/sim/random.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import { inFolder } from "../../testing/process.ts";
-import { queryPlainFiles } from "./file-query.ts";
+import { queryInputFiles } from "./file-query.ts";
 import { openFiles } from "./input-files.ts";
 import type { UserQuery } from "./user-query.ts";
 
@@ -156,7 +157,7 @@ test("every format yields correct timestamps, order across rotated files and hou
         const modified = new Date(generated[end - 1]!.ms);
         utimesSync(path, modified, modified);
       }
-      const files = () =>
+      const openInRandomOrder = () =>
         openFiles(
           paths.toSorted(() => random.fraction() - 0.5),
           {
@@ -166,7 +167,7 @@ test("every format yields correct timestamps, order across rotated files and hou
             onNote: assert.fail,
           },
         );
-      const response = await queryPlainFiles(UNLIMITED_QUERY, await files(), OPTIONS);
+      const response = await queryInputFiles(UNLIMITED_QUERY, await openInRandomOrder(), OPTIONS);
       assert.equal(response.kind, "lines");
       const found: OutputEntry[] = [];
       for await (const batch of response.kind === "lines" ? response.lines : [])
@@ -176,9 +177,9 @@ test("every format yields correct timestamps, order across rotated files and hou
         generated.map(({ ms, line }) => [ms, line]),
         format,
       );
-      const counted = await queryPlainFiles(
+      const counted = await queryInputFiles(
         { ...UNLIMITED_QUERY, text: 'sum(count_over_time({filename=~".+"} != "level;time" [1h]))' },
-        await files(),
+        await openInRandomOrder(),
         OPTIONS,
       );
       assert.ok(counted.kind === "metric" && counted.result.kind === "matrix");

@@ -4,7 +4,7 @@ import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import type { Client } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
-import type { WireStats } from "./statistics.ts";
+import type { QueryStatsJson } from "./statistics.ts";
 import type { Diagnostics, UserQuery } from "./user-query.ts";
 
 /** A query whose time range is resolved to [start, end), in Unix nanoseconds. */
@@ -14,21 +14,24 @@ export interface PagingOptions {
   readonly diagnostics: ServerDiagnostics;
   readonly quiet: boolean;
   /** The first page, if it has already been fetched. */
-  readonly first?: unknown;
+  readonly firstPage?: unknown;
 }
 
 /** Gathers warnings and statistics of a server's responses. */
 export class ServerDiagnostics implements Diagnostics {
   readonly warnings: string[] = [];
-  readonly #stats: WireStats[] = [];
+  readonly #stats: QueryStatsJson[] = [];
 
   record(body: unknown): void {
-    const { warnings = [], data } = body as { warnings?: string[]; data?: { stats?: WireStats } };
+    const { warnings = [], data } = body as {
+      warnings?: string[];
+      data?: { stats?: QueryStatsJson };
+    };
     this.warnings.push(...warnings);
     if (data?.stats !== undefined) this.#stats.push(data.stats);
   }
 
-  stats(): readonly WireStats[] {
+  stats(): readonly QueryStatsJson[] {
     return this.#stats;
   }
 }
@@ -36,14 +39,14 @@ export class ServerDiagnostics implements Diagnostics {
 /**
  * Yields the result page by page. Each request starts at the timestamp of the previous page's last
  * line, because more lines may share that timestamp. Entries that repeat as a result are marked
- * `isPrinted`.
+ * `isAlreadyPrinted`.
  */
 export async function* fetchPages(
   client: Client,
   userQuery: BoundedQuery,
-  { diagnostics, quiet, first }: PagingOptions,
+  { diagnostics, quiet, firstPage }: PagingOptions,
 ): AsyncGenerator<OutputEntry[]> {
-  let prefetched = first;
+  let prefetched = firstPage;
   const forward = userQuery.direction === "forward";
   let { start, end } = userQuery;
   let remaining = userQuery.limit;
@@ -62,7 +65,7 @@ export async function* fetchPages(
     const repeatedEntries: OutputEntry[] = [];
     for (const entry of pageEntries) {
       if (boundaryLines.consume(entryKey(entry)))
-        repeatedEntries.push({ ...entry, isPrinted: true });
+        repeatedEntries.push({ ...entry, isAlreadyPrinted: true });
       else if (newEntries.length < remaining) newEntries.push(entry);
     }
     if (newEntries.length > 0) yield [...repeatedEntries, ...newEntries];
@@ -87,7 +90,7 @@ export async function fetchPage(
 ): Promise<unknown> {
   const params = buildLogQueryParams(userQuery);
   params.set("limit", String(size));
-  return await getAndLog(
+  return await getAndLogUrl(
     client,
     "/loki/api/v1/query_range",
     params,
@@ -163,7 +166,7 @@ export function durationParams(
 }
 
 /** Sends a request and, unless `quiet`, logs its URL as logcli does. */
-export async function getAndLog(
+export async function getAndLogUrl(
   client: Client,
   path: string,
   params: URLSearchParams,

@@ -10,12 +10,16 @@ import { test } from "node:test";
 import { type RecordedRequest, streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
 
-const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const START_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 const TEN_MINUTES = 600_000_000_000n;
-const RANGE = ["--from", String(T0), "--to", String(T0 + 12n * TEN_MINUTES)];
+const RANGE = ["--from", String(START_NS), "--to", String(START_NS + 12n * TEN_MINUTES)];
 const PARALLEL_FLAGS = ["--parallel-max-workers", "3", "--parallel-duration", "30m", "-o", "raw"];
 /** The start and end times in the names of the first three of the four parts. */
-const NAMES = ["065545_20261123T072545", "072545_20261123T075545", "075545_20261123T082545"];
+const PART_NAME_TIMES = [
+  "065545_20261123T072545",
+  "072545_20261123T075545",
+  "075545_20261123T082545",
+];
 
 /** Serves one line every ten minutes for two hours, without streaming support. */
 function serveLines({ params }: RecordedRequest): Response {
@@ -23,7 +27,7 @@ function serveLines({ params }: RecordedRequest): Response {
   const start = BigInt(params.get("start")!);
   const end = BigInt(params.get("end")!);
   const all = Array.from({ length: 12 }, (_, index): [bigint, string] => {
-    return [T0 + BigInt(index) * TEN_MINUTES, `line ${index}`];
+    return [START_NS + BigInt(index) * TEN_MINUTES, `line ${index}`];
   });
   const found = all.filter(([time]) => time >= start && time < end);
   return streamsJson([
@@ -35,9 +39,9 @@ function serveLines({ params }: RecordedRequest): Response {
 const ALL_LINES = Array.from({ length: 12 }, (_, index) => `line ${index}`);
 
 test("parts are printed in order, and completed parts are not downloaded again", async () => {
-  await withFakeLoki(serveLines, async (addr, received) => {
+  await withFakeLoki(serveLines, async (addrFlags, received) => {
     await inFolder(async (cwd) => {
-      const query = ["query", '{a="b"}', ...addr, ...RANGE, ...PARALLEL_FLAGS];
+      const query = ["query", '{a="b"}', ...addrFlags, ...RANGE, ...PARALLEL_FLAGS];
       const run = async (...flags: string[]) => {
         (received as RecordedRequest[]).length = 0;
         const { code, stdout, stderr } = await lokits([...query, ...flags], { cwd });
@@ -51,7 +55,7 @@ test("parts are printed in order, and completed parts are not downloaded again",
       assert.deepEqual((await run(...parts)).printed, [""]);
       assert.deepEqual(
         readdirSync(cwd).sort().slice(0, 3),
-        NAMES.map((name) => `out_20261123T${name}.part`),
+        PART_NAME_TIMES.map((name) => `out_20261123T${name}.part`),
       );
       // Parts are printed only with --merge-parts, and --keep-parts retains them.
       assert.deepEqual((await run(...parts, "--keep-parts")).printed, [""]);
@@ -71,10 +75,10 @@ test("parts are printed in order, and completed parts are not downloaded again",
 test("--since 2h splits into exactly four 30-minute parts", async () => {
   await withFakeLoki(
     () => streamsJson(),
-    async (addr) => {
+    async (addrFlags) => {
       await inFolder(async (cwd) => {
         const flags = ["--since", "2h", "--part-path-prefix", "out", "-q"];
-        await lokits(["query", '{a="b"}', ...addr, ...PARALLEL_FLAGS, ...flags], { cwd });
+        await lokits(["query", '{a="b"}', ...addrFlags, ...PARALLEL_FLAGS, ...flags], { cwd });
         assert.equal(readdirSync(cwd).length, 4);
       });
     },
@@ -87,10 +91,10 @@ test("unwritable parts and ineffective flags are reported, and metric queries ar
       received.params.get("query")!.startsWith("{")
         ? serveLines(received)
         : Response.json({ data: { resultType: "matrix", result: [] } }),
-    async (addr) => {
+    async (addrFlags) => {
       await inFolder(async (cwd) => {
         const run = async (...flags: string[]) =>
-          await lokits([...flags, ...addr, ...RANGE], { cwd });
+          await lokits([...flags, ...addrFlags, ...RANGE], { cwd });
         const unwritable = await run(
           "query",
           '{a="b"}',
@@ -140,17 +144,18 @@ test("an interrupted run keeps its completed parts and removes temporary files",
   await withFakeLoki(
     async (received) => {
       // Stall the requests for the last two parts.
-      if (BigInt(received.params.get("start")!) >= T0 + 6n * TEN_MINUTES) await Bun.sleep(60_000);
+      if (BigInt(received.params.get("start")!) >= START_NS + 6n * TEN_MINUTES)
+        await Bun.sleep(60_000);
       return serveLines(received);
     },
-    async (addr) => {
+    async (addrFlags) => {
       await inFolder(async (cwd) => {
         const launch = resolve(import.meta.dirname, "../../launch.mjs");
         const query = [
           launch,
           "query",
           '{a="b"}',
-          ...addr,
+          ...addrFlags,
           ...RANGE,
           ...PARALLEL_FLAGS,
           "--forward",
@@ -179,11 +184,11 @@ test("an interrupted run keeps its completed parts and removes temporary files",
 });
 
 test("a part duration below one second is rejected", async () => {
-  await withFakeLoki(serveLines, async (addr) => {
-    const range = ["--from", String(T0), "--to", String(T0 + 1_000_000_000n)];
+  await withFakeLoki(serveLines, async (addrFlags) => {
+    const range = ["--from", String(START_NS), "--to", String(START_NS + 1_000_000_000n)];
     for (const duration of ["250ms", "0s"]) {
       const parts = ["--parallel-max-workers=2", `--parallel-duration=${duration}`];
-      const { code, stderr } = await lokits(["query", '{a="b"}', ...addr, ...range, ...parts]);
+      const { code, stderr } = await lokits(["query", '{a="b"}', ...addrFlags, ...range, ...parts]);
       assert.match(stderr, /--parallel-duration must be at least 1s/);
       assert.equal(code, 2);
     }

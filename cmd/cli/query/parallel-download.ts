@@ -1,6 +1,7 @@
 /**
- * Downloads a long range in parallel parts (`--parallel-duration`). A part file gets its final name
- * only when it is complete, so an interrupted run can resume.
+ * `lokits query --parallel-max-workers`: downloads a long time range from a server by splitting it
+ * into parts, which are fetched concurrently into files. A part file gets its final name only when
+ * it is complete, so an interrupted run can resume.
  */
 import { createReadStream, existsSync, rmSync } from "node:fs";
 import { mkdtemp, open, rename, rm } from "node:fs/promises";
@@ -15,7 +16,7 @@ import { logToStderr } from "../../terminal/stderr-log.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
 import type { BoundedQuery } from "./pagination.ts";
 import { Printer } from "./print.ts";
-import { lineOptions } from "./query-flags.ts";
+import { buildLineOptions } from "./query-flags.ts";
 import type { UserQuery } from "./user-query.ts";
 import { isMetric } from "./user-query.ts";
 
@@ -46,12 +47,12 @@ export const PARTS_ARGS: ArgsDef = {
 };
 
 export interface PartsPlan {
-  readonly lengthNs: bigint;
+  readonly partDurationNs: bigint;
   readonly workers: number;
-  readonly prefix: string | undefined;
-  readonly overwrite: boolean;
-  readonly merge: boolean;
-  readonly keep: boolean;
+  readonly pathPrefix: string | undefined;
+  readonly overwriteCompleted: boolean;
+  readonly printMerged: boolean;
+  readonly keepFiles: boolean;
 }
 
 /**
@@ -61,30 +62,31 @@ export interface PartsPlan {
 export function planParts(flags: Flags, userQuery: UserQuery): PartsPlan | undefined {
   const { instantTime, explain, around } = userQuery;
   // Any integer is accepted, because a value below 1 only causes a warning.
-  const workers = flags.count("parallel-max-workers", Number.NEGATIVE_INFINITY) ?? 1;
+  const workers = flags.integer("parallel-max-workers", Number.NEGATIVE_INFINITY) ?? 1;
   if (workers < 1) logToStderr("parallel-max-workers must be greater than 0, defaulting to 1.");
   if (workers <= 1) {
-    if (flags.text("part-path-prefix") !== undefined && !flags.on("quiet"))
+    if (flags.text("part-path-prefix") !== undefined && !flags.isEnabled("quiet"))
       logToStderr(
         "no parts are written: --part-path-prefix needs a --parallel-max-workers of 2 or more",
       );
     return undefined;
   }
   if (isMetric(userQuery.text)) return undefined;
-  if (flags.text("store") !== undefined || flags.on("stdin") || flags.positionals.length > 1)
+  if (flags.text("store") !== undefined || flags.isEnabled("stdin") || flags.positionals.length > 1)
     throw new UsageError("--parallel-max-workers applies only to servers, not to buckets or files");
   if (instantTime !== undefined || explain !== undefined || around !== undefined)
     throw new UsageError("--parallel-max-workers cannot be combined with --now, --explain or -C");
-  const lengthNs = parseDuration("parallel-duration", flags.text("parallel-duration")!);
+  const partDurationNs = parseDuration("parallel-duration", flags.text("parallel-duration")!);
   // Part files are named by whole seconds, so shorter parts would overwrite each other.
-  if (lengthNs < 1_000_000_000n) throw new UsageError("--parallel-duration must be at least 1s");
+  if (partDurationNs < 1_000_000_000n)
+    throw new UsageError("--parallel-duration must be at least 1s");
   return {
-    lengthNs,
+    partDurationNs,
     workers,
-    prefix: flags.text("part-path-prefix"),
-    overwrite: flags.on("overwrite-completed-parts"),
-    merge: flags.on("merge-parts"),
-    keep: flags.on("keep-parts"),
+    pathPrefix: flags.text("part-path-prefix"),
+    overwriteCompleted: flags.isEnabled("overwrite-completed-parts"),
+    printMerged: flags.isEnabled("merge-parts"),
+    keepFiles: flags.isEnabled("keep-parts"),
   };
 }
 
@@ -103,8 +105,8 @@ export async function downloadParts(
   plan: PartsPlan,
 ): Promise<number> {
   const tempFolder =
-    plan.prefix === undefined ? await mkdtemp(join(tmpdir(), "lokits-parts-")) : undefined;
-  const prefix = plan.prefix ?? join(tempFolder!, "part");
+    plan.pathPrefix === undefined ? await mkdtemp(join(tmpdir(), "lokits-parts-")) : undefined;
+  const pathPrefix = plan.pathPrefix ?? join(tempFolder!, "part");
   // Ctrl-C removes temporary parts. Parts under --part-path-prefix stay, for resuming.
   const onStop = () => {
     if (tempFolder !== undefined) rmSync(tempFolder, { recursive: true, force: true });
@@ -114,23 +116,23 @@ export async function downloadParts(
   // The network code is imported lazily, because local file searches also load this module for its
   // flag definitions.
   const { Client } = await import("../../client/client.ts");
-  const { fetchLines, withBounds } = await import("./server.ts");
+  const { fetchLines, withDefaultTimeRange } = await import("./server.ts");
   const client = new Client(flags, "Query failed");
-  const quiet = flags.on("quiet");
+  const quiet = flags.isEnabled("quiet");
   const parts = splitIntoParts(
-    { ...withBounds(userQuery), limit: Number.POSITIVE_INFINITY },
+    { ...withDefaultTimeRange(userQuery), limit: Number.POSITIVE_INFINITY },
     plan,
-    prefix,
+    pathPrefix,
   );
   const options = {
-    ...lineOptions(flags),
+    ...buildLineOptions(flags),
     batch: userQuery.batch,
     quiet: true,
     table: false,
   };
 
   async function download({ userQuery, file }: Part): Promise<void> {
-    if (existsSync(file) && !plan.overwrite) {
+    if (existsSync(file) && !plan.overwriteCompleted) {
       const range = [userQuery.start, userQuery.end]
         .map((time) => formatTime(time, LOG_TIME_LAYOUT))
         .join(" - ");
@@ -138,7 +140,7 @@ export async function downloadParts(
       return;
     }
     await writePart(file, async (output) => {
-      await new Printer(output, options).print(await fetchLines(client, userQuery, quiet));
+      await new Printer(output, options).print(await fetchLines(client, userQuery, { quiet }));
     });
   }
 
@@ -155,9 +157,9 @@ export async function downloadParts(
   try {
     for (const [index, { file }] of parts.entries()) {
       await completions[index]!.promise;
-      if (tempFolder === undefined && !plan.merge) continue;
+      if (tempFolder === undefined && !plan.printMerged) continue;
       await printFile(file, getWriter(options.mode));
-      if (tempFolder !== undefined || !plan.keep) await rm(file);
+      if (tempFolder !== undefined || !plan.keepFiles) await rm(file);
     }
   } finally {
     await downloads;
@@ -174,12 +176,16 @@ const LOG_TIME_LAYOUT = "2006-01-02 15:04:05";
  * Splits the range at multiples of the part length from its start, ordered by the query's
  * direction.
  */
-function splitIntoParts(userQuery: BoundedQuery, { lengthNs }: PartsPlan, prefix: string): Part[] {
+function splitIntoParts(
+  userQuery: BoundedQuery,
+  { partDurationNs }: PartsPlan,
+  pathPrefix: string,
+): Part[] {
   const parts: Part[] = [];
-  for (let start = userQuery.start; start < userQuery.end; start += lengthNs) {
-    const limit = start + lengthNs;
+  for (let start = userQuery.start; start < userQuery.end; start += partDurationNs) {
+    const limit = start + partDurationNs;
     const end = limit < userQuery.end ? limit : userQuery.end;
-    const file = `${prefix}_${formatTime(start, FILE_NAME_TIME_LAYOUT)}_${formatTime(end, FILE_NAME_TIME_LAYOUT)}.part`;
+    const file = `${pathPrefix}_${formatTime(start, FILE_NAME_TIME_LAYOUT)}_${formatTime(end, FILE_NAME_TIME_LAYOUT)}.part`;
     parts.push({ userQuery: { ...userQuery, start, end }, file });
   }
   return userQuery.direction === "forward" ? parts : parts.reverse();

@@ -9,8 +9,8 @@ import { skipIfMissing } from "../../testing/external-programs.ts";
 import { streamsJson, withFakeLoki } from "../../testing/fake-loki.ts";
 import { lokits } from "../../testing/process.ts";
 
-const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
-const WINDOW = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
+const LINE_TIME_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const TIME_RANGE_FLAGS = ["--from", "2026-11-23T06:50:00Z", "--to", "2026-11-23T07:00:00Z"];
 const LAUNCH = resolve(import.meta.dirname, "../../launch.mjs");
 
 /** A reference implementation of 32-bit FNV-1. */
@@ -43,25 +43,35 @@ test("colour needs a terminal without NO_COLOR, and --colored-output colours by 
   const one = { c: "one" };
   const two = { c: "two" };
   await withFakeLoki(
-    () => streamsJson([one, [T0 + 1n, "x"]], [two, [T0, "y"]]),
-    async (addr) => {
-      const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "-q", "--limit", "2"];
+    () => streamsJson([one, [LINE_TIME_NS + 1n, "x"]], [two, [LINE_TIME_NS, "y"]]),
+    async (addrFlags) => {
+      const query = [
+        "query",
+        "{}",
+        ...addrFlags,
+        ...TIME_RANGE_FLAGS,
+        "-z",
+        "UTC",
+        "-q",
+        "--limit",
+        "2",
+      ];
       const stamp = "2026-11-23T06:55:45Z";
       const text = (paintedOne: string, paintedTwo: string) =>
         `\x1b[34m${stamp}\x1b[0m ${paintedOne} x\n\x1b[34m${stamp}\x1b[0m ${paintedTwo} y\n`;
       const paint = (code: number, label: string) => `\x1b[${code}m${label}\x1b[0m`;
-      const a = '{c="one"}';
-      const b = '{c="two"}';
+      const labelsOne = '{c="one"}';
+      const labelsTwo = '{c="two"}';
       // By default, timestamps are blue (34) and labels are red (31).
-      assert.equal(await onTerminal(query), text(paint(31, a), paint(31, b)));
+      assert.equal(await onTerminal(query), text(paint(31, labelsOne), paint(31, labelsTwo)));
       // hi-cyan, cyan, hi-green, green, hi-magenta, magenta, hi-yellow, yellow, hi-red, red.
       const codes = [96, 36, 92, 32, 95, 35, 93, 33, 91, 31];
       const paintByHash = (label: string) => paint(codes[fnv1(label) % 10]!, label);
       assert.equal(
         await onTerminal([...query, "--colored-output"]),
-        text(paintByHash(a), paintByHash(b)),
+        text(paintByHash(labelsOne), paintByHash(labelsTwo)),
       );
-      const plain = `${stamp} ${a} x\n${stamp} ${b} y\n`;
+      const plain = `${stamp} ${labelsOne} x\n${stamp} ${labelsTwo} y\n`;
       assert.equal(await onTerminal([...query, "--colored-output"], { NO_COLOR: "1" }), plain);
       // Piped output has no colour even without NO_COLOR.
       const { NO_COLOR: outer } = process.env;
@@ -75,9 +85,18 @@ test("colour needs a terminal without NO_COLOR, and --colored-output colours by 
 test("default output trims exactly the whitespace of Go's TrimSpace", async () => {
   await withFakeLoki(
     // Unlike JavaScript, Go trims U+0085 but keeps U+FEFF. Neither trims U+200B.
-    () => streamsJson([{ a: "b" }, [T0, "\u0085\u3000\t\ufeffline\u200b \n\u0085"]]),
-    async (addr) => {
-      const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "-q", "--no-labels"];
+    () => streamsJson([{ a: "b" }, [LINE_TIME_NS, "\u0085\u3000\t\ufeffline\u200b \n\u0085"]]),
+    async (addrFlags) => {
+      const query = [
+        "query",
+        "{}",
+        ...addrFlags,
+        ...TIME_RANGE_FLAGS,
+        "-z",
+        "UTC",
+        "-q",
+        "--no-labels",
+      ];
       assert.equal((await lokits(query)).stdout, "2026-11-23T06:55:45Z \ufeffline\u200b\n");
     },
   );
@@ -85,9 +104,9 @@ test("default output trims exactly the whitespace of Go's TrimSpace", async () =
 
 test("label filters are noted once on stderr, except with --quiet", async () => {
   await withFakeLoki(
-    () => streamsJson([{ a: "b", c: "d" }, [T0, "x"]]),
-    async (addr) => {
-      const query = ["query", "{}", ...addr, ...WINDOW];
+    () => streamsJson([{ a: "b", c: "d" }, [LINE_TIME_NS, "x"]]),
+    async (addrFlags) => {
+      const query = ["query", "{}", ...addrFlags, ...TIME_RANGE_FLAGS];
       const two = await lokits([...query, "--exclude-label=a", "--exclude-label=z"]);
       assert.match(two.stderr, /\n\S+ \S+ Common labels: .*\n\S+ \S+ Ignoring labels key: a,z\n$/);
       const only = await lokits([...query, "--include-label", "c"]);
@@ -112,8 +131,8 @@ test("a closed pipe ends a command quietly, and a full disk is an error", async 
   const runs = COMMANDS.map(async ([line, response]) => {
     await withFakeLoki(
       () => Response.json(response ?? {}),
-      async (addr) => {
-        const args = [LAUNCH, ...line, ...(response === undefined ? [] : [...addr, "-q"])];
+      async (addrFlags) => {
+        const args = [LAUNCH, ...line, ...(response === undefined ? [] : [...addrFlags, "-q"])];
         const closedPipe = spawn("node", args, { stdio: ["ignore", "pipe", "pipe"] });
         closedPipe.stdout.destroy();
         let errorText = "";
@@ -143,9 +162,13 @@ test("a closed pipe ends a command quietly, and a full disk is an error", async 
 test("labels without a value are printed as the server sent them", async () => {
   // `logfmt x="y"` adds an empty label to lines without `y`, and responses include it.
   await withFakeLoki(
-    () => streamsJson([{ a: "b", x: "" }, [T0 + 1n, "one"]], [{ a: "b" }, [T0, "two"]]),
-    async (addr) => {
-      const query = ["query", "{}", ...addr, ...WINDOW, "-z", "UTC", "--limit", "2"];
+    () =>
+      streamsJson(
+        [{ a: "b", x: "" }, [LINE_TIME_NS + 1n, "one"]],
+        [{ a: "b" }, [LINE_TIME_NS, "two"]],
+      ),
+    async (addrFlags) => {
+      const query = ["query", "{}", ...addrFlags, ...TIME_RANGE_FLAGS, "-z", "UTC", "--limit", "2"];
       const { stdout } = await lokits([...query, "-qojsonl"]);
       const sets = stdout
         .trim()
@@ -164,8 +187,8 @@ test("--output jsonl prints one object per line for every command", async () => 
     await withFakeLoki(
       () =>
         response === undefined ? new Response(null, { status: 204 }) : Response.json(response),
-      async (addr) => {
-        const run = await lokits([...line, ...addr, "-qojsonl"], { stdin: '{a="b"}|="c"' });
+      async (addrFlags) => {
+        const run = await lokits([...line, ...addrFlags, "-qojsonl"], { stdin: '{a="b"}|="c"' });
         assert.deepEqual([run.stdout, run.code], [`${expected}\n`, 0], line.join());
         assert.match(run.stderr, stderr, line.join());
       },
@@ -203,9 +226,13 @@ test("--output jsonl prints one object per line for every command", async () => 
 
 test("unlimited and parallel queries omit common labels too", async () => {
   await withFakeLoki(
-    () => streamsJson([{ app: "a", pod: "x" }, [T0 + 1n, "one"]], [{ app: "a" }, [T0, "two"]]),
-    async (addr) => {
-      const query = ["query", '{app="a"}', ...addr, ...WINDOW, "-q", "-z", "UTC"];
+    () =>
+      streamsJson(
+        [{ app: "a", pod: "x" }, [LINE_TIME_NS + 1n, "one"]],
+        [{ app: "a" }, [LINE_TIME_NS, "two"]],
+      ),
+    async (addrFlags) => {
+      const query = ["query", '{app="a"}', ...addrFlags, ...TIME_RANGE_FLAGS, "-q", "-z", "UTC"];
       const lines = '2026-11-23T06:55:45Z {pod="x"} one\n2026-11-23T06:55:45Z {}        two\n';
       assert.equal((await lokits([...query, "--limit", "0"])).stdout, lines);
       assert.equal((await lokits([...query, "--parallel-max-workers", "2"])).stdout, lines);
@@ -218,13 +245,19 @@ test("a page's label width includes the line that overlaps the previous page", a
   const none = { app: "a" };
   await withFakeLoki(
     ({ params }) => {
-      const first = streamsJson([wide, [T0 + 2n, "three"]], [none, [T0 + 3n, "four"]]);
-      const second = streamsJson([wide, [T0 + 2n, "three"]], [none, [T0 + 1n, "two"]]);
+      const first = streamsJson(
+        [wide, [LINE_TIME_NS + 2n, "three"]],
+        [none, [LINE_TIME_NS + 3n, "four"]],
+      );
+      const second = streamsJson(
+        [wide, [LINE_TIME_NS + 2n, "three"]],
+        [none, [LINE_TIME_NS + 1n, "two"]],
+      );
       // The second request ends just after "three", the oldest line of the first page.
-      return params.get("end") === String(T0 + 3n) ? second : first;
+      return params.get("end") === String(LINE_TIME_NS + 3n) ? second : first;
     },
-    async (addr) => {
-      const query = ["query", '{app="a"}', ...addr, ...WINDOW, "-q", "-z", "UTC"];
+    async (addrFlags) => {
+      const query = ["query", '{app="a"}', ...addrFlags, ...TIME_RANGE_FLAGS, "-q", "-z", "UTC"];
       const { stdout } = await lokits([...query, "--batch", "2", "--limit", "3"]);
       assert.deepEqual(
         // The first 21 characters are the timestamp and a space.
@@ -238,9 +271,9 @@ test("a page's label width includes the line that overlaps the previous page", a
 test("extra arguments are rejected, but labels accepts a selector after the name", async () => {
   await withFakeLoki(
     () => Response.json({ status: "success", data: ["2"] }),
-    async (addr, requests) => {
+    async (addrFlags, requests) => {
       const selector = '{type="Res"}';
-      assert.equal((await lokits(["labels", "idn", selector, ...addr])).stdout, "2\n");
+      assert.equal((await lokits(["labels", "idn", selector, ...addrFlags])).stdout, "2\n");
       assert.equal(requests[0]!.params.get("query"), selector);
       for (const words of [
         ["labels", "idn", selector],
@@ -251,7 +284,7 @@ test("extra arguments are rejected, but labels accepts a selector after the name
         ["tail", selector],
         ["fmt"],
       ]) {
-        const { code, stderr } = await lokits([...words, "more", ...addr]);
+        const { code, stderr } = await lokits([...words, "more", ...addrFlags]);
         assert.deepEqual([code, stderr], [2, `lokits ${words[0]}: unexpected more, try --help\n`]);
       }
       assert.equal(requests.length, 1);
@@ -265,8 +298,8 @@ test(
   () =>
     withFakeLoki(
       () => new Response("bad query", { status: 400 }),
-      async (addr) => {
-        const shown = await onTerminal(["query", '{app="a"}', ...addr], { NO_COLOR: "1" });
+      async (addrFlags) => {
+        const shown = await onTerminal(["query", '{app="a"}', ...addrFlags], { NO_COLOR: "1" });
         assert.equal(shown.trim(), "lokits query: Error response from server: bad query (400)");
       },
     ),

@@ -7,14 +7,14 @@ import { LineFormat } from "../../terminal/line-format.ts";
 import {
   formatMetricCsv,
   formatMetricJson,
-  formatMetricLines,
+  formatMetricJsonLines,
   type MetricResult,
 } from "../../terminal/metric-format.ts";
 import { formatMetricTable, tableWidth } from "../../terminal/metric-table.ts";
 import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
 import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
-import { printStats } from "./statistics.ts";
+import { formatStats } from "./statistics.ts";
 import type { Diagnostics, QueryResponse } from "./user-query.ts";
 
 /** Writes to the pager if there is one, else to stdout. */
@@ -22,10 +22,7 @@ export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pag
   return new Output(pager === undefined ? getWriter(mode) : (text) => pager.write(text));
 }
 
-/**
- * Prints one query response. An entry with `match: false` is a context line. An entry with
- * `isPrinted` repeats a line of the previous page, and affects only the layout of labels.
- */
+/** Prints one query response (log lines, metrics or a query plan) in the chosen output format. */
 export class Printer {
   readonly #output: Output;
   readonly #options: PrinterOptions;
@@ -66,7 +63,7 @@ export class Printer {
       }
       case "metric": {
         const { result } = response;
-        if (mode === "jsonl") await this.#writeLines(formatMetricLines(result));
+        if (mode === "jsonl") await this.#writeLines(formatMetricJsonLines(result));
         else if (mode === "csv") await this.#writeLines(formatMetricCsv(result));
         else if (table)
           await this.#writeLines(
@@ -98,7 +95,8 @@ export class Printer {
     };
     try {
       for await (const entries of withIdleCallback(lines, onIdle)) {
-        for (const { match, isPrinted } of entries) if (match !== false && !isPrinted) found++;
+        for (const { match, isAlreadyPrinted } of entries)
+          if (match !== false && !isAlreadyPrinted) found++;
         buffered = buffered.length === 0 ? [...entries] : buffered.concat(entries);
         if (buffered.length >= size) await flushBuffer();
       }
@@ -113,10 +111,10 @@ export class Printer {
     const common = this.#format.findCommonLabels(entries);
     this.#logCommonLabels(printLabels(common));
     this.#logLabelFilters(entries);
-    const texts = this.#format.print(entries, common);
+    const texts = this.#format.formatEntries(entries, common);
     for (let index = 0; index < entries.length; index++) {
-      const { group, isPrinted } = entries[index]!;
-      if (isPrinted) continue;
+      const { group, isAlreadyPrinted } = entries[index]!;
+      if (isAlreadyPrinted) continue;
       if (group !== undefined) await this.#printGroupSeparator(group);
       await this.#output.text(`${texts[index]!}\n`);
     }
@@ -155,7 +153,7 @@ export class Printer {
 
   printStats(): void {
     for (const stats of this.#diagnostics?.stats() ?? []) {
-      for (const line of printStats(stats)) console.error(line);
+      for (const line of formatStats(stats)) console.error(line);
     }
   }
 }

@@ -3,13 +3,23 @@
 import type { ArgsDef } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import type { ContextSize } from "../../../core/ports/query-service.ts";
-import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  REPEATABLE_CLIENT_FLAGS,
+} from "../../client/client-flags.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
-import { parseDuration, parseTime, parseWindow } from "../../terminal/time-flags.ts";
+import { parseDuration, parseTime, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { PARTS_ARGS } from "./parallel-download.ts";
-import { LINE_ARGS, LINE_REPEATABLE, SEARCH_ARGS, STORE_ARGS, WINDOW_ARGS } from "./query-flags.ts";
+import {
+  LINE_FORMAT_ARGS,
+  REPEATABLE_LINE_FLAGS,
+  SEARCH_ARGS,
+  STORE_ARGS,
+  TIME_RANGE_ARGS,
+} from "./query-flags.ts";
 import type { UserQuery } from "./user-query.ts";
 
 export const QUERY_ARGS: ArgsDef = {
@@ -25,7 +35,7 @@ export const QUERY_ARGS: ArgsDef = {
   },
   ...CLIENT_ARGS,
   ...STORE_ARGS,
-  ...WINDOW_ARGS,
+  ...TIME_RANGE_ARGS,
   limit: {
     type: "string",
     valueHint: "N",
@@ -59,7 +69,7 @@ export const QUERY_ARGS: ArgsDef = {
     description: "Evaluate a metric query at this time only",
     valueHint: "TIME",
   },
-  ...LINE_ARGS,
+  ...LINE_FORMAT_ARGS,
   table: {
     type: "boolean",
     description: "Print metric results as a table (the default on a terminal)",
@@ -126,7 +136,7 @@ export function parseQueryFlags(
 ): Flags {
   return parseFlags(rawArgs, {
     args: QUERY_ARGS,
-    repeatable: ["label", ...LINE_REPEATABLE, ...CLIENT_REPEATABLE],
+    repeatable: ["label", ...REPEATABLE_LINE_FLAGS, ...REPEATABLE_CLIENT_FLAGS],
     environment,
   });
 }
@@ -146,22 +156,24 @@ export function buildUserQuery(
   const step = flags.text("step");
   const interval = flags.text("interval");
   const now = systemClock.now();
-  const isForward = flags.on("forward");
-  const isBackward = flags.on("backward");
+  const isForward = flags.isEnabled("forward");
+  const isBackward = flags.isEnabled("backward");
   if (isForward && isBackward) throw new UsageError("use either --forward or --backward, not both");
   // Like logcli on stdin, a file search is unlimited unless --limit is given.
-  const isFollowed = flags.on("tail") || flags.on("follow");
-  const isUnlimited = isFileSearch && !isFollowed && !flags.given("limit");
-  const limit = isUnlimited ? 0 : flags.count("limit");
+  const isFollowed = flags.isEnabled("tail") || flags.isEnabled("follow");
+  const isUnlimited = isFileSearch && !isFollowed && !flags.wasPassed("limit");
+  const limit = isUnlimited ? 0 : flags.integer("limit");
   return {
     text:
-      flags.on("fixed-strings") || flags.on("extended-regexp") ? text : expandAngleSelectors(text),
-    ...parseWindow(flags, now),
+      flags.isEnabled("fixed-strings") || flags.isEnabled("extended-regexp")
+        ? text
+        : expandAngleSelectors(text),
+    ...parseTimeRangeFlags(flags, now),
     instantTime: parseNowFlag(flags, now) ?? (instant ? now : undefined),
     isInstantTimeImplicit: flags.text("now") === undefined,
     step: step === undefined ? undefined : parseDuration("step", step),
     interval: interval === undefined ? 0n : parseDuration("interval", interval),
-    batch: flags.count("batch", 1) ?? 1000,
+    batch: flags.integer("batch", 1) ?? 1000,
     limit: limit === 0 || limit === undefined ? Number.POSITIVE_INFINITY : limit,
     direction: isForward || (isFileSearch && !isBackward) ? "forward" : "backward",
     // Without a direction flag, a limit on files keeps the last matches, printed oldest first.
@@ -174,9 +186,9 @@ export function buildUserQuery(
 }
 
 function parseContextFlags(flags: Flags): ContextSize | undefined {
-  const both = flags.count("context");
-  const before = flags.count("before-context") ?? both;
-  const after = flags.count("after-context") ?? both;
+  const both = flags.integer("context");
+  const before = flags.integer("before-context") ?? both;
+  const after = flags.integer("after-context") ?? both;
   if (before === undefined && after === undefined) return undefined;
   return { before: before ?? 0, after: after ?? 0 };
 }
@@ -188,6 +200,6 @@ function parseNowFlag(flags: Flags, now: bigint): bigint | undefined {
 }
 
 function parseExplainFlags(flags: Flags): UserQuery["explain"] {
-  if (flags.on("analyze")) return "analyze";
-  return flags.on("explain") ? "plan" : undefined;
+  if (flags.isEnabled("analyze")) return "analyze";
+  return flags.isEnabled("explain") ? "plan" : undefined;
 }

@@ -20,7 +20,7 @@ import {
 import { findPager, Pager } from "../../terminal/pager.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 
-export const WINDOW_ARGS: ArgsDef = {
+export const TIME_RANGE_ARGS: ArgsDef = {
   from: {
     type: "string",
     description: "Start: 14:00, yesterday, 2h ago, 2026-12-18 14:00, RFC 3339 or Unix",
@@ -127,7 +127,7 @@ export const OUTPUT_ARG: ArgsDef[string] = {
   description: "Output format",
 };
 
-export const LINE_ARGS: ArgsDef = {
+export const LINE_FORMAT_ARGS: ArgsDef = {
   output: {
     ...OUTPUT_ARG,
     options: ["default", "raw", "jsonl", "lines", "github", "pretty", "csv"],
@@ -172,7 +172,7 @@ export const LINE_ARGS: ArgsDef = {
   ...GLOBAL_ARGS,
 };
 
-export const LINE_REPEATABLE = ["exclude-label", "include-label"];
+export const REPEATABLE_LINE_FLAGS = ["exclude-label", "include-label"];
 
 function getOutputMode(flags: Flags): OutputMode {
   return (flags.text("output") ?? "default") as OutputMode;
@@ -180,24 +180,25 @@ function getOutputMode(flags: Flags): OutputMode {
 
 function getColourMode(flags: Flags): LineOptions["colour"] {
   if (!wantsColour()) return "none";
-  return flags.on("colored-output") ? "by labels" : "plain";
+  return flags.isEnabled("colored-output") ? "by labels" : "plain";
 }
 
-export function lineOptions(flags: Flags): LineOptions {
+/** Reads the flags that decide how each log line is printed. */
+export function buildLineOptions(flags: Flags): LineOptions {
   const exclude = flags.list("exclude-label");
   const include = flags.list("include-label");
   if (exclude.some((name) => include.includes(name)))
     throw new UsageError("--exclude-label and --include-label name the same label");
   return {
     mode: getOutputMode(flags),
-    noLabels: flags.on("no-labels"),
-    commonLabels: flags.on("include-common-labels"),
+    noLabels: flags.isEnabled("no-labels"),
+    repeatsCommonLabels: flags.isEnabled("include-common-labels"),
     exclude,
     include,
-    labelsLength: flags.count("labels-length") ?? 0,
+    labelsLength: flags.integer("labels-length") ?? 0,
     colour: getColourMode(flags),
     zone: resolveTimezone(flags),
-    timestamps: flags.text("output-timestamp-format") as TimestampFormat,
+    timestampFormat: flags.text("output-timestamp-format") as TimestampFormat,
   };
 }
 
@@ -214,21 +215,21 @@ export interface PrinterOptions extends LineOptions {
 /**
  * Builds the printer's options from the flags. `patterns` are the regular expressions to highlight.
  */
-export function printerOptions(
+export function buildPrinterOptions(
   flags: Flags,
   { batch, patterns }: { batch: number; patterns: readonly string[] },
 ): PrinterOptions {
-  const options = lineOptions(flags);
-  const isFollowed = flags.on("follow") || flags.on("tail");
-  const isPaged = !isFollowed && (!flags.given("pager") || flags.on("pager"));
+  const options = buildLineOptions(flags);
+  const isFollowed = flags.isEnabled("follow") || flags.isEnabled("tail");
+  const isPaged = !isFollowed && (!flags.wasPassed("pager") || flags.isEnabled("pager"));
   const command = isPaged ? findPager() : undefined;
   return {
     ...options,
     highlighter: options.colour === "none" ? undefined : new Highlighter(patterns),
     pager: command === undefined ? undefined : new Pager(command, getWriter(options.mode)),
     batch,
-    quiet: flags.on("quiet"),
-    table: flags.on("table") || isStdoutTerminal(),
+    quiet: flags.isEnabled("quiet"),
+    table: flags.isEnabled("table") || isStdoutTerminal(),
   };
 }
 

@@ -96,7 +96,7 @@ test("wal-replay gives exactly the lines of every recorded WAL", async () => {
       ...corpusEntries({ seed: 6, lines: 300, pods: 1 }),
     ].sort(),
     "nocheckpoint-291": corpusEntries(baseCorpus),
-    "37": corpusEntries({ ...baseCorpus, meta: true }),
+    "37": corpusEntries({ ...baseCorpus, hasMetadata: true }),
   };
   for (const [name, entries] of Object.entries(expected)) {
     const dir = join(GOLDEN, "wal", name);
@@ -115,7 +115,7 @@ test("wal-replay --store puts a WAL into a bucket", async () => {
     const { stdout } = await lokits([...QUERY_ALL_ARGS, "--store", folder]);
     assert.deepEqual(
       printedEntries(stdout),
-      corpusEntries({ seed: 5, lines: 900, pods: 1, meta: true }),
+      corpusEntries({ seed: 5, lines: 900, pods: 1, hasMetadata: true }),
     );
   });
 });

@@ -1,8 +1,9 @@
 /**
- * `lokits query`: queries a server, a bucket or plain files. This file picks the source from the
- * arguments and hands file searches, --follow and parallel downloads to their own modules. It runs
- * and prints other queries itself, and explains an empty result. With --fail-on-match, it instead
- * checks for a "blind spot": a mistake such as a misspelt label that kept the query from matching.
+ * `lokits query`: searches a server, a bucket or local files. The input is one of three kinds:
+ * plain text as for grep, a search such as `level=error (lease OR route)`, or LogQL.
+ *
+ * This file works out the kind of input and the source, and hands file searches, --follow and
+ * parallel downloads to their own modules. It runs and prints the other queries itself.
  */
 
 import { existsSync, fstatSync } from "node:fs";
@@ -16,20 +17,20 @@ import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { toAllStreamsQuery } from "./all-streams.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { EXIT_GATE_ERROR, getExitCode, isStrictGate, withExitCode } from "./exit-code.ts";
-import { downloadParts, planParts } from "./parallel-download.ts";
-import { createOutput, Printer } from "./print.ts";
-import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
-import { printerOptions } from "./query-flags.ts";
 import {
+  GREP_FLAGS,
   getLooksLikeRegexWarning,
   getLooksLikeSearchWarning,
   getQueryHighlights,
   hasNoSelector,
   isPlainSearch,
-  parseSearchFlags,
+  parseGrepFlags,
   searchToLogql,
-  TEXT_FLAGS,
-} from "./search-text.ts";
+} from "./grep-to-logql.ts";
+import { downloadParts, planParts } from "./parallel-download.ts";
+import { createOutput, Printer } from "./print.ts";
+import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
+import { buildPrinterOptions } from "./query-flags.ts";
 import { withSyntaxHint } from "./syntax-hints.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
 import type { QueryResponse, UserQuery } from "./user-query.ts";
@@ -78,8 +79,8 @@ async function query(rawArgs: readonly string[], { instant = false } = {}): Prom
     const input = { text, files, instant };
     isSearch = await usesSearchSyntax(flags, input);
     if (isSearch) return await runSearch(flags, input);
-    const warning = getLooksLikeSearchWarning(text, parseSearchFlags(flags));
-    if (warning !== undefined && !flags.on("quiet")) warn(warning);
+    const warning = getLooksLikeSearchWarning(text, parseGrepFlags(flags));
+    if (warning !== undefined && !flags.isEnabled("quiet")) warn(warning);
     return await runQuery(flags, input);
   } catch (error) {
     throw withExitCode(flags, isSearch ? error : withSyntaxHint(error, text));
@@ -98,13 +99,13 @@ interface CommandInput {
  * source that a flag names.
  */
 async function usesSearchSyntax(flags: Flags, { text, files }: CommandInput): Promise<boolean> {
-  const textFlag = TEXT_FLAGS.find(flags.on);
-  if (flags.on("search") && textFlag !== undefined)
+  const textFlag = GREP_FLAGS.find(flags.isEnabled);
+  if (flags.isEnabled("search") && textFlag !== undefined)
     throw new UsageError(`use either --search or --${textFlag}, not both`);
-  if (flags.on("search")) return true;
-  if (textFlag !== undefined || flags.on("format") || text.trim() === "") return false;
+  if (flags.isEnabled("search")) return true;
+  if (textFlag !== undefined || flags.isEnabled("format") || text.trim() === "") return false;
   const logql = expandAngleSelectors(text);
-  const search = parseSearchFlags(flags);
+  const search = parseGrepFlags(flags);
   if (isPlainSearch(logql, search) && hasNoSelector(logql, search))
     return !hasExplicitSource(flags) && !searchesFiles(flags, logql, files);
   if (!logql.startsWith("{") || tryParseQuery(logql) !== undefined) return false;
@@ -120,21 +121,22 @@ async function runSearch(flags: Flags, input: CommandInput): Promise<number> {
   const text = isFileSearch
     ? syntax.translateForFiles(search)
     : await syntax.translateForRemote(search, flags);
-  if (flags.on("format")) {
+  if (flags.isEnabled("format")) {
     await print([text]);
     return 0;
   }
-  if (!flags.on("search") && !flags.on("quiet")) logToStderr(`Search as LogQL: ${text}`);
+  if (!flags.isEnabled("search") && !flags.isEnabled("quiet"))
+    logToStderr(`Search as LogQL: ${text}`);
   // The translated query has a selector, so standard input must be named to keep it from going to a
   // server.
   const files =
-    isFileSearch && input.files.length === 0 && !flags.on("stdin") ? ["-"] : input.files;
+    isFileSearch && input.files.length === 0 && !flags.isEnabled("stdin") ? ["-"] : input.files;
   return await runQuery(flags, { ...input, text, files });
 }
 
 async function runQuery(flags: Flags, { text, files, instant }: CommandInput): Promise<number> {
   const logql = expandAngleSelectors(text);
-  const isFileSearch = !flags.on("format") && searchesFiles(flags, logql, files);
+  const isFileSearch = !flags.isEnabled("format") && searchesFiles(flags, logql, files);
   const allStreamsQuery = isFileSearch ? undefined : toAllStreamsQuery(text, flags);
   if (allStreamsQuery) {
     const code = await runQuery(allStreamsQuery.flags, {
@@ -142,7 +144,7 @@ async function runQuery(flags: Flags, { text, files, instant }: CommandInput): P
       files,
       instant,
     });
-    const looksLikeRegex = getLooksLikeRegexWarning(text, parseSearchFlags(flags)) !== undefined;
+    const looksLikeRegex = getLooksLikeRegexWarning(text, parseGrepFlags(flags)) !== undefined;
     // A regular expression that was searched literally could have missed lines, so a strict gate
     // fails.
     return code === 0 && looksLikeRegex && isStrictGate(flags) ? EXIT_GATE_ERROR : code;
@@ -150,16 +152,16 @@ async function runQuery(flags: Flags, { text, files, instant }: CommandInput): P
   const remoteSource = isServer(flags) ? "server" : "bucket";
   const source = isFileSearch ? "files" : remoteSource;
   // The placeholder selector only makes the query parsable for `isMetric`.
-  const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseSearchFlags(flags)) : logql;
+  const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseGrepFlags(flags)) : logql;
   checkUnusedFlags(flags, { source, isMetric: isMetric(fullQuery) });
   // If the reader closes stdout during a write, something has matched, so --fail-on-match must
   // still fail.
-  closedPipe.exitCode = flags.on("fail-on-match") ? 1 : 0;
-  if (flags.on("format")) {
+  closedPipe.exitCode = flags.isEnabled("fail-on-match") ? 1 : 0;
+  if (flags.isEnabled("format")) {
     await print([prettyExpr(parseQuery(logql))]);
     return 0;
   }
-  if (!isFileSearch && (flags.on("tail") || flags.on("follow")))
+  if (!isFileSearch && (flags.isEnabled("tail") || flags.isEnabled("follow")))
     return await (await import("../tail/tail.ts")).follow(flags, text);
   const userQuery = buildUserQuery(flags, { text, instant, isFileSearch });
   const downloadPlan = planParts(flags, userQuery);
@@ -172,7 +174,7 @@ async function runQuery(flags: Flags, { text, files, instant }: CommandInput): P
 /** Prints the result, examines an empty one, and returns the exit code. */
 async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<number> {
   const patterns = getQueryHighlights(userQuery.text);
-  const options = printerOptions(flags, { batch: userQuery.batch, patterns });
+  const options = buildPrinterOptions(flags, { batch: userQuery.batch, patterns });
   const printer = new Printer(createOutput(options), options);
   const found = await printer.print(await fetchResponse(flags, userQuery));
   const querySource = {
@@ -181,13 +183,14 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
     isServer: isServer(flags),
   };
   // With --fail-on-match an empty result is expected and needs no explanation.
-  const wantsReason = !flags.on("quiet") && !flags.on("fail-on-match") && !userQuery.explain;
+  const wantsReason =
+    !flags.isEnabled("quiet") && !flags.isEnabled("fail-on-match") && !userQuery.explain;
   if (found === 0 && wantsReason) {
     const reason = await explainEmptyResult(userQuery, querySource);
     if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
   }
-  if (flags.on("stats")) printer.printStats();
-  if (found === 0 && flags.on("fail-on-match") && !printer.hasWarnings) {
+  if (flags.isEnabled("stats")) printer.printStats();
+  if (found === 0 && flags.isEnabled("fail-on-match") && !printer.hasWarnings) {
     const { findBlindSpot, reportBlindSpot } = await import("./gate-check.ts");
     const blindSpot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
       kind: "empty" as const,
@@ -203,23 +206,23 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
  * selector.
  */
 function searchesFiles(flags: Flags, text: string, files: readonly string[]): boolean {
-  if (flags.on("stdin") && files.length > 0)
+  if (flags.isEnabled("stdin") && files.length > 0)
     throw new UsageError("use either --stdin or files, not both");
-  if (flags.on("stdin") || files.length > 0) return true;
-  if (hasExplicitSource(flags) || !hasNoSelector(text, parseSearchFlags(flags))) return false;
+  if (flags.isEnabled("stdin") || files.length > 0) return true;
+  if (hasExplicitSource(flags) || !hasNoSelector(text, parseGrepFlags(flags))) return false;
   if (existsSync(text))
     throw new UsageError(`${text} is a file; put the search text or query before it`);
   // Input is piped or redirected unless stdin is a character device: a terminal, or /dev/null as
   // under cron.
   if (!fstatSync(0).isCharacterDevice()) return true;
   // If a list of files expanded to nothing, a gate must not pass by checking a server instead.
-  if (flags.on("fail-on-match"))
+  if (flags.isEnabled("fail-on-match"))
     throw new UsageError("--fail-on-match needs files, piped input, --addr or --store");
   return false;
 }
 
 function hasExplicitSource(flags: Flags): boolean {
-  return flags.given("addr") || !isServer(flags);
+  return flags.wasPassed("addr") || !isServer(flags);
 }
 
 function isServer(flags: Flags): boolean {

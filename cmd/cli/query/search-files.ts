@@ -15,9 +15,17 @@ import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { countEntries, countInText, createQueryCounter, printCounts } from "./counts.ts";
+import { countInRawBytes, countResultLines, createQueryCounter, printCounts } from "./counts.ts";
 import { explainEmptyResult } from "./empty-result.ts";
 import { EXIT_GATE_ERROR, getExitCode, isStrictGate } from "./exit-code.ts";
+import {
+  buildColourAwareFilters,
+  getLooksLikeRegexWarning,
+  getSearchHighlights,
+  isPlainSearch,
+  parseGrepFlags,
+  searchToLogql,
+} from "./grep-to-logql.ts";
 import type { FileQueryOptions } from "./input-files.ts";
 import {
   type InputFiles,
@@ -26,15 +34,7 @@ import {
   parseLabelFlag,
 } from "./input-files.ts";
 import { createOutput, Printer } from "./print.ts";
-import { type PrinterOptions, printerOptions } from "./query-flags.ts";
-import {
-  buildColourAwareFilters,
-  getLooksLikeRegexWarning,
-  getSearchHighlights,
-  isPlainSearch,
-  parseSearchFlags,
-  searchToLogql,
-} from "./search-text.ts";
+import { buildPrinterOptions, type PrinterOptions } from "./query-flags.ts";
 import { describeGuessedTimes, describeMissingTimes, hasNoTimes } from "./timestamp-notes.ts";
 import type { UserQuery } from "./user-query.ts";
 import { isMetric } from "./user-query.ts";
@@ -46,51 +46,51 @@ import { adaptToWrappedLogs, parsesJson } from "./wrapped-query.ts";
  */
 export async function searchFiles(
   flags: Flags,
-  request: UserQuery,
+  typedQuery: UserQuery,
   patterns: readonly string[],
 ): Promise<number> {
-  const quiet = flags.on("quiet");
+  const quiet = flags.isEnabled("quiet");
   const logNote = (text: string) => {
     if (!quiet) logToStderr(escapeForTerminal(text));
   };
-  const search = parseSearchFlags(flags);
-  const isPlain = isPlainSearch(request.text, search);
+  const search = parseGrepFlags(flags);
+  const isPlainText = isPlainSearch(typedQuery.text, search);
   const isStdin = patterns.every((pattern) => pattern === "-");
   const selector = isStdin ? '{source="logcli"}' : '{filename=~".+"}';
-  const userQuery = { ...request, text: searchToLogql(request.text, selector, search) };
+  const userQuery = { ...typedQuery, text: searchToLogql(typedQuery.text, selector, search) };
   const zone = resolveTimezone(flags).name;
   const readOptions = {
     labels: flags.list("label").map(parseLabelFlag),
     zone,
     layout: flags.text("time-format"),
     field: flags.text("timestamp-field"),
-    isMultiline: flags.on("multiline"),
-    joinsJson: !isPlain && parsesJson(userQuery.text),
-    isTextSearch: isPlain,
+    isMultiline: flags.isEnabled("multiline"),
+    joinsJson: !isPlainText && parsesJson(userQuery.text),
+    isTextSearch: isPlainText,
     isMetricQuery: isMetric(userQuery.text),
     // Warnings about missing lines are printed even with --quiet.
     onReadError: warn,
     onNote: logNote,
   };
-  const highlights = getSearchHighlights(request.text, userQuery.text, search);
-  const options = printerOptions(flags, { batch: userQuery.batch, patterns: highlights });
-  const printsLikeGrep = flags.on("search") || isPlain;
-  const mode = printsLikeGrep && !flags.given("output") ? "lines" : options.mode;
-  const isNumbered = flags.on("line-number") || mode === "github";
+  const highlights = getSearchHighlights(typedQuery.text, userQuery.text, search);
+  const options = buildPrinterOptions(flags, { batch: userQuery.batch, patterns: highlights });
+  const printsLikeGrep = flags.isEnabled("search") || isPlainText;
+  const mode = printsLikeGrep && !flags.wasPassed("output") ? "lines" : options.mode;
+  const isNumbered = flags.isEnabled("line-number") || mode === "github";
   const queryOptions = {
     zone,
     numbered: isNumbered,
-    isMeasured: flags.on("stats"),
+    isMeasured: flags.isEnabled("stats"),
     onNote: logNote,
   };
   /** Rewrites the query so that line prefixes and colour codes in the files do not hide matches. */
   const adapt = ({ inputs }: InputFiles, { mayHaveColours = true } = {}): UserQuery => {
-    if (!isPlain) return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
+    if (!isPlainText) return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
     return mayHaveColours
-      ? { ...userQuery, text: `${selector} ${buildColourAwareFilters(request.text, search)}` }
+      ? { ...userQuery, text: `${selector} ${buildColourAwareFilters(typedQuery.text, search)}` }
       : userQuery;
   };
-  if (flags.on("follow") || flags.on("tail"))
+  if (flags.isEnabled("follow") || flags.isEnabled("tail"))
     return await follow(userQuery, patterns, {
       ...readOptions,
       ...queryOptions,
@@ -100,55 +100,39 @@ export async function searchFiles(
   // --fail-on-match rereads the input to verify an empty result, so piped input must be recorded. A
   // plain search without a time range needs only the start.
   const recordedExtent =
-    isPlain && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
+    isPlainText && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
   const recordsPipes =
-    flags.on("fail-on-match") && !readOptions.isMetricQuery ? recordedExtent : undefined;
+    flags.isEnabled("fail-on-match") && !readOptions.isMetricQuery ? recordedExtent : undefined;
   const files = await openFiles(patterns, { ...readOptions, recordsPipes });
-  const printsCounts = flags.on("count") || flags.on("files-with-matches");
+  const printsCounts = flags.isEnabled("count") || flags.isEnabled("files-with-matches");
   const counter =
-    printsCounts && userQuery.explain === undefined && !FLAGS_NEEDING_FULL_QUERY.some(flags.given)
+    printsCounts &&
+    userQuery.explain === undefined &&
+    !FLAGS_NEEDING_FULL_QUERY.some(flags.wasPassed)
       ? createQueryCounter(adapt(files, { mayHaveColours: false }).text, files)
       : undefined;
-  const counts = await countInText(counter, files, { ignoresColours: isPlain });
+  const counts = await countInRawBytes(counter, files, { ignoresColours: isPlainText });
   // A search decides about colours for each part of a file, but --explain describes a single query.
   const explainsColours =
-    isPlain && userQuery.explain !== undefined && (await anyMayHaveColours(files));
+    isPlainText && userQuery.explain !== undefined && (await anyMayHaveColours(files));
   const adaptedQuery = adapt(files, { mayHaveColours: explainsColours });
-
-  const reportTimestampProblems = (found: number): void => {
-    const filtersByTime = (userQuery.start ?? userQuery.end) !== undefined;
-    const showsTimes =
-      !printsCounts &&
-      found > 0 &&
-      (files.inputs.length > 1 || MODES_WITH_TIMESTAMPS.includes(mode));
-    const hasTimeFlags = (readOptions.layout ?? readOptions.field) !== undefined;
-    if (filtersByTime || showsTimes || hasTimeFlags) {
-      // A metric query reports missing timestamps itself. An assumed time zone is mentioned only if
-      // it matters, which is for time filters and JSONL output.
-      const missing =
-        readOptions.isMetricQuery && !(filtersByTime && quiet)
-          ? []
-          : describeMissingTimes(files.inputs);
-      const isZoneGiven = flags.given("timezone") || !(filtersByTime || mode === "jsonl");
-      const guessed = describeGuessedTimes(files.inputs, zone, { isZoneGiven });
-      const report = filtersByTime ? warn : logNote;
-      for (const text of [...missing, ...guessed]) report(text);
-    }
-  };
 
   /** Prints warnings about timestamps and suspicious empty results, then computes the exit code. */
   const finish = async (found: number, { isComplete = true } = {}): Promise<number> => {
-    reportTimestampProblems(found);
-    const regexWarning = found === 0 ? getLooksLikeRegexWarning(request.text, search) : undefined;
+    const outputUsesTimes = files.inputs.length > 1 || MODES_WITH_TIMESTAMPS.includes(mode);
+    const showsTimes = !printsCounts && found > 0 && outputUsesTimes;
+    reportTimestampProblems(flags, userQuery, files, { ...readOptions, showsTimes });
+    const regexWarning =
+      found === 0 ? getLooksLikeRegexWarning(typedQuery.text, search) : undefined;
     if (regexWarning !== undefined) warn(regexWarning);
-    if (found === 0 && flags.on("fail-on-match")) {
+    if (found === 0 && flags.isEnabled("fail-on-match")) {
       const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
       const { findFileBlindSpot } = await import("./file-gate-check.ts");
       const { reportBlindSpot } = await import("./gate-check.ts");
       reportBlindSpot(
         flags,
-        await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlain }),
+        await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlainText }),
       );
       if (files.hasSkippedBinaries || (regexWarning !== undefined && isStrictGate(flags)))
         return EXIT_GATE_ERROR;
@@ -156,43 +140,44 @@ export async function searchFiles(
     return getExitCode(flags, {
       found,
       isComplete: isComplete && wasFullyRead(files),
-      isFailed: files.unread > 0,
+      hasUnreadableFile: files.unreadableNamedCount > 0,
     });
   };
 
-  const onlyNames = flags.on("files-with-matches");
+  const onlyNames = flags.isEnabled("files-with-matches");
   if (counts !== undefined) return await finish(await printCounts(counts, { onlyNames }));
   // The query engine is loaded only now, because a count seldom needs it.
-  const { queryPlainFiles } = await import("./file-query.ts");
+  const { queryInputFiles } = await import("./file-query.ts");
   const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
-  const response = await queryPlainFiles(adaptedQuery, files, {
+  const response = await queryInputFiles(adaptedQuery, files, {
     ...queryOptions,
     numbered: isNumbered && !printsCounts,
-    colourAwareQuery: isPlain ? adapt(files).text : undefined,
-    skipsLineLabels: isPlain && (printsCounts || printsTextOnly),
+    colourAwareQuery: isPlainText ? adapt(files).text : undefined,
+    skipsLineLabels: isPlainText && (printsCounts || printsTextOnly),
   });
   if (printsCounts) {
     if (response.kind !== "lines") throw new UsageError("-c and -l do not apply to a metric query");
-    const found = await printCounts(await countEntries(response.lines, files), { onlyNames });
+    const found = await printCounts(await countResultLines(response.lines, files), { onlyNames });
     return await finish(found);
   }
   const hasMultipleFiles = files.inputs.length > 1;
   // When output is piped, keep all labels on every line. Otherwise `filename` would be omitted as a
   // common label if only one file has matches.
   const isPiped = process.stdout.isTTY !== true && !Number.isFinite(userQuery.limit);
-  const commonLabels = options.commonLabels || (hasMultipleFiles && isPiped);
+  const repeatsCommonLabels = options.repeatsCommonLabels || (hasMultipleFiles && isPiped);
   const printer = new Printer(createOutput({ ...options, mode }), {
     ...options,
     mode,
     hasMultipleFiles,
-    commonLabels,
+    repeatsCommonLabels,
   });
   const found = await printer.print(response);
-  const wantsReason = !quiet && !flags.on("fail-on-match") && userQuery.explain === undefined;
+  const wantsReason =
+    !quiet && !flags.isEnabled("fail-on-match") && userQuery.explain === undefined;
   // The explanation uses the original query, so it is skipped for LogQL that `adapt` rewrote.
-  if (found === 0 && wantsReason && (adaptedQuery.text === userQuery.text || isPlain))
+  if (found === 0 && wantsReason && (adaptedQuery.text === userQuery.text || isPlainText))
     await logEmptyReason(userQuery, files, zone);
-  if (flags.on("stats")) printer.printStats();
+  if (flags.isEnabled("stats")) printer.printStats();
   return await finish(found, { isComplete: !printer.hasWarnings });
 }
 
@@ -213,6 +198,30 @@ const FLAGS_NEEDING_FULL_QUERY = [
 /** Output modes that print times. */
 const MODES_WITH_TIMESTAMPS = ["default", "jsonl", "pretty", "csv"];
 
+/** Mentions missing and guessed timestamps, but only if they affect what the user gets. */
+function reportTimestampProblems(
+  flags: Flags,
+  { start, end }: UserQuery,
+  { inputs }: InputFiles,
+  options: InputFilesOptions & { readonly showsTimes: boolean },
+): void {
+  const filtersByTime = start !== undefined || end !== undefined;
+  const hasTimeFlags = options.layout !== undefined || options.field !== undefined;
+  if (!filtersByTime && !options.showsTimes && !hasTimeFlags) return;
+
+  // A metric query notes missing timestamps itself, but --quiet hides that note.
+  const needsWarningDespiteQuiet = filtersByTime && flags.isEnabled("quiet");
+  const reportsMissing = !options.isMetricQuery || needsWarningDespiteQuiet;
+  const missing = reportsMissing ? describeMissingTimes(inputs) : [];
+
+  const zoneMatters = filtersByTime || flags.text("output") === "jsonl";
+  const isZoneGiven = flags.wasPassed("timezone") || !zoneMatters;
+  const guessed = describeGuessedTimes(inputs, options.zone, { isZoneGiven });
+
+  const report = filtersByTime ? warn : options.onNote;
+  for (const text of [...missing, ...guessed]) report(text);
+}
+
 /**
  * For --fail-on-match: returns an error message if the result is empty only because input was not
  * searched, and otherwise undefined.
@@ -223,7 +232,7 @@ function findUncheckedReason(
   flags: Flags,
 ): string | undefined {
   if (inputs.every(({ isEmpty }) => isEmpty))
-    return flags.on("allow-empty")
+    return flags.isEnabled("allow-empty")
       ? undefined
       : "the input has no lines, so nothing was checked (--allow-empty accepts that)";
   const selectors = collectSelectors(parseQuery(text)).map((matchers) =>
@@ -284,8 +293,8 @@ async function anyMayHaveColours({ inputs }: InputFiles): Promise<boolean> {
   return false;
 }
 
-function wasFullyRead({ inputs, unread, skipped }: InputFiles): boolean {
-  return unread + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
+function wasFullyRead({ inputs, unreadableNamedCount, skipped }: InputFiles): boolean {
+  return unreadableNamedCount + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
 }
 
 async function logEmptyReason(
@@ -293,11 +302,11 @@ async function logEmptyReason(
   files: InputFiles,
   zone: string,
 ): Promise<void> {
-  const { queryPlainFiles, readTails } = await import("./file-query.ts");
+  const { queryInputFiles, readTails } = await import("./file-query.ts");
   const tails = await readTails(files);
   const options = { zone, numbered: false, onNote: () => {} };
   const reason = await explainEmptyResult(userQuery, {
-    runQuery: (followUp) => queryPlainFiles(followUp, tails, options),
+    runQuery: (followUp) => queryInputFiles(followUp, tails, options),
     isFileSearch: true,
     isServer: false,
   });

@@ -1,4 +1,9 @@
-/** Translates the search syntax to LogQL for `query`, `tail` and `mcp`. */
+/**
+ * Translates a search, such as `level=error (lease OR route)`, to LogQL for `lokits query`, `tail`
+ * and `mcp`. The search syntax is a simpler alternative to LogQL; its compiler is in
+ * core/logql/search. This file tells the compiler which names are stream labels in the files,
+ * bucket or server that is being searched.
+ */
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";
 import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
 import { compileSearch, translateSearch } from "../../../core/logql/search/translate.ts";
@@ -41,7 +46,7 @@ export async function translateForRemote(
   let api: LokiApi | undefined;
   const listLabelNames = async (matchers: readonly Matcher[]) => {
     api ??= await (await import("../logcli/loki-api.ts")).openApi(withQuiet(flags), signal);
-    const params = api.window();
+    const params = api.timeRangeParams();
     if (window.start !== undefined) params.set("start", String(window.start));
     if (window.end !== undefined) params.set("end", String(window.end));
     params.set("query", printMatchers(matchers));

@@ -1,6 +1,7 @@
 /**
- * Both ends of the worker thread that shares slow file searches. It is separate from the query
- * threads, because those take long to load the whole engine.
+ * Gives a slow search of local files a second core. The main thread sends some blocks of text to
+ * one worker thread, which selects their matching lines. This file has both ends of that exchange.
+ * The regular query threads are not used, because they take long to load the whole engine.
  */
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { serveTasks, ThreadPool } from "../../../adapters/runtime/bun/thread-pool.ts";
@@ -13,13 +14,17 @@ import { canStartThreads, maxPoolThreads } from "../../platform/thread-support.t
 
 let pool: ThreadPool<SelectTask, Rows> | undefined;
 
-/** Returns undefined if this process cannot use a second core. */
+/**
+ * Called on the main thread. Returns the block's matching lines, or undefined if this process
+ * cannot use a second core.
+ */
 export async function runOnThread(task: SelectTask): Promise<Rows | undefined> {
   if (pool === undefined && canStartThreads() && maxPoolThreads() > 1)
     pool = new ThreadPool({ width: 1, entry: "select" });
   return await pool?.run(task);
 }
 
+/** The worker thread's entry point. */
 export function serveSelectTasks(): void {
   serveTasks(createSelectHandler(bunSearch));
 }

@@ -9,7 +9,7 @@ import { Client } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { defaultToLastHour } from "../../terminal/time-flags.ts";
-import { openStream, readStreamedEntries } from "./line-stream.ts";
+import { openLineStream, readStreamedEntries } from "./line-stream.ts";
 import {
   type BoundedQuery,
   buildLogQueryParams,
@@ -17,7 +17,7 @@ import {
   durationParams,
   fetchPage,
   fetchPages,
-  getAndLog,
+  getAndLogUrl,
   parseEntries,
   ServerDiagnostics,
 } from "./pagination.ts";
@@ -30,8 +30,8 @@ import { isMetric, tryParseQuery } from "./user-query.ts";
  */
 export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
   const client = new Client(flags, "Query failed", userQuery.signal);
-  const quiet = flags.on("quiet");
-  const query = withBounds(userQuery);
+  const quiet = flags.isEnabled("quiet");
+  const query = withDefaultTimeRange(userQuery);
   const isLogQuery = !isMetric(userQuery.text);
   if (userQuery.explain !== undefined) return await explainQuery(client, query, isLogQuery);
   if (!isLogQuery || userQuery.instantTime !== undefined)
@@ -41,23 +41,24 @@ export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<Q
   // Context lines and unlimited queries try streaming first, so they cannot start with a trial
   // page.
   if (isParsable || around !== undefined || !Number.isFinite(limit))
-    return await fetchLines(client, query, quiet);
-  const first = await fetchPage(client, query, { quiet });
-  if (parseQueryResult(first).kind !== "streams") return toQueryResponse(first, query);
+    return await fetchLines(client, query, { quiet });
+  const firstPage = await fetchPage(client, query, { quiet });
+  if (parseQueryResult(firstPage).kind !== "streams") return toQueryResponse(firstPage, query);
   const diagnostics = new ServerDiagnostics();
-  const lines = fetchPages(client, query, { diagnostics, quiet, first });
+  const lines = fetchPages(client, query, { diagnostics, quiet, firstPage });
   return { kind: "lines", lines, paged: true, diagnostics };
 }
 
 /** Fills in missing time bounds. The default range is the last hour. */
-export function withBounds(userQuery: UserQuery): BoundedQuery {
+export function withDefaultTimeRange(userQuery: UserQuery): BoundedQuery {
   return { ...userQuery, ...defaultToLastHour(userQuery, systemClock.now()) };
 }
 
+/** Fetches the lines of a log query, as one streamed response or page by page. */
 export async function fetchLines(
   client: Client,
   userQuery: BoundedQuery,
-  quiet: boolean,
+  { quiet }: { quiet: boolean },
 ): Promise<Extract<QueryResponse, { kind: "lines" }>> {
   const diagnostics = new ServerDiagnostics();
   const stream = await tryOpenStream(client, userQuery, quiet);
@@ -86,7 +87,7 @@ async function tryOpenStream(
   params.set("limit", Number.isFinite(limit) ? String(limit) : "0");
   for (const [name, count] of Object.entries(around ?? {})) params.set(name, String(count));
   try {
-    const stream = await openStream(client, params, quiet, buildLogRequestInit(userQuery));
+    const stream = await openLineStream(client, params, quiet, buildLogRequestInit(userQuery));
     if (stream === undefined && requiresStreaming) {
       throw new Error(
         "this requires streaming responses, which the server does not support; use a lokits server",
@@ -122,7 +123,7 @@ async function queryOnce(
 ): Promise<QueryResponse> {
   const path =
     userQuery.instantTime === undefined ? "/loki/api/v1/query_range" : "/loki/api/v1/query";
-  const body = await getAndLog(client, path, metricParams(userQuery), quiet);
+  const body = await getAndLogUrl(client, path, metricParams(userQuery), quiet);
   return toQueryResponse(body, userQuery);
 }
 

@@ -1,26 +1,29 @@
-/** `--stats`: prints query statistics as logcli does, including its typos. */
+/**
+ * Formats the query statistics for `lokits query --stats`. The output is the same as that of
+ * logcli, Loki's CLI, including its typos, because scripts may parse it.
+ */
 import { printSpacedByteSize } from "../../../core/lib/go/byte-size.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 
 /** The `stats` object in Loki's JSON query response. */
-export interface WireStats {
-  readonly summary: Numbers;
-  readonly querier: { readonly store: WireStore };
-  readonly ingester: Numbers & { readonly store: WireStore };
-  readonly cache: Readonly<Record<string, Numbers | undefined>>;
+export interface QueryStatsJson {
+  readonly summary: StatsByName;
+  readonly querier: { readonly store: StoreStatsJson };
+  readonly ingester: StatsByName & { readonly store: StoreStatsJson };
+  readonly cache: Readonly<Record<string, StatsByName | undefined>>;
 }
 
-type Numbers = Readonly<Record<string, number>>;
+type StatsByName = Readonly<Record<string, number>>;
 
-interface WireStore {
+interface StoreStatsJson {
   readonly totalChunksRef: number;
   readonly totalChunksDownloaded: number;
   readonly chunksDownloadTime: number;
-  readonly chunk: Numbers;
+  readonly chunk: StatsByName;
 }
 
 /** Formats the statistics as aligned `key<tab>value` lines. */
-export function printStats({ summary, querier, ingester, cache }: WireStats): string[] {
+export function formatStats({ summary, querier, ingester, cache }: QueryStatsJson): string[] {
   const rows: [string, string][] = [
     ["Ingester.TotalReached", formatCount(ingester["totalReached"])],
     ["Ingester.TotalChunksMatched", formatCount(ingester["totalChunksMatched"])],
@@ -49,7 +52,7 @@ export function printStats({ summary, querier, ingester, cache }: WireStats): st
   return rows.map(([key, value]) => `${key.padEnd(width)} \t ${value}`);
 }
 
-function storeRows(title: string, store: WireStore): [string, string][] {
+function storeRows(title: string, store: StoreStatsJson): [string, string][] {
   const { chunk } = store;
   return [
     [`${title}.TotalChunksRef`, formatCount(store.totalChunksRef)],
@@ -65,7 +68,7 @@ function storeRows(title: string, store: WireStore): [string, string][] {
   ];
 }
 
-function cacheRows(title: string, cache: Numbers): [string, string][] {
+function cacheRows(title: string, cache: StatsByName): [string, string][] {
   /** logcli prints the download time of the StatsResult cache under the name "Result". */
   const downloadTimeTitle = title === "StatsResult" ? "Result" : title;
   return [

@@ -1,7 +1,7 @@
 /**
  * Builds the messages that tell the user when timestamps in log files were missing or had to be
- * guessed. The facts come from each file's timestampers, one for each pass over
- * the file.
+ * guessed, such as a date without a year. Each pass over a file has its own timestamp parser
+ * (`LineTimestamper`), which records these facts.
  */
 import type { TimeGuess } from "../../../core/analysis/logfile/time-of-day-parser.ts";
 import type { InputFile } from "./input-file.ts";

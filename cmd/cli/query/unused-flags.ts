@@ -26,7 +26,7 @@ export function checkUnusedFlags(
   flags: Flags,
   { source, isMetric }: { source: "files" | "bucket" | "server"; isMetric: boolean },
 ): void {
-  const isFollowed = flags.on("follow") || flags.on("tail");
+  const isFollowed = flags.isEnabled("follow") || flags.isEnabled("tail");
   const isParallel = Number(flags.text("parallel-max-workers")) > 1;
   // Each part of a parallel download would repeat the header.
   if (isParallel && !isMetric && flags.text("output") === "csv")
@@ -78,7 +78,7 @@ export function checkUnusedFlags(
       warned: ["delay-for"],
     },
     {
-      applies: ["explain", "analyze", "format"].some(flags.on),
+      applies: ["explain", "analyze", "format"].some(flags.isEnabled),
       situation: "when only the query is shown",
       rejected: FAIL_ON_FLAGS,
     },
@@ -108,26 +108,26 @@ export function checkUnusedFlags(
       warned: ["step", "now", "table"],
     },
     {
-      applies: COUNT_FLAGS.some(flags.on),
+      applies: COUNT_FLAGS.some(flags.isEnabled),
       situation: "with -c and -l",
       warned: ["output", "stats", "line-number", ...CONTEXT_FLAGS],
     },
     {
-      applies: flags.on("fail-on-empty"),
+      applies: flags.isEnabled("fail-on-empty"),
       situation: "with --fail-on-empty",
       rejected: ["allow-empty"],
     },
-    { applies: flags.given("from"), situation: "with --from", warned: ["since"] },
+    { applies: flags.wasPassed("from"), situation: "with --from", warned: ["since"] },
     {
-      applies: !flags.on("fail-on-match"),
+      applies: !flags.isEnabled("fail-on-match"),
       situation: "without --fail-on-match",
       warned: ["allow-empty"],
     },
   ];
   for (const { applies, situation, rejected = [], warned = [] } of rules) {
     if (!applies) continue;
-    const name = rejected.find(flags.on);
+    const name = rejected.find(flags.isEnabled);
     if (name !== undefined) throw new UsageError(`--${name} does not work ${situation}`);
-    for (const flag of warned.filter(flags.given)) warn(`--${flag} has no effect ${situation}`);
+    for (const flag of warned.filter(flags.wasPassed)) warn(`--${flag} has no effect ${situation}`);
   }
 }

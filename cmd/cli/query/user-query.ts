@@ -9,7 +9,7 @@ import type { QueryResult } from "../../../core/model/result.ts";
 import type { ContextSize, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
 import { encodeQueryStats } from "../../../core/server/http/stats-json.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
-import type { WireStats } from "./statistics.ts";
+import type { QueryStatsJson } from "./statistics.ts";
 
 export interface UserQuery {
   readonly text: string;
@@ -77,7 +77,7 @@ export interface Diagnostics {
    * Returns each request's statistics in Loki's format. They are complete once the lines have been
    * read.
    */
-  stats(): readonly WireStats[];
+  stats(): readonly QueryStatsJson[];
 }
 
 /**
@@ -101,7 +101,7 @@ export function createDiagnostics(
   stats: () => QueryStats,
 ): Diagnostics {
   // The 0 is the number of returned entries, which --stats does not print.
-  return { warnings, stats: () => [JSON.parse(encodeQueryStats(stats(), 0)) as WireStats] };
+  return { warnings, stats: () => [JSON.parse(encodeQueryStats(stats(), 0)) as QueryStatsJson] };
 }
 
 export function isMetric(text: string): boolean {

@@ -18,10 +18,11 @@ import type { InputFile } from "./input-file.ts";
  * Returns LogQL that removes all matches of `patterns` from the line, runs `stages`, and restores
  * the line.
  */
-export function onUnwrappedText(stages: string, patterns: readonly string[]): string {
-  return onFormattedText(stages, stripTemplate(patterns));
+export function buildStagesOnStrippedLine(stages: string, patterns: readonly string[]): string {
+  return buildStagesOnFormattedLine(stages, stripTemplate(patterns));
 }
 
+/** A `line_format` template that removes ANSI colour codes from the line. */
 export const STRIP_COLOURS_TEMPLATE = stripTemplate([ESCAPE_SEQUENCE]);
 
 function stripTemplate(patterns: readonly string[]): string {
@@ -36,10 +37,11 @@ function stripTemplate(patterns: readonly string[]): string {
  * Returns LogQL that saves the line in a temporary label, reformats it with `template`, runs
  * `stages`, and restores it.
  */
-function onFormattedText(stages: string, template: string): string {
+function buildStagesOnFormattedLine(stages: string, template: string): string {
   return `| label_format original_line_="{{__line__}}" | line_format ${JSON.stringify(template)} ${stages} | line_format "{{.original_line_}}" | drop original_line_`;
 }
 
+/** Whether the query has a `| json` stage. */
 export function parsesJson(query: string): boolean {
   return collectLogExprs(parseQuery(query)).some(({ stages }) =>
     stages.some(({ kind }) => kind === "json"),
@@ -51,15 +53,15 @@ export function parsesJson(query: string): boolean {
  * become label filters. A `| json` stage is made to parse the message inside the wrapping.
  */
 export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]): string {
-  const [first] = inputs;
-  if (first === undefined) return query;
-  const streamLabels = first.stream.labels.map(([name]) => name);
+  const [firstInput] = inputs;
+  if (firstInput === undefined) return query;
+  const streamLabels = firstInput.stream.labels.map(([name]) => name);
   // With `isAny`, every selector matches the input, as logcli does for standard input. A matcher
   // then becomes a label filter only if the piped lines really have that label.
   const isLineLabel = ({ name }: Matcher) =>
     LINE_LABELS.includes(name) &&
     !streamLabels.includes(name) &&
-    (!first.isAny || first.wrapping.labels.has(name));
+    (!firstInput.isAny || firstInput.wrapping.labels.has(name));
   const isWrapped = inputs.some(({ wrapping }) => wrapping.hasPrefixes);
   const expr = structuredClone(parseQuery(query));
   let isChanged = false;
@@ -104,7 +106,10 @@ function dockerTemplate(fallbackTemplate: string): string {
 
 function applyToUnwrappedLine(stage: Stage, isDocker: boolean): readonly Stage[] {
   const template = stripTemplate([ESCAPE_SEQUENCE, JSON_PREFIX]);
-  const stages = onFormattedText(printStage(stage), isDocker ? dockerTemplate(template) : template);
+  const stages = buildStagesOnFormattedLine(
+    printStage(stage),
+    isDocker ? dockerTemplate(template) : template,
+  );
   // The placeholder selector only makes the stages parsable.
   return (parseQuery(`{a="b"} ${stages}`) as LogExpr).stages;
 }

@@ -76,7 +76,9 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const rings = new GossipRingStore(store, codec, clock);
   const ringList = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
   await print(
-    flags.given("json") ? [formatJson(remoteState, ringList)] : formatText(remoteState, ringList),
+    flags.wasPassed("json")
+      ? [formatJson(remoteState, ringList)]
+      : formatText(remoteState, ringList),
   );
   return 0;
 }
@@ -122,8 +124,12 @@ function formatText({ nodes }: PushPull, ringList: RingList): string[] {
     const ownership = computeOwnership(instances);
     const rows = instances
       .map((instance, index) => [
-        ...[instance.id, instance.state, instance.address, instance.zone],
-        ...[String(instance.tokens.length), `${(100 * ownership[index]!).toFixed(1)}%`],
+        instance.id,
+        instance.state,
+        instance.address,
+        instance.zone,
+        String(instance.tokens.length),
+        `${(100 * ownership[index]!).toFixed(1)}%`,
         `${Math.round(runtime.clock.nowMs() / 1000 - instance.heartbeatSeconds)}s`,
       ])
       .sort((a, b) => (a[0]! < b[0]! ? -1 : 1));

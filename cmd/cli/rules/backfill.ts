@@ -34,10 +34,10 @@ import { rulerNetwork } from "../../server/ruler/ruler-network.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
-import { parseWindow } from "../../terminal/time-flags.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import { openBucketQuerier } from "../logcli/bucket-api.ts";
 import { printWarnings } from "../logcli/loki-api.ts";
-import { STORE_ARGS, WINDOW_ARGS } from "../query/query-flags.ts";
+import { STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   FILES_ARG,
   INTERVAL_ARG,
@@ -48,7 +48,7 @@ import {
 
 const args: ArgsDef = {
   files: FILES_ARG,
-  ...WINDOW_ARGS,
+  ...TIME_RANGE_ARGS,
   interval: INTERVAL_ARG,
   "remote-write": {
     type: "string",
@@ -89,19 +89,19 @@ const REMOTE_WRITE_WINDOW_MS = 1_800_000;
 
 async function run(flags: Flags): Promise<number> {
   const now = runtime.clock.now();
-  const { start, end = now } = parseWindow(flags, now);
+  const { start, end = now } = parseTimeRangeFlags(flags, now);
   if (start === undefined) throw new UsageError("--from or --since is required");
   const fullRange = { firstMs: nsToMsCeil(start), lastMs: nsToMs(end) };
-  const write = createRemoteWriter(flags);
+  const remoteWrite = createRemoteWriter(flags);
   const recordings = await loadRecordingRules(flags);
   const windowMs = recordings.reduce(
     (ms, { intervalMs }) => Math.min(ms, intervalMs * MAX_STEPS_PER_QUERY),
-    write ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
+    remoteWrite ? REMOTE_WRITE_WINDOW_MS : DAY_MS,
   );
   const ranges = [...splitRange(fullRange, windowMs)];
   const runQuery = await createQuerier(flags);
   const progress = new Progress("backfill", {
-    quiet: flags.on("quiet"),
+    quiet: flags.isEnabled("quiet"),
     unit: "samples",
     showsRate: false,
   });
@@ -126,19 +126,19 @@ async function run(flags: Flags): Promise<number> {
     });
     const count = series.reduce((sum, { values }) => sum + values.length, 0);
     samples += count;
-    // The progress display is reused here: `bytes` and `total` count queries, and `lines` counts
-    // samples.
-    progress.add({ bytes: 1, lines: count, total: ranges.length * recordings.length });
+    // The bar advances by query, so each query is counted as one byte.
+    progress.add({ bytes: 1, items: count, totalBytes: ranges.length * recordings.length });
     return series;
   }
 
   try {
-    if (write !== undefined) for (const range of ranges) await write(evaluate(recordings, [range]));
+    if (remoteWrite !== undefined)
+      for (const range of ranges) await remoteWrite(evaluate(recordings, [range]));
     else await printMetrics(recordings, (selected) => evaluate(selected, ranges));
   } finally {
     progress.done();
   }
-  if (!flags.on("quiet"))
+  if (!flags.isEnabled("quiet"))
     console.error(`${pluralize(samples, "sample")} of ${pluralize(recordings.length, "rule")}`);
   return 0;
 }
@@ -233,7 +233,7 @@ function createRemoteWriter(
   return async (series) => {
     const points: Point[] = [];
     for await (const { labels, times, values } of series) {
-      points.push(...times.map((timeMs, at) => ({ labels, timeMs, value: values[at]! })));
+      points.push(...times.map((timeMs, index) => ({ labels, timeMs, value: values[index]! })));
       while (points.length >= MAX_SAMPLES_PER_WRITE)
         await send(points.splice(0, MAX_SAMPLES_PER_WRITE));
     }

@@ -32,7 +32,7 @@ test("rulers shard the groups, list all alerts, and take over those of a killed 
       try {
         await runScenario(
           hook,
-          await createStarter({ folder, hook, servers, endpoint: s3.endpoint }),
+          await createMemberStarter({ folder, hook, servers, endpoint: s3.endpoint }),
         );
       } finally {
         await Promise.all(
@@ -44,22 +44,22 @@ test("rulers shard the groups, list all alerts, and take over those of a killed 
   );
 });
 
-type Start = (target: string, ...flags: string[]) => Promise<RunningServer>;
+type StartMember = (target: string, ...flags: string[]) => Promise<RunningServer>;
 
-async function runScenario(hook: Webhook, start: Start): Promise<void> {
-  const main = await start("distributor,ingester,querier,query-frontend");
-  const local = await start("ruler");
-  const remote = await start("ruler", "-ruler.evaluation.mode=remote");
-  const gateway = await start(
+async function runScenario(hook: Webhook, startMember: StartMember): Promise<void> {
+  const main = await startMember("distributor,ingester,querier,query-frontend");
+  const local = await startMember("ruler");
+  const remote = await startMember("ruler", "-ruler.evaluation.mode=remote");
+  const gateway = await startMember(
     "gateway",
     `-gateway.ruler-url=${remote.url}`,
     `-gateway.distributor-url=${main.url}`,
     `-gateway.query-frontend-url=${main.url}`,
   );
-  const countActiveMembers = async ({ url }: RunningServer) =>
-    (
-      await (await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } })).text()
-    ).match(/ACTIVE/g)?.length;
+  const countActiveMembers = async ({ url }: RunningServer) => {
+    const response = await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } });
+    return (await response.text()).match(/ACTIVE/g)?.length;
+  };
   // Wait until each ruler sees both rulers in the ring.
   await eventuallyEquals(() => Promise.all([local, remote].map(countActiveMembers)), [2, 2]);
   await eventually(() =>
@@ -111,7 +111,7 @@ async function runScenario(hook: Webhook, start: Start): Promise<void> {
   assert.equal(countDistinctFirings(), GROUP_NAMES.length);
 }
 
-async function createStarter({
+async function createMemberStarter({
   folder,
   hook,
   servers,
@@ -121,7 +121,7 @@ async function createStarter({
   hook: Webhook;
   servers: RunningServer[];
   endpoint: string;
-}): Promise<Start> {
+}): Promise<StartMember> {
   const allocatePorts = async () => ({ grpcPort: await freePort(), gossipPort: await freePort() });
   // The first server is both the gossip seed and the query frontend.
   const seedPorts = await allocatePorts();

@@ -21,7 +21,7 @@ import {
 const countQuery = (word: string) =>
   `sum by (app) (count_over_time({app="pay"} |= "${word}" [1h]))`;
 /** A log line resolves the alert, so the test does not depend on elapsed time. */
-const expr = `${countQuery("timeout")} unless ${countQuery("mended")}`;
+const expr = `${countQuery("timeout")} unless ${countQuery("recovered")}`;
 const RULES = [
   {
     alert: "Timeouts",
@@ -60,7 +60,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
   const amtool = (...args: string[]) =>
     run("amtool", [`--alertmanager.url=${alertmanager}`, "--no-version-check", ...args]);
   const alerts = () => getJson<ApiAlert[]>(`${alertmanager}/api/v2/alerts`);
-  // "/pager" receives Alertmanager's notifications, and "/own" receives the ruler's own webhook
+  // "/pager" receives Alertmanager's notifications, and "/ruler-webhook" receives the ruler's own webhook
   // calls.
   const received = (path: string) =>
     hook.requests.filter((request) => request.path === path).map(({ body }) => JSON.parse(body));
@@ -71,7 +71,7 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
     pushLines(
       server.url,
       { app: "pay" },
-      lines.map((line, at) => [BigInt(Date.now() - 1000 + at) * 1_000_000n, line]),
+      lines.map((line, index) => [BigInt(Date.now() - 1000 + index) * 1_000_000n, line]),
     );
   try {
     await push("timeout one", "timeout <two>", "fine", "timeout 서울");
@@ -113,12 +113,15 @@ async function runScenario(environment: TestEnvironment): Promise<void> {
     await eventuallyEquals(async () => (await alerts())[0]!.status!.state, "suppressed");
     await amtool("silence", "expire", silence.trim());
 
-    await push("mended");
+    await push("recovered");
     await eventuallyEquals(notificationStatuses, ["firing", "resolved"]);
     await eventuallyEquals(() => queryValues(prometheus, '{__name__=~"pay:timeouts|ALERTS"}'), []);
-    await eventuallyEquals(() => Date.parse(received("/own").at(-1)[0].endsAt) < Date.now(), true);
+    await eventuallyEquals(
+      () => Date.parse(received("/ruler-webhook").at(-1)[0].endsAt) < Date.now(),
+      true,
+    );
     // The alert kept its start time across the restart.
-    for (const [{ startsAt }] of received("/own"))
+    for (const [{ startsAt }] of received("/ruler-webhook"))
       assert.equal(Date.parse(startsAt), Date.parse(first.startsAt));
     assert.doesNotMatch(server.log(), /level=error/);
   } finally {
@@ -135,7 +138,7 @@ function writeConfig({ cwd, hook, alertmanager, prometheus }: TestEnvironment): 
       external_labels: { region: "eu" },
       alertmanager_url: alertmanager,
       enable_alertmanager_v2: true,
-      webhook_url: `${hook.url}/own`,
+      webhook_url: `${hook.url}/ruler-webhook`,
       external_url: "http://grafana.test",
       page_url: "http://logs.test",
       remote_write: { enabled: true, clients: { here: { url: `${prometheus}/api/v1/write` } } },

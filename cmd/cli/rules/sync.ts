@@ -51,10 +51,10 @@ Examples:
   args: diffArgs,
   run: async ({ rawArgs }) => {
     const flags = parseSubcommandFlags(rawArgs, diffArgs);
-    const changes = await plan(flags, new Client(flags));
+    const changes = await planChanges(flags, new Client(flags));
     for (const change of changes) await printChange(flags, change, formatDiff(change));
     console.error(`${pluralize(changes.length, "group")} to change`);
-    return changes.length > 0 && flags.on("fail-on-diff") ? 1 : 0;
+    return changes.length > 0 && flags.isEnabled("fail-on-diff") ? 1 : 0;
   },
 });
 
@@ -71,9 +71,9 @@ Examples:
   run: async ({ rawArgs }) => {
     const flags = parseSubcommandFlags(rawArgs, syncArgs);
     const client = new Client(flags);
-    const changes = await plan(flags, client);
+    const changes = await planChanges(flags, client);
     for (const change of changes) {
-      await apply(client, change);
+      await applyChange(client, change);
       await printChange(flags, change, []);
     }
     console.error(`${pluralize(changes.length, "group")} changed`);
@@ -81,10 +81,12 @@ Examples:
   },
 });
 
-async function plan(flags: Flags, client: Client): Promise<Change[]> {
+async function planChanges(flags: Flags, client: Client): Promise<Change[]> {
   const files = await readValidRuleFiles(flags.positionals);
   const current = await fetchNamespaces(client);
-  return diffNamespaces(current, groupByNamespace(files, current), { prunes: flags.on("prune") });
+  return diffNamespaces(current, groupByNamespace(files, current), {
+    prunes: flags.isEnabled("prune"),
+  });
 }
 
 function groupByNamespace(files: readonly RuleFileWithPath[], current: Namespaces): Namespaces {
@@ -131,7 +133,10 @@ async function fetchNamespaces(client: Client): Promise<Namespaces> {
   return namespaces;
 }
 
-async function apply(client: Client, { action, namespace, group, after }: Change): Promise<void> {
+async function applyChange(
+  client: Client,
+  { action, namespace, group, after }: Change,
+): Promise<void> {
   // Servers URL-decode names twice, so `%` and `/` are encoded twice. The names `.` and `..` are
   // escaped too, because URL normalization would remove them.
   const encodeSegment = (name: string) =>

@@ -15,7 +15,7 @@ const TIMEOUT_MS = 4000;
  * Requests `url`, or the configured server's /ready if `url` is empty. Returns exit code 0 if the
  * status is 200, and 1 otherwise.
  */
-export async function health(settings: CheckedSettings, url: string): Promise<number> {
+export async function checkHealth(settings: CheckedSettings, url: string): Promise<number> {
   try {
     const { status } = await fetchWithTransport(url === "" ? buildReadyUrl(settings) : url, {
       signal: AbortSignal.timeout(TIMEOUT_MS),

@@ -47,7 +47,8 @@ export async function serve(
   // A number is the exit code of an error that has already been reported.
   if (typeof settings === "number") return settings;
   const { healthUrl } = settings.loaded;
-  if (healthUrl !== undefined) return (await import("./health.ts")).health(settings, healthUrl);
+  if (healthUrl !== undefined)
+    return (await import("./health.ts")).checkHealth(settings, healthUrl);
   if (settings.verifyOnly) return verifyConfig(settings);
   const targetError = targetProblem(settings.target);
   if (targetError !== undefined) return reportFailure(new Error(targetError), settings.logFormat);

@@ -12,7 +12,7 @@ import { Summarizer, type Summary } from "../../../core/analysis/summary/summari
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
-import { lanesToMs } from "./read-lines.ts";
+import { nanosecondHalvesToMs } from "./read-lines.ts";
 import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 
 const RENDER_OPTIONS = { top: 5, zone: UTC, width: 200 };
@@ -261,11 +261,11 @@ test("the fast paths for JSON lines agree with the parser", () => {
   }
 });
 
-test("lanesToMs() converts two 32-bit halves like nsToMs() at millisecond boundaries", () => {
+test("nanosecondHalvesToMs() converts two 32-bit halves like nsToMs() at millisecond boundaries", () => {
   // Multiplying by -3 covers both signs and all magnitudes up to the 64-bit limit.
   for (let ms = 1n; ms < 9e12 && ms > -9e12; ms *= -3n)
     for (const ns of [ms * 1_000_000n - 1n, ms * 1_000_000n])
-      assert.equal(lanesToMs(Number(ns & 0xffffffffn), Number(ns >> 32n)), nsToMs(ns));
+      assert.equal(nanosecondHalvesToMs(Number(ns & 0xffffffffn), Number(ns >> 32n)), nsToMs(ns));
 });
 
 test("-o github annotates an archive's cause once, and log text cannot add a command", () =>

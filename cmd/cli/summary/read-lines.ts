@@ -10,7 +10,7 @@ import { labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
 import { levelByName } from "../../../core/lib/log-format/message-level.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { nsToMs } from "../../../core/model/time.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { type Flags, UsageError, withQuiet } from "../../terminal/flags.ts";
 import type { Progress } from "../../terminal/progress.ts";
 import type { Window } from "../../terminal/time-flags.ts";
 import type { InputFile } from "../query/input-file.ts";
@@ -18,7 +18,7 @@ import { queryServer } from "../query/server.ts";
 import type { QueryResponse, UserQuery } from "../query/user-query.ts";
 import { isMetric } from "../query/user-query.ts";
 
-export type Batches = AsyncIterable<readonly SummaryLine[]>;
+export type LineBatches = AsyncIterable<readonly SummaryLine[]>;
 
 const MAX_SOURCE_LENGTH = 500;
 /** Reads and batches are small, so that few objects survive a garbage collection. */
@@ -32,12 +32,13 @@ export async function* readFileLines(
   files: readonly InputFile[],
   { start, end }: Partial<Window>,
   progress?: Progress,
-): Batches {
+): LineBatches {
   const duplicateFiles = findDuplicateStepFiles(files);
   for (const file of duplicateFiles) file.close();
   const filesToRead = files.filter((file) => !duplicateFiles.has(file));
   const total = filesToRead.reduce((sum, { bytes }) => sum + bytes, 0);
-  const isInWindow = (time: bigint) => time >= (start ?? time) && (end === undefined || time < end);
+  const isInWindow = (time: bigint) =>
+    (start === undefined || time >= start) && (end === undefined || time < end);
   const bounds = new LineBounds();
   for (const file of filesToRead) {
     const reader = await file.open();
@@ -53,7 +54,7 @@ export async function* readFileLines(
           hasFoundTimestamp,
         });
         number += bounds.count;
-        progress?.add({ bytes: text.length, lines: bounds.count, total });
+        progress?.add({ bytes: text.length, items: bounds.count, totalBytes: total });
         yield hasFoundTimestamp && (start ?? end) !== undefined
           ? lines.filter((_, row) => isInWindow(times[row]!))
           : lines;
@@ -77,7 +78,7 @@ function toLines(
   for (let row = 0; row < times.length; row++) {
     // `| 0` makes the high half signed.
     const timeMs = hasFoundTimestamp
-      ? lanesToMs(timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0)
+      ? nanosecondHalvesToMs(timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0)
       : undefined;
     lines.push({ source, line: lineAt(row), number: number + row + 1, timeMs });
   }
@@ -85,10 +86,10 @@ function toLines(
 }
 
 /**
- * Converts nanoseconds, given as the low and high 32-bit halves ("lanes"), to milliseconds without
+ * Converts nanoseconds, given as the low and high 32-bit halves, to milliseconds without
  * allocating a BigInt. Splitting 2³² ns into 4,294 ms and 967,296 ns keeps each product exact.
  */
-export function lanesToMs(low: number, high: number): number {
+export function nanosecondHalvesToMs(low: number, high: number): number {
   return high * 4294 + Math.floor((high * 967_296 + low) / 1e6);
 }
 
@@ -135,11 +136,11 @@ export function hasBucketFlag(flags: Flags): boolean {
 export type QueryRunner = (query: UserQuery) => Promise<QueryResponse>;
 
 /** Opens the bucket or server that the flags name. */
-export async function openRemote(flags: Flags): Promise<QueryRunner> {
+export async function openBucketOrServer(flags: Flags): Promise<QueryRunner> {
   if (hasBucketFlag(flags))
     return await (await import("../query/bucket.ts")).openBucketForQueries(flags);
-  const quiet: Flags = { ...flags, on: (name) => name === "quiet" || flags.on(name) };
-  return (query) => queryServer(query, quiet);
+  const quietFlags = withQuiet(flags);
+  return (query) => queryServer(query, quietFlags);
 }
 
 /**
@@ -151,14 +152,13 @@ export async function* readQueryLines(
   query: UserQuery,
   onWarning: (text: string) => void,
   progress?: Progress,
-): Batches {
+): LineBatches {
   const response = isMetric(query.text) ? undefined : await runQuery(query);
   if (response?.kind !== "lines")
     throw new UsageError("a summary needs a log query, not a metric query");
   for await (const entries of response.lines) {
-    // `isPrinted` marks an entry that repeats one from the previous page.
     const lines = entries
-      .filter(({ isPrinted }) => !isPrinted)
+      .filter(({ isAlreadyPrinted }) => !isAlreadyPrinted)
       .map(({ labels, metadata = [], line, time }) => ({
         source: printLabels(labels.filter(([name]) => labelValue(metadata, name) === "")).slice(
           0,
@@ -172,8 +172,8 @@ export async function* readQueryLines(
       }));
     progress?.add({
       bytes: lines.reduce((sum, { line }) => sum + line.length, 0),
-      lines: lines.length,
-      total: 0,
+      items: lines.length,
+      totalBytes: 0,
     });
     yield lines;
   }

@@ -9,8 +9,8 @@ import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
-  CLIENT_REPEATABLE,
   GLOBAL_ARGS,
+  REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
@@ -22,19 +22,24 @@ import {
   defaultToLastHour,
   parseDuration,
   parseTime,
-  parseWindow,
+  parseTimeRangeFlags,
   type Window,
 } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import type { InputFile } from "../query/input-file.ts";
 import { openFiles } from "../query/input-files.ts";
-import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG, WINDOW_ARGS } from "../query/query-flags.ts";
+import {
+  STORE_ARGS,
+  TIME_FIELD_ARG,
+  TIME_FORMAT_ARG,
+  TIME_RANGE_ARGS,
+} from "../query/query-flags.ts";
 import { describeGuessedTimes, hasNoTimes } from "../query/timestamp-notes.ts";
 import {
   buildUnlimitedQuery,
   findDuplicateStepFiles,
   hasBucketFlag,
-  openRemote,
+  openBucketOrServer,
   READ_SIZE_BYTES,
   readFileLines,
   readQueryLines,
@@ -95,7 +100,7 @@ const args: ArgsDef = {
     default: "default",
     description: "Output format; github adds GitHub Actions annotations",
   },
-  ...WINDOW_ARGS,
+  ...TIME_RANGE_ARGS,
   ...STORE_ARGS,
   ...CLIENT_ARGS,
   "time-format": TIME_FORMAT_ARG,
@@ -120,7 +125,7 @@ Examples:
     run(
       parseFlags(rawArgs, {
         args,
-        repeatable: ["baseline", ...CLIENT_REPEATABLE],
+        repeatable: ["baseline", ...REPEATABLE_CLIENT_FLAGS],
         environment: CLIENT_ENVIRONMENT,
       }),
     ),
@@ -128,16 +133,16 @@ Examples:
 
 async function run(flags: Flags): Promise<number> {
   const render = RENDERERS[flags.text("output") as keyof typeof RENDERERS];
-  const top = flags.count("top", 1)!;
+  const top = flags.integer("top", 1)!;
   if (top > MAX_TOP) throw new UsageError(`--top is ${top}, the limit is ${MAX_TOP}`);
   const query = parseQueryArgument(flags);
   const zone = resolveTimezone(flags);
   const now = runtime.clock.now();
-  const requested = parseWindow(flags, now);
+  const requested = parseTimeRangeFlags(flags, now);
   const window =
     query === undefined || hasBucketFlag(flags) ? requested : defaultToLastHour(requested, now);
   const baselineWindow = parseBaselineWindow(flags, window, now);
-  const progress = new Progress("summary", { quiet: flags.on("quiet") });
+  const progress = new Progress("summary", { quiet: flags.isEnabled("quiet") });
   const notes: string[] = [];
   const addNote = (text: string) => {
     warn(text);
@@ -145,7 +150,7 @@ async function run(flags: Flags): Promise<number> {
   };
   let isIncomplete = false;
   const open = async (patterns: readonly string[]): Promise<readonly InputFile[]> => {
-    const { inputs, unread } = await openFiles(patterns, {
+    const { inputs, unreadableNamedCount } = await openFiles(patterns, {
       labels: [],
       zone: zone.name,
       layout: flags.text("time-format"),
@@ -154,18 +159,18 @@ async function run(flags: Flags): Promise<number> {
       onReadError: addNote,
       onNote: warn,
     });
-    isIncomplete ||= unread > 0;
+    isIncomplete ||= unreadableNamedCount > 0;
     return inputs;
   };
   const inputFiles = query === undefined ? await open(flags.positionals) : [];
-  const runQuery = query === undefined ? undefined : await openRemote(flags);
+  const runQuery = query === undefined ? undefined : await openBucketOrServer(flags);
   const read = (range: Window) =>
     runQuery === undefined
       ? readFileLines(inputFiles, range, progress)
       : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), addNote, progress);
   // Both windows read the same input, so a pipe must be buffered.
   if (baselineWindow !== undefined) for (const file of inputFiles) await file.spoolIfPipe();
-  const baseline = flags.given("baseline")
+  const baseline = flags.wasPassed("baseline")
     ? readFileLines(await open(flags.list("baseline")), {}, progress)
     : baselineWindow && read(baselineWindow);
   const summary = await summarize(read(window), baseline, baselineWindow?.scale).finally(() =>
@@ -176,17 +181,17 @@ async function run(flags: Flags): Promise<number> {
   if (duplicateLogCount > 0)
     notes.push(`skipped ${pluralize(duplicateLogCount, "step log")} that the job logs repeat`);
   const hasWindow = (window.start ?? window.end) !== undefined;
-  if (hasWindow || ["time-format", "timestamp-field"].some(flags.given))
+  if (hasWindow || ["time-format", "timestamp-field"].some(flags.wasPassed))
     for (const { name } of inputFiles.filter(hasNoTimes))
       addNote(`${name}: no timestamp was found in the lines, so all of them were read`);
   describeGuessedTimes(inputFiles, zone.name, {
-    isZoneGiven: flags.given("timezone") || !hasWindow,
+    isZoneGiven: flags.wasPassed("timezone") || !hasWindow,
   }).forEach(warn);
-  // `splice` removes the excess notes, which are replaced by their count.
-  if (notes.length > MAX_NOTES) notes.push(`and ${notes.splice(MAX_NOTES).length} more, on stderr`);
+  const omittedNotes = notes.splice(MAX_NOTES);
+  if (omittedNotes.length > 0) notes.push(`and ${omittedNotes.length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
   // Fit the output to one screen, unless the user asked for the lists with --top or a baseline.
-  const height = flags.given("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
+  const height = flags.wasPassed("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
   await print(
     render(
       { ...summary, notes: [...summary.notes, ...notes] },
@@ -208,12 +213,12 @@ function parseQueryArgument(flags: Flags): string | undefined {
       throw new UsageError(
         "specify either a query or files; to filter files, pipe lokits query -o raw into summary",
       );
-    if (!flags.given("baseline"))
-      for (const name of ["time-format", "timestamp-field"].filter(flags.given))
+    if (!flags.wasPassed("baseline"))
+      for (const name of ["time-format", "timestamp-field"].filter(flags.wasPassed))
         warn(`--${name} has no effect on a query`);
     return expandAngleSelectors(first);
   }
-  if (flags.given("addr") || hasBucketFlag(flags))
+  if (flags.wasPassed("addr") || hasBucketFlag(flags))
     throw new UsageError('a bucket or server needs a query, such as {app="shop"}');
   // A character device, such as a terminal, means that nothing was piped in.
   if (first === undefined && fstatSync(0).isCharacterDevice())
@@ -231,7 +236,7 @@ function parseBaselineWindow(
   now: bigint,
 ): (Window & { scale: number }) | undefined {
   const [offset, from, to] = ["baseline-offset", "baseline-from", "baseline-to"].map(flags.text);
-  if (["baseline", "baseline-offset", "baseline-from"].filter(flags.given).length > 1)
+  if (["baseline", "baseline-offset", "baseline-from"].filter(flags.wasPassed).length > 1)
     throw new UsageError("use only one of --baseline, --baseline-offset and --baseline-from");
   if (to !== undefined && from === undefined)
     throw new UsageError("--baseline-to needs --baseline-from");

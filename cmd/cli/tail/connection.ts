@@ -33,15 +33,15 @@ export interface TailListener {
   readonly onFrame: (text: string) => Promise<void>;
 }
 
-export function webSocketBase({ base }: Client): string {
-  return base.replace(/^http/, "ws");
+export function webSocketBase({ baseUrl }: Client): string {
+  return baseUrl.replace(/^http/, "ws");
 }
 
 /**
  * Connects and passes each frame to the listener. Resolves with the close code and reason when the
  * connection ends.
  */
-export async function listen(
+export async function receiveFrames(
   client: Client,
   target: string,
   { signal, onOpen, onFrame }: TailListener,
@@ -106,11 +106,13 @@ export async function diagnoseConnection(client: Client, target: string): Promis
   try {
     const signal = AbortSignal.timeout(DIAGNOSE_TIMEOUT_MS);
     const request = { headers: client.headers, ...client.transport, signal };
-    const response = await fetchWithTransport(client.base + target, request);
+    const response = await fetchWithTransport(client.baseUrl + target, request);
     const text = excerpt(await response.text());
-    return `${client.base} returned ${response.status} instead of a WebSocket upgrade${text === "" ? "" : `: ${text}`}${authHint(response.status, text)}`;
+    const problem = `${client.baseUrl} returned ${response.status} instead of a WebSocket upgrade`;
+    const details = text === "" ? "" : `: ${text}`;
+    return problem + details + authHint(response.status, text);
   } catch (error) {
-    return `cannot connect to ${client.base}: ${describeConnectionError(error)}`;
+    return `cannot connect to ${client.baseUrl}: ${describeConnectionError(error)}`;
   }
 }
 

@@ -12,8 +12,8 @@ import type { Flags } from "../../terminal/flags.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
 import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
-import { defaultToLastHour, parseWindow } from "../../terminal/time-flags.ts";
-import { labelFilterNotes, lineOptions } from "../query/query-flags.ts";
+import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { buildLineOptions, labelFilterNotes } from "../query/query-flags.ts";
 
 /** The number of recent lines kept for deduplication. */
 const MAX_RECENT_LINES = 20_000;
@@ -61,19 +61,20 @@ export class TailPrinter {
   #gapStart: bigint | undefined;
 
   constructor(flags: Flags) {
-    const options = lineOptions(flags);
+    const options = buildLineOptions(flags);
     this.#output = new Output(getWriter(options.mode));
-    this.#format = new LineFormat({ ...options, commonLabels: true });
+    this.#format = new LineFormat({ ...options, repeatsCommonLabels: true });
     this.#pendingHeader = this.#format.header();
     const now = runtime.clock.now();
     this.#resumeTime = defaultToLastHour(
-      { start: parseWindow(flags, now).start, end: undefined },
+      { start: parseTimeRangeFlags(flags, now).start, end: undefined },
       now,
     ).start;
-    this.#pendingNotes = flags.on("quiet") ? [] : labelFilterNotes(options);
+    this.#pendingNotes = flags.isEnabled("quiet") ? [] : labelFilterNotes(options);
   }
 
-  get start(): string {
+  /** The `start` parameter for the next connection, in Unix nanoseconds. */
+  get startParam(): string {
     return String(this.#resumeTime);
   }
 
@@ -97,7 +98,7 @@ export class TailPrinter {
    * Resets duplicate detection for a new connection, whose first frames replay lines that may
    * already have been printed.
    */
-  resume(): void {
+  expectReplayedLines(): void {
     this.#duplicates = this.#collectPrinted();
   }
 
@@ -122,7 +123,7 @@ export class TailPrinter {
     if (this.#recent.length >= 2 * MAX_RECENT_LINES)
       this.#recent = this.#recent.slice(-MAX_RECENT_LINES);
     for (const text of this.#pendingHeader.splice(0)) await this.#output.line(text);
-    for (const text of this.#format.print([entry], [])) await this.#output.line(text);
+    for (const text of this.#format.formatEntries([entry], [])) await this.#output.line(text);
   }
 
   #collectPrinted(): EmittedLines {

@@ -8,7 +8,7 @@ import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
 import { inFolder, lokits, pushLines, startServer } from "../../testing/process.ts";
 
-const T0 = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
+const LINE_TIME_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
 
 interface TailConnection {
   readonly socket: ServerWebSocket<URL>;
@@ -21,7 +21,7 @@ interface TailConnection {
  */
 async function withTailServer<T>(
   onConnect: (opened: TailConnection, index: number) => void,
-  run: (addr: string[], opened: TailConnection[]) => Promise<T>,
+  run: (addrFlags: string[], opened: TailConnection[]) => Promise<T>,
 ): Promise<T> {
   const all: TailConnection[] = [];
   const server = Bun.serve<URL>({
@@ -57,33 +57,49 @@ test("tail sends logcli's parameters, prints all labels and resumes at the last 
     if (index === 0) {
       // The last two entries are identical, as happens when a query drops the metadata that
       // distinguished them.
-      socket.send(frame([T0, " one "], [T0 + 1n, "two"], [T0 + 1n, "two"]));
+      socket.send(
+        frame([LINE_TIME_NS, " one "], [LINE_TIME_NS + 1n, "two"], [LINE_TIME_NS + 1n, "two"]),
+      );
       setTimeout(() => socket.terminate(), 100);
     } else {
       const dropped_entries = [{ timestamp: "2026-11-23T06:55:46Z", labels: { a: "lost" } }];
       socket.send(JSON.stringify({ streams: null, dropped_entries }));
-      const two: [bigint, string] = [T0 + 1n, "two"];
+      const two: [bigint, string] = [LINE_TIME_NS + 1n, "two"];
       // Two copies of "two" were already printed, so only the third is new.
-      socket.send(frame(two, two, two, [T0 + 1n, "other"], [T0 + 2n, "three"]));
+      socket.send(frame(two, two, two, [LINE_TIME_NS + 1n, "other"], [LINE_TIME_NS + 2n, "three"]));
       socket.close(1011, "enough");
     }
   };
-  await withTailServer(onConnect, async (addr, opened) => {
-    const flags = ["--from", String(T0 - 5n), "--limit", "7", "--delay-for", "2", "-z", "UTC"];
+  await withTailServer(onConnect, async (addrFlags, opened) => {
+    const flags = [
+      "--from",
+      String(LINE_TIME_NS - 5n),
+      "--limit",
+      "7",
+      "--delay-for",
+      "2",
+      "-z",
+      "UTC",
+    ];
     const run = await lokits([
       "query",
       "--tail",
       '{a="b"}',
-      ...addr,
+      ...addrFlags,
       ...flags,
       "--exclude-label",
       "x",
     ]);
     const line = (text: string) => `2026-11-23T06:55:45Z {a="b"} ${text}\n`;
     assert.equal(run.stdout, ["one", "two", "two", "two", "other", "three"].map(line).join(""));
-    const expectedParams = { delay_for: "2", limit: "7", query: '{a="b"}', start: String(T0 - 5n) };
+    const expectedParams = {
+      delay_for: "2",
+      limit: "7",
+      query: '{a="b"}',
+      start: String(LINE_TIME_NS - 5n),
+    };
     assert.equal(String(opened[0]!.params), String(new URLSearchParams(expectedParams)));
-    assert.equal(opened[1]!.params.get("start"), String(T0 + 1n));
+    assert.equal(opened[1]!.params.get("start"), String(LINE_TIME_NS + 1n));
     assert.match(run.stderr, /^\S+ \S+ ws:\/\/\S+\/loki\/api\/v1\/tail\?delay_for=2&/);
     for (const pattern of [
       /\nRemote websocket connection closed unexpectedly \(close 1006 \(abnormal closure\).*\)\. Connecting again\.\n/,
@@ -101,14 +117,14 @@ for (const signal of ["SIGKILL", "SIGTERM"] as const) {
     await inFolder(async (cwd) => {
       const first = await startServer([], { cwd });
       const port = `-server.http-listen-port=${new URL(first.url).port}`;
-      const at = BigInt(Date.now()) * 1_000_000n;
+      const startNs = BigInt(Date.now()) * 1_000_000n;
       const push = (url: string, app: string, from: number, count: number) =>
         pushLines(
           url,
           { app },
           Array.from({ length: count }, (_, index) => {
             const number = from + index;
-            return [at + BigInt(number), `${app} ${number}`] as const;
+            return [startNs + BigInt(number), `${app} ${number}`] as const;
           }),
         );
       await push(first.url, "a", 0, 20);
@@ -165,14 +181,17 @@ test("Ctrl-C closes the socket normally and exits with 0, also between reconnect
     fetch: (request, upgrading) =>
       upgrading.upgrade(request) ? undefined : new Response("no", { status: 400 }),
     websocket: {
-      open: (socket) => void socket.send(frame([T0, "one"])),
+      open: (socket) => void socket.send(frame([LINE_TIME_NS, "one"])),
       message: () => {},
       close: (_, code) => void closeCodes.push(code),
     },
   });
   try {
-    const addr = ["--addr", server.url.href.replace(/\/$/, "")];
-    assert.equal(await runAndInterrupt(["tail", "{}", ...addr], (text) => text.includes("one")), 0);
+    const addrFlags = ["--addr", server.url.href.replace(/\/$/, "")];
+    assert.equal(
+      await runAndInterrupt(["tail", "{}", ...addrFlags], (text) => text.includes("one")),
+      0,
+    );
     assert.deepEqual(closeCodes, [1000]);
   } finally {
     await server.stop(true);
@@ -194,8 +213,8 @@ test("Ctrl-C closes the socket normally and exits with 0, also between reconnect
 test("tail reports an invalid frame, a rejected upgrade and --stdin", async () => {
   await withTailServer(
     ({ socket }) => void socket.send("<html>"),
-    async (addr) => {
-      const run = await lokits(["tail", "{}", ...addr, "-q"]);
+    async (addrFlags) => {
+      const run = await lokits(["tail", "{}", ...addrFlags, "-q"]);
       assert.deepEqual([run.code, run.stdout], [1, ""]);
       assert.match(run.stderr, /^lokits tail: a tail frame is not valid JSON: <html>\n$/);
     },

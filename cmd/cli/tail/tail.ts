@@ -6,13 +6,17 @@
 import { type ArgsDef, defineCommand } from "citty";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
-import { CLIENT_ARGS, CLIENT_ENVIRONMENT, CLIENT_REPEATABLE } from "../../client/client-flags.ts";
+import {
+  CLIENT_ARGS,
+  CLIENT_ENVIRONMENT,
+  REPEATABLE_CLIENT_FLAGS,
+} from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
-import { LINE_ARGS, LINE_REPEATABLE } from "../query/query-flags.ts";
+import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "../query/query-flags.ts";
 import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts";
 import { fetchLines } from "../query/server.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
@@ -22,7 +26,7 @@ import {
   CLOSE_NORMAL,
   diagnoseConnection,
   formatClose,
-  listen,
+  receiveFrames,
   sleep,
   webSocketBase,
 } from "./connection.ts";
@@ -50,7 +54,7 @@ const args: ArgsDef = {
     description: "Seconds to wait for late lines, 0 to 5",
     default: "0",
   },
-  ...LINE_ARGS,
+  ...LINE_FORMAT_ARGS,
 };
 
 export const command = defineCommand({
@@ -75,7 +79,7 @@ const MAX_RECONNECTS = 5;
 async function tail(rawArgs: readonly string[]): Promise<number> {
   const flags = parseFlags(rawArgs, {
     args,
-    repeatable: [...LINE_REPEATABLE, ...CLIENT_REPEATABLE],
+    repeatable: [...REPEATABLE_LINE_FLAGS, ...REPEATABLE_CLIENT_FLAGS],
     environment: CLIENT_ENVIRONMENT,
   });
   const [query] = flags.positionals;
@@ -89,7 +93,8 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
 
 /** Prints lines until Ctrl-C and returns the exit code. `query --tail` uses this too. */
 export async function follow(flags: Flags, query: string): Promise<number> {
-  if (flags.on("stdin")) throw new UsageError("--stdin is not supported here, only by query");
+  if (flags.isEnabled("stdin"))
+    throw new UsageError("--stdin is not supported here, only by query");
   const printer = new TailPrinter(flags);
   const params = {
     query: expandAngleSelectors(query),
@@ -103,9 +108,9 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   // Each iteration is one connection. A frame or a successful catch-up resets the count of
   // failures.
   for (let failures = 0; ; ) {
-    const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.start }));
-    if (failures === 0 && !flags.on("quiet")) logToStderr(webSocketBase(client) + target);
-    const closed = await listen(client, target, {
+    const target = withParams(PATH, new URLSearchParams({ ...params, start: printer.startParam }));
+    if (failures === 0 && !flags.isEnabled("quiet")) logToStderr(webSocketBase(client) + target);
+    const closed = await receiveFrames(client, target, {
       signal: stop.signal,
       onOpen: async () => {
         if (hasConnected && (await catchUp(client, params.query, printer))) failures = 0;
@@ -157,8 +162,7 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
     await printer.catchUp(async (start) => {
       // The server's clock may be ahead of ours.
       const end = runtime.clock.now() + 60n * NS_PER_SECOND;
-      // The last argument, `quiet`, keeps these requests out of stderr.
-      return (await fetchLines(client, { ...userQuery, start, end }, true)).lines;
+      return (await fetchLines(client, { ...userQuery, start, end }, { quiet: true })).lines;
     });
     return true;
   } catch (error) {
@@ -166,7 +170,7 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
     console.error(`Lines sent while disconnected may be missing: ${reason}`);
     return false;
   } finally {
-    printer.resume();
+    printer.expectReplayedLines();
   }
 }
 

@@ -10,6 +10,9 @@ import { text } from "node:stream/consumers";
 import { freePort } from "../../../../scripts/integration/free-port.ts";
 import { eventually, withBackgroundProcess } from "../../../testing/external-programs.ts";
 
+const MAX_POLL_RETRIES = 300;
+
+/** An alert as the HTTP APIs of Alertmanager and the ruler return it. */
 export interface ApiAlert {
   readonly labels: Record<string, string>;
   readonly annotations: Record<string, string>;
@@ -62,9 +65,9 @@ export function buildServerConfig(folder: string): object {
   };
 }
 
-/** Polls until `read` returns the expected value, with up to 300 retries. */
+/** Polls until `read` returns the expected value. */
 export function eventuallyEquals(read: () => unknown, expected: unknown): Promise<void> {
-  return eventually(async () => assert.deepEqual(await read(), expected), 300);
+  return eventually(async () => assert.deepEqual(await read(), expected), MAX_POLL_RETRIES);
 }
 
 export async function getJson<T>(url: string): Promise<T> {
@@ -126,6 +129,7 @@ export function withPrometheus(folder: string, use: (url: string) => Promise<voi
   );
 }
 
+/** Runs an instant query on the Prometheus at this URL, and returns the value of each series. */
 export async function queryValues(prometheus: string, query: string): Promise<string[]> {
   type QueryResponse = { data: { result: { value: [number, string] }[] } };
   const { data } = await getJson<QueryResponse>(
@@ -144,10 +148,9 @@ async function withService(
     program,
     [...args, `--web.listen-address=${address}`, "--log.level=error"],
     async () => {
-      // Wait for readiness, with up to 300 retries.
       await eventually(
         async () => assert.equal((await fetch(`http://${address}/-/ready`)).status, 200),
-        300,
+        MAX_POLL_RETRIES,
       );
       await use(`http://${address}`);
     },

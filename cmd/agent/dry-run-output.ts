@@ -13,8 +13,9 @@ const STDOUT = 1;
 const FULL_PIPE_RETRY_MS = 5;
 
 /**
- * Returns a buffered writer for stdout. Writes are synchronous, so a pager slows the agent down and
- * output does not pile up in memory. `onClosed` is called when the reader closes the pipe.
+ * Returns `write`, a buffered writer for stdout, and `paint`, which colours a text if the output
+ * supports it. Writes are synchronous, so a pager slows the agent down and output does not pile up
+ * in memory. `onClosed` is called when the reader closes the pipe.
  */
 export function openTerminal(onClosed: () => void): {
   write: (text: string) => void;

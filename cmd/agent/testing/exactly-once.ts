@@ -11,7 +11,7 @@ import { Random } from "../../../core/sim/random.ts";
 import { lokits, type RunningServer, spawnLokits, startServer } from "../../testing/process.ts";
 import { formatLine, LogWriters } from "./log-writers.ts";
 
-export interface LedgerOptions {
+export interface ExactlyOnceOptions {
   readonly folder: string;
   readonly seconds: number;
   readonly seed: number;
@@ -24,7 +24,7 @@ export interface LedgerOptions {
   readonly report?: (text: string) => void;
 }
 
-export interface LedgerResult {
+export interface ExactlyOnceResult {
   readonly written: number;
   /** The count from a metric query, which may be computed without reading the lines. */
   readonly counted: number;
@@ -37,9 +37,13 @@ export interface LedgerResult {
   readonly kills: { readonly agent: number; readonly server: number };
 }
 
+const AGENT_SHARE_OF_KILLS = 0.6;
+const MAX_DOWNTIME_MS = 1500;
+const MAX_IDLE_POLLS = 30;
+
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
-export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
+export async function runExactlyOnceTest(options: ExactlyOnceOptions): Promise<ExactlyOnceResult> {
   const { folder, seconds, seed, killSeconds, report = () => {} } = options;
   const random = new Random(seed);
   mkdirSync(join(folder, "logs"), { recursive: true });
@@ -47,11 +51,11 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
   let server = await startServer(portFlags(options.port ?? 0), { cwd: folder });
   const port = Number(new URL(server.url).port);
   const config = join(folder, "promtail.yaml");
-  writeFileSync(config, configText(folder, port));
+  writeFileSync(config, buildAgentConfig(folder, port));
   const log = openSync(join(folder, "agent.log"), "a");
-  const start = () => spawnLokits(["ingest", `-config.file=${config}`], log);
+  const spawnAgent = () => spawnLokits(["ingest", `-config.file=${config}`], log);
   const writers = new LogWriters({ ...options, folder: join(folder, "logs"), random });
-  let agent = start();
+  let agent = spawnAgent();
   try {
     // Wait before writing, because the agent ignores files rotated before it first saw the log.
     await until("the agent tracks all logs", () => countTrackedLogs(folder) === options.files);
@@ -62,15 +66,15 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
       const waitMs = random.int(0, 2000 * killSeconds);
       await sleep(Math.min(waitMs, Math.max(0, endMs - Date.now())));
       if (Date.now() >= endMs) break;
-      if (random.chance(0.6)) {
+      if (random.chance(AGENT_SHARE_OF_KILLS)) {
         await killProcess(agent);
         kills.agent++;
-        await sleep(random.int(0, 1500));
-        agent = start();
+        await sleep(random.int(0, MAX_DOWNTIME_MS));
+        agent = spawnAgent();
       } else {
         await killProcess(server.child);
         kills.server++;
-        await sleep(random.int(0, 1500));
+        await sleep(random.int(0, MAX_DOWNTIME_MS));
         server = await startServer(portFlags(port), { cwd: folder });
       }
       report(
@@ -78,10 +82,10 @@ export async function runLedger(options: LedgerOptions): Promise<LedgerResult> {
       );
     }
     writers.stop();
-    const found = await waitForLines(server, writers.lines, report);
+    const storedLines = await waitForLines(server, writers.lines, report);
     return {
       counted: await queryCount(server),
-      ...compare(writers.lines, found),
+      ...compareWithWritten(writers.lines, storedLines),
       rotations: writers.rotations,
       kills,
     };
@@ -101,7 +105,7 @@ function portFlags(port: number): string[] {
   return [`-server.http-listen-port=${port}`, "-server.grpc-listen-port=0"];
 }
 
-function configText(folder: string, port: number): string {
+function buildAgentConfig(folder: string, port: number): string {
   return `
 server: {disable: true}
 positions: {filename: "${folder}/positions.yaml", sync_period: 1s}
@@ -129,17 +133,17 @@ async function waitForLines(
   report: (text: string) => void,
 ): Promise<readonly string[]> {
   const expected = written.reduce((sum, lineCount) => sum + lineCount, 0);
-  let found = [] as readonly string[];
+  let storedLines = [] as readonly string[];
   let idlePolls = 0;
-  while (idlePolls < 30) {
+  while (idlePolls < MAX_IDLE_POLLS) {
     await sleep(1000);
     const next = await queryLines(server);
     report(`${next.length} of ${expected} lines`);
     if (next.length >= expected) return next;
-    idlePolls = next.length === found.length ? idlePolls + 1 : 0;
-    found = next;
+    idlePolls = next.length === storedLines.length ? idlePolls + 1 : 0;
+    storedLines = next;
   }
-  return found;
+  return storedLines;
 }
 
 async function queryLines({ url }: RunningServer): Promise<readonly string[]> {
@@ -155,9 +159,9 @@ async function queryCount({ url }: RunningServer): Promise<number> {
   return Number((response as { data: { result: { value: string[] }[] } }).data.result[0]?.value[1]);
 }
 
-function compare(written: readonly number[], found: readonly string[]) {
+function compareWithWritten(written: readonly number[], storedLines: readonly string[]) {
   const counts = new Map<string, number>();
-  for (const line of found) counts.set(line, (counts.get(line) ?? 0) + 1);
+  for (const line of storedLines) counts.set(line, (counts.get(line) ?? 0) + 1);
   const missing: string[] = [];
   const twice: string[] = [];
   for (const [file, lines] of written.entries()) {
@@ -169,6 +173,6 @@ function compare(written: readonly number[], found: readonly string[]) {
       counts.delete(key);
     }
   }
-  const all = written.reduce((sum, lineCount) => sum + lineCount, 0);
-  return { written: all, missing, twice, invented: [...counts.keys()] };
+  const writtenCount = written.reduce((sum, lineCount) => sum + lineCount, 0);
+  return { written: writtenCount, missing, twice, invented: [...counts.keys()] };
 }

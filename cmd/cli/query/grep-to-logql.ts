@@ -1,6 +1,7 @@
 /**
- * Converts search input to LogQL. The input is plain text, such as `connection refused`, or LogQL
- * without a selector.
+ * Lets `lokits query` be used like grep. It tells plain text, such as `connection refused`, from
+ * LogQL, and converts the text and grep's flags (-i, -w, -v, -F, -E) to a LogQL line filter. It
+ * also completes LogQL that lacks a selector, such as `| json`.
  */
 import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../../core/lib/log-format/unwrap.ts";
 import { compileRegex } from "../../../core/lib/regex/regex.ts";
@@ -9,10 +10,10 @@ import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { collectLogExprs, collectSelectors } from "../../../core/logql/syntax/visit.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { getHighlightPatterns, literalPattern } from "../../terminal/highlight.ts";
-import { onUnwrappedText } from "./wrapped-query.ts";
+import { buildStagesOnStrippedLine } from "./wrapped-query.ts";
 
 /** The grep-style flags of a text search. */
-export interface TextSearch {
+export interface GrepOptions {
   /** The text is literal even if it looks like LogQL. */
   readonly isFixed: boolean;
   readonly isRegex?: boolean;
@@ -22,7 +23,7 @@ export interface TextSearch {
   readonly isInverted: boolean;
 }
 
-export const TEXT_FLAGS = [
+export const GREP_FLAGS = [
   "ignore-case",
   "word-regexp",
   "invert-match",
@@ -30,15 +31,15 @@ export const TEXT_FLAGS = [
   "extended-regexp",
 ];
 
-export function parseSearchFlags(flags: Flags): TextSearch {
-  if (flags.on("fixed-strings") && flags.on("extended-regexp"))
+export function parseGrepFlags(flags: Flags): GrepOptions {
+  if (flags.isEnabled("fixed-strings") && flags.isEnabled("extended-regexp"))
     throw new UsageError("use either -F or -E, not both");
   return {
-    isRegex: flags.on("extended-regexp"),
-    isFixed: flags.on("fixed-strings"),
-    ignoresCase: flags.on("ignore-case"),
-    wholeWords: flags.on("word-regexp"),
-    isInverted: flags.on("invert-match"),
+    isRegex: flags.isEnabled("extended-regexp"),
+    isFixed: flags.isEnabled("fixed-strings"),
+    ignoresCase: flags.isEnabled("ignore-case"),
+    wholeWords: flags.isEnabled("word-regexp"),
+    isInverted: flags.isEnabled("invert-match"),
   };
 }
 
@@ -69,7 +70,7 @@ function replaceEmptySelectors(text: string, selector: string): string {
 /** Whether the input is text to search for rather than LogQL. */
 export function isPlainSearch(
   text: string,
-  { isFixed, isRegex }: Pick<TextSearch, "isFixed" | "isRegex">,
+  { isFixed, isRegex }: Pick<GrepOptions, "isFixed" | "isRegex">,
 ): boolean {
   if (isFixed || isRegex) return true;
   if (LEADING_SELECTOR_OR_STAGE.test(text)) return false;
@@ -87,7 +88,7 @@ export function isPlainSearch(
 /** Whether the input lacks the selector that a server would need. */
 export function hasNoSelector(
   text: string,
-  search: Pick<TextSearch, "isFixed" | "isRegex">,
+  search: Pick<GrepOptions, "isFixed" | "isRegex">,
 ): boolean {
   // A leading `|` or `!` begins a pipeline.
   if (/^\s*[|!]/.test(text)) return true;
@@ -110,12 +111,12 @@ function isQuery(text: string): boolean {
 }
 
 /** Builds the complete LogQL query. Parse errors report columns relative to the typed text. */
-export function searchToLogql(text: string, selector: string, search: TextSearch): string {
+export function searchToLogql(text: string, selector: string, search: GrepOptions): string {
   if (isPlainSearch(text, search)) return `${selector} ${buildLineFilter(text, search)}`;
   for (const [name, isOn] of Object.entries(search))
     if (isOn)
       throw new UsageError(
-        `${FLAG_HINTS[name as keyof TextSearch]} applies only to a text search, not to a LogQL query`,
+        `${FLAG_HINTS[name as keyof GrepOptions]} applies only to a text search, not to a LogQL query`,
       );
   if (!/^\s*[|!]/.test(text)) return replaceEmptySelectors(text, selector);
   const fullQuery = `${selector} ${text}`;
@@ -133,7 +134,7 @@ export function searchToLogql(text: string, selector: string, search: TextSearch
   return fullQuery;
 }
 
-const FLAG_HINTS: Readonly<Record<keyof TextSearch, string>> = {
+const FLAG_HINTS: Readonly<Record<keyof GrepOptions, string>> = {
   isFixed: "-F",
   isRegex: "-E",
   ignoresCase: '-i (in LogQL: |~ "(?i)…")',
@@ -141,14 +142,14 @@ const FLAG_HINTS: Readonly<Record<keyof TextSearch, string>> = {
   isInverted: '-v (in LogQL: != "…")',
 };
 
-function buildLineFilter(text: string, search: TextSearch): string {
+function buildLineFilter(text: string, search: GrepOptions): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   if (!ignoresCase && !wholeWords && !isRegex)
     return `${isInverted ? "!=" : "|="} ${JSON.stringify(text)}`;
   return `${isInverted ? "!~" : "|~"} ${JSON.stringify(buildRegex(text, search))}`;
 }
 
-function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: TextSearch): string {
+function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: GrepOptions): string {
   const body = isRegex ? grepRegex(text) : literalPattern(text);
   return (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|\\W)${body}(?:\\W|$)` : body);
 }
@@ -172,7 +173,7 @@ function grepRegex(text: string): string {
  * Builds LogQL line filters that match the search text even if ANSI colour codes appear in the
  * middle of it.
  */
-export function buildColourAwareFilters(text: string, search: TextSearch): string {
+export function buildColourAwareFilters(text: string, search: GrepOptions): string {
   const { ignoresCase, wholeWords, isInverted, isRegex } = search;
   // The first filter is a cheap prefilter for the second.
   const candidates = [buildRegex(text, search), ...COLOUR_STARTS.map(literalPattern)].join("|");
@@ -182,7 +183,9 @@ export function buildColourAwareFilters(text: string, search: TextSearch): strin
     // A pattern that names the escape character must see the colour codes. Any other pattern runs
     // on the line without them.
     const searchesForColours = /\\x1b|\\033|\\\^\\\[/i.test(text) || text.includes("\x1b");
-    return searchesForColours ? filter : prefilter + onUnwrappedText(filter, [ESCAPE_SEQUENCE]);
+    return searchesForColours
+      ? filter
+      : prefilter + buildStagesOnStrippedLine(filter, [ESCAPE_SEQUENCE]);
   }
   // Allow colour codes between any two characters of the text.
   const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
@@ -207,7 +210,7 @@ const REGEX_SIGNS = [
 ];
 
 /** Returns a warning if the text is searched literally but looks like a regular expression. */
-export function getLooksLikeRegexWarning(text: string, search: TextSearch): string | undefined {
+export function getLooksLikeRegexWarning(text: string, search: GrepOptions): string | undefined {
   if (search.isFixed || search.isRegex || !isPlainSearch(text, search)) return undefined;
   if (!REGEX_SIGNS.some((sign) => sign.test(text))) return undefined;
   return `${JSON.stringify(text)} was searched as literal text: add -E for a regular expression, or -F to confirm`;
@@ -217,14 +220,14 @@ export function getLooksLikeRegexWarning(text: string, search: TextSearch): stri
 const SEARCH_SYNTAX = /\s(?:OR|AND)\s|\w ?[<>]=? ?\d|(?:^|[\s(])level[!<>]?=/;
 
 /** Returns a warning if the text is searched literally but looks like the search syntax. */
-export function getLooksLikeSearchWarning(text: string, search: TextSearch): string | undefined {
+export function getLooksLikeSearchWarning(text: string, search: GrepOptions): string | undefined {
   if (search.isFixed || search.isRegex || !SEARCH_SYNTAX.test(text)) return undefined;
   if (!isPlainSearch(text, search) || isQuery(text)) return undefined;
   return `${JSON.stringify(text)} is searched as literal text: add -s for the search syntax, or -F to confirm`;
 }
 
 /** Returns the patterns to highlight, without the word boundaries that -w adds. */
-export function getSearchHighlights(text: string, query: string, search: TextSearch): string[] {
+export function getSearchHighlights(text: string, query: string, search: GrepOptions): string[] {
   if (!isPlainSearch(text, search)) return getQueryHighlights(query);
   if (search.isInverted) return [];
   return [buildRegex(text, { ...search, wholeWords: false })];
