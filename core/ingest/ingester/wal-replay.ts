@@ -125,6 +125,7 @@ export class Recovery {
         encoding: ENCODINGS[settings.chunkEncoding],
         blockSize: settings.chunkBlockSize,
         targetSize: settings.chunkTargetSize,
+        cutsEarly: true,
         codecs,
       },
     );

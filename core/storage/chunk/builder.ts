@@ -5,6 +5,9 @@
  * and values of structured metadata ("symbols") are stored once per chunk, and rows refer to them
  * by index.
  *
+ * A slow stream would keep its head uncompressed for a long time, so it may be cut early, into
+ * "partial blocks". Those are joined again before the chunk is stored.
+ *
  * A chunk that takes no more rows can be spilled: its blocks and symbols move to a file, and it
  * stays readable.
  */
@@ -16,8 +19,8 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockFormat, CutBlock, SpilledBytes } from "./cut-block.ts";
-import { CutBlocks } from "./cut-block.ts";
-import { HeadBlock } from "./head.ts";
+import { CutBlocks, groupParts, joinBlocks } from "./cut-block.ts";
+import { HeadBlock, isSlowlyFilled } from "./head.ts";
 import { BLOCKS_WITHOUT_TARGET, MAX_BLOCK_ROWS } from "./layout.ts";
 import { computeTimeBounds, mergeBlocks, overlappingRuns } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
@@ -32,6 +35,8 @@ export interface ChunkOptions extends BlockFormat {
   readonly blockSize: number;
   /** The compressed size at which the chunk is full. If 0, the chunk is full at ten blocks. */
   readonly targetSize: number;
+  /** Whether to save memory with partial blocks. It has no effect without a target size. */
+  readonly cutsEarly?: boolean;
 }
 
 /** Returns a promise when the caller should yield to the event loop. */
@@ -39,6 +44,9 @@ type MaybeYield = () => Promise<void> | undefined;
 
 /** Rows of one timestamp may grow a block to this multiple of the block size. */
 const MAX_BLOCK_GROWTH_FACTOR = 4;
+
+/** The size of a partial block, as a fraction of the block size. */
+const PARTIAL_BLOCK_FRACTION = 1 / 4;
 
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
@@ -73,8 +81,10 @@ export class ChunkBuilder {
   #symbols = NO_SYMBOLS;
   #head: HeadBlock | SmallHead = SmallHead.EMPTY;
   #blocks = new CutBlocks();
-  /** The head has reached the block size; the next row with another timestamp cuts it. */
+  /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
+  /** The head cannot be full below this size. */
+  #nextCheckSize = 0;
   /** Size of the chunk as it was last written; undefined when it has grown since. */
   #closedSize: number | undefined;
   /** Replaces `#symbols` once the chunk is spilled. */
@@ -188,7 +198,38 @@ export class ChunkBuilder {
 
   #updateIsHeadFull(): void {
     const { size, rows } = this.#head;
-    this.#isHeadFull = size >= this.#options.blockSize || rows >= MAX_BLOCK_ROWS;
+    if (size >= this.#nextCheckSize) this.#nextCheckSize = this.#findHeadLimit();
+    this.#isHeadFull = size >= this.#nextCheckSize || rows >= MAX_BLOCK_ROWS;
+  }
+
+  /** Partial blocks end where a whole block would, so that joining them gives exactly that block. */
+  #findHeadLimit(): number {
+    const { blockSize } = this.#options;
+    if (!this.#cutsEarly) return blockSize;
+    let partialBytes = 0;
+    for (const block of this.blocks) {
+      const isPartial = partialBytes > 0 || this.#isPartial(block);
+      partialBytes += block.uncompressedSize;
+      if (!isPartial || partialBytes >= blockSize) partialBytes = 0;
+    }
+    const earlyLimit = PARTIAL_BLOCK_FRACTION * blockSize;
+    const mayBeSlow = this.#head.size < earlyLimit || isSlowlyFilled(this.#head);
+    return Math.min(blockSize - partialBytes, mayBeSlow ? earlyLimit : blockSize);
+  }
+
+  get #cutsEarly(): boolean {
+    return this.#options.cutsEarly === true && this.#options.targetSize > 0;
+  }
+
+  /** Whether a block can be the first part of a whole one. */
+  #isPartial(block: CutBlock): boolean {
+    const fraction = block.uncompressedSize / this.#options.blockSize;
+    return fraction >= PARTIAL_BLOCK_FRACTION && fraction < 1 && isSlowlyFilled(block);
+  }
+
+  get #hasBlocksToJoin(): boolean {
+    if (!this.#cutsEarly || this.isSpilled) return false;
+    return this.blocks.slice(0, -1).some((block) => this.#isPartial(block));
   }
 
   #appendToHead(rows: Block, row: number): "appended" | "duplicate" {
@@ -230,6 +271,7 @@ export class ChunkBuilder {
    */
   cut(): void {
     this.#isHeadFull = false;
+    this.#nextCheckSize = 0;
     const head = this.#head;
     if (head.rows === 0) return;
     const block = this.#blocks.cut(head, this.#options);
@@ -244,8 +286,9 @@ export class ChunkBuilder {
    */
   close(maybeYield?: MaybeYield): Uint8Array | Promise<Uint8Array> {
     this.cut();
-    // Fast path: nothing to wait for and nothing to put in order.
-    if (this.#blocks.areCompressed && this.#isOrdered()) return this.#write();
+    // Fast path: nothing to wait for and nothing to rearrange.
+    if (this.#blocks.areCompressed && this.#isOrdered() && !this.#hasBlocksToJoin)
+      return this.#write();
     return this.#closeAsync(maybeYield);
   }
 
@@ -256,12 +299,12 @@ export class ChunkBuilder {
     return this.settle();
   }
 
-  /** Brings the blocks into the form in which they are stored: compressed and in time order. */
+  /** Brings the blocks into the form in which they are stored: whole, compressed and in order. */
   async seal(maybeYield?: MaybeYield): Promise<void> {
     this.cut();
     await this.settle();
-    if (!this.#isOrdered()) {
-      this.#rebuilding ??= this.#rebuild(maybeYield).finally(() => {
+    if (!this.#isOrdered() || this.#hasBlocksToJoin) {
+      this.#rebuilding ??= this.#rearrange(maybeYield).finally(() => {
         this.#rebuilding = undefined;
       });
       await this.#rebuilding;
@@ -307,7 +350,11 @@ export class ChunkBuilder {
   handles(lease?: ReadLease): BlockHandle[] {
     const spilled = this.#spilledSymbols;
     const symbols = spilled === undefined ? this.#symbols.list : () => spilled.load();
-    const handles = this.#blocks.list.map((block) => block.handle(symbols, lease));
+    // Leasing the many partial blocks would cost more than reusing their small buffers saves.
+    const minLeasedSize = this.#cutsEarly ? this.#options.blockSize / 2 : 0;
+    const handles = this.#blocks.list.map((block) =>
+      block.handle(symbols, block.uncompressedSize < minLeasedSize ? undefined : lease),
+    );
     if (this.#head.rows > 0) handles.push(this.#head.handle(lease));
     return handles;
   }
@@ -337,6 +384,17 @@ export class ChunkBuilder {
     return this.#write();
   }
 
+  async #rearrange(maybeYield?: MaybeYield): Promise<void> {
+    if (!this.#isOrdered()) await this.#rebuild(maybeYield);
+    if (!this.#hasBlocksToJoin) return;
+    const joined = new CutBlocks();
+    for (const parts of groupParts(this.blocks, this.#options.blockSize)) {
+      joined.add(parts.length === 1 ? parts[0]! : await joinBlocks(parts, this.#options));
+      await maybeYield?.();
+    }
+    this.#blocks = joined;
+  }
+
   /**
    * Re-appends rows in time order, without duplicates, so that blocks do not overlap.
    *
@@ -345,7 +403,7 @@ export class ChunkBuilder {
    * their overlapping blocks are rebuilt.
    */
   async #rebuild(maybeYield?: MaybeYield): Promise<void> {
-    const rebuilt = new ChunkBuilder(this.#options);
+    const rebuilt = new ChunkBuilder({ ...this.#options, cutsEarly: false });
     const { targetSize } = this.#options;
     const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
     // The blocks that are kept refer to symbols by index, so the table must be kept too.

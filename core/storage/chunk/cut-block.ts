@@ -8,7 +8,9 @@
  * delays their reuse until the lease ends.
  */
 import { isPooled, returnBuffer } from "../../lib/bytes/buffer-pool.ts";
-import type { Block } from "../../model/block.ts";
+import { release } from "../../lib/bytes/release.ts";
+import { concatBytes } from "../../lib/compress/concat.ts";
+import { type Block, sumRows } from "../../model/block.ts";
 import { assert } from "../../model/errors.ts";
 import type { ReadLease } from "../../model/read-lease.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
@@ -16,7 +18,7 @@ import type { BlockHandle, CompressedRows } from "../../ports/log-source.ts";
 import { decodeBlock } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
 import { HeadBlock } from "./head.ts";
-import type { WrittenFormat } from "./layout.ts";
+import { MAX_BLOCK_ROWS, type WrittenFormat } from "./layout.ts";
 import type { SmallHead } from "./small-head.ts";
 import type { SymbolTable } from "./symbols.ts";
 
@@ -194,6 +196,49 @@ export class CutBlock {
   }
 }
 
+/** Groups consecutive blocks, ending each group once it has `blockSize` uncompressed bytes. */
+export function groupParts(blocks: readonly CutBlock[], blockSize: number): CutBlock[][] {
+  const groups: CutBlock[][] = [];
+  for (const block of blocks) {
+    const group = groups.at(-1);
+    const hasRoom =
+      group !== undefined &&
+      sumSizes(group) < blockSize &&
+      sumRows(group) + block.rows <= MAX_BLOCK_ROWS;
+    if (hasRoom) group.push(block);
+    else groups.push([block]);
+  }
+  return groups;
+}
+
+/** Joins compressed blocks of one chunk that are in time order, by concatenating their payloads. */
+export async function joinBlocks(
+  parts: readonly CutBlock[],
+  blockFormat: BlockFormat,
+): Promise<CutBlock> {
+  const { codecs, encoding } = blockFormat;
+  const payloads: Uint8Array[] = [];
+  for (const part of parts) payloads.push((await part.read([])).text);
+  const payload = concatBytes(
+    payloads,
+    payloads.reduce((sum, { length }) => sum + length, 0),
+  );
+  const compressed = await codecs.compress(encoding, payload);
+  // Without compression, the payloads are the blocks' own bytes.
+  if (encoding !== ENCODINGS.none) for (const bytes of [...payloads, payload]) release(bytes);
+  const summary = {
+    rows: sumRows(parts),
+    minTime: parts[0]!.minTime,
+    maxTime: parts.at(-1)!.maxTime,
+    uncompressedSize: sumSizes(parts),
+  };
+  return new CutBlock(summary, compressed, blockFormat);
+}
+
+function sumSizes(blocks: readonly CutBlock[]): number {
+  return blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
+}
+
 // The cut blocks of an in-memory chunk: tracks their size and order, and encodes them as a chunk.
 
 export class CutBlocks {
@@ -209,7 +254,7 @@ export class CutBlocks {
   }
 
   get uncompressedSize(): number {
-    return this.list.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
+    return sumSizes(this.list);
   }
 
   get areCompressed(): boolean {

@@ -40,6 +40,16 @@ const LARGE_BUFFER_BYTES = 16 << 10;
 /** A head whose rows span less time than this belongs to a fast stream. */
 const FAST_FILL_NS = 60_000_000_000n;
 
+export function isSlowlyFilled({
+  minTime,
+  maxTime,
+}: {
+  minTime: bigint;
+  maxTime: bigint;
+}): boolean {
+  return maxTime - minTime > FAST_FILL_NS;
+}
+
 /**
  * Small buffers grow faster: allocating one costs more than the bytes that it may waste. Large ones
  * grow slowly, because a slow stream holds their unused part for a long time.
@@ -101,7 +111,7 @@ export class HeadBlock {
    * are usually similar. A slow stream starts small again, since it would not need the room soon.
    */
   get successorCapacity(): Capacity {
-    if (this.maxTime - this.minTime > FAST_FILL_NS) return MIN_CAPACITY;
+    if (isSlowlyFilled(this)) return MIN_CAPACITY;
     const withHeadroom = (count: number) => Math.ceil(1.1 * count);
     return {
       textSize: withHeadroom(this.#text.size),

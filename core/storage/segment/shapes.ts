@@ -247,23 +247,30 @@ export class ShapesBuilder<Shape extends AnyShape> {
   pack(): ParsedFields<Shape> {
     const mayDropValues = this.row >= MIN_ROWS_TO_DROP_VALUES;
     const columns = this.#fieldColumns.map((column) => column?.pack(mayDropValues));
+    const fitsInBytes = columns.every((column) => (column?.dictionary.offsets.length ?? 0) <= 256);
     return {
       variants: this.#variants,
       fields: this.#fields,
       shapes: this.#shapes,
       columnsWithEmptyValues: this.#listColumnsWithEmptyValues(),
       codes: toCodes(this.#codes.view()),
-      values: this.#listValuesByRow(columns.map((column) => column?.codes)),
+      values: this.#listValuesByRow(
+        columns.map((column) => column?.codes),
+        fitsInBytes,
+      ),
       dictionaries: columns.map((column) => column?.dictionary),
     };
   }
 
   /** `codesByField` has the column codes of each field, in row order. */
-  #listValuesByRow(codesByField: readonly (Int32Array | undefined)[]): RowLists {
+  #listValuesByRow(
+    codesByField: readonly (Int32Array | undefined)[],
+    fitsInBytes: boolean,
+  ): RowLists {
     const fieldsByShape = [[], ...this.#shapes.map((shape) => shape.slice(1))];
     const shapeCodes = this.#codes.view();
     const total = shapeCodes.reduce((sum, code) => sum + fieldsByShape[code]!.length, 0);
-    const items = new Uint16Array(total);
+    const items = fitsInBytes ? new Uint8Array(total) : new Uint16Array(total);
     const rowEnds = new Int32Array(shapeCodes.length);
     const nextByField = new Int32Array(codesByField.length);
     let position = 0;

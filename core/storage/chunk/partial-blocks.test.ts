@@ -1,0 +1,71 @@
+/** Compares chunks that cut the blocks of slow streams early with chunks that do not. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { NS_PER_SECOND } from "../../model/time.ts";
+import { ENCODINGS } from "../../ports/codecs.ts";
+import type { BlockHandle } from "../../ports/log-source.ts";
+import { Random } from "../../sim/random.ts";
+import { ChunkBuilder } from "./builder.ts";
+
+const OPTIONS = {
+  format: 4,
+  encoding: ENCODINGS.snappy,
+  codecs: portableCodecs,
+  blockSize: 600,
+  targetSize: 1 << 20,
+} as const;
+
+function readRows(handles: readonly BlockHandle[]) {
+  return Promise.all(handles.map(async (handle) => blockToRows(await handle.read())));
+}
+
+test("partial blocks leave the stored chunk unchanged, also with late lines and restarts", async () => {
+  let extraBlocks = 0;
+  for (let seed = 0; seed < 60; seed++) {
+    const random = new Random(seed);
+    const encoding = random.pick([ENCODINGS.snappy, ENCODINGS.none]);
+    const options = { ...OPTIONS, encoding, format: random.pick([3, 4] as const) };
+    const earlyOptions = { ...options, cutsEarly: true };
+    const plain = new ChunkBuilder(options);
+    let early = new ChunkBuilder(earlyOptions);
+    const maxGapSeconds = random.pick([5, 15, 100]);
+    const lateShare = random.pick([0, 0, 0.05]);
+    let second = 1000;
+    for (let line = random.int(1, 150); line > 0; line--) {
+      second += random.int(0, maxGapSeconds);
+      const delaySeconds = random.chance(lateShare) ? random.int(1, 200) : 0;
+      const time = BigInt(second - delaySeconds) * NS_PER_SECOND;
+      const rows = rowsToBlock([
+        [time, `line ${line} ${"x".repeat(random.int(0, 30))}`, [["k", "v"]]],
+      ]);
+      plain.append(rows, 0);
+      early.append(rows, 0);
+      if (random.chance(0.02))
+        early = ChunkBuilder.fromCheckpoint(early.toCheckpoint(), earlyOptions);
+    }
+    extraBlocks += early.blocks.length - plain.blocks.length;
+    const handles = early.handles();
+    const rowsBefore = await readRows(handles);
+    const stored = await early.close();
+    const expected = await plain.close();
+    // Late lines may make only one of the two chunks rebuild its blocks.
+    if (lateShare === 0) assert.deepEqual(stored, expected, `seed ${seed}`);
+    assert.deepEqual(
+      (await readRows(early.handles())).flat(),
+      (await readRows(plain.handles())).flat(),
+    );
+    assert.deepEqual(await readRows(handles), rowsBefore);
+  }
+  assert.ok(extraBlocks > 100, `${extraBlocks} blocks were cut early`);
+});
+
+test("a fast stream has no partial blocks", () => {
+  const builder = new ChunkBuilder({ ...OPTIONS, cutsEarly: true });
+  for (let time = 0n; time < 13n; time++) builder.append(rowsToBlock([[time, "x".repeat(100)]]), 0);
+  assert.deepEqual(
+    builder.blocks.map(({ rows }) => rows),
+    [6, 6],
+  );
+});
