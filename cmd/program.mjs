@@ -55,6 +55,13 @@ export const SERVER_ENGINE = {
   // second to smaller ones.
   BUN_JSC_heapGrowthMaxIncrease: "0.4",
   BUN_JSC_smallHeapGrowthFactor: "1.4",
+  // However large the heap is, collect the young objects after every 24 MiB of allocations.
+  BUN_JSC_gcMaxHeapSize: "25165824",
+  // Run a full collection when the old objects have grown by 5 %. With the default of 1/3, every
+  // second collection would be a full one.
+  BUN_JSC_minEdenToOldGenerationRatio: "0.25",
+  // Keep compiled code for hours after its last use. By default, a minute without queries drops it.
+  BUN_JSC_codeBlockAgingLeaseMultiplier: "1000",
   // The engine's timers count long-released buffers, and would run a full collection every two
   // seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",

@@ -12,6 +12,9 @@ USER 10001:10001
 # Garbage is collected sooner, and beside the work.
 ENV BUN_JSC_heapGrowthMaxIncrease=0.4
 ENV BUN_JSC_smallHeapGrowthFactor=1.4
+ENV BUN_JSC_gcMaxHeapSize=25165824
+ENV BUN_JSC_minEdenToOldGenerationRatio=0.25
+ENV BUN_JSC_codeBlockAgingLeaseMultiplier=1000
 ENV BUN_JSC_percentCPUPerMBForFullTimer=0.00001
 ENV BUN_JSC_percentCPUPerMBForEdenTimer=0.00002
 ENV BUN_JSC_largeHeapSize=33554432
