@@ -185,6 +185,8 @@ export interface MemorySpan extends BaseSpan {
    * timestamps.
    */
   readonly isFilling?: boolean | undefined;
+  /** Set if the index has narrowed the span to a small fraction of its rows. */
+  readonly isSparse?: boolean | undefined;
   /** The blocks as plain data. Without it, they are decoded before they go to another thread. */
   readonly data?: (() => Promise<SpanData | undefined>) | undefined;
   /** Set if in-memory segments describe some of the rows. `open` and `data` still return all. */

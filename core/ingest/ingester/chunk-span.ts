@@ -146,6 +146,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
       bytes: 0,
       lineBytes: Math.ceil((this.lineBytes * rows) / allRows),
       isFilling: true,
+      isSparse: rows <= MAX_SPARSE_FRACTION * allRows,
       open: async () => openSpan(await data(), { codecs: this.#codecs, stats: this.#query.stats }),
       data,
     };

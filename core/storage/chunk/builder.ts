@@ -173,7 +173,11 @@ export class ChunkBuilder {
 
   /** Returns the first and last timestamp, both inclusive. The chunk must not be empty. */
   bounds(): { minTime: bigint; maxTime: bigint } {
-    return computeTimeBounds(this.#blocks.list, this.#head.rows > 0 ? this.#head : undefined);
+    const { bounds } = this.#blocks;
+    return computeTimeBounds(
+      bounds === undefined ? [] : [bounds],
+      this.#head.rows > 0 ? this.#head : undefined,
+    );
   }
 
   /** Whether the row fits. If not, the caller starts a new chunk. */

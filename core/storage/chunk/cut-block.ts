@@ -19,6 +19,7 @@ import { decodeBlock } from "./decode.ts";
 import { type CompressedBlock, writeChunk } from "./encode.ts";
 import { HeadBlock } from "./head.ts";
 import { MAX_BLOCK_ROWS, type WrittenFormat } from "./layout.ts";
+import { computeTimeBounds } from "./merge.ts";
 import type { SmallHead } from "./small-head.ts";
 import type { SymbolTable } from "./symbols.ts";
 
@@ -248,6 +249,8 @@ export class CutBlocks {
   compressedSize = 0;
   /** The compression ratio of the last block. */
   #compressionRatio = 1;
+  /** The first and last timestamp of all blocks, if there are any. */
+  bounds: { readonly minTime: bigint; readonly maxTime: bigint } | undefined;
 
   get rows(): number {
     return this.list.reduce((sum, { rows }) => sum + rows, 0);
@@ -275,7 +278,7 @@ export class CutBlocks {
 
   /** Adds a compressed block. */
   add(block: CutBlock): void {
-    this.list.push(block);
+    this.#append(block);
     this.compressedSize += block.toCompressedBlock().compressed.length;
   }
 
@@ -292,9 +295,14 @@ export class CutBlocks {
         this.#compressionRatio = size / payload.length;
       },
     });
-    this.list.push(block);
+    this.#append(block);
     this.compressedSize += estimatedSize;
     return block;
+  }
+
+  #append(block: CutBlock): void {
+    this.list.push(block);
+    this.bounds = computeTimeBounds([block], this.bounds);
   }
 
   /** Resolves when no block is being compressed any more. */

@@ -19,8 +19,11 @@ import { FieldColumns, NO_SHAPE, type ParsedFields, ShapesBuilder } from "./shap
 import { TextBuffer } from "./text-buffer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
-/** With no more rows than this, every column code fits in 16 bits. */
-export const MAX_ROWS = 65_000;
+/**
+ * Every column code must fit in 16 bits. The limit is lower still, because a builder takes several
+ * times the memory of its result.
+ */
+export const MAX_ROWS = 40_000;
 /** Bounds the builder's memory when lines are long. */
 export const MAX_LINE_BYTES = 16 << 20;
 /** Rows may be this far (24 days) from the first one, so that their distances fit in 32 bits. */

@@ -84,6 +84,8 @@ export function filterInTasks(
   return (inputs) => {
     let batch: Batch = { inputs: [], lineBytes: 0 };
     return inputs.map(({ stream, span }) => {
+      // A task would decode all blocks of the span, whereas the merge stops at the query's limit.
+      if (span.kind === "memory" && span.isSparse) return span;
       const lineBytes = estimateLineBytes(span);
       if (
         span.kind === "remote" ||

@@ -19,7 +19,7 @@ import type {
 } from "../../../ports/chunk-index.ts";
 import { hasRow, listRows } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
-import type { OrderedSpan, ScanTarget } from "./scan-order.ts";
+import type { OrderedSpan, ScanBounds, ScanTarget } from "./scan-order.ts";
 
 /** Runs of one row group. `runs[i]` belongs to `targets[i]`. */
 export interface GroupRuns {
@@ -66,18 +66,30 @@ function findRow(run: IndexedRows, { baseMs, offsets }: Timestamps, ms: number):
 }
 
 /**
- * Lists the candidate rows as a batch. A metric query passes `timestamps`, so that rows outside a
- * target's time range are left out.
+ * Lists the candidate rows as a batch. With `timestamps`, it leaves out the rows outside a target's
+ * extent or, in a log query, outside `timeRange`.
  */
-export function selectRows(candidates: Candidates, timestamps?: Timestamps): ColumnBatch {
+export function selectRows(
+  candidates: Candidates,
+  timestamps?: Timestamps,
+  timeRange?: ScanBounds,
+): ColumnBatch {
   const { group, targets, runs, possible, count } = candidates;
   const rows = new Uint32Array(count);
   const bounds = [0];
+  const rangeMs = timeRange && {
+    first: nsToMsCeil(timeRange.low),
+    last: nsToMsCeil(timeRange.high),
+  };
   for (let index = 0; index < runs.length; index++) {
     const run = runs[index]!;
     const target = targets[index]!;
     let first = run.firstRow;
     let end = first + run.rows;
+    if (timestamps !== undefined && rangeMs !== undefined) {
+      first = findRow(run, timestamps, rangeMs.first);
+      end = findRow(run, timestamps, rangeMs.last + 1);
+    }
     if (timestamps !== undefined && startsInside(target, run))
       first = findRow(run, timestamps, nsToMsCeil(target.extent!.low));
     if (timestamps !== undefined && endsInside(target, run))

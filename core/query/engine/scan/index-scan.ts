@@ -158,7 +158,9 @@ export class IndexScan {
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
         const evaluations = this.#takeBatch(found).map((unit) =>
-          this.#evaluate(unit, narrower).catch((error) => fallBack(unit, error, narrower)),
+          this.#evaluate(unit, narrower, timeRange).catch((error) =>
+            fallBack(unit, error, narrower),
+          ),
         );
         // Apply the results in a fixed order, so that floating-point sums are deterministic.
         for (const commit of await Promise.all(evaluations)) {
@@ -204,18 +206,24 @@ export class IndexScan {
    * Reads and evaluates the columns, and returns a function that commits the result. A failed read
    * therefore changes nothing.
    */
-  async #evaluate(candidates: Candidates, narrower: SpanNarrower): Promise<() => void> {
+  async #evaluate(
+    candidates: Candidates,
+    narrower: SpanNarrower,
+    timeRange: ScanBounds | undefined,
+  ): Promise<() => void> {
     const { group, targets, runs, matches, possible } = candidates;
     const context = this.#context;
     const isMetricQuery = this.#aggregators.length > 0;
+    // A log query uses the timestamps only where they cost no read.
+    const usesTimestamps = isMetricQuery || targets[0]!.span?.kind === "memory";
     const [timestamps, lengths] = await Promise.all([
-      isMetricQuery ? group.timestamps(context) : undefined,
+      usesTimestamps ? group.timestamps(context) : undefined,
       this.#needsLengths.includes(true) ? group.lengths(context) : undefined,
     ]);
     await this.#pacer.step();
-    const batch = selectRows(candidates, timestamps);
+    const batch = selectRows(candidates, timestamps, timeRange);
     const { rows } = batch;
-    const marker = timestamps && new RowMarker(candidates, batch, timestamps);
+    const marker = isMetricQuery ? new RowMarker(candidates, batch, timestamps!) : undefined;
     const marks = await marker?.mark(this.#ambiguousMs, context, this.#pacer);
     const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
     return () => {
