@@ -19,7 +19,7 @@ import { compactorSettings } from "../../core/server/settings/compactor-settings
 import type { IndexLocation } from "../../core/storage/compactor/compact-table.ts";
 import type { PassOptions } from "../../core/storage/compactor/pass.ts";
 import { runPass } from "../../core/storage/compactor/pass.ts";
-import { leaveLeases, withLease } from "../../core/storage/compactor/service.ts";
+import { endLeaseReservations, withLease } from "../../core/storage/compactor/service.ts";
 import type { Bucket } from "../../core/storage/store/bucket.ts";
 import { CHUNK_ENCODING, codecs } from "./codecs.ts";
 import { CRON_RUN_BUDGET } from "./limits.ts";
@@ -64,7 +64,7 @@ export class ScheduledJobs {
       });
       if (stored.lines > 0) logger.log("info", "flushed staged pushes", { ...stored });
       if (compacts) await runPass(leasedOptions);
-    }).finally(() => leaveLeases(options));
+    }).finally(() => endLeaseReservations(options));
     if (otherLease !== undefined)
       logger.log("info", "another worker holds the lease", { holder: otherLease.holder });
   }

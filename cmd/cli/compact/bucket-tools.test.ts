@@ -376,9 +376,15 @@ ${period("2020-01-01", "filesystem")}${period("2023-10-30", "later")}`,
 test("compact rebuild restores deleted lines only with --ignore-deletes", async () => {
   const fixture = new CompactorTestEnv({ nowMs: DAY_0 });
   const lines = ["secret", "other"].map((line, at) => ({ timeMs: DAY_0 + at, line }));
-  await fixture.store([{ tenant: "fake", labels: { app: "a" }, lines }]);
+  await fixture.storeChunks([{ tenant: "fake", labels: { app: "a" }, lines }]);
   const query = '{app="a"} |= "secret"';
-  await fixture.delete({ tenant: "fake", id: "00000001", query, startMs: 0, endMs: DAY_0 + 1 });
+  await fixture.requestDelete({
+    tenant: "fake",
+    id: "00000001",
+    query,
+    startMs: 0,
+    endMs: DAY_0 + 1,
+  });
   const { tenant, id } = (await fixture.requests.list())[0]!;
   // Mark the request's only part (0) as processed, although the chunk still holds the line.
   await fixture.requests.process(tenant, id, 0, {

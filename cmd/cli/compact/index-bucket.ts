@@ -14,7 +14,7 @@ import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { SegmentMaintenance } from "../../../core/storage/compactor/segments.ts";
 import { listChunks } from "../../../core/storage/repair/chunk-name.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
-import { RefTable } from "../../../core/storage/repair/ref-table.ts";
+import { ChunkRefTable } from "../../../core/storage/repair/ref-table.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import {
@@ -73,7 +73,7 @@ export async function indexBucket(
    * All chunks in the bucket. The table's `kb` column is reused here to hold the object size in
    * bytes.
    */
-  const storedChunks = new RefTable();
+  const storedChunks = new ChunkRefTable();
   const removeSkipFile = async ({ key }: { readonly key: string }) => {
     const chunk = parseLegacySkipKey(key);
     if (chunk === undefined) return;
@@ -102,7 +102,10 @@ export async function indexBucket(
 /** Indexes the chunks that no segment covers yet, and adds the counts to `report`. */
 async function buildSegments(
   bucket: Bucket,
-  { storedChunks, report }: { readonly storedChunks: RefTable; readonly report: IndexBucketReport },
+  {
+    storedChunks,
+    report,
+  }: { readonly storedChunks: ChunkRefTable; readonly report: IndexBucketReport },
   { signal, dryRun, onChunk, onFinding }: IndexBucketOptions,
 ): Promise<void> {
   const storedBytes = ({ tenant, fingerprint, ref }: ChunkLocation) => {

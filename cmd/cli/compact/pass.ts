@@ -11,7 +11,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
-import { leaveLeases, withLease } from "../../../core/storage/compactor/service.ts";
+import { endLeaseReservations, withLease } from "../../../core/storage/compactor/service.ts";
 import { stderrLogger } from "../../platform/logger.ts";
 import { runtime } from "../../platform/runtime.ts";
 import {
@@ -166,7 +166,7 @@ export async function runWithLease<T>(
   const leaseOptions = { ...options, holder: createLeaseHolderId() };
   const otherLease = await withLease(leaseOptions, async (passOptions) => {
     result = await work(passOptions);
-  }).finally(() => leaveLeases(leaseOptions));
+  }).finally(() => endLeaseReservations(leaseOptions));
   if (otherLease !== undefined) {
     const until = new Date(otherLease.endMs).toISOString();
     console.error(

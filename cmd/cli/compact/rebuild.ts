@@ -145,12 +145,10 @@ async function rebuildBucket(
       const chunk = { ...entry, tenant: tenant as Tenant };
       const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
       const rewrite = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
-      // "same" means that no line matched a delete request, "absent" that the chunk is missing, and
-      // "gone" that every line matched.
-      if (rewrite.kind === "same") return entry.ref;
+      if (rewrite.kind === "unchanged") return entry.ref;
       if (rewrite.kind === "absent") return undefined;
       for (const count of rewrite.counts.values()) deletedLines += count;
-      if (rewrite.kind === "gone") return undefined;
+      if (rewrite.kind === "emptied") return undefined;
       await bucket.chunks.put({ ...chunk, ref: rewrite.ref, object: rewrite.object });
       return rewrite.ref;
     },

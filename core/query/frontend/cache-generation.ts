@@ -14,10 +14,10 @@ export const GENERATION_HEADER = "Results-Cache-Gen-Number";
 export type GenerationLookup = (tenants: readonly Tenant[]) => Promise<string>;
 
 /** The generation that the frontend saw at the start of a query. */
-export class Generation {
+export class CacheGeneration {
   readonly number: string;
   /** Whether every querier response so far had the same generation. */
-  isAgreed = true;
+  matchesAllResponses = true;
 
   constructor(number: string) {
     this.number = number;
@@ -29,7 +29,8 @@ export class Generation {
    */
   observe({ headers }: HttpResponseMessage): void {
     const header = headers.find(({ key }) => key === GENERATION_HEADER);
-    if (header !== undefined && (header.values[0] ?? "") !== this.number) this.isAgreed = false;
+    if (header !== undefined && (header.values[0] ?? "") !== this.number)
+      this.matchesAllResponses = false;
   }
 }
 

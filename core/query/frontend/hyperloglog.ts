@@ -1,6 +1,7 @@
 /**
- * Encodes label values as the sparse HyperLogLog sketch (2^14 registers) that Loki 3's frontends
- * merge to get cardinalities.
+ * To count a label's distinct values across queriers, a Loki 3 frontend expects a HyperLogLog sketch
+ * from each: a summary of the values' hashes that can be merged with others. This file encodes such
+ * a sketch in its sparse form, which lists one shortened hash for each value.
  *
  * The layout is four bytes (version 2, precision 14, 0, and 1 for sparse), a 32-bit entry count,
  * the 32-bit entries, and 12 zero bytes for an empty compressed list.

@@ -6,7 +6,7 @@ import {
   createTestFrontend,
   END,
   queryResult,
-  range,
+  rangeRequest,
   START,
   signal,
   TENANTS,
@@ -41,19 +41,19 @@ function setUp(queriers = LONG_LINE_QUERIERS) {
   const clock = new SimClock(END);
   const memory = new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
   const options = { wrapQueriers: () => queriers, frontendOptions: { memory } };
-  return { pool, frontend: createTestFrontend(60_000, options).frontend };
+  return { pool, frontend: createTestFrontend({ splitMs: 60_000, ...options }).frontend };
 }
 
 test("a query succeeds if its result fits, although all its splits together do not", async () => {
   const { frontend, pool } = setUp();
-  const result = await queryResult(frontend, range(QUERY, { limit: 12 }));
+  const result = await queryResult(frontend, rangeRequest(QUERY, { limit: 12 }));
   assert.equal(resultEntries(result).length, 12);
   assert.equal(pool.usedBytes, 0);
 });
 
 test("a result that does not fit is rejected with the name of the limit", async () => {
   const { frontend, pool } = setUp();
-  await assert.rejects(queryResult(frontend, range(QUERY)), /the frontend's memory limit/);
+  await assert.rejects(queryResult(frontend, rangeRequest(QUERY)), /the frontend's memory limit/);
   assert.equal(pool.usedBytes, 0);
 });
 

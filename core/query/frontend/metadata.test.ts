@@ -1,6 +1,6 @@
 /**
  * Tests that the query frontend's caches for labels, series, statistics and volumes save requests
- * without changing results. `asked` lists the URLs that the frontend has sent to its querier.
+ * without changing results.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +8,7 @@ import {
   createTestFrontend,
   END,
   queryResult,
-  range,
+  rangeRequest,
   START,
   signal,
   TENANTS,
@@ -32,7 +32,7 @@ const CACHEABLE_RANGE = { start: START, end: START + msToNs(1_200_000) };
 function createCachingFrontend(getGeneration = () => "") {
   const cache = new EmbeddedCache({ maxBytes: 1 << 24, ttlMs: 0, clock: new SimClock() });
   const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
-  return createTestFrontend(0, {
+  return createTestFrontend({
     results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
     frontendOptions: { indexCaches, generation: async () => getGeneration() },
@@ -51,7 +51,7 @@ async function queryAll(service: QueryService, time: TimeRange) {
       .sort(),
     await service.indexStats(TENANTS, request, signal),
     (await service.volume(TENANTS, volume, signal)).result,
-    await queryResult(service, range('sum by (app) (rate({cluster="myeks"}[2m]))', time)),
+    await queryResult(service, rangeRequest('sum by (app) (rate({cluster="myeks"}[2m]))', time)),
   ];
 }
 
@@ -71,27 +71,27 @@ test("cached and uncached results are equal for random ranges", async () => {
 });
 
 test("old ranges are requested once, and recent ones every time", async () => {
-  const { frontend, asked } = createCachingFrontend();
+  const { frontend, sentUrls } = createCachingFrontend();
   for (const [time, expectedRequests] of [
     [CACHEABLE_RANGE, 0],
     // END is the current time, so each of the five calls repeats one request.
     [{ start: START, end: END }, 5],
   ] as const) {
     const first = await queryAll(frontend, time);
-    asked.length = 0;
+    sentUrls.length = 0;
     assert.deepEqual(await queryAll(frontend, time), first);
-    assert.equal(asked.length, expectedRequests);
+    assert.equal(sentUrls.length, expectedRequests);
   }
 });
 
 test("a new generation invalidates the cache, and responses of a stale querier are not cached", async () => {
   let generation = "";
-  const { frontend, asked } = createCachingFrontend(() => generation);
+  const { frontend, sentUrls } = createCachingFrontend(() => generation);
   await queryAll(frontend, CACHEABLE_RANGE);
-  const uncachedRequestCount = asked.length;
+  const uncachedRequestCount = sentUrls.length;
   generation = "7";
   await queryAll(frontend, CACHEABLE_RANGE);
   await queryAll(frontend, CACHEABLE_RANGE);
   // None of the three rounds was served from the cache.
-  assert.equal(asked.length, 3 * uncachedRequestCount);
+  assert.equal(sentUrls.length, 3 * uncachedRequestCount);
 });

@@ -24,7 +24,7 @@ import { allowedRange } from "../engine/limits/admission.ts";
 import { computeVolume } from "../engine/metadata/volume.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { createQueryScope } from "../engine/scope.ts";
-import { Generation } from "./cache-generation.ts";
+import { CacheGeneration } from "./cache-generation.ts";
 import { buildMergedResponse } from "./merge.ts";
 import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import {
@@ -66,7 +66,7 @@ interface NamedVolumes {
 /**
  * A range with more splits than this is sent as one request, to avoid filling the tenant's queue.
  */
-const MAX_SPLITS = 32n;
+const MAX_METADATA_SPLITS = 32n;
 /** Keeps these cache keys apart from those of Loki's frontends, which may share the memcached. */
 const CACHE_KEY_PREFIX = "lokits-answer:2:";
 
@@ -170,7 +170,11 @@ export function metadataService(
     const { start, end } = window;
     const size = msToNs(scope.limits.splitMetadataQueriesByIntervalMs);
     // The step is one nanosecond. A size of 0 leaves the range whole.
-    const splits = splitRange({ start, end }, 1n, end - start < MAX_SPLITS * size ? size : 0n);
+    const splits = splitRange(
+      { start, end },
+      1n,
+      end - start < MAX_METADATA_SPLITS * size ? size : 0n,
+    );
     const firstUncacheable = splits.findIndex((split) => !cacheFor(endpoint, split, context));
     if (firstUncacheable >= 0)
       splits.splice(firstUncacheable, Infinity, { start: splits[firstUncacheable]!.start, end });
@@ -206,7 +210,8 @@ export function metadataService(
     const path = `${API}/${endpoint.path}`;
     const params = { ...endpoint.params, start: range.start, end: range.end };
     const cache = cacheFor(endpoint, range, context);
-    const generation = cache && new Generation((await options.generation?.(context.tenants)) ?? "");
+    const generation =
+      cache && new CacheGeneration((await options.generation?.(context.tenants)) ?? "");
     const key = `${keyPrefix}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
     const [cached] = (await cache?.get([key])) ?? [];
     try {
@@ -220,7 +225,7 @@ export function metadataService(
       generation,
     });
     for (const text of body.warnings ?? []) range.warn?.(text);
-    if (generation?.isAgreed && !body.warnings?.length)
+    if (generation?.matchesAllResponses && !body.warnings?.length)
       void cache?.put(key, utf8(JSON.stringify(body)));
     return body;
   }

@@ -13,14 +13,14 @@ import type { QueryOutput, QueryStats } from "../../ports/query-service.ts";
 type LabelObject = Readonly<Record<string, string>>;
 type Point = readonly [seconds: number, value: string];
 
-interface Categories {
+interface EntryLabels {
   readonly structuredMetadata?: LabelObject;
   readonly parsed?: LabelObject;
 }
 
 interface JsonStream {
   readonly stream: LabelObject;
-  readonly values: readonly (readonly [ns: string, line: string, own?: Categories])[];
+  readonly values: readonly (readonly [ns: string, line: string, labels?: EntryLabels])[];
 }
 
 type JsonResult =
@@ -36,13 +36,13 @@ export interface QuerierJsonResponse {
 
 interface JsonStats {
   readonly summary?: Readonly<Record<string, number>>;
-  readonly querier?: { readonly store?: JsonStore };
-  readonly ingester?: { readonly totalChunksMatched?: number; readonly store?: JsonStore };
+  readonly querier?: { readonly store?: JsonStoreStats };
+  readonly ingester?: { readonly totalChunksMatched?: number; readonly store?: JsonStoreStats };
   readonly cache?: Readonly<Record<string, { entriesFound?: number; entriesRequested?: number }>>;
   readonly blocks?: { readonly read?: number; readonly skipped?: number };
 }
 
-interface JsonStore {
+interface JsonStoreStats {
   readonly totalChunksRef?: number;
   readonly totalChunksDownloaded?: number;
   /** Nanoseconds. */

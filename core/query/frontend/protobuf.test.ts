@@ -12,7 +12,7 @@ import { nsToMs } from "../../model/time.ts";
 import { createHttpApp } from "../../server/routes/app.ts";
 import { toFetchRequest, toResponseMessage } from "./http-messages.ts";
 import { adaptForLokiFrontends } from "./loki-responses.ts";
-import { toHttpRequest, toTypedResponse } from "./protobuf.ts";
+import { toHttpRequest, toProtobufResponse } from "./protobuf.ts";
 
 const BASE_REQUEST = { query: '{app="auth"}', start: START, end: END };
 
@@ -20,15 +20,15 @@ const BASE_REQUEST = { query: '{app="auth"}', start: START, end: END };
  * Passes a protobuf request through a querier's HTTP API, and returns the decoded protobuf
  * response.
  */
-async function send(draft: MessageInit<typeof TYPED_REQUEST>) {
-  const app = createHttpApp(testServices({ query: createTestFrontend(0).querier }));
-  const metadata = { ...draft.metadata, "X-Scope-OrgID": "fake" };
-  const typed = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...draft, metadata }));
+async function send(fields: MessageInit<typeof TYPED_REQUEST>) {
+  const app = createHttpApp(testServices({ query: createTestFrontend().querier }));
+  const metadata = { ...fields.metadata, "X-Scope-OrgID": "fake" };
+  const message = TYPED_REQUEST.decode(TYPED_REQUEST.encode({ ...fields, metadata }));
   const response = await adaptForLokiFrontends((request) => app.fetch(request))(
-    toFetchRequest(toHttpRequest(typed)!, signal),
+    toFetchRequest(toHttpRequest(message)!, signal),
   );
   return TYPED_RESPONSE.decode(
-    TYPED_RESPONSE.encode(toTypedResponse(typed, await toResponseMessage(response))),
+    TYPED_RESPONSE.encode(toProtobufResponse(message, await toResponseMessage(response))),
   );
 }
 
@@ -46,6 +46,7 @@ test("shards keep all 64 bits of their bounds", async () => {
 test("detected labels have sketches, fields have parsers, and patterns may be empty", async () => {
   const { detectedLabels } = (await send({ detectedLabels: BASE_REQUEST })).detectedLabels!
     .response!;
+  // A sketch has 20 bytes of framing, and 4 for the only value of `app`.
   assert.equal(detectedLabels.find(({ label }) => label === "app")?.sketch.length, 24);
   const { fields } = (await send({ detectedFields: BASE_REQUEST })).detectedFields!.response!;
   assert.deepEqual(fields.find(({ label }) => label === "level")?.parsers, ["logfmt"]);

@@ -22,11 +22,9 @@ import {
 import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import { API, ENCODING_FLAGS, type Params, queryString } from "./querier-api.ts";
 
-/**
- * A protobuf request, called "typed" in this file. The field that is set determines the endpoint.
- */
-type TypedRequest = MessageOf<typeof TYPED_REQUEST>;
-type TypedResponse = MessageInit<typeof TYPED_RESPONSE>;
+/** The field that is set determines the endpoint. */
+type ProtobufRequest = MessageOf<typeof TYPED_REQUEST>;
+type ProtobufResponse = MessageInit<typeof TYPED_RESPONSE>;
 type Headers = readonly { readonly name: string; readonly values: readonly string[] }[];
 
 const SUCCESS = { status: "success", version: 1 };
@@ -35,9 +33,9 @@ const SUCCESS = { status: "success", version: 1 };
  * Converts a protobuf request to its HTTP equivalent. Returns undefined for an unknown request
  * type.
  */
-export function toHttpRequest(typed: TypedRequest): HttpRequestMessage | undefined {
+export function toHttpRequest(message: ProtobufRequest): HttpRequestMessage | undefined {
   const [path, params = {}] =
-    queryEndpoint(typed) ?? indexEndpoint(typed) ?? detectionEndpoint(typed) ?? [];
+    queryEndpoint(message) ?? indexEndpoint(message) ?? detectionEndpoint(message) ?? [];
   if (path === undefined) return undefined;
   // Protobuf cannot tell an absent number from 0.
   const presentParams = Object.fromEntries(
@@ -45,14 +43,14 @@ export function toHttpRequest(typed: TypedRequest): HttpRequestMessage | undefin
   );
   // Always request categorized labels, because a protobuf response lists metadata and parsed labels
   // separately.
-  const headers = headerMessages({ ...typed.metadata, [ENCODING_FLAGS]: "categorize-labels" });
+  const headers = headerMessages({ ...message.metadata, [ENCODING_FLAGS]: "categorize-labels" });
   const url = `${API}/${path}?${queryString(presentParams)}`;
   return { method: "GET", url, headers, body: new Uint8Array() };
 }
 
 type Endpoint = readonly [path: string, params: Params] | undefined;
 
-function queryEndpoint({ streams, instant }: TypedRequest): Endpoint {
+function queryEndpoint({ streams, instant }: ProtobufRequest): Endpoint {
   const request = streams ?? instant;
   if (request === undefined) return undefined;
   const { query, limit, shards } = request;
@@ -63,7 +61,13 @@ function queryEndpoint({ streams, instant }: TypedRequest): Endpoint {
   return ["query_range", { ...params, start, end, step: step / 1000, interval: interval / 1000 }];
 }
 
-function indexEndpoint({ series, labels, stats, volume, shardsRequest }: TypedRequest): Endpoint {
+function indexEndpoint({
+  series,
+  labels,
+  stats,
+  volume,
+  shardsRequest,
+}: ProtobufRequest): Endpoint {
   if (series) {
     const { match, shards, startTs: start, endTs: end } = series;
     return ["series", { "match[]": match, shards, start, end }];
@@ -86,8 +90,8 @@ function indexEndpoint({ series, labels, stats, volume, shardsRequest }: TypedRe
   return ["index/volume", { ...range, query, limit, aggregateBy, targetLabels }];
 }
 
-function detectionEndpoint(typed: TypedRequest): Endpoint {
-  const { detectedLabels, detectedFields, patternsRequest } = typed;
+function detectionEndpoint(message: ProtobufRequest): Endpoint {
+  const { detectedLabels, detectedFields, patternsRequest } = message;
   const request = detectedLabels ?? detectedFields ?? patternsRequest;
   if (request === undefined) return undefined;
   const params = { query: request.query, start: request.start, end: request.end };
@@ -99,45 +103,48 @@ function detectionEndpoint(typed: TypedRequest): Endpoint {
 }
 
 /** Converts an HTTP response to the protobuf response type that matches the request. */
-export function toTypedResponse(typed: TypedRequest, http: HttpResponseMessage): TypedResponse {
+export function toProtobufResponse(
+  message: ProtobufRequest,
+  http: HttpResponseMessage,
+): ProtobufResponse {
   const text = fromUtf8(http.body);
   if (http.code >= 400) return { status: { code: http.code, message: text.replace(/\n$/, "") } };
   const headers = http.headers
     .filter(({ key }) => key === GENERATION_HEADER)
     .map(({ key: name, values }) => ({ name, values }));
-  return { status: {}, ...responseBody(typed, text, headers) };
+  return { status: {}, ...responseBody(message, text, headers) };
 }
 
-function responseBody(typed: TypedRequest, text: string, headers: Headers): TypedResponse {
-  if (typed.shardsRequest) return { shardsResponse: { response: parseShards(text), headers } };
+function responseBody(message: ProtobufRequest, text: string, headers: Headers): ProtobufResponse {
+  if (message.shardsRequest) return { shardsResponse: { response: parseShards(text), headers } };
   const json = JSON.parse(text);
-  if (typed.stats) return { stats: { response: json, headers } };
-  if (typed.volume) return { volume: { response: json, headers } };
-  if (typed.labels) return { labels: { ...SUCCESS, data: json.data ?? [], headers } };
-  if (typed.series) {
+  if (message.stats) return { stats: { response: json, headers } };
+  if (message.volume) return { volume: { response: json, headers } };
+  if (message.labels) return { labels: { ...SUCCESS, data: json.data ?? [], headers } };
+  if (message.series) {
     const data = json.data?.map((labels: object) => ({ labels }));
     return { series: { ...SUCCESS, data, headers } };
   }
-  if (typed.detectedFields) {
+  if (message.detectedFields) {
     for (const field of json.fields ?? []) field.parsers ??= [];
     return { detectedFields: { response: json, headers } };
   }
-  if (typed.detectedLabels) {
+  if (message.detectedLabels) {
     for (const label of json.detectedLabels) label.sketch = fromBase64(label.sketch);
     return { detectedLabels: { response: json, headers } };
   }
-  if (!typed.patternsRequest) return queryResponse(typed, json, headers);
+  if (!message.patternsRequest) return queryResponse(message, json, headers);
   const sample = ([seconds, value]: [number, number]) => ({ timestamp: seconds * 1000, value });
   for (const pattern of json.data) pattern.samples = pattern.samples.map(sample);
   return { patterns: { response: { series: json.data }, headers } };
 }
 
 function queryResponse(
-  typed: TypedRequest,
+  message: ProtobufRequest,
   json: QuerierJsonResponse,
   headers: Headers,
-): TypedResponse {
-  const { result, warnings } = parseQuerierResponse(json, typed.instant?.timeTs);
+): ProtobufResponse {
+  const { result, warnings } = parseQuerierResponse(json, message.instant?.timeTs);
   const { resultType, stats: statistics } = json.data;
   const baseFields = { status: "success", headers, warnings };
   if (result.kind !== "streams") {
@@ -149,9 +156,9 @@ function queryResponse(
       prom: { response: { ...baseFields, data: { resultType, result: series } }, statistics },
     };
   }
-  const { direction, limit } = (typed.streams ?? typed.instant)!;
+  const { direction, limit } = (message.streams ?? message.instant)!;
   const sign = direction === DIRECTIONS.forward ? 1 : -1;
-  const isCategorized = typed.metadata[ENCODING_FLAGS]?.includes("categorize-labels");
+  const isCategorized = message.metadata[ENCODING_FLAGS]?.includes("categorize-labels");
   const groups = groupBy(result.streams, ({ labels, entries }) =>
     printLabels(isCategorized ? streamLabels(labels, entries[0]!) : labels),
   );

@@ -22,7 +22,7 @@ import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
-import type { Generation } from "./cache-generation.ts";
+import type { CacheGeneration } from "./cache-generation.ts";
 import { type HttpRequestInit, type HttpResponseMessage, headerMessages } from "./http-messages.ts";
 import { parseQuerierResponse } from "./parse-response.ts";
 import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
@@ -40,7 +40,7 @@ export interface RequestContext extends Partial<Record<"tags" | "actor", string 
   readonly tenants: readonly Tenant[];
   readonly signal: AbortSignal;
   /** Set if the response may be cached. */
-  readonly generation?: Generation | undefined;
+  readonly generation?: CacheGeneration | undefined;
   /** The memory of the client's query in the frontend. */
   readonly memory?: MemoryReservation | undefined;
 }

@@ -18,7 +18,7 @@ import type { Clock } from "../../ports/clock.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { floorTo } from "../engine/plan/steps.ts";
 import { getSplitIndex } from "../engine/plan/time-splits.ts";
-import { Generation, type GenerationLookup } from "./cache-generation.ts";
+import { CacheGeneration, type GenerationLookup } from "./cache-generation.ts";
 import { concatSeries, resultEntries } from "./merge.ts";
 import type { RequestContext } from "./querier-api.ts";
 
@@ -68,7 +68,7 @@ interface SplitQuery {
  */
 const CACHE_KEY_PREFIX = "lokits-results:2:";
 /** An entry's decoded extents and their clipped copies take this many times its size. */
-const DECODED_FACTOR = 3;
+const DECODED_SIZE_FACTOR = 3;
 
 /**
  * Returns the cached extents, the gaps to query, and a function that caches new responses. Returns
@@ -84,7 +84,7 @@ export async function lookUpSplits(
   if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
   const splitMs = limits.splitQueriesByIntervalMs;
   const cacheableUntil = clock.now() - msToNs(limits.maxCacheFreshnessMs);
-  const generation = new Generation((await options.generation?.(tenants)) ?? "");
+  const generation = new CacheGeneration((await options.generation?.(tenants)) ?? "");
   const prefix = policyKeyPrefix(options) + CACHE_KEY_PREFIX;
   const keys = splits.map(({ start }) => {
     // The key includes the step and its alignment, which determine the timestamps of the samples.
@@ -92,7 +92,7 @@ export async function lookUpSplits(
     return `${prefix}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
   });
   const entries = (await cache.get(keys)).map((bytes) => {
-    memory?.reserve(DECODED_FACTOR * (bytes?.length ?? 0));
+    memory?.reserve(DECODED_SIZE_FACTOR * (bytes?.length ?? 0));
     return decodeExtents(bytes);
   });
   return {
@@ -111,7 +111,11 @@ export async function lookUpSplits(
       const lines = resultEntries(result);
       // Skip results that may be incomplete or stale: those with warnings, those from another cache
       // generation, and log results that stopped at their limit.
-      if (warnings.length > 0 || !generation.isAgreed || (isLog && lines.length >= request.limit))
+      if (
+        warnings.length > 0 ||
+        !generation.matchesAllResponses ||
+        (isLog && lines.length >= request.limit)
+      )
         return;
       // Do not cache recent steps, which may still receive lines.
       const lastCacheableStep = range.start + floorTo(cacheableUntil - range.start, step);
@@ -143,7 +147,7 @@ function findGaps({ start, end }: TimeRange, step: bigint, extents: readonly Ext
 function insertExtent(extents: readonly Extent[], newExtent: Extent, step: bigint): Extent[] {
   const added = findGaps(newExtent, step, extents).flatMap((gap) => clipExtent(newExtent, gap));
   const sorted = [...extents, ...added].sort((a, b) => Number(a.start - b.start));
-  return coalesce(sorted, step, Infinity).map((group) => ({
+  return groupAdjacent(sorted, step, Infinity).map((group) => ({
     start: group[0]!.start,
     end: group.at(-1)!.end,
     series:
@@ -154,7 +158,11 @@ function insertExtent(extents: readonly Extent[], newExtent: Extent, step: bigin
 }
 
 /** Groups sorted ranges that are adjacent (one step apart), with at most `max` ranges per group. */
-export function coalesce<T extends TimeRange>(ranges: readonly T[], step: bigint, max: number) {
+export function groupAdjacent<T extends TimeRange>(
+  ranges: readonly T[],
+  step: bigint,
+  max: number,
+) {
   const groups: T[][] = [];
   for (const range of ranges) {
     const last = groups.at(-1);

@@ -1,8 +1,6 @@
 /**
  * Tests that a query frontend returns the same results as the querier behind it, with and without
- * splitting queries by time. The first argument of `createTestFrontend` is the split interval in
- * milliseconds (0 disables splitting), and `asked` lists the URLs that the frontend has sent to the
- * querier.
+ * splitting queries by time.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +8,7 @@ import {
   createTestFrontend,
   END,
   queryResult,
-  range,
+  rangeRequest,
   START,
   signal,
   TENANTS,
@@ -23,15 +21,15 @@ import { resultEntries } from "./merge.ts";
 import type { Queriers } from "./queriers.ts";
 
 const QUERIES = [
-  range('{cluster="myeks"}'),
-  range('{cluster="myeks"}', { direction: "forward", limit: 250 }),
-  range('{app="auth"} | logfmt | level="info"'),
-  range('{app="checkout"} | json', { limit: 1000 }),
-  range('{app="checkout"} | json status="http.status" | status = 404'),
-  range('{app="auth"} | logfmt --strict --keep-empty', { direction: "forward" }),
-  range('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
-  range('topk(2, sum by (app) (rate({cluster="myeks"}[3m])))'),
-  range('max_over_time({app="auth"} | logfmt | unwrap bytes [10m]) by (level)'),
+  rangeRequest('{cluster="myeks"}'),
+  rangeRequest('{cluster="myeks"}', { direction: "forward", limit: 250 }),
+  rangeRequest('{app="auth"} | logfmt | level="info"'),
+  rangeRequest('{app="checkout"} | json', { limit: 1000 }),
+  rangeRequest('{app="checkout"} | json status="http.status" | status = 404'),
+  rangeRequest('{app="auth"} | logfmt --strict --keep-empty', { direction: "forward" }),
+  rangeRequest('sum by (app) (count_over_time({cluster="myeks"}[5m]))'),
+  rangeRequest('topk(2, sum by (app) (rate({cluster="myeks"}[3m])))'),
+  rangeRequest('max_over_time({app="auth"} | logfmt | unwrap bytes [10m]) by (level)'),
   {
     kind: "instant",
     time: END,
@@ -44,20 +42,23 @@ const QUERIES = [
 
 for (const minutes of [0, 5, 15]) {
   test(`results match the querier's with splits of ${minutes} minutes`, async () => {
-    const { frontend, querier, asked } = createTestFrontend(minutes * 60_000);
+    const { frontend, querier, sentUrls } = createTestFrontend({ splitMs: minutes * 60_000 });
     for (const request of QUERIES) {
       const expected = await queryResult(querier, request);
       assert.deepEqual(await queryResult(frontend, request), expected, request.query);
     }
     // Only splitting produces more requests than queries.
-    assert.equal(asked.length > QUERIES.length, minutes > 0);
+    assert.equal(sentUrls.length > QUERIES.length, minutes > 0);
   });
 }
 
 test("the results cache saves requests and changes no result", async () => {
   const clock = new SimClock(END);
   const cache = new EmbeddedCache({ maxBytes: 64 << 20, ttlMs: 0, clock });
-  const { frontend, querier, asked } = createTestFrontend(15 * 60_000, { results: cache });
+  const { frontend, querier, sentUrls } = createTestFrontend({
+    splitMs: 15 * 60_000,
+    results: cache,
+  });
   const minute = 60_000_000_000n;
   const windows = [
     { start: START + 5n * minute, end: END - 12n * minute },
@@ -73,29 +74,29 @@ test("the results cache saves requests and changes no result", async () => {
   ];
   // The number of requests in each pass: first with a cold cache, then with a warm one.
   const counts = [];
-  for (let times = 0; times < 2; times++) {
-    asked.length = 0;
+  for (let pass = 0; pass < 2; pass++) {
+    sentUrls.length = 0;
     for (const window of windows) {
       for (const query of queries) {
-        const request = { ...range(query), ...window } as QueryRequest;
+        const request = { ...rangeRequest(query), ...window } as QueryRequest;
         const expected = await queryResult(querier, request);
         assert.deepEqual(await queryResult(frontend, request), expected, query);
       }
     }
-    counts.push(asked.length);
+    counts.push(sentUrls.length);
   }
   // Non-empty log results and recent ranges are not cached.
   assert.ok(counts[1]! < 0.7 * counts[0]!, counts.join());
-  asked.length = 0;
+  sentUrls.length = 0;
   // `isFresh` bypasses the cache. The range is just over 30 minutes long, so it has three splits.
-  const fresh = { ...range(queries[0]!), isFresh: true } as QueryRequest;
+  const fresh = { ...rangeRequest(queries[0]!), isFresh: true } as QueryRequest;
   await frontend.prepare(TENANTS, fresh).run(signal);
-  assert.equal(asked.length, 3);
+  assert.equal(sentUrls.length, 3);
 });
 
 for (const asLoki of [false, true]) {
   test(`labels, series, stats and volumes match the querier's (Loki querier: ${asLoki})`, async () => {
-    const { frontend, querier } = createTestFrontend(0, { asLoki });
+    const { frontend, querier } = createTestFrontend({ asLoki });
     const matchers = [{ name: "namespace", op: "=", value: "shop" }] as const;
     const request = { matchers, start: START, end: END };
     const volume = { ...request, limit: 10, targetLabels: ["app"], aggregateBy: "series" } as const;
@@ -119,13 +120,16 @@ for (const asLoki of [false, true]) {
 }
 
 test("a scalar keeps its timestamp when a Loki querier reports it in seconds", async () => {
-  const { frontend, querier } = createTestFrontend(0, { asLoki: true });
+  const { frontend, querier } = createTestFrontend({ asLoki: true });
   const request = QUERIES.at(-1)!;
   assert.deepEqual(await queryResult(frontend, request), await queryResult(querier, request));
 });
 
 test("max_query_bytes_read applies to all splits together", async () => {
-  const { frontend } = createTestFrontend(60_000, { limits: { maxQueryBytesRead: 40_000 } });
+  const { frontend } = createTestFrontend({
+    splitMs: 60_000,
+    limits: { maxQueryBytesRead: 40_000 },
+  });
   await assert.rejects(
     queryResult(frontend, QUERIES[0]),
     /^LimitExceeded: the query would read too many bytes/,
@@ -135,9 +139,9 @@ test("max_query_bytes_read applies to all splits together", async () => {
 test("max_query_series applies to all splits together", async () => {
   const query = 'sum by (user) (count_over_time({app="auth"} | logfmt [1m]))';
   const runQuery = async (maxQuerySeries: number, overrides: Partial<QueryRequest> = {}) => {
-    const { frontend } = createTestFrontend(5 * 60_000, { maxQuerySeries });
+    const { frontend } = createTestFrontend({ splitMs: 5 * 60_000, maxQuerySeries });
     const { result, warnings } = await frontend
-      .prepare(TENANTS, range(query, overrides))
+      .prepare(TENANTS, rangeRequest(query, overrides))
       .run(signal);
     assert.equal(result.kind, "matrix");
     return { count: result.series.length, warnings };
@@ -153,8 +157,8 @@ test("max_query_series applies to all splits together", async () => {
 });
 
 test("lines() returns every line by paginating through the querier", async () => {
-  const { frontend, querier } = createTestFrontend(15 * 60_000);
-  const request = { ...range('{cluster="myeks"}'), limit: Number.POSITIVE_INFINITY };
+  const { frontend, querier } = createTestFrontend({ splitMs: 15 * 60_000 });
+  const request = { ...rangeRequest('{cluster="myeks"}'), limit: Number.POSITIVE_INFINITY };
   const read = async (service: QueryService) => {
     const { batches } = service.lines(TENANTS, request as never, signal);
     return (await Array.fromAsync(batches)).flat().map(({ time, line }) => `${time} ${line}`);
@@ -173,9 +177,9 @@ test("client errors pass through, and querier errors are retried", async () => {
         return await queriers.sendRequest(...args);
       },
     });
-  const runQuery = (query: string, through?: (queriers: Queriers) => Queriers) =>
-    createTestFrontend(0, through && { wrapQueriers: through })
-      .frontend.prepare(TENANTS, range(query))
+  const runQuery = (query: string, wrapQueriers?: (queriers: Queriers) => Queriers) =>
+    createTestFrontend(wrapQueriers && { wrapQueriers })
+      .frontend.prepare(TENANTS, rangeRequest(query))
       .run(signal);
   // The test frontend makes five attempts, so it survives four failures but not five.
   await runQuery('{app="auth"}', failFirstRequests(4));
@@ -190,12 +194,15 @@ test("client errors pass through, and querier errors are retried", async () => {
     assert.match(error.message, /^pipeline error: 'JSONParserErr' for series/);
     return true;
   });
-  assert.throws(() => createTestFrontend(0).frontend.prepare(TENANTS, range("{")), BadRequest);
+  assert.throws(
+    () => createTestFrontend().frontend.prepare(TENANTS, rangeRequest("{")),
+    BadRequest,
+  );
 });
 
 test("context lines match the querier's", async () => {
-  const { frontend, querier } = createTestFrontend(60_000);
-  const request = range('{__all__=~".*"} |= "token"', {
+  const { frontend, querier } = createTestFrontend({ splitMs: 60_000 });
+  const request = rangeRequest('{__all__=~".*"} |= "token"', {
     limit: 3,
     around: { before: 2, after: 2 },
   });
@@ -209,13 +216,13 @@ test("context lines match the querier's", async () => {
 });
 
 test("lines() supports the stages and parameters that rule out a cursor", async () => {
-  const { frontend, querier } = createTestFrontend(0);
+  const { frontend, querier } = createTestFrontend();
   const requests = [
-    range('{app="auth"} | logfmt | sort by bytes desc | first 10', { limit: Infinity }),
-    range('{cluster="myeks"} | logfmt | keep level | sort by level', { limit: 300 }),
-    range('{app="auth"} | logfmt | distinct user', { direction: "forward" }),
-    range('{cluster="myeks"} | last 5'),
-    range('{app="auth"}', { interval: 60_000_000_000n }),
+    rangeRequest('{app="auth"} | logfmt | sort by bytes desc | first 10', { limit: Infinity }),
+    rangeRequest('{cluster="myeks"} | logfmt | keep level | sort by level', { limit: 300 }),
+    rangeRequest('{app="auth"} | logfmt | distinct user', { direction: "forward" }),
+    rangeRequest('{cluster="myeks"} | last 5'),
+    rangeRequest('{app="auth"}', { interval: 60_000_000_000n }),
   ];
   for (const request of requests) {
     const read = async (service: QueryService) => {
@@ -227,8 +234,8 @@ test("lines() supports the stages and parameters that rule out a cursor", async 
 });
 
 test("lines() warns if max_entries_limit_per_query cuts off a sorted result", async () => {
-  const { frontend } = createTestFrontend(0, { limits: { maxEntriesLimitPerQuery: 7 } });
-  const request = range('{app="auth"} | logfmt | sort by bytes', { limit: Infinity });
+  const { frontend } = createTestFrontend({ limits: { maxEntriesLimitPerQuery: 7 } });
+  const request = rangeRequest('{app="auth"} | logfmt | sort by bytes', { limit: Infinity });
   const { batches, scan } = frontend.lines(TENANTS, request as never, signal);
   assert.equal((await Array.fromAsync(batches)).flat().length, 7);
   assert.match(scan.warnings.join(), /max_entries_limit_per_query/);

@@ -1,7 +1,6 @@
 /**
  * Tests that a frontend that shards queries by stream returns the same results as a single querier.
- * A small `shardBytes` forces many shards, and `asked` lists the URLs that the frontend has sent to
- * the querier.
+ * A small `shardBytes` forces many shards.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,7 +8,7 @@ import {
   createTestFrontend,
   END,
   queryResult,
-  range,
+  rangeRequest,
   START,
 } from "../../../fixtures/http/frontend.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -69,9 +68,9 @@ function roundValues(result: QueryResult): unknown {
 test("sharded queries return the same results as unsharded ones", async () => {
   const limits = { maxQuerySeries: 10_000 };
   const [small, large] = [2_000, 40_000].map((shardBytes) =>
-    createTestFrontend(0, { ...limits, shardBytes }),
+    createTestFrontend({ ...limits, shardBytes }),
   );
-  const splitting = createTestFrontend(10 * 60_000, { ...limits, shardBytes: 5_000 });
+  const splitting = createTestFrontend({ splitMs: 10 * 60_000, ...limits, shardBytes: 5_000 });
   let shards = 0;
   for (let seed = 1; seed <= SEED_COUNT; seed++) {
     const random = new Random(seed);
@@ -81,24 +80,24 @@ test("sharded queries return the same results as unsharded ones", async () => {
       : randomMetric(random);
     const direction = random.pick(["forward", "backward"] as const);
     const limit = random.pick([1, 30, 400, 5000]);
-    const { frontend, querier, asked } = random.pick([small!, large!, splitting]);
+    const { frontend, querier, sentUrls } = random.pick([small!, large!, splitting]);
     const from = START + BigInt(random.int(0, 900)) * 1_000_000_000n;
     const request =
       !isLog && random.chance(0.3)
         ? ({ kind: "instant", time: END, query, limit, direction } as const)
-        : range(query, { direction, limit, start: from } as never);
+        : rangeRequest(query, { direction, limit, start: from } as never);
     // An error becomes its text, so that failures are compared too.
     const expected = await queryResult(querier, request).then(roundValues, String);
     const actual = await queryResult(frontend, request).then(roundValues, String);
     assert.deepEqual(actual, expected, `seed ${seed}: ${query}`);
-    shards += asked.filter((url) => url.includes("shards=")).length;
-    asked.length = 0;
+    shards += sentUrls.filter((url) => url.includes("shards=")).length;
+    sentUrls.length = 0;
   }
   assert.ok(shards > SEED_COUNT, `${shards} requests named a shard`);
 });
 
 test("groups that differ only in an empty label stay apart when sharding is on", async () => {
-  const { frontend, querier } = createTestFrontend(0, { shardBytes: 2_000 });
+  const { frontend, querier } = createTestFrontend({ shardBytes: 2_000 });
   // Only the lines of one app keep the empty label.
   const lines = `{app=~"auth|checkout"} | label_format x="{{if ne .app \\"auth\\"}}1{{end}}" | drop x="1" | keep x, app | label_format n="1"`;
   for (const query of [
@@ -108,7 +107,11 @@ test("groups that differ only in an empty label stay apart when sharding is on",
     `max without (app) (max_over_time(${lines} | unwrap n [5m]))`,
     `max_over_time(${lines} | unwrap n [5m]) without (app)`,
   ]) {
-    const expected = roundValues(await queryResult(querier, range(query)));
-    assert.deepEqual(roundValues(await queryResult(frontend, range(query))), expected, query);
+    const expected = roundValues(await queryResult(querier, rangeRequest(query)));
+    assert.deepEqual(
+      roundValues(await queryResult(frontend, rangeRequest(query))),
+      expected,
+      query,
+    );
   }
 });

@@ -8,7 +8,7 @@ import {
   createTestFrontend,
   END,
   queryResult,
-  range,
+  rangeRequest,
   START,
   signal,
   TENANTS,
@@ -26,23 +26,23 @@ const COUNT_QUERY = 'sum by (level) (count_over_time({app="auth"} | logfmt [1m])
 
 /**
  * Returns a function that runs a query, checks its result against the querier's, and returns the
- * number of range requests sent. In `overrides`, `frontendOptions` sets frontend options and `wrapQueriers` wraps
- * the transport to the querier.
+ * number of range requests sent.
  */
 function createRequestCounter(overrides: TestFrontendOptions = {}) {
-  const { frontend, querier, asked } = createTestFrontend(120_000, {
+  const { frontend, querier, sentUrls } = createTestFrontend({
+    splitMs: 120_000,
     shardBytes: 1 << 30,
     ...overrides,
   });
   return async (query: string, options: Partial<QueryRequest> = {}) => {
-    const request = range(query, options);
-    asked.length = 0;
+    const request = rangeRequest(query, options);
+    sentUrls.length = 0;
     assert.deepEqual(
       await queryResult(frontend, request),
       await queryResult(querier, request),
       query,
     );
-    return asked.filter((url) => url.includes("/query_range")).length;
+    return sentUrls.filter((url) => url.includes("/query_range")).length;
   };
 }
 
@@ -59,7 +59,7 @@ test("the number of requests grows with the size of the data", async () => {
   for (const query of [COUNT_QUERY, '{app="auth"}', '{app="auth"} |= "token"'])
     assert.equal(await createRequestCounter()(query), 1);
   const matchers = [{ name: "app", op: "=", value: "auth" }] as const;
-  const { bytes } = await createTestFrontend(0).querier.indexStats(
+  const { bytes } = await createTestFrontend().querier.indexStats(
     TENANTS,
     { matchers, start: START, end: END },
     signal,

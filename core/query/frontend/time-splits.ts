@@ -26,7 +26,7 @@ import { floorTo, lastStep } from "../engine/plan/steps.ts";
 import { buildMergedResponse, concatSeries, mergeSortedLines, resultEntries } from "./merge.ts";
 import { lookaheadFor, type RequestContext } from "./querier-api.ts";
 import type { CacheOptions, TimeRange } from "./results-cache.ts";
-import { coalesce, lookUpSplits } from "./results-cache.ts";
+import { groupAdjacent, lookUpSplits } from "./results-cache.ts";
 import type { FrontendQuery } from "./sharding.ts";
 import { readsBoltIndex, runSharded } from "./sharding.ts";
 
@@ -70,12 +70,12 @@ export async function runSplits(
 
   const startMs = clock.ticksMs();
   // Without stages, every line matches, so the first split is likely to reach the limit.
-  const endsSoon = isLog && plan.log.stages.length === 0;
-  const lookahead = endsSoon ? 0 : lookaheadFor(context, limits.maxQueryParallelism);
+  const reachesLimitEarly = isLog && plan.log.stages.length === 0;
+  const lookahead = reachesLimitEarly ? 0 : lookaheadFor(context, limits.maxQueryParallelism);
   const done = new AbortController();
   const signal = deriveSignal(context.signal, done.signal);
   const runAll = async (ranges: readonly TimeRange[], splitsPerRequest: number) => {
-    const groups = coalesce(ranges, step, splitsPerRequest);
+    const groups = groupAdjacent(ranges, step, splitsPerRequest);
     if (isLog && plan.direction === "backward") groups.reverse();
     const responses: SplitResponse[] = [];
     let lines = 0;

@@ -33,7 +33,7 @@ import {
   toResponseMessage,
 } from "../frontend/http-messages.ts";
 import { adaptForLokiFrontends } from "../frontend/loki-responses.ts";
-import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
+import { toHttpRequest, toProtobufResponse } from "../frontend/protobuf.ts";
 
 const NOW = 1_698_809_420_000_000_000n;
 const TENANTS = [SINGLE_TENANT, checkTenant("team-a")];
@@ -204,7 +204,7 @@ test("a querier matches the recorded protobuf responses to a Loki 3.7.6 frontend
     if (queryRequest === undefined) continue;
     const request = toHttpRequest(queryRequest)!;
     const actual = TYPED_RESPONSE.decode(
-      TYPED_RESPONSE.encode(toTypedResponse(queryRequest, await send(request))),
+      TYPED_RESPONSE.encode(toProtobufResponse(queryRequest, await send(request))),
     );
     const recorded = results.find((result) => result.queryID === queryID)?.queryResponse;
     paths.add(request.url.split("?")[0]!);

@@ -16,11 +16,11 @@ export interface DiscoveryOptions {
   readonly logger: Logger;
 }
 
-interface Client {
+interface StreamClient {
   /** The word for a peer in log messages, such as "scheduler". */
   readonly peerName: string;
   /** Returns how many streams to open to the address at `index`, out of `total` addresses. */
-  streams(index: number, total: number): number;
+  streamCount(index: number, total: number): number;
   /** Runs one stream, which is reopened when it ends. */
   connect(address: string, signal: AbortSignal): Promise<void>;
   /**
@@ -40,7 +40,7 @@ const MAX_REOPEN_DELAY_MS = 1000;
  * signal has aborted and all streams have ended.
  */
 export async function keepConnected(
-  client: Client,
+  client: StreamClient,
   { addresses, lookupMs, clock, random, logger }: DiscoveryOptions,
   signal: AbortSignal,
 ): Promise<void> {
@@ -54,7 +54,7 @@ export async function keepConnected(
       await clock.sleep(random.int(MIN_REOPEN_DELAY_MS, MAX_REOPEN_DELAY_MS), closing);
     }
   };
-  const resize = (address: string, count: number) => {
+  const setStreamCount = (address: string, count: number) => {
     const streams = getOrInsert(streamsByAddress, address, () => []);
     for (const stream of streams.splice(count)) stream.abort();
     while (streams.length < count) {
@@ -70,9 +70,9 @@ export async function keepConnected(
       const found = [...new Set(await unlessAborted(signal, addresses()))].sort();
       if (signal.aborted) break;
       for (const address of streamsByAddress.keys())
-        if (!found.includes(address)) resize(address, 0);
+        if (!found.includes(address)) setStreamCount(address, 0);
       for (const [index, address] of found.entries())
-        resize(address, client.streams(index, found.length));
+        setStreamCount(address, client.streamCount(index, found.length));
     } catch (err) {
       logger.log("warn", `${client.peerName}s not found`, { err });
     }
@@ -84,6 +84,6 @@ export async function keepConnected(
   await Promise.allSettled(
     Array.from(streamsByAddress.keys(), (address) => client.beforeClose?.(address)),
   );
-  for (const address of streamsByAddress.keys()) resize(address, 0);
+  for (const address of streamsByAddress.keys()) setStreamCount(address, 0);
   await Promise.all(running);
 }

@@ -25,7 +25,7 @@ import {
   toFetchRequest,
   toResponseMessage,
 } from "../frontend/http-messages.ts";
-import { toHttpRequest, toTypedResponse } from "../frontend/protobuf.ts";
+import { toHttpRequest, toProtobufResponse } from "../frontend/protobuf.ts";
 import type { DiscoveryOptions } from "./connections.ts";
 import { keepConnected } from "./connections.ts";
 
@@ -57,7 +57,7 @@ export function runWorker(options: WorkerOptions, signal: AbortSignal): Promise<
     {
       peerName: "queue",
       // Spread `concurrency` evenly over the queues. The first queues get the remainder.
-      streams: (index, total) => Math.max(1, Math.ceil((concurrency - index) / total)),
+      streamCount: (index, total) => Math.max(1, Math.ceil((concurrency - index) / total)),
       connect: async (address, closing) => serve(queues.getPeer(address), closing, options),
       beforeClose: (address) =>
         callUnary(
@@ -90,7 +90,7 @@ function serveScheduler(peer: RpcPeer, closing: AbortSignal, options: WorkerOpti
         { queryID, stats, ...result },
         call,
       );
-    const queryResponse = queryRequest && toTypedResponse(queryRequest, httpResponse);
+    const queryResponse = queryRequest && toProtobufResponse(queryRequest, httpResponse);
     // If delivery fails, for example because the response is too large, send an error so that the
     // frontend stops waiting.
     await deliver(queryResponse ? { queryResponse } : { httpResponse })

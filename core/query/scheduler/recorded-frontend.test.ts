@@ -1,6 +1,5 @@
 /**
- * Tests the frontend against gRPC calls recorded from Loki's queriers and ruler. A method's
- * `request` and `response` are the codecs of its request and response messages.
+ * Tests the frontend against gRPC calls recorded from Loki's queriers and ruler.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

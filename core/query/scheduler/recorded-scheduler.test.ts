@@ -1,7 +1,6 @@
 /**
  * Replays messages recorded from Loki's frontends, and checks that the scheduler sends queriers the
- * same messages as Loki's did. A method's `request` and `response` are the codecs of the messages to
- * and from the scheduler.
+ * same messages as Loki's did.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -21,23 +21,23 @@ export interface QueueLimits {
   getMaxQueriers(tenant: string): number;
 }
 
-type Path = readonly [tenant: string, ...actors: string[]];
+type QueuePath = readonly [tenant: string, ...actors: string[]];
 
-interface Queued<Message, Reply> {
-  readonly path: Path;
+interface QueuedRequest<Message, Reply> {
+  readonly path: QueuePath;
   readonly signal: AbortSignal;
-  readonly message: () => Message;
+  readonly createMessage: () => Message;
   readonly resolve: (reply: Reply | undefined) => void;
 }
 
 export class RequestQueue<Message, Reply> {
   readonly #limits: QueueLimits;
-  readonly #tenants = new QueueNode<Queued<Message, Reply>>();
+  readonly #tenants = new QueueNode<QueuedRequest<Message, Reply>>();
   /** The number of open streams by querier. */
-  readonly #queriers = new Map<string, number>();
+  readonly #streamCounts = new Map<string, number>();
   readonly #stoppingQueriers = new Set<string>();
   /** Maps the wake-up callback of each idle stream to its querier's ID. */
-  readonly #idle = new Map<(request?: Queued<Message, Reply>) => void, string>();
+  readonly #idleStreams = new Map<(request?: QueuedRequest<Message, Reply>) => void, string>();
 
   constructor(limits: QueueLimits) {
     this.#limits = limits;
@@ -48,7 +48,7 @@ export class RequestQueue<Message, Reply> {
   }
 
   get connections(): number {
-    return [...this.#queriers.values()].reduce((sum, count) => sum + count, 0);
+    return [...this.#streamCounts.values()].reduce((sum, count) => sum + count, 0);
   }
 
   isFull(tenant: string): boolean {
@@ -58,13 +58,17 @@ export class RequestQueue<Message, Reply> {
 
   /**
    * Enqueues a request and returns the querier's reply, or undefined if the signal aborts or the
-   * querier disconnects. `message` is called when the request is dispatched.
+   * querier disconnects. `createMessage` is called when the request is dispatched.
    */
-  async send(path: Path, message: () => Message, signal: AbortSignal): Promise<Reply | undefined> {
+  async send(
+    path: QueuePath,
+    createMessage: () => Message,
+    signal: AbortSignal,
+  ): Promise<Reply | undefined> {
     const { promise, resolve } = deferred<Reply | undefined>();
-    const request = { path, signal, message, resolve };
+    const request = { path, signal, createMessage, resolve };
     this.#tenants.add(request, path);
-    for (const [wake, querier] of this.#idle) {
+    for (const [wake, querier] of this.#idleStreams) {
       if (!this.#isAssigned(querier, path[0])) continue;
       wake(this.#dequeue(querier));
       break;
@@ -84,14 +88,14 @@ export class RequestQueue<Message, Reply> {
     signal: AbortSignal,
   ): AsyncGenerator<Message> {
     this.#stoppingQueriers.delete(querier);
-    this.#queriers.set(querier, (this.#queriers.get(querier) ?? 0) + 1);
-    let request: Queued<Message, Reply> | undefined;
+    this.#streamCounts.set(querier, (this.#streamCounts.get(querier) ?? 0) + 1);
+    let request: QueuedRequest<Message, Reply> | undefined;
     try {
       while (!this.#stoppingQueriers.has(querier)) {
         signal.throwIfAborted();
         request = this.#dequeue(querier) ?? (await this.#wait(querier, signal));
         if (request === undefined || request.signal.aborted) continue;
-        yield request.message();
+        yield request.createMessage();
         const reply = await unlessAborted(request.signal, replies.next());
         // Ending the stream is the only way to cancel a request on a querier.
         if (reply === undefined) throw new RpcFailure(RPC_CODES.cancelled, "context canceled");
@@ -110,34 +114,34 @@ export class RequestQueue<Message, Reply> {
   shutdownHandler(method: typeof SCHEDULER.querierLeaves): RpcHandlers {
     return handleUnary(method, async ({ id }) => {
       this.#stoppingQueriers.add(id);
-      for (const [wake, querier] of this.#idle) if (querier === id) wake();
+      for (const [wake, querier] of this.#idleStreams) if (querier === id) wake();
       return {};
     });
   }
 
-  #wait(querier: string, signal: AbortSignal): Promise<Queued<Message, Reply> | undefined> {
+  #wait(querier: string, signal: AbortSignal): Promise<QueuedRequest<Message, Reply> | undefined> {
     return new Promise((resolve) => {
       const stop = () => wake();
-      const wake = (request?: Queued<Message, Reply>) => {
-        this.#idle.delete(wake);
+      const wake = (request?: QueuedRequest<Message, Reply>) => {
+        this.#idleStreams.delete(wake);
         signal.removeEventListener("abort", stop);
         resolve(request);
       };
       signal.addEventListener("abort", stop);
-      this.#idle.set(wake, querier);
+      this.#idleStreams.set(wake, querier);
     });
   }
 
   #disconnect(querier: string): void {
-    const remaining = this.#queriers.get(querier)! - 1;
-    this.#queriers.set(querier, remaining);
+    const remaining = this.#streamCounts.get(querier)! - 1;
+    this.#streamCounts.set(querier, remaining);
     if (remaining > 0) return;
-    this.#queriers.delete(querier);
+    this.#streamCounts.delete(querier);
     // Wake all idle streams, because this querier's tenants now belong to other queriers.
-    for (const wake of this.#idle.keys()) wake();
+    for (const wake of this.#idleStreams.keys()) wake();
   }
 
-  #dequeue(querier: string): Queued<Message, Reply> | undefined {
+  #dequeue(querier: string): QueuedRequest<Message, Reply> | undefined {
     const request = this.#tenants.rotate((tenant) => this.#isAssigned(querier, tenant));
     if (request !== undefined) this.#tenants.remove(request, request.path);
     return request;
@@ -149,10 +153,12 @@ export class RequestQueue<Message, Reply> {
    */
   #isAssigned(querier: string, tenant: string): boolean {
     const max = this.#limits.getMaxQueriers(tenant);
-    if (max <= 0 || this.#queriers.size <= max) return true;
+    if (max <= 0 || this.#streamCounts.size <= max) return true;
     const score = (name: string) => fnv1(utf8(`${tenant}\n${name}`));
     const querierScore = score(querier);
-    return [...this.#queriers.keys()].filter((other) => score(other) > querierScore).length < max;
+    return (
+      [...this.#streamCounts.keys()].filter((other) => score(other) > querierScore).length < max
+    );
   }
 }
 

@@ -80,7 +80,7 @@ export class SchedulerClient implements Queriers {
   run(signal: AbortSignal): Promise<void> {
     const client = {
       peerName: "scheduler",
-      streams: () => this.#options.concurrency,
+      streamCount: () => this.#options.concurrency,
       connect: this.#connect.bind(this),
       isDisconnected: () => !this.isReady,
     };

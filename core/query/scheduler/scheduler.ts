@@ -38,8 +38,7 @@ type ToQuerier = MessageInit<typeof SCHEDULER_TO_QUERIER>;
 
 interface Frontend {
   readonly address: string;
-  // The number of open gRPC streams from this frontend.
-  streams: number;
+  openStreams: number;
   /** The abort controllers of the frontend's queued and running requests, by query ID. */
   readonly requests: Map<bigint, AbortController>;
 }
@@ -97,11 +96,11 @@ export class Scheduler {
     const address = first.value.frontendAddress;
     const frontend: Frontend = this.#frontends.get(address) ?? {
       address,
-      streams: 0,
+      openStreams: 0,
       requests: new Map(),
     };
     this.#frontends.set(address, frontend);
-    frontend.streams++;
+    frontend.openStreams++;
     try {
       yield { status: SCHEDULER_STATUS.ok };
       for await (const message of messages) {
@@ -111,7 +110,7 @@ export class Scheduler {
       }
     } finally {
       // When a frontend's last stream closes, cancel its requests.
-      if (--frontend.streams === 0) {
+      if (--frontend.openStreams === 0) {
         this.#frontends.delete(address);
         for (const request of frontend.requests.values()) request.abort();
       }
@@ -157,10 +156,13 @@ export class Scheduler {
 function withQueueTime(message: FromFrontend, waitedMs: number): ToQuerier {
   const time = printGoDuration(BigInt(Math.round(Math.max(0, waitedMs) * 1e6)));
   const header = { key: QUEUE_TIME_HEADER, values: [time] };
-  const { httpRequest: http, queryRequest: typed } = message;
+  const { httpRequest: http, queryRequest: protobuf } = message;
   return {
     ...message,
     httpRequest: http && { ...http, headers: [...http.headers, header] },
-    queryRequest: typed && { ...typed, metadata: { ...typed.metadata, [QUEUE_TIME_HEADER]: time } },
+    queryRequest: protobuf && {
+      ...protobuf,
+      metadata: { ...protobuf.metadata, [QUEUE_TIME_HEADER]: time },
+    },
   };
 }

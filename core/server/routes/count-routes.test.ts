@@ -129,7 +129,7 @@ for (const maxQuerySeries of [500, 2]) {
 function queryFrontendAndQuerier(path: string, params: Record<string, string>) {
   const limits = { maxEntriesLimitPerQuery: 20 };
   // The frontend splits queries into five-minute intervals.
-  const { frontend, querier } = cluster.createTestFrontend(5 * 60_000, { limits });
+  const { frontend, querier } = cluster.createTestFrontend({ splitMs: 5 * 60_000, limits });
   const bounds = { start: `${cluster.START + 7_000_000_000n}`, end: `${cluster.END}` };
   const url = `/loki/api/v1/${path}?${new URLSearchParams({ ...bounds, ...params })}`;
   return Promise.all(

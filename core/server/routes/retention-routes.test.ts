@@ -20,15 +20,15 @@ import { retentionRoutes } from "./retention-routes.ts";
 async function setup({ authEnabled = true } = {}) {
   const env = new CompactorTestEnv({ nowMs: DAY_0 + 40 * DAY_MS + 12 * HOUR_MS });
   for (const tenant of ["shop", "bank"]) {
-    env.limit(tenant, { retentionPeriodMs: 20 * DAY_MS });
+    env.setLimits(tenant, { retentionPeriodMs: 20 * DAY_MS });
     const streamOnDay = (day: number) => ({
       tenant,
       labels: { app: tenant },
       lines: [{ timeMs: DAY_0 + day * DAY_MS, line: "x" }],
     });
-    await env.store([19, 21, 30].map(streamOnDay));
+    await env.storeChunks([19, 21, 30].map(streamOnDay));
   }
-  const options = env.options();
+  const options = env.passOptions();
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled };
   const routes = retentionRoutes({
     forecast: createRetentionForecast(options),
@@ -67,8 +67,8 @@ test("retention previews the tenant's deletions and writes nothing", async () =>
 test("retention lists the tenant's rule changes that await confirmation", async () => {
   const { env, getJson } = await setup();
   // This run records the 20-day period and removes the expired line, which leaves two.
-  await runRetention(env.options());
-  for (const tenant of ["shop", "bank"]) env.limit(tenant, { retentionPeriodMs: DAY_MS });
+  await runRetention(env.passOptions());
+  for (const tenant of ["shop", "bank"]) env.setLimits(tenant, { retentionPeriodMs: DAY_MS });
   const { waiting, would_go, if_confirmed } = await getJson("preview=0s");
   assert.deepEqual(waiting, ["tenant shop: 480h becomes 24h"]);
   assert.equal(would_go.lines, 0, "a shortened period deletes nothing until it is confirmed");

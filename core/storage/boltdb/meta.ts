@@ -1,7 +1,7 @@
 /**
- * Constants of the BoltDB file format, and encoding of the two meta pages at the start of a file.
- * One valid meta page is enough to read the file; if both are valid, the one with the later
- * transaction is used. FORMAT.md shows the page layout.
+ * BoltDB is the key-value file format of Loki's older index. A file consists of fixed-size pages,
+ * and its first two, the meta pages, say where the data starts. This file reads and writes them,
+ * and has the constants of the format. FORMAT.md shows the layout.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -10,16 +10,16 @@ export const PAGE_HEADER_BYTES = 16;
 /** The size of an element: the fixed-size descriptor that a page has for each of its keys. */
 export const ELEMENT_BYTES = 16;
 /** The size of a bucket header: root page and sequence. */
-export const BUCKET_BYTES = 16;
+export const BUCKET_HEADER_BYTES = 16;
 
 /** Kinds of page. */
-export const BRANCH = 1;
-export const LEAF = 2;
-const META = 4;
-export const FREE_LIST = 16;
+export const BRANCH_PAGE = 1;
+export const LEAF_PAGE = 2;
+const META_PAGE = 4;
+export const FREE_LIST_PAGE = 16;
 
 /** Flag of a leaf element whose value is a bucket. */
-export const IS_BUCKET = 1;
+export const BUCKET_FLAG = 1;
 
 const MAGIC = 0xed0cdaed;
 const VERSION = 2;
@@ -28,7 +28,7 @@ const CHECKSUMMED_BYTES = 56;
 const MIN_PAGE_SIZE = 512;
 const MAX_PAGE_SIZE = 65_536;
 /** This many bytes contain both meta pages at any page size. */
-export const HEAD_BYTES = MAX_PAGE_SIZE + PAGE_HEADER_BYTES + CHECKSUMMED_BYTES + 8;
+export const META_PAGES_BYTES = MAX_PAGE_SIZE + PAGE_HEADER_BYTES + CHECKSUMMED_BYTES + 8;
 
 /** The offsets of a meta page's fields, counted from the end of the page header. */
 const FIELD_OFFSET = { magic: 0, version: 4, pageSize: 8, root: 16, pages: 40, transaction: 48 };
@@ -43,7 +43,7 @@ export interface Meta {
 }
 
 /**
- * Returns the newest valid meta page, or throws Corrupt. `head` is the first `HEAD_BYTES` of the
+ * Returns the newest valid meta page, or throws Corrupt. `head` is the first `META_PAGES_BYTES` of the
  * file, or the whole file if it is shorter.
  */
 export function readMeta(head: Uint8Array): Meta {
@@ -95,7 +95,7 @@ function parseMetaPage(head: Uint8Array, pageOffset: number): Meta | undefined {
 /** Encodes meta page 0 or 1, with the free list on page 2. */
 export function encodeMetaPage(number: 0 | 1, meta: Omit<Meta, "transaction">): Uint8Array {
   const out = new ByteWriter(meta.pageSize);
-  writePageHeader(out, { number, kind: META, count: 0, overflow: 0 });
+  writePageHeader(out, { number, kind: META_PAGE, count: 0, overflow: 0 });
   const start = out.size;
   out.u32le(MAGIC);
   out.u32le(VERSION);

@@ -13,7 +13,10 @@ import { readBoltFile } from "./read-file.ts";
 const FIXTURES = resolve(import.meta.dirname, "../../../fixtures/boltdb");
 
 /** Each bucket's key count and checksum in key order, as read by bbolt. */
-const EXPECTED = { index: [555, 305_676], "team-a": [566, 574_247] };
+const EXPECTED = {
+  index: { keys: 555, checksum: 305_676 },
+  "team-a": { keys: 566, checksum: 574_247 },
+};
 
 test("readBoltFile() reads live entries and ignores freed pages at every page size", async () => {
   for (const pageSize of [1024, 4096, 65_536]) {
@@ -31,7 +34,7 @@ test("readBoltFile() reads live entries and ignores freed pages at every page si
       });
       const found = [...buckets].map(([name, entries]) => [
         name,
-        [entries.length, checksum(entries)],
+        { keys: entries.length, checksum: checksum(entries) },
       ]);
       assert.deepEqual(Object.fromEntries(found), EXPECTED, `pages of ${pageSize}`);
     }

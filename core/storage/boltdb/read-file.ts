@@ -10,12 +10,12 @@
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { Corrupt } from "../../model/errors.ts";
 import {
-  BRANCH,
-  BUCKET_BYTES,
+  BRANCH_PAGE,
+  BUCKET_FLAG,
+  BUCKET_HEADER_BYTES,
   ELEMENT_BYTES,
-  HEAD_BYTES,
-  IS_BUCKET,
-  LEAF,
+  LEAF_PAGE,
+  META_PAGES_BYTES,
   type Meta,
   PAGE_HEADER_BYTES,
   readMeta,
@@ -56,7 +56,7 @@ export async function readBoltFile(
     visit: (page, number) => {
       remaining--;
       const { kind } = readPageHeader(page);
-      if (kind !== LEAF) throw new Corrupt(`page ${number} is of kind ${kind}, want a leaf`);
+      if (kind !== LEAF_PAGE) throw new Corrupt(`page ${number} is of kind ${kind}, want a leaf`);
       const { name } = buckets[tree.leaves.get(number)!]!;
       forEachEntry(page, entry, (isBucket) => {
         if (!isBucket) visit(name, entry);
@@ -67,15 +67,15 @@ export async function readBoltFile(
 }
 
 async function readHead(source: ByteSource): Promise<Uint8Array> {
-  const head = new Uint8Array(HEAD_BYTES);
+  const head = new Uint8Array(META_PAGES_BYTES);
   let size = 0;
   for await (const buffer of source()) {
     // Fast path: most files arrive as one buffer.
-    if (size === 0 && buffer.length >= HEAD_BYTES) return buffer;
-    const part = buffer.subarray(0, HEAD_BYTES - size);
+    if (size === 0 && buffer.length >= META_PAGES_BYTES) return buffer;
+    const part = buffer.subarray(0, META_PAGES_BYTES - size);
     head.set(part, size);
     size += part.length;
-    if (size === HEAD_BYTES) break;
+    if (size === META_PAGES_BYTES) break;
   }
   return head.subarray(0, size);
 }
@@ -90,9 +90,9 @@ async function readTreePages(source: ByteSource, meta: Meta): Promise<Map<number
       if (number === meta.root) return true;
       // An overflow page has no header, so it does not start with its own number.
       if (storedNumber !== number) return false;
-      if (kind === BRANCH) return true;
+      if (kind === BRANCH_PAGE) return true;
       // The byte after the header holds the flags of the first element.
-      return kind === LEAF && count > 0 && page[PAGE_HEADER_BYTES] === IS_BUCKET;
+      return kind === LEAF_PAGE && count > 0 && page[PAGE_HEADER_BYTES] === BUCKET_FLAG;
     },
     visit: (page, number) => void treePages.set(number, page.slice()),
   });
@@ -131,13 +131,13 @@ class Tree {
       forEachEntry(page, entry, (isBucket) => {
         const { bytes, keyStart, valueStart, end } = entry;
         const name = fromUtf8(bytes, keyStart, valueStart);
-        if (!isBucket || end - valueStart < BUCKET_BYTES)
+        if (!isBucket || end - valueStart < BUCKET_HEADER_BYTES)
           throw new Corrupt(`${name} is not a bucket`);
-        const view = new DataView(bytes.buffer, bytes.byteOffset + valueStart, BUCKET_BYTES);
+        const view = new DataView(bytes.buffer, bytes.byteOffset + valueStart, BUCKET_HEADER_BYTES);
         const root = Number(view.getBigUint64(0, true));
         // A root page of 0 marks an inline bucket, whose page follows the bucket header.
         if (root === 0) {
-          buckets.push({ name, inline: bytes.subarray(valueStart + BUCKET_BYTES, end) });
+          buckets.push({ name, inline: bytes.subarray(valueStart + BUCKET_HEADER_BYTES, end) });
           return;
         }
         const bucketIndex = buckets.push({ name }) - 1;
@@ -164,7 +164,7 @@ class Tree {
       this.#seen.add(number);
       const page = this.#treePages.get(number);
       // The first pass loaded every branch, so a page that it skipped is taken for a leaf.
-      if (page === undefined || readPageHeader(page).kind !== BRANCH) leaves.push(number);
+      if (page === undefined || readPageHeader(page).kind !== BRANCH_PAGE) leaves.push(number);
       else stack.push(...readChildren(page).reverse());
     }
     return leaves;
@@ -201,7 +201,7 @@ function forEachEntry(
     if (entry.end > page.length) {
       throw new Corrupt(`an entry ends at ${entry.end} of a page of ${page.length} bytes`);
     }
-    visit(view.getUint32(elementOffset, true) === IS_BUCKET);
+    visit(view.getUint32(elementOffset, true) === BUCKET_FLAG);
   }
 }
 

@@ -20,6 +20,7 @@ import { TENANT_LABEL } from "../tsdb/table.ts";
 import { writeIndex } from "../tsdb/write-merged.ts";
 import { type BoltEntry, readBoltFile } from "./read-file.ts";
 import type { ByteSource } from "./scan-pages.ts";
+import { SeriesInterner } from "./series-interner.ts";
 
 export interface ConvertedIndex {
   /** The index in TSDB format. */
@@ -42,10 +43,10 @@ export async function readBoltIndex(source: ByteSource, tenant?: string): Promis
 }
 
 /** Entry kinds. The kind is stored as an ASCII digit before the final zero byte of the key. */
-const CHUNK = 0x33;
-const SERIES = 0x37;
-const LABEL = 0x38;
-const NAMES = 0x39;
+const CHUNK_ENTRY = 0x33;
+const SERIES_ENTRY = 0x37;
+const LABEL_ENTRY = 0x38;
+const LABEL_NAMES_ENTRY = 0x39;
 
 const MINUS = 0x2d;
 const COLON = 0x3a;
@@ -105,14 +106,14 @@ class BoltIndexConverter {
       throw new Corrupt(`${fromUtf8(bytes, keyStart, valueStart)} is not an index entry`);
     }
     // Series and label name entries add nothing to what the label and chunk entries say.
-    if (kind === SERIES) return;
-    if (kind === NAMES) {
+    if (kind === SERIES_ENTRY) return;
+    if (kind === LABEL_NAMES_ENTRY) {
       this.#hasLabelNameEntries = true;
       return;
     }
     const rowEnd = bytes.indexOf(0, keyStart);
-    if (kind === CHUNK) this.#addChunk(bytes, { keyStart, rowEnd, end: valueStart - 3 });
-    else if (kind === LABEL) this.#addLabel(bytes, { keyStart, rowEnd, valueStart, end });
+    if (kind === CHUNK_ENTRY) this.#addChunk(bytes, { keyStart, rowEnd, end: valueStart - 3 });
+    else if (kind === LABEL_ENTRY) this.#addLabel(bytes, { keyStart, rowEnd, valueStart, end });
     else throw new Corrupt(`entry of kind ${kind} in bucket ${bucket}`);
   }
 
@@ -350,10 +351,9 @@ class RepeatDetector {
   }
 }
 
-// A table of numbers in one typed array, whose rows can be grouped by their first column.
-
 type Cells = Float64Array | Uint32Array;
 
+/** A table of numbers in one typed array, whose rows can be grouped by their first column. */
 class RowTable {
   readonly #columnCount: number;
   #cells: Cells;
@@ -404,85 +404,5 @@ class RowTable {
     const rows = new Uint32Array(this.#count);
     for (let row = 0; row < this.#count; row++) rows[next[this.cell(row, 0)]!++] = row;
     return (first) => rows.subarray(groupStarts[first]!, groupStarts[first + 1]!);
-  }
-}
-
-// Assigns consecutive numbers to the series of a file, by tenant and id, without allocating
-// strings. An id is a hash, so its first twenty characters are enough to identify it.
-
-/**
- * A lookup key has six 32-bit words: the tenant's number, then five words that each pack four
- * characters of the series ID.
- */
-const KEY_WORDS = 6;
-
-class SeriesInterner {
-  #count = 0;
-  #keys = new Uint32Array(KEY_WORDS * 512);
-  /**
-   * A hash table with open addressing. A slot holds a series number plus one, or 0 if it is free.
-   */
-  #slots = new Uint32Array(1024);
-  readonly #key = new Uint32Array(KEY_WORDS);
-
-  get count(): number {
-    return this.#count;
-  }
-
-  /**
-   * Returns the number of the series whose ID starts at `bytes[position]`. A new series gets the next
-   * free number.
-   */
-  intern(tenant: number, bytes: Uint8Array, position: number): number {
-    const key = this.#key;
-    key[0] = tenant;
-    for (let word = 1; word < KEY_WORDS; word++, position += 4) {
-      // The characters are ASCII, so each takes seven bits.
-      key[word] =
-        (bytes[position]! << 21) |
-        (bytes[position + 1]! << 14) |
-        (bytes[position + 2]! << 7) |
-        bytes[position + 3]!;
-    }
-    const slot = this.#findSlot(key, 0);
-    const stored = this.#slots[slot]!;
-    if (stored > 0) return stored - 1;
-    const number = this.#count++;
-    if (KEY_WORDS * this.#count > this.#keys.length) this.#keys = growArray(this.#keys);
-    this.#keys.set(key, KEY_WORDS * number);
-    this.#slots[slot] = number + 1;
-    if (2 * this.#count > this.#slots.length) this.#rehash();
-    return number;
-  }
-
-  getTenant(number: number): number {
-    return this.#keys[KEY_WORDS * number]!;
-  }
-
-  /** Returns the slot that holds the key starting at `keyOffset`, or the free slot for it. */
-  #findSlot(key: Uint32Array, keyOffset: number): number {
-    const mask = this.#slots.length - 1;
-    const hash = Math.imul(
-      key[keyOffset + 1]! ^ Math.imul(key[keyOffset + 2]! + key[keyOffset]!, 0x9e3779b1),
-      0x85ebca6b,
-    );
-    for (let slot = (hash ^ (hash >>> 15)) & mask; ; slot = (slot + 1) & mask) {
-      const number = this.#slots[slot]! - 1;
-      if (number < 0 || this.#hasKey(number, key, keyOffset)) return slot;
-    }
-  }
-
-  #hasKey(number: number, key: Uint32Array, keyOffset: number): boolean {
-    for (let word = 0; word < KEY_WORDS; word++) {
-      if (this.#keys[KEY_WORDS * number + word] !== key[keyOffset + word]) return false;
-    }
-    return true;
-  }
-
-  #rehash(): void {
-    this.#slots = new Uint32Array(2 * this.#slots.length);
-    for (let number = 0; number < this.#count; number++) {
-      this.#slots[this.#findSlot(this.#keys, KEY_WORDS * number)] = number + 1;
-    }
   }
 }

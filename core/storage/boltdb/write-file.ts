@@ -8,13 +8,13 @@ import { compareText, utf8 } from "../../lib/bytes/text.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { EntryList } from "./entry-list.ts";
 import {
-  BRANCH,
-  BUCKET_BYTES,
+  BRANCH_PAGE,
+  BUCKET_FLAG,
+  BUCKET_HEADER_BYTES,
   ELEMENT_BYTES,
   encodeMetaPage,
-  FREE_LIST,
-  IS_BUCKET,
-  LEAF,
+  FREE_LIST_PAGE,
+  LEAF_PAGE,
   PAGE_HEADER_BYTES,
   writePageHeader,
   writeU64le,
@@ -39,7 +39,7 @@ const FLUSH_BYTES = 1 << 20;
 
 /** The layout of a page that is yet to be written. */
 interface PagePlan {
-  readonly kind: typeof LEAF | typeof BRANCH;
+  readonly kind: typeof LEAF_PAGE | typeof BRANCH_PAGE;
   /**
    * The page holds the items `[first, end)`. For a leaf these are entries; for a branch they are
    * pages of the level below.
@@ -69,12 +69,12 @@ export async function writeBoltFile(buckets: readonly NewBucket[], sink: Sink): 
   const out = new ByteWriter(FLUSH_BYTES + 2 * PAGE_SIZE);
   out.raw(encodeMetaPage(0, { pageSize: PAGE_SIZE, root: nextPage, pages }));
   out.raw(encodeMetaPage(1, { pageSize: PAGE_SIZE, root: nextPage, pages }));
-  writePageHeader(out, { number: 2, kind: FREE_LIST, count: 0, overflow: 0 });
+  writePageHeader(out, { number: 2, kind: FREE_LIST_PAGE, count: 0, overflow: 0 });
   padToPage(out);
   for (const { entries, levels } of planned) {
     for (const [level, plans] of levels.entries()) {
       for (const plan of plans) {
-        if (plan.kind === LEAF) writeLeaf(out, plan, entries);
+        if (plan.kind === LEAF_PAGE) writeLeaf(out, plan, entries);
         else writeBranch(out, plan, entries, levels[level - 1]!);
         if (out.size < FLUSH_BYTES) continue;
         await sink(out.view());
@@ -97,7 +97,7 @@ function planLevels(entries: EntryList, firstNumber: number): readonly (readonly
   const elementSize = (index: number) =>
     ELEMENT_BYTES + entries.keySize(index) + entries.valueSize(index);
   const leaves = splitIntoPages(entries.count, elementSize, 1).map(({ first, end, size }) =>
-    allocate({ kind: LEAF, first, end, size, firstEntry: first }),
+    allocate({ kind: LEAF_PAGE, first, end, size, firstEntry: first }),
   );
   const levels = [leaves];
   for (let childLevel = leaves; childLevel.length > 1; childLevel = levels.at(-1)!) {
@@ -105,7 +105,7 @@ function planLevels(entries: EntryList, firstNumber: number): readonly (readonly
       ELEMENT_BYTES + entries.keySize(childLevel[index]!.firstEntry);
     // A branch has at least two children, so each level is smaller than the one below.
     const branches = splitIntoPages(childLevel.length, childSize, 2).map(({ first, end, size }) =>
-      allocate({ kind: BRANCH, first, end, size, firstEntry: childLevel[first]!.firstEntry }),
+      allocate({ kind: BRANCH_PAGE, first, end, size, firstEntry: childLevel[first]!.firstEntry }),
     );
     levels.push(branches);
   }
@@ -145,7 +145,7 @@ function countPages({ size }: Pick<PagePlan, "size">): number {
 function writeLeaf(out: ByteWriter, plan: PagePlan, entries: EntryList): void {
   const { first, end, number } = plan;
   const count = end - first;
-  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages(plan) - 1 });
+  writePageHeader(out, { number, kind: LEAF_PAGE, count, overflow: countPages(plan) - 1 });
   let keyOffset = ELEMENT_BYTES * count;
   for (let index = first; index < end; index++) {
     const keySize = entries.keySize(index);
@@ -169,7 +169,7 @@ function writeBranch(
   const children = childLevel.slice(plan.first, plan.end);
   const { number } = plan;
   const overflow = countPages(plan) - 1;
-  writePageHeader(out, { number, kind: BRANCH, count: children.length, overflow });
+  writePageHeader(out, { number, kind: BRANCH_PAGE, count: children.length, overflow });
   let keyOffset = ELEMENT_BYTES * children.length;
   for (const child of children) {
     const keySize = entries.keySize(child.firstEntry);
@@ -190,15 +190,16 @@ function encodeRootPage(
   const names = buckets.map(({ name }) => utf8(name));
   const count = names.length;
   const size = names.reduce(
-    (sum, name) => sum + ELEMENT_BYTES + name.length + BUCKET_BYTES,
+    (sum, name) => sum + ELEMENT_BYTES + name.length + BUCKET_HEADER_BYTES,
     PAGE_HEADER_BYTES,
   );
   const out = new ByteWriter(size + PAGE_SIZE);
-  writePageHeader(out, { number, kind: LEAF, count, overflow: countPages({ size }) - 1 });
+  writePageHeader(out, { number, kind: LEAF_PAGE, count, overflow: countPages({ size }) - 1 });
   let keyOffset = ELEMENT_BYTES * count;
   for (const name of names) {
-    for (const value of [IS_BUCKET, keyOffset, name.length, BUCKET_BYTES]) out.u32le(value);
-    keyOffset += name.length + BUCKET_BYTES - ELEMENT_BYTES;
+    for (const value of [BUCKET_FLAG, keyOffset, name.length, BUCKET_HEADER_BYTES])
+      out.u32le(value);
+    keyOffset += name.length + BUCKET_HEADER_BYTES - ELEMENT_BYTES;
   }
   buckets.forEach(({ root }, index) => {
     out.raw(names[index]!);

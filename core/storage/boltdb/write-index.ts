@@ -61,8 +61,6 @@ export async function writeBoltIndex(
   await writeBoltFile([{ name: "index", entries: entries.list }], sink);
 }
 
-// Builds the entries for streams and their chunks in a table of Loki's BoltDB index (FORMAT.md).
-
 export interface EntryOptions {
   readonly schema: SchemaVersion;
   readonly rowShards: number;
@@ -86,14 +84,15 @@ export interface TenantStream {
 }
 
 /** Kinds of entry. */
-const CHUNK = 3;
-const SERIES = 7;
-const LABEL = 8;
-const NAMES = 9;
+const CHUNK_ENTRY = 3;
+const SERIES_ENTRY = 7;
+const LABEL_ENTRY = 8;
+const LABEL_NAMES_ENTRY = 9;
 
 const writeEmptyValue = () => {};
 const writeDashValue = (out: ByteWriter) => out.text("-");
 
+/** Builds the keys and values for the streams and chunks of one table. FORMAT.md shows them. */
 export class IndexEntries {
   readonly list = new EntryList();
   readonly #options: EntryOptions;
@@ -117,7 +116,7 @@ export class IndexEntries {
         days.add(day);
         // The chunk's end in milliseconds since the start of this day, capped at one day.
         const offset = Math.min(DAY_MS, endMs - day * DAY_MS);
-        const rangeKey = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK}\0`;
+        const rangeKey = `${offset.toString(16).padStart(8, "0")}\0\0${key}\0${CHUNK_ENTRY}\0`;
         this.#add(
           `${tenant}:d${day}:${id}`,
           rangeKey,
@@ -128,16 +127,16 @@ export class IndexEntries {
     for (const day of days) this.#addLabels(`${tenant}:d${day}:${METRIC}`, id, labels);
     if (schema === "v9" || schema === "v10" || days.size === 0) return;
     const names = labels.map(([name]) => name).filter((name) => name !== METRIC_NAME);
-    this.#add(id, `\0\0\0${NAMES}\0`, (out) => out.text(JSON.stringify(names)));
+    this.#add(id, `\0\0\0${LABEL_NAMES_ENTRY}\0`, (out) => out.text(JSON.stringify(names)));
   }
 
   #addLabels(dayKey: string, id: string, labels: Labels): void {
     const { schema, rowShards } = this.#options;
     const row = schema === "v9" ? dayKey : `${computeRowShard(id, rowShards)}:${dayKey}`;
-    this.#add(row, `${id}\0\0\0${SERIES}\0`, writeDashValue);
+    this.#add(row, `${id}\0\0\0${SERIES_ENTRY}\0`, writeDashValue);
     for (const [name, value] of labels) {
       if (name === METRIC_NAME) continue;
-      const rangeKey = `${this.#hashValue(value)}\0${id}\0\0${LABEL}\0`;
+      const rangeKey = `${this.#hashValue(value)}\0${id}\0\0${LABEL_ENTRY}\0`;
       this.#add(`${row}:${name}`, rangeKey, (out) => out.text(value));
     }
   }

@@ -1,4 +1,7 @@
-/** Tests that a compactor pass removes obsolete data, but not prematurely. */
+/**
+ * Tests when a compactor pass may remove data: under shortened retention for a new tenant, for
+ * leftover files of earlier releases, and for deletes while pushes are still queued.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Inbox, inboxBarrier } from "../../ingest/inbox/inbox.ts";
@@ -15,7 +18,9 @@ import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 const NOW = DAY_0 + 3 * DAY_MS;
 
 function storeOneLine(env: CompactorTestEnv, tenant: string): Promise<void> {
-  return env.store([{ tenant, labels: { app: "x" }, lines: [{ timeMs: DAY_0, line: "line" }] }]);
+  return env.storeChunks([
+    { tenant, labels: { app: "x" }, lines: [{ timeMs: DAY_0, line: "line" }] },
+  ]);
 }
 
 /** Runs a pass with a retention of `days`. The tenant `oneDayFor` has an override of one day. */
@@ -24,14 +29,14 @@ function runPassWithRetention(
   days: number,
   { confirmed = false, oneDayFor = "nobody" } = {},
 ) {
-  const of = (tenant: string) => ({
+  const getLimits = (tenant: string) => ({
     ...DEFAULT_LIMITS,
     retentionPeriodMs: DAY_MS * (tenant === oneDayFor ? 1 : days),
   });
   return runPass(
-    env.options(
+    env.passOptions(
       { confirmed },
-      { tenantLimits: { of, overridden: () => [literalTenant(oneDayFor)] } },
+      { tenantLimits: { of: getLimits, overridden: () => [literalTenant(oneDayFor)] } },
     ),
   );
 }
@@ -52,11 +57,11 @@ for (const savedBy of ["this release", "this release, in an empty bucket", "an e
       );
     }
     await storeOneLine(env, "new");
-    const before = await env.lines();
+    const before = await env.indexedLines();
     assert.notDeepEqual((await runPassWithRetention(env, 1)).retention?.unconfirmedReductions, []);
-    assert.deepEqual(await env.lines(), before);
+    assert.deepEqual(await env.indexedLines(), before);
     await runPassWithRetention(env, 1, { confirmed: true });
-    assert.deepEqual(await env.lines(), []);
+    assert.deepEqual(await env.indexedLines(), []);
   });
 }
 
@@ -69,7 +74,7 @@ test("an override that was there before a tenant's first line needs no confirmat
     (await runPassWithRetention(env, 31, { oneDayFor: "new" })).retention?.unconfirmedReductions,
     [],
   );
-  assert.deepEqual(await env.lines(), []);
+  assert.deepEqual(await env.indexedLines(), []);
 });
 
 test("a pass deletes a legacy skip file whose chunk was removed by another compactor", async () => {
@@ -77,20 +82,26 @@ test("a pass deletes a legacy skip file whose chunk was removed by another compa
   await storeOneLine(env, "t");
   const key = `lokits/skip/t/1/${DAY_0.toString(16)}:${DAY_0.toString(16)}:1`;
   await env.objects.put(key, Uint8Array.of(1));
-  await runPass(env.options({ enabled: false }, { dryRun: true }));
+  await runPass(env.passOptions({ enabled: false }, { dryRun: true }));
   assert.ok(await env.objects.get(key));
-  await runPass(env.options({ enabled: false }));
+  await runPass(env.passOptions({ enabled: false }));
   assert.equal(await env.objects.get(key), undefined);
 });
 
 test("a delete request waits for earlier pushes to an edge worker", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
   const { objects } = env;
-  const options = env.options();
+  const options = env.passOptions();
   const push = () => new Inbox({ ...options, objects }).push(literalTenant("t"), []);
   const deletes = { ...options.deletes!, barrier: inboxBarrier(objects, NOOP_LOGGER) };
   await push();
-  await env.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
+  await env.requestDelete({
+    tenant: "t",
+    id: "00000001",
+    query: '{app="x"}',
+    startMs: 0,
+    endMs: NOW,
+  });
   await env.clock.advance(2 * DAY_MS);
   assert.equal((await runPass({ ...options, deletes })).retention?.finished.length, 0);
   // Empties the inbox. The next push is newer than the delete request, so it does not delay it.

@@ -36,7 +36,7 @@ export interface ColdJobOptions extends IndexDeps {
    * Whether the tenant must wait for a later pass, because an unfinished delete run tracks its
    * chunks by name.
    */
-  readonly isBusy?: (tenant: Tenant) => boolean;
+  readonly hasUnfinishedDelete?: (tenant: Tenant) => boolean;
 }
 
 /** A tenant's only index file in a cold table. */
@@ -128,7 +128,7 @@ async function visitTable(
     // A tenant with several files has not been compacted yet.
     if (files.length !== 1 || completedFiles.get(tenant) === files[0] || clock.ticksMs() >= untilMs)
       continue;
-    if (options.isBusy?.(tenant)) continue;
+    if (options.hasUnfinishedDelete?.(tenant)) continue;
     const key = files[0]!;
     const file = await withTaskMemory(options, async (memory) => {
       // One buffer of new chunks fills while the previous one is uploaded.

@@ -23,7 +23,7 @@ async function runPassCollectingErrors(
       if (level === "error") errors.push(`${message}: ${fields?.["err"] ?? fields?.["change"]}`);
     },
   };
-  const report = await runPass(env.options(retention, { logger }));
+  const report = await runPass(env.passOptions(retention, { logger }));
   return { errors, retention: report.retention! };
 }
 
@@ -38,10 +38,16 @@ const oneLineChunk = (day: number, text: string) => ({
  * confirmation.
  */
 async function setUpReducedRetention(): Promise<CompactorTestEnv> {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
-  await env.store([oneLineChunk(20, "old"), oneLineChunk(39, "secret"), oneLineChunk(40, "new")]);
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 30 * DAY_MS,
+  });
+  await env.storeChunks([
+    oneLineChunk(20, "old"),
+    oneLineChunk(39, "secret"),
+    oneLineChunk(40, "new"),
+  ]);
   await runPassCollectingErrors(env);
-  return env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
+  return env.setLimits("t", { retentionPeriodMs: 10 * DAY_MS });
 }
 
 const NEWER_VERSION = /unsupported format version 2, this release supports 1: retention is paused/;
@@ -63,7 +69,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     assert.notEqual(text, valid);
     const env = await setUpReducedRetention();
     await env.objects.put(RETENTION_POLICY_KEY, utf8(text));
-    await env.delete({
+    await env.requestDelete({
       tenant: "t",
       id: "1",
       query: '{app="x"} |= "secret"',
@@ -77,13 +83,13 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     // The line "old" waits for confirmation, and only "secret" is deleted.
     assert.equal(retention.unconfirmed.total.lines, 1);
     assert.equal(retention.finished.length, 1);
-    assert.equal((await env.lines()).length, 2);
+    assert.equal((await env.indexedLines()).length, 2);
     assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);
 
     // Confirming lets "old" expire, unless a later release wrote the record.
     const { errors: errorsAfterConfirm } = await runPassCollectingErrors(env, { confirmed: true });
     assert.equal(errorsAfterConfirm.length, reason === NEWER_VERSION ? 1 : 0);
-    assert.equal((await env.lines()).length, reason === NEWER_VERSION ? 2 : 1);
+    assert.equal((await env.indexedLines()).length, reason === NEWER_VERSION ? 2 : 1);
   }
 });
 
@@ -94,9 +100,15 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     [`${DELETE_PROGRESS_PREFIX}1700000000000-0123456789abcdef`, '{"chunk":7}\n\0\n', 1],
     [DELETE_BATCH_KEY, '{"version":2,"runs":[]}', 0],
   ] as const) {
-    const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
-    await env.store([oneLineChunk(1, "old"), oneLineChunk(39, "secret"), oneLineChunk(40, "new")]);
-    await env.delete({
+    const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+      retentionPeriodMs: 30 * DAY_MS,
+    });
+    await env.storeChunks([
+      oneLineChunk(1, "old"),
+      oneLineChunk(39, "secret"),
+      oneLineChunk(40, "new"),
+    ]);
+    await env.requestDelete({
       tenant: "t",
       id: "1",
       query: '{app="x"} |= "secret"',
@@ -109,6 +121,6 @@ test("deletes continue if their progress is corrupt, and wait if a later release
     assert.ok(errors.length > 0);
     assert.equal(retention.finished.length, expectedFinished, text);
     // Retention is not blocked.
-    assert.equal((await env.lines()).length, expectedFinished === 1 ? 1 : 2);
+    assert.equal((await env.indexedLines()).length, expectedFinished === 1 ? 1 : 2);
   }
 });

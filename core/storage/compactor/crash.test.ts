@@ -17,7 +17,7 @@ const SWEEP_DELAY_MS = 2 * HOUR_MS;
 const LIMITS = { retentionPeriodMs: 10 * DAY_MS };
 
 /** Returns `count` numbered lines, one minute apart. */
-function lines(fromMs: number, count: number, text: string): Line[] {
+function linesPerMinute(fromMs: number, count: number, text: string): Line[] {
   return Array.from({ length: count }, (_, index) => ({
     timeMs: fromMs + index * 60_000,
     line: `${text} ${index}`,
@@ -29,25 +29,25 @@ async function setUp(): Promise<CompactorTestEnv> {
   const env = new CompactorTestEnv({ nowMs: NOW });
   const day = (number: number) => DAY_0 + number * DAY_MS;
   const stream = { tenant: "t", labels: { app: "x" } };
-  await env.store([
-    { ...stream, lines: lines(day(3), 5, "old") },
-    { ...stream, lines: lines(day(15), 10, "some") },
-    { tenant: "u", labels: { app: "x" }, lines: lines(day(3), 5, "kept") },
+  await env.storeChunks([
+    { ...stream, lines: linesPerMinute(day(3), 5, "old") },
+    { ...stream, lines: linesPerMinute(day(15), 10, "some") },
+    { tenant: "u", labels: { app: "x" }, lines: linesPerMinute(day(3), 5, "kept") },
   ]);
-  await env.store([
-    { ...stream, lines: lines(day(15) + HOUR_MS, 10, "whole") },
+  await env.storeChunks([
+    { ...stream, lines: linesPerMinute(day(15) + HOUR_MS, 10, "whole") },
     // This chunk crosses midnight, so two tables reference it.
-    { ...stream, lines: lines(day(16) - 5 * 60_000, 10, "night") },
-    { tenant: "t", labels: { app: "y" }, lines: lines(day(11) - 5 * 60_000, 10, "edge") },
+    { ...stream, lines: linesPerMinute(day(16) - 5 * 60_000, 10, "night") },
+    { tenant: "t", labels: { app: "y" }, lines: linesPerMinute(day(11) - 5 * 60_000, 10, "edge") },
   ]);
-  await env.delete({
+  await env.requestDelete({
     tenant: "t",
     id: "00000001",
     query: '{app="x"} |= "3"',
     startMs: 0,
     endMs: NOW,
   });
-  await env.delete({
+  await env.requestDelete({
     tenant: "t",
     id: "00000002",
     query: '{app="x"}',
@@ -63,7 +63,7 @@ async function cloneEnv(env: CompactorTestEnv, faults = new Faults()): Promise<C
   for await (const { key } of env.objects.list("")) {
     await objects.put(key, (await env.objects.get(key))!);
   }
-  return new CompactorTestEnv({ nowMs: env.clock.nowMs(), objects }).limit("t", LIMITS);
+  return new CompactorTestEnv({ nowMs: env.clock.nowMs(), objects }).setLimits("t", LIMITS);
 }
 
 /** Reopens the bucket as a new process would. */
@@ -71,11 +71,11 @@ function restart(env: CompactorTestEnv): CompactorTestEnv {
   env.objects.faults.clear();
   env.objects.restart();
   const { objects, clock } = env;
-  return new CompactorTestEnv({ nowMs: clock.nowMs(), objects }).limit("t", LIMITS);
+  return new CompactorTestEnv({ nowMs: clock.nowMs(), objects }).setLimits("t", LIMITS);
 }
 
 function runCompactorPass(env: CompactorTestEnv) {
-  return runPass(env.options({}, { sweepSettings: { delayMs: SWEEP_DELAY_MS, workers: 3 } }));
+  return runPass(env.passOptions({}, { sweepSettings: { delayMs: SWEEP_DELAY_MS, workers: 3 } }));
 }
 
 async function readReceipts(env: CompactorTestEnv): Promise<unknown> {
@@ -90,9 +90,9 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
   const origin = await setUp();
   // A run without a crash gives the expected results.
   const reference = await cloneEnv(origin);
-  const before = new Set(await reference.lines());
+  const before = new Set(await reference.indexedLines());
   await runCompactorPass(reference);
-  const retainedLines = await reference.lines();
+  const retainedLines = await reference.indexedLines();
   await reference.clock.advance(SWEEP_DELAY_MS + HOUR_MS);
   await runCompactorPass(reference);
   const expected = await readReceipts(reference);
@@ -116,34 +116,37 @@ test("a crash at any store call of a pass or sweep loses no lines and leaks no c
   const calls = await recordCalls(origin);
   assert.ok(calls.length > 100, `only ${calls.length} calls`);
   const crashPoints = calls.flatMap((op, index) => {
-    // An interrupted put is tested twice: with nothing stored (`part` 0) and with the whole object
-    // stored (`part` 1).
+    // An interrupted put is tested twice: with nothing stored and with the whole object stored.
     const fractions = op === "put" ? [0, 1] : [0];
-    return fractions.map((part) => ({ nth: index + 1, part }));
+    return fractions.map((writtenFraction) => ({ nth: index + 1, writtenFraction }));
   });
-  for (const { nth, part } of crashPoints) {
+  for (const { nth, writtenFraction } of crashPoints) {
     const faults = new Faults();
     const env = await cloneEnv(origin, faults);
-    faults.add({ op: "*", nth, writtenFraction: part, stop: true });
+    faults.add({ op: "*", nth, writtenFraction, stop: true });
     await assert.rejects(runTwice(env), Unavailable);
     const restarted = restart(env);
-    const seen = new Set(await restarted.lines());
+    const seen = new Set(await restarted.indexedLines());
     for (const line of retainedLines) assert.ok(seen.has(line), `killed at ${nth}: lost ${line}`);
     for (const line of seen)
       assert.ok(before.has(line), `killed at ${nth}: unexpected line ${line}`);
-    assert.deepEqual(await restarted.orphans(), [], `killed at ${nth}: leaked chunks`);
+    assert.deepEqual(await restarted.leakedChunks(), [], `killed at ${nth}: leaked chunks`);
 
     await restarted.clock.advance(60_000);
     await runCompactorPass(restarted);
     assert.deepEqual(
-      await restarted.lines(),
+      await restarted.indexedLines(),
       retainedLines,
       `killed at ${nth}: after the next run`,
     );
     // After the delay and another run, no unindexed chunk remains.
     await restarted.clock.advance(SWEEP_DELAY_MS + 60_000);
     await runCompactorPass(restarted);
-    assert.deepEqual(await restarted.lines(), retainedLines, `killed at ${nth}: after the sweep`);
+    assert.deepEqual(
+      await restarted.indexedLines(),
+      retainedLines,
+      `killed at ${nth}: after the sweep`,
+    );
     assert.deepEqual(await readReceipts(restarted), expected, `killed at ${nth}: receipts`);
     assert.equal(
       (await restarted.chunkKeys()).length,

@@ -13,12 +13,18 @@ const DAMAGED_OBJECT = new Uint8Array(10);
 async function applyTwoRequests() {
   const env = new CompactorTestEnv({ nowMs: DAY_0 + DAY_MS });
   const storeLine = (app: string) =>
-    env.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line: "secret" }] }]);
+    env.storeChunks([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line: "secret" }] }]);
   await storeLine("a");
   for (const id of ["00000001", "00000002"])
-    await env.delete({ tenant: "t", id, query: '{app="a"} |= "secret"', startMs: 0, endMs: DAY_0 });
+    await env.requestDelete({
+      tenant: "t",
+      id,
+      query: '{app="a"} |= "secret"',
+      startMs: 0,
+      endMs: DAY_0,
+    });
   await env.clock.advance(2 * DAY_MS);
-  await runPass(env.options({}, { sweepSettings: { delayMs: HOUR_MS, workers: 1 } }));
+  await runPass(env.passOptions({}, { sweepSettings: { delayMs: HOUR_MS, workers: 1 } }));
   await env.clock.advance(HOUR_MS);
   const readStatuses = async () => (await env.requests.list()).map(({ status }) => status);
   return { env, storeLine, readStatuses };
@@ -27,9 +33,9 @@ async function applyTwoRequests() {
 test("every request that matches a returned line is repeated", async () => {
   const { env, storeLine, readStatuses } = await applyTwoRequests();
   await storeLine("a");
-  await runSweep(env.options());
+  await runSweep(env.passOptions());
   assert.deepEqual(await readStatuses(), ["received", "received"]);
-  assert.deepEqual(await env.lines(), []);
+  assert.deepEqual(await env.indexedLines(), []);
   const appliedTimes = (await env.requests.rewritten()).map(({ receipt }) => receipt.processedMs);
   assert.deepEqual(appliedTimes, [env.clock.nowMs(), env.clock.nowMs()]);
 });
@@ -43,11 +49,11 @@ test("a damaged chunk of a selected stream is logged, and holds requests back un
   const logger: Logger = {
     log: (_level, _message, fields) => void loggedChunks.push(fields?.["chunk"]),
   };
-  await runSweep(env.options({}, { logger }));
+  await runSweep(env.passOptions({}, { logger }));
   assert.deepEqual(await readStatuses(), ["received", "received"]);
   assert.deepEqual(loggedChunks, [key]);
   await env.objects.delete(key!);
-  await runSweep(env.options());
+  await runSweep(env.passOptions());
   assert.deepEqual(await readStatuses(), ["processed", "processed"]);
 });
 
@@ -56,7 +62,7 @@ test("a damaged chunk of another stream does not hold requests back", async () =
   await storeLine("b");
   const { key, name } = (await env.indexedChunks())[0]!;
   await env.objects.put(key, DAMAGED_OBJECT);
-  await new Marker({ ...env.options(), store: env.objects }).mark([name]);
-  await runSweep(env.options());
+  await new Marker({ ...env.passOptions(), store: env.objects }).mark([name]);
+  await runSweep(env.passOptions());
   assert.deepEqual(await readStatuses(), ["processed", "processed"]);
 });

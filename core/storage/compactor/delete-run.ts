@@ -12,17 +12,8 @@
  * be repaired and queries must keep filtering it, and is retried in the next batch.
  */
 
-import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import {
-  decodeVersionedJson,
-  encodeVersionedJson,
-  formatVersionedJson,
-  type JsonRecord,
-  parseVersionedJson,
-  UnknownVersion,
-} from "../../lib/bytes/versioned-json.ts";
+import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
-import { Corrupt } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -33,6 +24,14 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkName } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
+import {
+  type ChunkOutcome,
+  clearProgress,
+  encodeProgress,
+  type Outcome,
+  readBatch,
+  readProgress,
+} from "./delete-progress.ts";
 import { createTimestampedKey, DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 import { formatChunkName } from "./marks.ts";
 
@@ -327,97 +326,4 @@ function sortRequests(requests: readonly DeleteRequest[]): DeleteRequest[] {
 /** The key is unique because tenant IDs cannot contain slashes. */
 function requestKey({ tenant, id, part }: DeleteRequest): string {
   return `${tenant}/${id}/${part}`;
-}
-
-// The persisted state of a delete run: its requests and the outcome for each chunk. It exists only
-// to make receipts exact. If it is corrupt, deletion continues and logs that receipts may
-// undercount. If a later release wrote it, deletion waits for that release.
-
-type Outcome = "removed" | "rewritten";
-
-interface ChunkOutcome {
-  /** The name of the chunk. */
-  readonly chunk: string;
-  readonly outcome: Outcome;
-  /** The number of lines deleted by each request. */
-  readonly lines: readonly (readonly [request: string, lines: number])[];
-}
-
-export interface Batch {
-  readonly requests: ReadonlySet<string>;
-  /** Whether the run visited every table. If so, `requests` holds only the blocked requests. */
-  readonly isDone: boolean;
-}
-
-interface ReadDeps {
-  readonly store: ObjectStore;
-  readonly logger: Logger;
-}
-
-/** Returns undefined if the batch is missing or corrupt. Throws UnknownVersion. */
-async function readBatch({ store, logger }: ReadDeps): Promise<Batch | undefined> {
-  const bytes = await store.get(DELETE_BATCH_KEY);
-  if (bytes === undefined) return undefined;
-  try {
-    const { requests, isDone } = decodeVersionedJson(bytes);
-    if (!Array.isArray(requests)) throw new Corrupt("it has no list of requests");
-    return { requests: new Set(requests as string[]), isDone: isDone === true };
-  } catch (error) {
-    if (error instanceof UnknownVersion) {
-      throw new UnknownVersion(`${DELETE_BATCH_KEY}: ${error.message}`, { cause: error });
-    }
-    logCorruption(logger, DELETE_BATCH_KEY, error);
-    return undefined;
-  }
-}
-
-/**
- * Returns a predicate for the tenants that have requests in an interrupted run. Their chunks must
- * not be replaced, because the run tracks its progress by chunk name.
- */
-export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: string) => boolean> {
-  try {
-    const batch = await readBatch(deps);
-    const requests = batch === undefined || batch.isDone ? [] : [...batch.requests];
-    return (tenant) => requests.some((id) => id.startsWith(`${tenant}/`));
-  } catch (error) {
-    if (error instanceof UnknownVersion) return () => true;
-    throw error;
-  }
-}
-
-async function readProgress({ store, logger }: ReadDeps, key: string): Promise<ChunkOutcome[]> {
-  const bytes = await store.get(key);
-  // Every record ends with a newline, so the last piece of the split is dropped.
-  const lines = bytes === undefined ? [] : fromUtf8(bytes).split("\n").slice(0, -1);
-  return lines.flatMap((line) => {
-    try {
-      return [parseOutcome(parseVersionedJson(line))];
-    } catch (error) {
-      logCorruption(logger, key, error);
-      return [];
-    }
-  });
-}
-
-function parseOutcome({ chunk, outcome, lines }: JsonRecord): ChunkOutcome {
-  if (typeof chunk !== "string" || !Array.isArray(lines)) {
-    throw new Corrupt("it has no record of deleted lines");
-  }
-  return { chunk, outcome: outcome as Outcome, lines: lines as ChunkOutcome["lines"] };
-}
-
-function logCorruption(logger: Logger, key: string, error: unknown): void {
-  if (!(error instanceof Corrupt)) throw error;
-  logger.log("error", "counts of deleted lines may be too low", { key, err: error.message });
-}
-
-/** Deletes the batch object last, because the run resumes as long as it exists. */
-async function clearProgress(store: ObjectStore): Promise<void> {
-  for (const key of await listKeys(store, DELETE_PROGRESS_PREFIX)) await store.delete(key);
-  await store.delete(DELETE_BATCH_KEY);
-}
-
-function encodeProgress(outcomes: readonly ChunkOutcome[]): Uint8Array {
-  return utf8(outcomes.map((outcome) => formatVersionedJson({ ...outcome })).join(""));
 }

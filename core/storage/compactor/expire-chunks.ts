@@ -26,7 +26,7 @@ import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
-import { MAX_MARKS_PER_OBJECT, type Marker } from "./marks.ts";
+import { MAX_MARKS_PER_FILE, type Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { rewriteChunk } from "./rewrite-chunk.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
@@ -78,15 +78,15 @@ const CONCURRENT_UPLOADS = 8;
  * changed.
  */
 export async function expireTenant(job: TenantTable, deps: ExpireDeps): Promise<ExpireResult> {
-  const run = new TenantIndexRewriter(job, deps);
+  const rewriter = new TenantIndexRewriter(job, deps);
   for (const series of job.reader.wholeSeries()) {
     deps.signal?.throwIfAborted();
     deps.checkTime?.();
-    const wait = run.processSeries(series.labels, series.fingerprint, series.chunks);
+    const wait = rewriter.processSeries(series.labels, series.fingerprint, series.chunks);
     // Only deletes read chunks, so retention alone avoids an await per series.
     if (wait !== undefined) await wait;
   }
-  return await run.finish();
+  return await rewriter.finish();
 }
 
 class TenantIndexRewriter {
@@ -135,7 +135,7 @@ class TenantIndexRewriter {
     }
     if (matched.length > 0) return this.#applyDeletes(labels, fingerprint, kept, matched);
     this.#keep(labels, fingerprint, kept);
-    return this.#marks.length >= MAX_MARKS_PER_OBJECT ? this.#flush() : undefined;
+    return this.#marks.length >= MAX_MARKS_PER_FILE ? this.#flush() : undefined;
   }
 
   /** Replaces the index when something changed. */
@@ -174,7 +174,7 @@ class TenantIndexRewriter {
       if (replacement !== undefined) kept.push(replacement);
       if (
         this.#pendingBytes >= maxPendingUploadBytes(this.#deps) ||
-        this.#marks.length >= MAX_MARKS_PER_OBJECT
+        this.#marks.length >= MAX_MARKS_PER_FILE
       )
         await this.#flush();
     }
@@ -210,7 +210,7 @@ class TenantIndexRewriter {
           key: chunks.formatKey(location),
           err: error.message,
         });
-        return { kind: "same" as const };
+        return { kind: "unchanged" as const };
       },
     );
     if (rewritten.kind === "absent") {
@@ -221,9 +221,9 @@ class TenantIndexRewriter {
       });
       return ref;
     }
-    if (rewritten.kind === "same") return ref;
+    if (rewritten.kind === "unchanged") return ref;
     const lines = [...rewritten.counts.values()].reduce((sum, count) => sum + count, 0);
-    if (rewritten.kind === "gone") {
+    if (rewritten.kind === "emptied") {
       deletes!.record(name, "removed", rewritten.counts);
       this.#unindexAndCount(labels, fingerprint, ref);
       return undefined;
@@ -279,13 +279,13 @@ class TenantIndexRewriter {
   async #flush(): Promise<void> {
     const { marker, deletes, chunks, dryRun } = this.#deps;
     const marks = this.#marks;
-    const puts = this.#pendingChunks;
+    const newChunks = this.#pendingChunks;
     this.#marks = [];
     this.#pendingChunks = [];
     this.#pendingBytes = 0;
     if (dryRun) return;
     await marker.mark(marks);
     await deletes?.save();
-    await mapConcurrent(puts, CONCURRENT_UPLOADS, (chunk) => chunks.put(chunk));
+    await mapConcurrent(newChunks, CONCURRENT_UPLOADS, (chunk) => chunks.put(chunk));
   }
 }

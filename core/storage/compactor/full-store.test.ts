@@ -48,7 +48,7 @@ class BoundedStore implements ObjectStore {
 
 /** Stores three chunks: one marked `markAgeMs` ago and two indexed. `fill` makes the store full. */
 async function setUp({ markAgeMs }: { markAgeMs: number }) {
-  const env = new CompactorTestEnv({ nowMs: NOW - markAgeMs }).limit("t", {
+  const env = new CompactorTestEnv({ nowMs: NOW - markAgeMs }).setLimits("t", {
     retentionPeriodMs: 5 * DAY_MS,
   });
   const chunk = (day: number) => ({
@@ -56,13 +56,13 @@ async function setUp({ markAgeMs }: { markAgeMs: number }) {
     labels: { app: "x" },
     lines: [{ timeMs: DAY_0 + day * DAY_MS, line: `day ${day}` }],
   });
-  await env.store([chunk(1), chunk(38), chunk(39)]);
-  await runRetention(env.options());
+  await env.storeChunks([chunk(1), chunk(38), chunk(39)]);
+  await runRetention(env.passOptions());
   await env.clock.advance(markAgeMs);
   const store = new BoundedStore(env.objects);
   const logs: string[] = [];
   const logger: Logger = { log: (level, message) => void logs.push(`${level} ${message}`) };
-  const options = env.options(
+  const options = env.passOptions(
     {},
     { store, logger, sweepSettings: { delayMs: DELAY_MS, workers: 1 } },
   );
@@ -78,7 +78,7 @@ test("a due marked chunk is deleted to free space for the lease, and the pass co
   await fill();
   assert.equal(await runCompactor(), undefined);
   assert.equal((await env.chunkKeys()).length, 2);
-  assert.equal((await env.lines()).length, 2);
+  assert.equal((await env.indexedLines()).length, 2);
   assert.equal(await store.count(MARKS_PREFIX), 0);
   assert.ok(logs.includes("warn store is full: freed space for the lease, then swept"));
 });
@@ -105,7 +105,7 @@ test("the lease can be released on a full store", async () => {
   await fill();
   // There is room to take the lease, but the store is full again when it is released.
   store.maxObjects++;
-  const start = { ...env.options({}, { store }), holder: "b" };
+  const start = { ...env.passOptions({}, { store }), holder: "b" };
   const held = await withLease(start, async () => void (await fill()));
   assert.equal(held, undefined);
   const next = await withLease({ ...start, holder: "c" }, async () => {});
@@ -142,7 +142,7 @@ test("nothing is deleted if no mark is due, the lease is held, or the error is n
 test("the sweep still runs when the store fills up during a pass", async () => {
   const { env, logs, runCompactor } = await setUp({ markAgeMs: 3 * HOUR_MS });
   // A changed retention period makes the pass write its policy record.
-  env.limit("t", { retentionPeriodMs: 6 * DAY_MS });
+  env.setLimits("t", { retentionPeriodMs: 6 * DAY_MS });
   env.objects.faults.add({ op: "put", path: "lokits/retention.json", error: "ENOSPC" });
   await assert.rejects(runCompactor(), isStoreFull);
   assert.equal((await env.chunkKeys()).length, 2);

@@ -8,7 +8,9 @@
  * is space.
  */
 import { Unavailable } from "../../model/errors.ts";
-import { Lease, type LeaseDeps, type LeaseHolder, listObsoleteTerms, TERM_MS } from "./lease.ts";
+import { Lease, type LeaseHolder } from "./lease.ts";
+import type { LeaseDeps } from "./lease-terms.ts";
+import { listObsoleteTerms, TERM_MS } from "./lease-terms.ts";
 import { deleteChunk, dueChunks, type SweepOptions } from "./sweep.ts";
 
 /** Detects the out-of-space errors of disks and object stores. */
@@ -31,7 +33,7 @@ export async function acquireLeaseOnFullStore(
   let deletions: AsyncGenerator<() => Promise<void>> | undefined;
   for (let deleted = 0; ; deleted++) {
     try {
-      return { lease: await Lease.take(deps), deleted };
+      return { lease: await Lease.acquire(deps), deleted };
     } catch (error) {
       if (!isStoreFull(error)) throw error;
       deletions ??= safeDeletions({ ...sweepOptions, delayMs });

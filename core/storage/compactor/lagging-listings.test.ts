@@ -47,9 +47,9 @@ async function setUp() {
   const objects: LaggingStore = new LaggingStore({ nowMs: () => env.clock.nowMs() });
   const env: CompactorTestEnv = new CompactorTestEnv({ nowMs: NOW, objects });
   const store = (app: string, line: string) =>
-    env.store([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
+    env.storeChunks([{ tenant: "t", labels: { app }, lines: [{ timeMs: DAY_0, line }] }]);
   for (const line of ["one", "two", "secret"]) await store("a", line);
-  const options = env.options(
+  const options = env.passOptions(
     {},
     {
       sweepSettings: { delayMs: 60_000, workers: 1 },
@@ -73,7 +73,7 @@ async function setUp() {
       key.startsWith(prefix) && env.clock.nowMs() - modifiedMs! < 20_000;
   };
   const requestDelete = () =>
-    env.delete({
+    env.requestDelete({
       tenant: "t",
       id: "00000001",
       query: '{app="a"} |= "secret"',
@@ -98,7 +98,7 @@ test("a merged chunk survives the sweep when listings lag behind the index uploa
   await env.clock.advance(HOUR_MS);
   delayListings("index/");
   await runUnderLease();
-  assert.equal((await env.lines()).length, 4);
+  assert.equal((await env.indexedLines()).length, 4);
   // The merged chunk and the late one remain.
   assert.equal((await env.chunkKeys()).length, 2);
 });
@@ -110,7 +110,7 @@ test("a merged chunk survives when one listing omits an old index file", async (
   let listings = 0;
   objects.omits = ({ key }) => key.startsWith("index/") && listings++ === 0;
   await runUnderLease(runSweep);
-  assert.equal((await env.lines()).length, 3);
+  assert.equal((await env.indexedLines()).length, 3);
 });
 
 test("a merged chunk survives when a new index file is listed once and then omitted", async () => {
@@ -123,7 +123,7 @@ test("a merged chunk survives when a new index file is listed once and then omit
     key.startsWith("index/") && modifiedMs! >= NOW + HOUR_MS && listings++ > 0;
   await runUnderLease();
   objects.omits = () => false;
-  assert.equal((await env.lines()).length, 4);
+  assert.equal((await env.indexedLines()).length, 4);
 });
 
 test("a delete request stays pending while listings omit its deletion marks", async () => {
@@ -151,7 +151,7 @@ test("an index file is kept until its replacement is listed, even if the upload'
     assert.equal((await runCompaction(options)).failures.length, 1);
     assert.equal((await runCompaction(options)).failures.length, 0);
   });
-  assert.equal((await env.lines()).length, 3);
+  assert.equal((await env.indexedLines()).length, 3);
 });
 
 for (const [when, passAfterMs] of [
@@ -173,7 +173,7 @@ for (const [when, passAfterMs] of [
       await runUnderLease();
       await env.clock.advance(40_000);
     }
-    assert.equal((await env.lines()).length, 2);
+    assert.equal((await env.indexedLines()).length, 2);
     for (const key of await env.chunkKeys())
       assert.doesNotMatch(new TextDecoder().decode(await env.objects.get(key)), /secret/);
     assert.equal((await env.requests.list())[0]!.receipt?.linesRemoved, 1);
@@ -187,13 +187,13 @@ test("a cancelled request deletes nothing when the cancellation is not listed", 
   await env.requests.cancel(literalTenant("t"), "00000001");
   objects.omits = ({ key }) => key.endsWith("cancelled.json");
   await runUnderLease();
-  assert.equal((await env.lines()).length, 3);
+  assert.equal((await env.indexedLines()).length, 3);
 });
 
 test("the lease has exactly one holder when listings omit the lease objects", async () => {
   const { env, objects, delayListings } = await setUp();
   delayListings("");
-  const take = (holder: string) => Lease.take({ store: objects, clock: env.clock, holder });
+  const take = (holder: string) => Lease.acquire({ store: objects, clock: env.clock, holder });
   for (let round = 0; round < 12; round++) {
     const lease = await take("a");
     assert.ok(lease instanceof Lease);
@@ -216,15 +216,15 @@ test("rebuild --replace keeps an indexed chunk that the listing omits", async ()
     replace: true,
     onFinding: ({ what }) => assert.fail(what),
   });
-  assert.equal((await env.lines()).length, 3);
+  assert.equal((await env.indexedLines()).length, 3);
 });
 
 for (const folder of ["index/", "index/index_19658/", "index/index_19658/t/"]) {
   test(`a segment survives one empty listing of ${folder}`, async () => {
     const { env, objects, options } = await setUp();
-    const writer = env.bucket("writer", { startBuild: () => startInlineBuild(options.codecs) });
+    const writer = env.openBucket("writer", { startBuild: () => startInlineBuild(options.codecs) });
     const lines = [{ timeMs: DAY_0, line: "four" }];
-    await env.store([{ tenant: "t", labels: { app: "b" }, lines }], writer);
+    await env.storeChunks([{ tenant: "t", labels: { app: "b" }, lines }], writer);
     await runCompaction(options);
     objects.emptyOnce.add(folder);
     assert.deepEqual((await purgeSegments(options, new Set(["t"]))).failures, []);
@@ -242,7 +242,7 @@ test("the record of a completed chunk merge survives one listing that omits its 
 
 /** Returns a function that waits for a reader's cached listings to expire and then queries it. */
 function createReader(env: CompactorTestEnv) {
-  const source = env.source();
+  const source = env.openSource();
   return async () => {
     await env.clock.advance(180_000);
     const stats = newScanStats();
@@ -273,7 +273,7 @@ test("a query does not warn about files that retention removed", async () => {
   const { env, runUnderLease } = await setUp();
   const query = createReader(env);
   await query();
-  env.limit("t", { retentionPeriodMs: DAY_MS });
+  env.setLimits("t", { retentionPeriodMs: DAY_MS });
   await runUnderLease();
   assert.deepEqual(await query(), { streams: 0, warnings: [] });
 });

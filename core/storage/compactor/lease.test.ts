@@ -11,12 +11,13 @@ import type { Logger } from "../../ports/logger.ts";
 import { SimClock, settle } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { LEASE_PREFIX } from "./keys.ts";
-import { Lease, TERM_MS } from "./lease.ts";
+import { Lease } from "./lease.ts";
+import { TERM_MS } from "./lease-terms.ts";
 import { runPass } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 async function tryAcquire(deps: { store: MemoryObjectStore; clock: SimClock }, holder: string) {
-  const lease = await Lease.take({ ...deps, holder });
+  const lease = await Lease.acquire({ ...deps, holder });
   return lease instanceof Lease ? lease : undefined;
 }
 
@@ -27,8 +28,8 @@ function setUp() {
 test("one of two contenders acquires the lease, and it is available again after release", async () => {
   const deps = setUp();
   const [a, b] = await Promise.all([
-    Lease.take({ ...deps, holder: "a" }),
-    Lease.take({ ...deps, holder: "b" }),
+    Lease.acquire({ ...deps, holder: "a" }),
+    Lease.acquire({ ...deps, holder: "b" }),
   ]);
   const [lease, other] = a instanceof Lease ? [a, b] : [b, a];
   assert.ok(lease instanceof Lease && !(other instanceof Lease));
@@ -92,11 +93,11 @@ test("a holder that does not reach the store stops before its term ends", async 
 });
 
 test("only one of several concurrent compactors runs, and no lines are lost", async () => {
-  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", {
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).setLimits("t", {
     retentionPeriodMs: DAY_MS,
   });
   for (let day = 5; day < 20; day++) {
-    await env.store([
+    await env.storeChunks([
       {
         tenant: "t",
         labels: { app: "x" },
@@ -111,10 +112,10 @@ test("only one of several concurrent compactors runs, and no lines are lost", as
   }
   const compactor = async (holder: string): Promise<boolean> => {
     const { objects: store, clock } = env;
-    const lease = await Lease.take({ store, clock, holder });
+    const lease = await Lease.acquire({ store, clock, holder });
     if (!(lease instanceof Lease)) return false;
     const guarded = lease.guard(store);
-    const report = await runPass(env.options({}, { store: guarded }));
+    const report = await runPass(env.passOptions({}, { store: guarded }));
     assert.deepEqual(report.compaction.failures, []);
     await lease.release();
     return true;
@@ -122,10 +123,10 @@ test("only one of several concurrent compactors runs, and no lines are lost", as
   const worked = await Promise.all(["a", "b", "c"].map(compactor));
   assert.deepEqual(worked.filter(Boolean).length, 1);
   assert.deepEqual(
-    (await env.lines()).filter((line) => line.startsWith("t ")),
-    [...[`t {app="x"} ${DAY_0 + 19 * DAY_MS + HOUR_MS} 19`]],
+    (await env.indexedLines()).filter((line) => line.startsWith("t ")),
+    [`t {app="x"} ${DAY_0 + 19 * DAY_MS + HOUR_MS} 19`],
   );
-  assert.equal((await env.lines()).filter((line) => line.startsWith("u ")).length, 15);
+  assert.equal((await env.indexedLines()).filter((line) => line.startsWith("u ")).length, 15);
   assert.equal(await compactor("b"), true);
 });
 
@@ -149,12 +150,12 @@ test("an unreadable term counts as held until a timeout, then is taken over with
     const deps = { store, clock, logger, holder: "b", unreadableTermMs: 5 * 60_000 };
     await store.put(`${LEASE_PREFIX}000000000041`, utf8(text));
     await clock.advance(5 * 60_000 - 1);
-    const held = await Lease.take(deps);
+    const held = await Lease.acquire(deps);
     assert.ok(!(held instanceof Lease));
     assert.match(held.holder, reason);
     assert.deepEqual(logs, []);
     await clock.advance(1);
-    const lease = await Lease.take(deps);
+    const lease = await Lease.acquire(deps);
     assert.ok(lease instanceof Lease);
     assert.equal(logs.length, 1);
     assert.match(logs[0]!, /^warn took over a lease that cannot be read/);
@@ -163,17 +164,17 @@ test("an unreadable term counts as held until a timeout, then is taken over with
   }
 });
 
-test("leave() frees a released lease that is reserved for the caller, and does not affect another holder", async () => {
+test("endReservation() frees a released lease that is reserved for the caller, and does not affect another holder", async () => {
   const deps = { ...setUp(), reservationMs: HOUR_MS };
-  const lease = await Lease.take({ ...deps, holder: "a" });
+  const lease = await Lease.acquire({ ...deps, holder: "a" });
   assert.ok(lease instanceof Lease);
   await lease.release();
   assert.equal(await tryAcquire(deps, "b"), undefined);
-  await Lease.leave({ ...deps, holder: "b" });
+  await Lease.endReservation({ ...deps, holder: "b" });
   assert.equal(await tryAcquire(deps, "b"), undefined);
-  await Lease.leave({ ...deps, holder: "a" });
+  await Lease.endReservation({ ...deps, holder: "a" });
   const next = (await tryAcquire(deps, "b"))!;
-  await Lease.leave({ ...deps, holder: "a" });
+  await Lease.endReservation({ ...deps, holder: "a" });
   next.check();
   await next.release();
 });

@@ -3,7 +3,7 @@
  * the sweep, deletes each marked chunk that no index references. A chunk is marked before an index
  * drops it, and a new chunk is marked before its upload, so a compactor crash never leaks a chunk.
  *
- * A marks object is text: the header `lokits-marks <version> <count> <CRC32C of the body>`, then
+ * A mark file is text: the header `lokits-marks <version> <count> <CRC32C of the body>`, then
  * one chunk key per line.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
@@ -15,8 +15,8 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { type ChunkName, chunkKey, parseChunkKey } from "../chunk/keys.ts";
 import { createTimestampedKey, MARKS_PREFIX } from "./keys.ts";
 
-/** The maximum number of chunks in a new marks object, which is always decoded whole. */
-export const MAX_MARKS_PER_OBJECT = 10_000;
+/** The maximum number of chunks in a new mark file, which is always decoded whole. */
+export const MAX_MARKS_PER_FILE = 10_000;
 
 /** Captures the count and the checksum. */
 const HEADER = /^lokits-marks 1 (\d{1,6}) ([0-9a-f]{8})\n/;
@@ -76,8 +76,8 @@ export class Marker {
 
   /** The marks are durable when this resolves. */
   async mark(chunks: readonly ChunkName[], atMs = this.#clock.nowMs()): Promise<void> {
-    for (let first = 0; first < chunks.length; first += MAX_MARKS_PER_OBJECT) {
-      const batch = chunks.slice(first, first + MAX_MARKS_PER_OBJECT);
+    for (let first = 0; first < chunks.length; first += MAX_MARKS_PER_FILE) {
+      const batch = chunks.slice(first, first + MAX_MARKS_PER_FILE);
       const key = createTimestampedKey(MARKS_PREFIX, atMs, this.#random);
       await this.#store.put(key, encodeMarks(batch));
     }

@@ -27,7 +27,7 @@ function createPassOptions(
   env: CompactorTestEnv,
   overrides: Partial<PassOptions> = {},
 ): PassOptions {
-  return env.options(
+  return env.passOptions(
     { enabled: false },
     {
       chunkMerge: MERGE_SETTINGS,
@@ -48,7 +48,7 @@ async function setUp(): Promise<CompactorTestEnv> {
     labels: { app },
     lines: seconds.map((second) => ({ timeMs: DAY_0 + 1000 * second, line: `line ${second}` })),
   });
-  await env.store([
+  await env.storeChunks([
     chunk("x", 1, 2, 3),
     chunk("x", 2, 3, 4),
     chunk("x", 70, 71),
@@ -62,7 +62,7 @@ async function setUp(): Promise<CompactorTestEnv> {
 function newQuerier(env: CompactorTestEnv): Querier {
   const limits = { of: () => DEFAULT_LIMITS };
   return new Querier({
-    sources: [env.source()],
+    sources: [env.openSource()],
     limits,
     clock: env.clock,
     search: portableSearch,
@@ -135,7 +135,7 @@ test("merging generated replicas with equal timestamps and metadata preserves qu
           labels: { app: "x" },
           lines: left.splice(0, random.int(1, 20)),
         });
-      await env.store(chunks);
+      await env.storeChunks(chunks);
     }
     await runCompaction(createPassOptions(env));
     const before = await runQueries(newQuerier(env));
@@ -170,7 +170,7 @@ test("a crash at any store call of a merge loses and duplicates nothing, for new
     if (report?.failures.length === 0) break;
     env.objects.faults.clear();
     env.objects.restart();
-    assert.deepEqual(await env.orphans(), [], `kill ${crashPoint}`);
+    assert.deepEqual(await env.leakedChunks(), [], `kill ${crashPoint}`);
     assert.deepEqual(await runQueries(newQuerier(env)), before, `kill ${crashPoint}`);
     // After the delay, the pass that repeats the merge also sweeps the crashed run's deletion
     // marks.
@@ -187,8 +187,8 @@ test("a crash at any store call of a merge loses and duplicates nothing, for new
 
 test("a delete request pending during a merge removes its lines from the merged chunk", async () => {
   const env = await setUp();
-  const kept = (await env.lines()).filter((line) => !line.endsWith("line 2"));
-  await env.delete({
+  const kept = (await env.indexedLines()).filter((line) => !line.endsWith("line 2"));
+  await env.requestDelete({
     tenant: "t",
     id: "00000001",
     query: '{app="x"} |= "2"',
@@ -202,7 +202,7 @@ test("a delete request pending during a merge removes its lines from the merged 
   assert.equal((await runPass(createPassOptions(env))).retention?.failures.length, 1);
   const { retention } = await runPass(createPassOptions(env));
   assert.equal(retention?.finished[0]?.receipt.linesRemoved, 1);
-  assert.deepEqual(await env.lines(), kept);
+  assert.deepEqual(await env.indexedLines(), kept);
 });
 
 test("a corrupt chunk is kept and the others are merged", async () => {

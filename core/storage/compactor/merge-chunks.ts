@@ -10,24 +10,14 @@
  * deduplicate the entries as they do for replicas.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
-import { compareTimes, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { Codecs } from "../../ports/codecs.ts";
-import { ChunkBuilder } from "../chunk/builder.ts";
-import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
-import { getRowPairs, sameLine, samePairs, withoutDuplicates } from "../chunk/deduplicate.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
-import { type ChunkObject, encodeObject, openObject } from "../chunk/object.ts";
-import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
@@ -41,6 +31,12 @@ import {
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
+import {
+  type DecodedChunk,
+  decodeChunk,
+  hasDuplicateEntries,
+  mergeChunks,
+} from "./merge-entries.ts";
 import { limitToShare, maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
@@ -248,8 +244,6 @@ class TenantChunkMerger {
   }
 }
 
-// Selects the chunks of a stream to merge, using only the index.
-
 /**
  * Size limits for a group, which is decoded in memory. Past the first limit, a group ends at the
  * next chunk that does not overlap it. At the second, it ends regardless.
@@ -306,127 +300,4 @@ export function planChunkMerges(
     groupBytes += decodedBytes(ref);
   }
   return groups.filter((group) => group.length > 1);
-}
-
-// Encodes the entries of several chunks of one stream as fewer chunks, each entry once, and verifies the result.
-
-interface DecodedChunk {
-  readonly object: ChunkObject;
-  /** The chunk's table of blocks, which is unrelated to index tables. */
-  readonly table: ChunkTable;
-  readonly blocks: readonly Block[];
-}
-
-export interface MergedChunk {
-  readonly ref: ChunkRef;
-  readonly object: Uint8Array;
-}
-
-interface EncodeOptions {
-  readonly blockSize: number;
-  readonly targetSize: number;
-  readonly codecs: Codecs;
-  readonly pacer: Pacer;
-}
-
-/** Decodes all blocks of a chunk. Throws Corrupt. */
-async function decodeChunk(object: ChunkObject, codecs: Codecs): Promise<DecodedChunk> {
-  const table = readTable(object.chunk);
-  const symbols = await readSymbols(object.chunk, table, codecs);
-  const blocks: Block[] = [];
-  for (const meta of table.blocks)
-    blocks.push(await readBlock(object.chunk, table, meta, symbols, codecs));
-  return { object, table, blocks };
-}
-
-/**
- * Whether a block repeats an entry. Such a chunk is not merged: queries return both copies, so
- * dropping one would change their results.
- */
-function hasDuplicateEntries({ blocks }: DecodedChunk): boolean {
-  return blocks.some((block) => withoutDuplicates(block, undefined) !== undefined);
-}
-
-/**
- * Merges chunks, using the encoding of the last input. Throws Corrupt if the result does not have
- * exactly the inputs' entries.
- */
-async function mergeChunks(
-  inputs: readonly DecodedChunk[],
-  options: EncodeOptions,
-): Promise<MergedChunk[]> {
-  const blocks = inputs.flatMap((input) => input.blocks);
-  const replicaIds = inputs.flatMap((input, copy) => input.blocks.map(() => copy));
-  const { block } = mergeBlocks(blocks, replicaIds);
-  const { object: header, table } = inputs.at(-1)!;
-  const format = inputs.some((input) => input.table.format >= 4) ? 4 : 3;
-  const merged: MergedChunk[] = [];
-  for (let row = 0; row < block.rows; ) {
-    const builder = new ChunkBuilder({ ...options, format, encoding: table.encoding });
-    // Entries with one timestamp stay in one chunk, which keeps their order.
-    do {
-      builder.append(block, row++);
-      if (row % 1024 === 0) await options.pacer.step();
-    } while (
-      row < block.rows &&
-      (builder.hasSpaceFor(block, row) || block.times[row] === block.times[row - 1])
-    );
-    const chunk = await builder.close();
-    const { minTime, maxTime } = builder.bounds();
-    const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
-    const object = encodeObject({ ...header, ...bounds, chunk });
-    const kb = roundToKb(builder.uncompressedSize);
-    merged.push({
-      object,
-      ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
-    });
-  }
-  await verifySameEntries(blocks, merged, options);
-  return merged;
-}
-
-async function verifySameEntries(
-  inputs: readonly Block[],
-  merged: readonly MergedChunk[],
-  { codecs, pacer }: EncodeOptions,
-): Promise<void> {
-  const blocks: Block[] = [];
-  for (const { object } of merged)
-    blocks.push(...(await decodeChunk(openObject(object), codecs)).blocks);
-  const { block: output, duplicates } = mergeBlocks(blocks);
-  const found = new Uint8Array(output.rows);
-  for (const input of inputs) {
-    flagMatchingRows(input, output, found);
-    await pacer.step();
-  }
-  if (duplicates > 0 || found.includes(0))
-    throw new Corrupt("a joined chunk has entries that the originals lack");
-}
-
-/**
- * For each entry of `input`, finds the equal row of `output` and sets `found[row]` to 1. The flags
- * accumulate across calls. Throws Corrupt if an entry is missing from `output`.
- */
-function flagMatchingRows(input: Block, output: Block, found: Uint8Array): void {
-  const inputTimes = toLanes(input.times);
-  const outputTimes = toLanes(output.times);
-  const isSame = (row: number, outputRow: number) =>
-    outputRow < output.rows &&
-    compareTimes(inputTimes, row, outputTimes, outputRow) === 0 &&
-    sameLine(input, row, output, outputRow) &&
-    samePairs(getRowPairs(input.metadata, row), getRowPairs(output.metadata, outputRow));
-  for (let row = 0, outputRow = 0; row < input.rows; row++, outputRow++) {
-    if (!isSame(row, outputRow)) {
-      // Search the rows with this timestamp from the current position, wrapping around. The entry
-      // is usually just ahead.
-      const time = input.times[row]!;
-      const { first, end } = rowsWithin(output, time, time + 1n);
-      let left = end - first;
-      do {
-        if (left-- === 0) throw new Corrupt(`a joined chunk lacks an entry of time ${time}`);
-        outputRow = outputRow >= first && outputRow + 1 < end ? outputRow + 1 : first;
-      } while (!isSame(row, outputRow));
-    }
-    found[outputRow] = 1;
-  }
 }

@@ -110,6 +110,7 @@ test("a large index streamed in several writes matches the reference", async () 
   const bytes = await mergeFiles(3, (merge) => {
     for (const file of files) merge.addSingleTenant(buildIndex(3, [file]), "t" as Tenant);
   });
+  // The file must be large enough to be written in several pieces.
   assert.ok(bytes.length > 4.2 * 2 ** 20);
   assert.ok(Buffer.from(bytes).equals(buildIndex(3, files)));
 });

@@ -85,7 +85,7 @@ async function prepareRecovery(
   if (deleteRun && !(await hasLinesToDelete(entry, deleteRun, options))) return undefined;
   const rewrite = await rewriteSelected(entry, appliedFilter, options);
   if (rewrite.kind === "absent") return undefined;
-  if (rewrite.kind === "same") return { toIndex: entry };
+  if (rewrite.kind === "unchanged") return { toIndex: entry };
   // If the chunk was stored after a request was applied, its lines may have been pushed again on
   // purpose, or the bucket may be a copy. Only a new request may remove them.
   const earlierRequest = [...rewrite.counts.keys()].find(
@@ -99,7 +99,7 @@ async function prepareRecovery(
     });
     return undefined;
   }
-  if (rewrite.kind === "gone") return { toDelete: orphan };
+  if (rewrite.kind === "emptied") return { toDelete: orphan };
   const copy = { ...entry, ref: rewrite.ref };
   await chunks.put({ ...copy, object: rewrite.object });
   return { toIndex: copy, toDelete: orphan };

@@ -11,11 +11,6 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + HOUR_MS;
 
-/**
- * Returns a bucket and helpers. `passAfter(hours)` advances the clock, runs a compactor pass and
- * returns the indexed lines. `hasSecret` reports whether any stored chunk, indexed or not, contains
- * "secret".
- */
 function setUp() {
   const env = new CompactorTestEnv({ nowMs: NOW });
   /**
@@ -23,38 +18,39 @@ function setUp() {
    * file.
    */
   const storeOrphan = async (...texts: string[]) => {
-    const bucket = env.bucket("killed");
+    const bucket = env.openBucket("killed");
     const upload = bucket.uploadIndex.bind(bucket);
     bucket.uploadIndex = async () => {};
     const lines = texts.map((line, index) => ({ timeMs: DAY_0 + DAY_MS - 1 + index, line }));
-    await env.store([{ tenant: "t", labels: { app: "a" }, lines }], bucket);
+    await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }], bucket);
     return upload;
   };
-  const passAfter = async (hours: number, retentionEnabled = true) => {
+  /** Advances the clock, runs a compactor pass and returns the indexed lines. */
+  const runPassAfterHours = async (hours: number, { retentionEnabled = true } = {}) => {
     await env.clock.advance(hours * HOUR_MS);
-    await runPass(env.options({ enabled: retentionEnabled }));
-    return (await env.lines()).map((line) => line.split(" ").at(-1));
+    await runPass(env.passOptions({ enabled: retentionEnabled }));
+    return (await env.indexedLines()).map((line) => line.split(" ").at(-1));
   };
   const requestSecretDeletion = () =>
-    env.delete({
+    env.requestDelete({
       tenant: "t",
       id: "00000001",
       query: '{app="a"} |= "secret"',
       startMs: 0,
       endMs: NOW,
     });
-  const hasSecret = async () => {
+  const anyChunkHasSecret = async () => {
     const objects = await Promise.all((await env.chunkKeys()).map((key) => env.objects.get(key)));
     return objects.some((bytes) => fromUtf8(bytes!).includes("secret"));
   };
-  return { env, storeOrphan, passAfter, requestSecretDeletion, hasSecret };
+  return { env, storeOrphan, runPassAfterHours, requestSecretDeletion, anyChunkHasSecret };
 }
 
 test("an orphan is indexed after an hour, and a late index upload changes nothing", async () => {
-  const { env, storeOrphan, passAfter } = setUp();
+  const { env, storeOrphan, runPassAfterHours } = setUp();
   const upload = await storeOrphan("one", "two");
-  assert.deepEqual(await passAfter(0.5), []);
-  assert.deepEqual(await passAfter(1), ["one", "two"]);
+  assert.deepEqual(await runPassAfterHours(0.5), []);
+  assert.deepEqual(await runPassAfterHours(1), ["one", "two"]);
   // The chunk crosses midnight, so it is indexed in two tables.
   assert.equal((await env.objects.folders("index/")).folders.length, 2);
   const adopted = await env.indexedChunks();
@@ -63,26 +59,26 @@ test("an orphan is indexed after an hour, and a late index upload changes nothin
 });
 
 test("retention removes an orphan", async () => {
-  const { env, storeOrphan, passAfter } = setUp();
-  env.limit("t", { retentionPeriodMs: DAY_MS });
+  const { env, storeOrphan, runPassAfterHours } = setUp();
+  env.setLimits("t", { retentionPeriodMs: DAY_MS });
   await storeOrphan("one", "two");
-  await passAfter(72);
+  await runPassAfterHours(72);
   assert.deepEqual(await env.chunkKeys(), []);
 });
 
 test("a delete request reaches an orphan of any age and keeps its other lines", async () => {
-  const { env, storeOrphan, passAfter, requestSecretDeletion, hasSecret } = setUp();
+  const { env, storeOrphan, runPassAfterHours, requestSecretDeletion, anyChunkHasSecret } = setUp();
   await requestSecretDeletion();
   await env.clock.advance(25 * HOUR_MS);
   await storeOrphan("secret", "other");
   await storeOrphan("unrelated");
-  assert.deepEqual(await passAfter(0), ["other"]);
+  assert.deepEqual(await runPassAfterHours(0), ["other"]);
   assert.equal((await env.requests.list())[0]!.status, "processed");
-  assert.equal(await hasSecret(), false);
+  assert.equal(await anyChunkHasSecret(), false);
 });
 
 test("an orphan that a processed request missed is indexed without the deleted lines", async () => {
-  const { env, storeOrphan, passAfter, requestSecretDeletion, hasSecret } = setUp();
+  const { env, storeOrphan, runPassAfterHours, requestSecretDeletion, anyChunkHasSecret } = setUp();
   await storeOrphan("secret", "other");
   await storeOrphan("secret");
   await requestSecretDeletion();
@@ -95,18 +91,18 @@ test("an orphan that a processed request missed is indexed without the deleted l
     chunksRemoved: 0,
     chunksRewritten: 0,
   });
-  assert.deepEqual(await passAfter(2), ["other"]);
-  assert.equal(await hasSecret(), false);
+  assert.deepEqual(await runPassAfterHours(2), ["other"]);
+  assert.equal(await anyChunkHasSecret(), false);
 });
 
 test("matching lines that were stored after a request are neither indexed nor destroyed", async () => {
-  const { env, storeOrphan, passAfter, requestSecretDeletion, hasSecret } = setUp();
+  const { env, storeOrphan, runPassAfterHours, requestSecretDeletion, anyChunkHasSecret } = setUp();
   await requestSecretDeletion();
-  await passAfter(25);
+  await runPassAfterHours(25);
   await env.clock.advance(HOUR_MS);
   await storeOrphan("secret");
-  assert.deepEqual(await passAfter(2), []);
-  assert.equal(await hasSecret(), true);
+  assert.deepEqual(await runPassAfterHours(2), []);
+  assert.equal(await anyChunkHasSecret(), true);
 });
 
 for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delete_requests.gz"]) {
@@ -115,38 +111,38 @@ for (const key of ["other/index_19658/1-a.tsdb.gz", "index/delete_requests/delet
     await storeOrphan("one");
     await env.clock.advance(2 * HOUR_MS);
     await env.objects.put(key, Uint8Array.of(1));
-    await runPass(env.options());
+    await runPass(env.passOptions());
     await env.objects.delete(key);
-    assert.equal((await env.orphans()).length, 1);
+    assert.equal((await env.leakedChunks()).length, 1);
   });
 }
 
 test("with retention off, orphan recovery does not restore tables that were deleted externally", async () => {
-  const { env, storeOrphan, passAfter } = setUp();
+  const { env, storeOrphan, runPassAfterHours } = setUp();
   await storeOrphan("old");
   const lines = [{ timeMs: NOW + DAY_MS, line: "new" }];
-  await env.store([{ tenant: "t", labels: { app: "a" }, lines }]);
-  assert.deepEqual(await passAfter(48, false), ["new"]);
+  await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }]);
+  assert.deepEqual(await runPassAfterHours(48, { retentionEnabled: false }), ["new"]);
 });
 
 test("a large bucket is scanned once a day", async () => {
-  const { env, storeOrphan, passAfter } = setUp();
+  const { env, storeOrphan, runPassAfterHours } = setUp();
   // These unrelated objects make the bucket count as large.
   for (let index = 0; index < 10_000; index++)
     await env.objects.put(`x/${index}`, new Uint8Array());
   await storeOrphan("one");
-  await passAfter(0);
-  assert.deepEqual(await passAfter(23), []);
-  assert.deepEqual(await passAfter(1), ["one"]);
+  await runPassAfterHours(0);
+  assert.deepEqual(await runPassAfterHours(23), []);
+  assert.deepEqual(await runPassAfterHours(1), ["one"]);
 });
 
 test("with recovery off, neither retention nor deletes touch an unindexed chunk", async () => {
-  const { env, storeOrphan, requestSecretDeletion, hasSecret } = setUp();
-  env.limit("t", { retentionPeriodMs: DAY_MS });
+  const { env, storeOrphan, requestSecretDeletion, anyChunkHasSecret } = setUp();
+  env.setLimits("t", { retentionPeriodMs: DAY_MS });
   await storeOrphan("secret", "other");
   await requestSecretDeletion();
   await env.clock.advance(72 * HOUR_MS);
-  await runPass(env.options({}, { ignoresOrphans: true }));
-  assert.equal((await env.orphans()).length, 1);
-  assert.equal(await hasSecret(), true);
+  await runPass(env.passOptions({}, { ignoresOrphans: true }));
+  assert.equal((await env.leakedChunks()).length, 1);
+  assert.equal(await anyChunkHasSecret(), true);
 });

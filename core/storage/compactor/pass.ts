@@ -27,12 +27,12 @@ import {
   type TableSelection,
 } from "./compact-table.ts";
 import { DeleteAudit } from "./delete-audit.ts";
+import { hasUnfinishedDeletes } from "./delete-progress.ts";
 import {
   DeleteRun,
   type DeleteSettings,
   type FinishedRequest,
   type FlushBarrier,
-  hasUnfinishedDeletes,
 } from "./delete-run.ts";
 import { isStoreFull } from "./full-store.ts";
 import type { IndexDeps } from "./index-io.ts";
@@ -276,10 +276,16 @@ export async function runChunkMerge(
 ): Promise<ChunkMergeReport | undefined> {
   const { chunkMerge, locations, logger } = options;
   if (chunkMerge === undefined || chunkMerge.afterMs === 0) return undefined;
-  const isBusy = await hasUnfinishedDeletes({ store: locations.at(-1)!.objects, logger });
+  const hasUnfinishedDelete = await hasUnfinishedDeletes({
+    store: locations.at(-1)!.objects,
+    logger,
+  });
   const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
   for (const indexLocation of locations)
-    await mergeColdChunks({ ...options, ...indexLocation, chunkMerge, untilMs, isBusy }, report);
+    await mergeColdChunks(
+      { ...options, ...indexLocation, chunkMerge, untilMs, hasUnfinishedDelete },
+      report,
+    );
   return report;
 }
 
@@ -296,7 +302,7 @@ export async function runRecompression(
   const until = untilMs === undefined ? {} : { untilMs };
   const sum = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
   const failures: TableFailure[] = [];
-  const isBusy = await hasUnfinishedDeletes({
+  const hasUnfinishedDelete = await hasUnfinishedDeletes({
     store: locations.at(-1)!.objects,
     logger: rest.logger,
   });
@@ -306,7 +312,7 @@ export async function runRecompression(
       ...indexLocation,
       ...until,
       recompression,
-      isBusy,
+      hasUnfinishedDelete,
     });
     failures.push(...report.failures);
     for (const name of Object.keys(sum) as (keyof typeof sum)[]) sum[name] += report[name];

@@ -20,7 +20,7 @@ async function setUp() {
     ["secret a", "plain b", "secret c"].map((line, index) => ({ timeMs: fromMs + index, line }));
   const withinDay = lines(DAY_0 + HOUR_MS);
   const acrossMidnight = lines(DAY_0 + DAY_MS - 1);
-  await env.store([
+  await env.storeChunks([
     { tenant: "t", labels: { app: "x" }, lines: withinDay },
     { tenant: "t", labels: { app: "y" }, lines: acrossMidnight },
   ]);
@@ -33,7 +33,7 @@ async function setUp() {
 }
 
 function requestDelete(env: CompactorTestEnv, id: string, query: string): Promise<void> {
-  return env.delete({ tenant: "t", id, query, startMs: 0, endMs: NOW });
+  return env.requestDelete({ tenant: "t", id, query, startMs: 0, endMs: NOW });
 }
 
 async function runCompactor(env: CompactorTestEnv) {
@@ -43,7 +43,7 @@ async function runCompactor(env: CompactorTestEnv) {
       if (level === "error") logs.push(`${message} ${String(fields?.chunk)}`);
     },
   };
-  const report = await runPass(env.options({ enabled: false }, { logger }));
+  const report = await runPass(env.passOptions({ enabled: false }, { logger }));
   return { logs, finished: report.retention!.finished };
 }
 
@@ -79,7 +79,7 @@ test("a request stays received while a selected chunk is corrupt, and its final 
   const [done] = last.finished;
   const { linesRemoved, chunksRewritten } = done!.receipt;
   assert.deepEqual([done!.request.id, linesRemoved, chunksRewritten], ["00000001", 4, 2]);
-  assert.deepEqual(await env.lines(), [`t {app="y"} ${DAY_0 + DAY_MS} plain b`]);
+  assert.deepEqual(await env.indexedLines(), [`t {app="y"} ${DAY_0 + DAY_MS} plain b`]);
   assert.equal((await runCompactor(env)).finished.length, 0);
 });
 
@@ -96,7 +96,7 @@ test("a missing chunk does not block a request", async () => {
 
 test("a request stays received until the replaced chunks have left the store", async () => {
   const { env, key } = await setUp();
-  const options = env.options(
+  const options = env.passOptions(
     { enabled: false },
     { sweepSettings: { delayMs: 2 * HOUR_MS, workers: 1 } },
   );
@@ -115,8 +115,8 @@ test("a request stays received until the replaced chunks have left the store", a
 
 test("a request also waits for chunks that retention dropped before its run", async () => {
   const { env } = await setUp();
-  env.limit("t", { retentionPeriodMs: DAY_MS });
-  const options = env.options({}, { sweepSettings: { delayMs: HOUR_MS, workers: 1 } });
+  env.setLimits("t", { retentionPeriodMs: DAY_MS });
+  const options = env.passOptions({}, { sweepSettings: { delayMs: HOUR_MS, workers: 1 } });
   assert.equal((await runPass(options)).retention!.finished[0]!.receipt.linesRemoved, 0);
   assert.deepEqual(await readStatuses(env), { "00000001": "received" });
   await env.clock.advance(HOUR_MS);

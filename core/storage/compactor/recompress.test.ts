@@ -178,7 +178,10 @@ test("chunks do not count as replaced if their index file cannot be uploaded", a
 test("recompression postpones tenants with unfinished deletes", async () => {
   const { objects, schema } = await setUp();
   const options = createOptions(objects, schema);
-  assert.equal((await recompressColdChunks({ ...options, isBusy: () => true })).packed, 0);
+  assert.equal(
+    (await recompressColdChunks({ ...options, hasUnfinishedDelete: () => true })).packed,
+    0,
+  );
   assert.ok((await recompressColdChunks(options)).packed > 0);
 });
 

@@ -169,15 +169,15 @@ class RecompressRun {
     if (dryRun) return ref;
     try {
       const object = await chunks.get(chunk, signal);
-      const recompressed =
-        object && (await recompressChunk(object.chunk, recompression.codecs, this.#pacer));
-      if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object!.chunk.length)
+      if (object === undefined) return ref;
+      const recompressed = await recompressChunk(object.chunk, recompression.codecs, this.#pacer);
+      if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object.chunk.length)
         return ref;
-      const bytes = encodeObject({ ...object!, chunk: recompressed });
+      const bytes = encodeObject({ ...object, chunk: recompressed });
       const newRef = { ...ref, checksum: crc32c(bytes) };
       this.#firstReplacementMs ??= this.#options.clock.ticksMs();
       this.report.packed++;
-      this.report.bytesBefore += object!.chunk.length;
+      this.report.bytesBefore += object.chunk.length;
       this.report.bytesAfter += recompressed.length;
       this.#replaced.push(chunk);
       this.#pending.push({ ...chunk, ref: newRef, object: bytes });

@@ -46,21 +46,21 @@ async function checkSeed(seed: number): Promise<void> {
   const all = await storeRandomLines(env, random);
   const rules = new Map(TENANTS.map((tenant) => [tenant, randomRules(random)]));
   for (const [tenant, { periodMs, streams }] of rules) {
-    env.limit(tenant, { retentionPeriodMs: periodMs, retentionStream: streams });
+    env.setLimits(tenant, { retentionPeriodMs: periodMs, retentionStream: streams });
   }
   const deletes = Array.from({ length: 6 }, (_, index) => randomDelete(random, index));
   for (const { tenant, id, app, needle, startMs, endMs } of deletes) {
     const query = `{app="${app}"}${needle === "" ? "" : ` |= "${needle}"`}`;
-    await env.delete({ tenant, id, query, startMs, endMs });
+    await env.requestDelete({ tenant, id, query, startMs, endMs });
   }
   await env.clock.advance(25 * HOUR_MS);
-  assert.equal((await env.lines()).length, LINES);
-  const report = await runPass(env.options());
+  assert.equal((await env.indexedLines()).length, LINES);
+  const report = await runPass(env.passOptions());
   assert.deepEqual([...report.compaction.failures, ...report.retention!.failures], []);
 
   const unexpired = all.filter((entry) => !isExpired(entry, rules.get(entry.tenant)!));
   const kept = unexpired.filter((entry) => !deletes.some((request) => matches(request, entry)));
-  assert.deepEqual(await env.lines(), kept.map(formatLine).sort());
+  assert.deepEqual(await env.indexedLines(), kept.map(formatLine).sort());
   const receipts = report.retention!.finished.map(({ request, receipt }) => ({ request, receipt }));
   assert.equal(receipts.length, deletes.length);
   const removed = receipts.reduce((sum, { receipt }) => sum + receipt.linesRemoved, 0);
@@ -80,13 +80,13 @@ async function checkSeed(seed: number): Promise<void> {
     assert.equal(receipt.linesMatched, receipt.linesRemoved);
   }
   // With no sweep delay, only indexed chunks remain.
-  await runPass(env.options());
+  await runPass(env.passOptions());
   assert.equal((await env.chunkKeys()).length, (await env.indexedChunks()).length);
 }
 
 async function storeRandomLines(testEnv: CompactorTestEnv, random: Random): Promise<TestLine[]> {
   const all: TestLine[] = [];
-  let batch: Parameters<CompactorTestEnv["store"]>[0][number][] = [];
+  let batch: Parameters<CompactorTestEnv["storeChunks"]>[0][number][] = [];
   while (all.length < LINES) {
     const tenant = random.pick(TENANTS);
     const app = random.pick(APPS);
@@ -103,7 +103,7 @@ async function storeRandomLines(testEnv: CompactorTestEnv, random: Random): Prom
     batch.push({ tenant, labels: { app, env }, lines });
     all.push(...lines.map((line) => ({ tenant, app, env, throughMs: timeMs, ...line })));
     if (batch.length < 40 && all.length < LINES) continue;
-    await testEnv.store(batch);
+    await testEnv.storeChunks(batch);
     batch = [];
   }
   return all;

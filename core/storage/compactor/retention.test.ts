@@ -15,7 +15,7 @@ import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.
 const NOW = DAY_0 + 40 * DAY_MS + 12 * HOUR_MS;
 
 /** Returns numbered lines, one minute apart. */
-function lines(fromMs: number, count: number, text = "line"): Line[] {
+function linesPerMinute(fromMs: number, count: number, text = "line"): Line[] {
   return Array.from({ length: count }, (_, index) => ({
     timeMs: fromMs + index * 60_000,
     line: `${text} ${index}`,
@@ -23,7 +23,7 @@ function lines(fromMs: number, count: number, text = "line"): Line[] {
 }
 
 async function sweepAll(env: CompactorTestEnv, delayMs = 0) {
-  return await runSweep(env.options({}, { sweepSettings: { delayMs, workers: 4 } }));
+  return await runSweep(env.passOptions({}, { sweepSettings: { delayMs, workers: 4 } }));
 }
 
 async function applyRetention(options: PassOptions) {
@@ -32,7 +32,7 @@ async function applyRetention(options: PassOptions) {
 
 test("a chunk expires when its last line is older than its stream's retention period", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
-  env.limit("t", {
+  env.setLimits("t", {
     retentionPeriodMs: 20 * DAY_MS,
     retentionStream: [
       { selector: [{ name: "app", op: "=", value: "debug" }], priority: 1, periodMs: DAY_MS },
@@ -43,9 +43,9 @@ test("a chunk expires when its last line is older than its stream's retention pe
   const chunkOnDay = (day: number, labels: Record<string, string>) => ({
     tenant: "t",
     labels,
-    lines: lines(DAY_0 + day * DAY_MS, 3, `day ${day}`),
+    lines: linesPerMinute(DAY_0 + day * DAY_MS, 3, `day ${day}`),
   });
-  await env.store([
+  await env.storeChunks([
     chunkOnDay(19, { app: "x" }),
     chunkOnDay(21, { app: "x" }),
     chunkOnDay(38, { app: "debug" }),
@@ -54,11 +54,13 @@ test("a chunk expires when its last line is older than its stream's retention pe
     chunkOnDay(36, { app: "dull" }),
     chunkOnDay(38, { app: "dull" }),
     chunkOnDay(1, { app: "debug", env: "prod" }),
-    { tenant: "u", labels: { app: "x" }, lines: lines(DAY_0, 3, "kept for ever") },
+    { tenant: "u", labels: { app: "x" }, lines: linesPerMinute(DAY_0, 3, "kept for ever") },
   ]);
-  const report = await applyRetention(env.options());
+  const report = await applyRetention(env.passOptions());
   // Strips the timestamp and the line number, which leaves one text per chunk.
-  const kept = new Set((await env.lines()).map((line) => line.replace(/ \d+ (.*) \d+$/, " $1")));
+  const kept = new Set(
+    (await env.indexedLines()).map((line) => line.replace(/ \d+ (.*) \d+$/, " $1")),
+  );
   assert.deepEqual([...kept].sort(), [
     't {app="debug", env="prod"} day 1',
     't {app="debug"} day 40',
@@ -79,36 +81,40 @@ test("a chunk expires when its last line is older than its stream's retention pe
 });
 
 test("a chunk is deleted after the delay and no sooner", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: DAY_MS });
-  await env.store([
-    { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 3) },
-    { tenant: "t", labels: { app: "x" }, lines: lines(NOW - HOUR_MS, 3) },
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", { retentionPeriodMs: DAY_MS });
+  await env.storeChunks([
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0, 3) },
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(NOW - HOUR_MS, 3) },
   ]);
-  await applyRetention(env.options());
+  await applyRetention(env.passOptions());
   assert.equal((await env.chunkKeys()).length, 2);
   assert.equal((await sweepAll(env, 2 * HOUR_MS)).chunksDeleted, 0);
   await env.clock.advance(2 * HOUR_MS + 1);
   const { chunksDeleted, left } = await sweepAll(env, 2 * HOUR_MS);
   assert.deepEqual({ chunksDeleted, left }, { chunksDeleted: 1, left: 0 });
   assert.equal((await env.chunkKeys()).length, 1);
-  assert.equal((await env.lines()).length, 3);
+  assert.equal((await env.indexedLines()).length, 3);
 });
 
 test("a chunk that crosses midnight stays in the later table until its last line expires", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 10 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 10 * DAY_MS,
+  });
   const midnight = DAY_0 + 31 * DAY_MS;
-  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) }]);
+  await env.storeChunks([
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(midnight - 5 * 60_000, 10) },
+  ]);
   const tables = async () => (await env.objects.folders("index/")).folders;
-  await applyRetention(env.options());
+  await applyRetention(env.passOptions());
   assert.deepEqual(await tables(), ["index_19688", "index_19689"]);
   // Moves the cutoff to one minute after that midnight, which is in the middle of the chunk.
   await env.clock.advance(-12 * HOUR_MS + DAY_MS + 60_000);
-  await applyRetention(env.options());
+  await applyRetention(env.passOptions());
   assert.deepEqual(await tables(), ["index_19689"]);
   assert.equal((await sweepAll(env)).chunksDeleted, 0);
-  assert.equal((await env.lines()).length, 10);
+  assert.equal((await env.indexedLines()).length, 10);
   await env.clock.advance(DAY_MS);
-  await applyRetention(env.options());
+  await applyRetention(env.passOptions());
   assert.deepEqual(await tables(), []);
   assert.equal((await sweepAll(env)).chunksDeleted, 1);
   assert.deepEqual(await env.chunkKeys(), []);
@@ -116,12 +122,12 @@ test("a chunk that crosses midnight stays in the later table until its last line
 
 test("a chunk whose oldest table is already deleted is counted once when it expires", async () => {
   for (const shortensRetention of [false, true]) {
-    const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", {
+    const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
       retentionPeriodMs: 9.5 * DAY_MS,
     });
     const midnight = DAY_0 + 31 * DAY_MS;
-    await env.store([
-      { tenant: "t", labels: { app: "x" }, lines: lines(midnight - 5 * 60_000, 10) },
+    await env.storeChunks([
+      { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(midnight - 5 * 60_000, 10) },
       // This chunk spans four tables.
       {
         tenant: "t",
@@ -130,16 +136,16 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
       },
     ]);
     // The cutoff is exactly that midnight, so only the oldest table goes and no chunk expires.
-    const trimmed = await applyRetention(env.options());
+    const trimmed = await applyRetention(env.passOptions());
     assert.deepEqual(trimmed.removals.total, { chunks: 0, lines: 0, bytes: 0 });
     assert.deepEqual((await env.objects.folders("index/")).folders.length, 3);
     if (shortensRetention) {
-      env.limit("t", { retentionPeriodMs: DAY_MS });
-      const unconfirmed = await applyRetention(env.options());
+      env.setLimits("t", { retentionPeriodMs: DAY_MS });
+      const unconfirmed = await applyRetention(env.passOptions());
       assert.deepEqual(unconfirmed.unconfirmed.total, { chunks: 2, lines: 14, bytes: 2048 });
       assert.deepEqual(unconfirmed.removals.total.chunks, 0);
     } else await env.clock.advance(8 * DAY_MS);
-    const options = env.options({ confirmed: true });
+    const options = env.passOptions({ confirmed: true });
     const preview = await applyRetention({ ...options, dryRun: true });
     const applied = await applyRetention(options);
     for (const { removals } of [preview, applied]) {
@@ -151,7 +157,7 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
       );
     }
     assert.equal((await sweepAll(env)).chunksDeleted, 2);
-    assert.deepEqual(await env.lines(), []);
+    assert.deepEqual(await env.indexedLines(), []);
     assert.equal((await applyRetention(options)).removals.total.lines, 0);
   }
 });
@@ -159,30 +165,34 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
 test("delete requests remove whole chunks and single lines, with exact receipts", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
   const day = DAY_0 + 38 * DAY_MS;
-  await env.store([
-    { tenant: "t", labels: { app: "x" }, lines: lines(day, 20, "a") },
-    { tenant: "t", labels: { app: "x" }, lines: lines(day + HOUR_MS, 20, "b") },
+  await env.storeChunks([
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(day, 20, "a") },
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(day + HOUR_MS, 20, "b") },
     // Two tables reference this chunk.
-    { tenant: "t", labels: { app: "y" }, lines: lines(day + DAY_MS - 10 * 60_000, 20, "c") },
-    { tenant: "u", labels: { app: "y" }, lines: lines(day, 20, "d") },
+    {
+      tenant: "t",
+      labels: { app: "y" },
+      lines: linesPerMinute(day + DAY_MS - 10 * 60_000, 20, "c"),
+    },
+    { tenant: "u", labels: { app: "y" }, lines: linesPerMinute(day, 20, "d") },
   ]);
-  await env.delete({
+  await env.requestDelete({
     tenant: "t",
     id: "00000001",
     query: '{app="x"}',
     startMs: day + 30_000,
     endMs: day + 90 * 60_000,
   });
-  await env.delete({
+  await env.requestDelete({
     tenant: "t",
     id: "00000002",
     query: '{app=~".+"} |~ "[0-9]5$"',
     startMs: day,
     endMs: day + 2 * DAY_MS,
   });
-  assert.deepEqual((await applyRetention(env.options())).finished, [], "not yet");
+  assert.deepEqual((await applyRetention(env.passOptions())).finished, [], "not yet");
   await env.clock.advance(24 * HOUR_MS + 60_000);
-  const { finished } = await applyRetention(env.options());
+  const { finished } = await applyRetention(env.passOptions());
   assert.deepEqual(
     finished.map(({ request, receipt }) => {
       const { linesMatched, linesRemoved, chunksRemoved, chunksRewritten } = receipt;
@@ -195,14 +205,14 @@ test("delete requests remove whole chunks and single lines, with exact receipts"
       { id: "00000001", linesMatched: 38, linesRemoved: 38, chunksRemoved: 1, chunksRewritten: 1 },
     ],
   );
-  const rest = await env.lines();
+  const rest = await env.indexedLines();
   // Of the 80 stored lines, the two requests removed 2 and 38.
   assert.equal(rest.length, 80 - 40);
   assert.ok(rest.includes(`t {app="x"} ${day} a 0`));
-  assert.deepEqual(await applyRetention(env.options()).then((again) => again.finished), []);
+  assert.deepEqual(await applyRetention(env.passOptions()).then((again) => again.finished), []);
   await sweepAll(env);
-  assert.deepEqual(await env.lines(), rest);
-  assert.deepEqual(await env.orphans(), []);
+  assert.deepEqual(await env.indexedLines(), rest);
+  assert.deepEqual(await env.leakedChunks(), []);
   assert.equal((await env.chunkKeys()).length, 3);
   const [first] = await env.requests.list("t" as Tenant);
   assert.equal(first!.status, "processed");
@@ -211,11 +221,11 @@ test("delete requests remove whole chunks and single lines, with exact receipts"
 test("the oldest days are removed until the bucket fits retention_size", async () => {
   const env = new CompactorTestEnv({ nowMs: NOW });
   for (let day = 30; day <= 40; day++) {
-    await env.store([
+    await env.storeChunks([
       {
         tenant: day % 2 === 0 ? "t" : "u",
         labels: { app: "x" },
-        lines: lines(DAY_0 + day * DAY_MS, 50),
+        lines: linesPerMinute(DAY_0 + day * DAY_MS, 50),
       },
     ]);
   }
@@ -227,17 +237,19 @@ test("the oldest days are removed until the bucket fits retention_size", async (
   };
   const before = await sizes();
   const sizeBytes = Math.floor(before * 0.6);
-  await applyRetention(env.options({ enabled: false, sizeBytes }));
+  await applyRetention(env.passOptions({ enabled: false, sizeBytes }));
   // Chunks marked for deletion no longer count towards the size, so a second run does not remove
   // too much.
-  await applyRetention(env.options({ enabled: false, sizeBytes }));
+  await applyRetention(env.passOptions({ enabled: false, sizeBytes }));
   await sweepAll(env);
   const after = await sizes();
   assert.ok(after <= sizeBytes && after > sizeBytes - before / 5, `${before} → ${after}`);
   // The remaining days must be consecutive and end with day 40. A line's third field is its time.
   const days = [
     ...new Set(
-      (await env.lines()).map((line) => Math.floor((Number(line.split(" ")[2]) - DAY_0) / DAY_MS)),
+      (await env.indexedLines()).map((line) =>
+        Math.floor((Number(line.split(" ")[2]) - DAY_0) / DAY_MS),
+      ),
     ),
   ];
   assert.deepEqual(
@@ -247,31 +259,35 @@ test("the oldest days are removed until the bucket fits retention_size", async (
 });
 
 test("reduced retention awaits confirmation and reports what it would remove", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 30 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 30 * DAY_MS,
+  });
   for (const day of [5, 20, 35]) {
-    await env.store([
-      { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + day * DAY_MS, 10) },
+    await env.storeChunks([
+      { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0 + day * DAY_MS, 10) },
     ]);
   }
-  assert.deepEqual((await applyRetention(env.options())).unconfirmedReductions, []);
-  assert.equal((await env.lines()).length, 20);
-  env.limit("t", { retentionPeriodMs: 10 * DAY_MS });
-  const report = await applyRetention(env.options());
+  assert.deepEqual((await applyRetention(env.passOptions())).unconfirmedReductions, []);
+  assert.equal((await env.indexedLines()).length, 20);
+  env.setLimits("t", { retentionPeriodMs: 10 * DAY_MS });
+  const report = await applyRetention(env.passOptions());
   assert.deepEqual(report.unconfirmedReductions, ["tenant t: 720h becomes 240h"]);
   assert.equal(report.unconfirmed.total.lines, 10);
-  assert.equal((await env.lines()).length, 20);
-  await applyRetention(env.options({ confirmed: true }));
-  assert.equal((await env.lines()).length, 10);
+  assert.equal((await env.indexedLines()).length, 20);
+  await applyRetention(env.passOptions({ confirmed: true }));
+  assert.equal((await env.indexedLines()).length, 10);
   // A new size limit is a reduction too.
-  const sized = await applyRetention(env.options({ sizeBytes: 100 }));
+  const sized = await applyRetention(env.passOptions({ sizeBytes: 100 }));
   assert.deepEqual(sized.unconfirmedReductions, ["retention_size: no limit becomes 100 bytes"]);
   assert.equal(sized.unconfirmed.total.lines, 10);
-  assert.equal((await env.lines()).length, 10);
-  assert.deepEqual((await applyRetention(env.options())).unconfirmedReductions, []);
+  assert.equal((await env.indexedLines()).length, 10);
+  assert.deepEqual((await applyRetention(env.passOptions())).unconfirmedReductions, []);
 });
 
 test("the oldest retained timestamp is reported for uncompacted tables, also in a dry run", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 5 * DAY_MS,
+  });
   const keptMs = DAY_0 + 38 * DAY_MS + 3 * HOUR_MS;
   for (const [tenant, fromMs] of [
     ["t", DAY_0],
@@ -280,10 +296,10 @@ test("the oldest retained timestamp is reported for uncompacted tables, also in 
     ["u", keptMs + HOUR_MS],
     ["u", keptMs + 2 * HOUR_MS],
   ] as const) {
-    await env.store([{ tenant, labels: { app: "x" }, lines: lines(fromMs, 10) }]);
+    await env.storeChunks([{ tenant, labels: { app: "x" }, lines: linesPerMinute(fromMs, 10) }]);
   }
   for (const dryRun of [true, false]) {
-    const { oldestMs } = await applyRetention({ ...env.options(), dryRun });
+    const { oldestMs } = await applyRetention({ ...env.passOptions(), dryRun });
     assert.deepEqual([...oldestMs].sort(), [
       ["t", keptMs],
       ["u", keptMs + HOUR_MS],
@@ -292,8 +308,10 @@ test("the oldest retained timestamp is reported for uncompacted tables, also in 
 });
 
 test("the first application of retention logs what it removes", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 5 * DAY_MS,
+  });
+  await env.storeChunks([{ tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0, 10) }]);
   const logs: unknown[] = [];
   const logger: Logger = {
     log: (level, message, fields) => {
@@ -301,7 +319,7 @@ test("the first application of retention logs what it removes", async () => {
     },
   };
   const amount = { chunks: 1, lines: 10, bytes: 1024 };
-  const options = env.options({}, { logger });
+  const options = env.passOptions({}, { logger });
   assert.equal((await applyRetention({ ...options, dryRun: true })).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, true);
   assert.equal((await applyRetention(options)).isFirst, false);
@@ -312,12 +330,14 @@ test("the first application of retention logs what it removes", async () => {
 });
 
 test("a dry run reports what would be removed and writes nothing", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await env.store([
-    { tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) },
-    { tenant: "t", labels: { app: "y" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) },
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 5 * DAY_MS,
+  });
+  await env.storeChunks([
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0, 10) },
+    { tenant: "t", labels: { app: "y" }, lines: linesPerMinute(DAY_0 + 38 * DAY_MS, 10) },
   ]);
-  await env.delete({
+  await env.requestDelete({
     tenant: "t",
     id: "00000001",
     query: '{app="y"} |= "line 3"',
@@ -331,31 +351,41 @@ test("a dry run reports what would be removed and writes nothing", async () => {
     return found;
   };
   const before = await keys();
-  const { removals } = await applyRetention({ ...env.options(), dryRun: true });
+  const { removals } = await applyRetention({ ...env.passOptions(), dryRun: true });
   assert.deepEqual(await keys(), before);
   // Ten lines have expired, and one matches the delete request.
   assert.equal(removals.total.lines, 11);
 });
 
 test("a corrupt index file fails its table and keeps delete requests pending", async () => {
-  const env = new CompactorTestEnv({ nowMs: NOW }).limit("t", { retentionPeriodMs: 5 * DAY_MS });
-  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0, 10) }]);
-  await env.store([{ tenant: "t", labels: { app: "x" }, lines: lines(DAY_0 + 38 * DAY_MS, 10) }]);
-  await env.delete({ tenant: "t", id: "00000001", query: '{app="x"}', startMs: 0, endMs: NOW });
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", {
+    retentionPeriodMs: 5 * DAY_MS,
+  });
+  await env.storeChunks([{ tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0, 10) }]);
+  await env.storeChunks([
+    { tenant: "t", labels: { app: "x" }, lines: linesPerMinute(DAY_0 + 38 * DAY_MS, 10) },
+  ]);
+  await env.requestDelete({
+    tenant: "t",
+    id: "00000001",
+    query: '{app="x"}',
+    startMs: 0,
+    endMs: NOW,
+  });
   await env.clock.advance(25 * HOUR_MS);
   const bad = "index/index_19658/1-a.tsdb.gz";
   await env.objects.put(bad, new Uint8Array([1, 2, 3]));
-  const { failures, finished } = await applyRetention(env.options());
+  const { failures, finished } = await applyRetention(env.passOptions());
   assert.deepEqual(
     failures.map(({ table }) => table),
     ["index_19658"],
   );
   assert.deepEqual(finished, []);
   await env.objects.delete(bad);
-  const again = await applyRetention(env.options());
+  const again = await applyRetention(env.passOptions());
   assert.deepEqual(
     again.finished.map(({ receipt }) => receipt.linesRemoved),
     [10],
   );
-  assert.deepEqual(await env.lines(), []);
+  assert.deepEqual(await env.indexedLines(), []);
 });

@@ -29,7 +29,8 @@ import {
 } from "./index-io.ts";
 import { Marker } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
-import { computeSizeCutoff, planRetention } from "./retention-policy.ts";
+import { planRetention } from "./retention-policy.ts";
+import { computeSizeCutoff } from "./retention-size.ts";
 import { type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
 export interface RetentionSettings {
@@ -209,12 +210,12 @@ class TableVisit {
     options: RetentionOptions,
     table: Table,
     tenantCutoffs: TenantCutoffs,
-    run: VisitRecorder,
+    recorder: VisitRecorder,
   ) {
     this.#options = options;
     this.#table = table;
     this.#cutoffs = tenantCutoffs;
-    this.#recorder = run;
+    this.#recorder = recorder;
   }
 
   async run(listed: TableFiles, listedTenants: readonly Tenant[]): Promise<void> {
@@ -324,9 +325,10 @@ function boundsFromFileNames(
   return fromMs <= throughMs ? { fromMs, throughMs } : table;
 }
 
-// Tracks each tenant's oldest retained timestamp. Compacted files have it in their names. Other
-// files must be read, which is done only for a tenant's oldest table.
-
+/**
+ * Tracks each tenant's oldest retained timestamp. Compacted files have it in their names. Other
+ * files must be read, which is done only for a tenant's oldest table.
+ */
 class OldestTimestampTracker {
   readonly #oldestMs = new Map<Tenant, number>();
   readonly #deferredTables = new Map<

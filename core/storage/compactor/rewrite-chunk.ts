@@ -14,14 +14,11 @@ import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation, IndexEntry } from "../store/sink.ts";
 
-/**
- * "same": no line matched. "absent": the chunk is not in the store. "gone": every line matched.
- * "rewritten": the result holds a new chunk with the remaining lines.
- */
+/** Whether no line matched, the chunk is not in the store, every line matched, or some did. */
 export type RewriteResult =
-  | { readonly kind: "same" }
+  | { readonly kind: "unchanged" }
   | { readonly kind: "absent" }
-  | { readonly kind: "gone"; readonly counts: DeleteCounts }
+  | { readonly kind: "emptied"; readonly counts: DeleteCounts }
   | {
       readonly kind: "rewritten";
       readonly counts: DeleteCounts;
@@ -47,7 +44,7 @@ export async function rewriteChunk(
   const object = await deps.chunks.get(location, deps.signal);
   if (object === undefined) return { kind: "absent" };
   const matching = await findMatchingDeletes(object.chunk, [deletes], codecs);
-  if (matching.length === 0) return { kind: "same" };
+  if (matching.length === 0) return { kind: "unchanged" };
 
   const table = readTable(object.chunk);
   const symbols = await readSymbols(object.chunk, table, codecs);
@@ -66,7 +63,7 @@ export async function rewriteChunk(
     for (let row = 0; row < rest.rows; row++) builder.append(rest, row);
     if (rest.rows > 0) builder.cut();
   }
-  if (builder.rows === 0) return { kind: "gone", counts };
+  if (builder.rows === 0) return { kind: "emptied", counts };
   const chunk = await builder.close();
   const { minTime, maxTime } = builder.bounds();
   const fromMs = nsToMs(minTime);
@@ -89,7 +86,7 @@ export async function rewriteSelected(
   deps: Parameters<typeof rewriteChunk>[2],
 ): Promise<RewriteResult> {
   const deletes = filter?.forChunk(chunk.labels, chunk.ref);
-  return deletes === undefined ? { kind: "same" } : await rewriteChunk(chunk, deletes, deps);
+  return deletes === undefined ? { kind: "unchanged" } : await rewriteChunk(chunk, deletes, deps);
 }
 
 /** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */
@@ -99,13 +96,14 @@ export async function findMatchingDeletes(
   codecs: Codecs,
 ): Promise<StreamDeletes[]> {
   const table = readTable(chunk);
-  const symbols = await readSymbols(chunk, table, codecs);
+  let symbols: readonly string[] | undefined;
   const matching = new Set<StreamDeletes>();
   for (const meta of table.blocks) {
     const undecided = candidates.filter(
       (deletes) => !matching.has(deletes) && deletes.touches(meta.minTime, meta.maxTime),
     );
     if (undecided.length === 0) continue;
+    symbols ??= await readSymbols(chunk, table, codecs);
     const block = await readBlock(chunk, table, meta, symbols, codecs);
     for (const deletes of undecided)
       if (deletes.apply(block).rows < block.rows) matching.add(deletes);

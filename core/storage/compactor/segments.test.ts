@@ -1,11 +1,7 @@
 /**
  * Tests the writing, lookup and maintenance of index segments, the search indexes over the contents
- * of chunks. A chunk is "covered" if a segment indexes it, and "catch-up" builds segments for
- * uncovered chunks. In a report, `missing` counts the uncovered chunks found, and `made` counts
- * those that are now covered.
- *
- * Every test chunk has four lines, so `coveredRows()` returning `[4, 0]` means that only the first of two
- * chunks is covered.
+ * of chunks. Every test chunk has four lines, so covered rows of `[4, 0]` mean that a segment
+ * indexes the first of two chunks but not the second.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,12 +17,13 @@ import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
 import { runPass } from "./pass.ts";
 import { type MaintenancePolicy, SegmentMaintenance } from "./segments.ts";
 import { Compactor, withLease } from "./service.ts";
+import { toChunkLocation } from "./sweep.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;
 
 /** Returns a four-line chunk whose first two lines contain `app`. `day` counts from `DAY_0`. */
-function chunk(app: string, day = 0, tenant = "t") {
+function fourLineChunk(app: string, day = 0, tenant = "t") {
   const lines = [0, 1, 2, 3].map((i) => ({
     timeMs: DAY_0 + day * DAY_MS + i,
     line: `user=${i < 2 ? app : "other"}`,
@@ -35,8 +32,8 @@ function chunk(app: string, day = 0, tenant = "t") {
 }
 
 function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowMs: NOW })) {
-  const base = env.options();
-  const bucket = env.bucket("writer", {
+  const base = env.passOptions();
+  const bucket = env.openBucket("writer", {
     startBuild: () => startInlineBuild(base.codecs),
     ...settings,
   });
@@ -46,11 +43,8 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
   const access = { stats: newScanStats() };
   const listSegmentKeys = () =>
     Array.fromAsync(env.objects.list(SEGMENTS_PREFIX), ({ key }) => key);
-  const locate = async (reader: Bucket = env.bucket("reader")) => {
-    const locations = (await env.indexedChunks()).map(({ name }) => ({
-      ...name,
-      ref: { ...name, kb: 0, entries: 0 },
-    }));
+  const locate = async (reader: Bucket = env.openBucket("reader")) => {
+    const locations = (await env.indexedChunks()).map(({ name }) => toChunkLocation(name));
     return await reader.segments.locate(locations, access);
   };
   return {
@@ -62,7 +56,7 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
     locate,
     /** Rows of each chunk according to the segments; 0 if it is not covered. */
     coveredRows: async (reader?: Bucket) => (await locate(reader)).map((found) => found?.rows ?? 0),
-    flush: (...chunks: ReturnType<typeof chunk>[]) => env.store(chunks, bucket),
+    flush: (...chunks: ReturnType<typeof fourLineChunk>[]) => env.storeChunks(chunks, bucket),
     maintain: (policy: Partial<MaintenancePolicy> = {}) =>
       maintenance.run(options, { graceMs: HOUR_MS, merges: true, catchUpDays: 7, ...policy }),
     /**
@@ -79,21 +73,26 @@ function setUp(settings: SegmentSettings = {}, env = new CompactorTestEnv({ nowM
 
 test("an index upload writes one segment per tenant and day, found with two requests", async () => {
   const { env, flush, listSegmentKeys, coveredRows, access } = setUp();
-  await flush(chunk("a"), chunk("b"), chunk("c", 1), chunk("a", 0, "u"));
+  await flush(
+    fourLineChunk("a"),
+    fourLineChunk("b"),
+    fourLineChunk("c", 1),
+    fourLineChunk("a", 0, "u"),
+  );
   assert.equal((await listSegmentKeys()).length, 3);
-  const reader = env.bucket("reader");
+  const reader = env.openBucket("reader");
   // The second lookup is served from the cache, so the three segments cost six requests in all.
   for (const _ of [1, 2]) assert.deepEqual(await coveredRows(reader), [4, 4, 4, 4]);
-  assert.deepEqual(await coveredRows(env.bucket("off", { enabled: false })), [0, 0, 0, 0]);
+  assert.deepEqual(await coveredRows(env.openBucket("off", { enabled: false })), [0, 0, 0, 0]);
   assert.equal(access.stats.segmentRequests, 6);
 });
 
 test("a reader notices segments that another process adds and merges", async () => {
   const { env, flush, coveredRows, locate, maintain, access, listSegmentKeys } = setUp();
-  const reader = env.bucket("reader", { marksDamage: true });
-  await flush(chunk("a"));
+  const reader = env.openBucket("reader", { marksDamage: true });
+  await flush(fourLineChunk("a"));
   const [before] = await locate(reader);
-  await flush(chunk("b"));
+  await flush(fourLineChunk("b"));
   // A cached listing that leaves chunks uncovered expires after five seconds.
   await env.clock.advance(5000);
   assert.deepEqual(await coveredRows(reader), [4, 4]);
@@ -107,9 +106,9 @@ test("a reader notices segments that another process adds and merges", async () 
 
 test("a damaged section is noticed by a query and repaired by another process", async () => {
   const { env, flush, coveredRows, locate, maintain, access, listSegmentKeys } = setUp();
-  await flush(chunk("a"));
+  await flush(fourLineChunk("a"));
   await maintain();
-  const reader = env.bucket("reader", { marksDamage: true });
+  const reader = env.openBucket("reader", { marksDamage: true });
   const [found] = await locate(reader);
   const key = (await listSegmentKeys())[0]!;
   // The key holds the footer's size. Everything before the footer is overwritten.
@@ -129,10 +128,10 @@ test("many small flushes are batched into few segments that cover every chunk", 
   const { env, bucket, flush, listSegmentKeys, coveredRows, maintain } = setUp({
     inBackground: true,
   });
-  for (let i = 0; i < 20; i++) await flush(chunk(`app${i}`));
+  for (let i = 0; i < 20; i++) await flush(fourLineChunk(`app${i}`));
   assert.equal((await maintain()).written, 0, "catch-up leaves pending chunks to the writer");
   await env.clock.advance(15 * 60_000);
-  await flush(chunk("last"));
+  await flush(fourLineChunk("last"));
   await bucket.segmentWriter!.close(1000);
   // The first three flushes write a segment each. The other 17 share one, written when the
   // 15-minute period ends, and the last flush writes the fifth.
@@ -144,7 +143,7 @@ test("many small flushes are batched into few segments that cover every chunk", 
 
 test("a server catches up after a crash and after a failed build, and reports coverage", async () => {
   const { env, flush, coveredRows, options } = setUp();
-  await env.store([chunk("a"), chunk("b", 1)]);
+  await env.storeChunks([fourLineChunk("a"), fourLineChunk("b", 1)]);
   await withLease({ ...options, holder: "crashed" }, async () => {});
   const meter = new Metrics();
   const compactor = new Compactor({
@@ -163,7 +162,7 @@ test("a server catches up after a crash and after a failed build, and reports co
   assert.match(meter.print(), /^lokits_segment_coverage_ratio 1$/m);
   // The third write of a flush is the segment, after the chunk and the index file.
   env.objects.faults.add({ op: "put", nth: 3 });
-  await flush(chunk("c", 1));
+  await flush(fourLineChunk("c", 1));
   assert.deepEqual(await coveredRows(), [4, 4, 0]);
   await wait();
   assert.deepEqual(await coveredRows(), [4, 4, 4]);
@@ -172,7 +171,7 @@ test("a server catches up after a crash and after a failed build, and reports co
 
 test("catch-up indexes the newest days first and respects its day and time limits", async () => {
   const { env, coveredRows, maintain } = setUp();
-  await env.store([chunk("a", -1), chunk("a"), chunk("a", 1)]);
+  await env.storeChunks([fourLineChunk("a", -1), fourLineChunk("a"), fourLineChunk("a", 1)]);
   const { missing, made } = await maintain({ catchUpDays: 2, untilMs: 0 });
   assert.deepEqual([missing, made, await coveredRows()], [2, 1, [0, 0, 4]]);
   await maintain({ catchUpDays: 2 });
@@ -181,12 +180,12 @@ test("catch-up indexes the newest days first and respects its day and time limit
 
 test("a pass builds segments for the tables it merges, except in a dry run or when disabled", async () => {
   const { env, options, listSegmentKeys, coveredRows } = setUp();
-  await env.store([chunk("a"), chunk("a", 0, "u")]);
+  await env.storeChunks([fourLineChunk("a"), fourLineChunk("a", 0, "u")]);
   const { missing, made } = (await runPass({ ...options, dryRun: true })).segments;
   assert.deepEqual([missing, made], [2, 0]);
   await runPass({ ...options, buildsSegments: false });
   assert.deepEqual(await listSegmentKeys(), []);
-  await env.store([chunk("b")]);
+  await env.storeChunks([fourLineChunk("b")]);
   assert.equal((await runPass(options)).segments.made, 3);
   assert.deepEqual(await coveredRows(), [4, 4, 4]);
 });
@@ -196,11 +195,11 @@ test("segments are merged in batches during the day and fully afterwards; inputs
   const maintainAndCountSegments = async () =>
     (await maintain()) && (await listSegmentKeys()).length;
   // During the day, a merge needs eight segments. Its output first exists alongside its inputs.
-  for (let i = 0; i < 7; i++) await flush(chunk(`app${i}`, 1));
+  for (let i = 0; i < 7; i++) await flush(fourLineChunk(`app${i}`, 1));
   assert.equal(await maintainAndCountSegments(), 7);
-  await flush(chunk("eighth", 1));
+  await flush(fourLineChunk("eighth", 1));
   assert.deepEqual([await maintainAndCountSegments(), await maintainAndCountSegments()], [9, 1]);
-  await flush(chunk("ninth", 1));
+  await flush(fourLineChunk("ninth", 1));
   assert.equal(await maintainAndCountSegments(), 2);
   await env.clock.advance(DAY_MS);
   assert.deepEqual(
@@ -215,16 +214,16 @@ test("segments are merged in batches during the day and fully afterwards; inputs
 
 test("retention removes segments even when the compactor has no segment writer", async () => {
   const { env, flush, listSegmentKeys, coveredRows } = setUp();
-  await flush(chunk("old", -5), chunk("new"));
-  await runPass(env.limit("t", { retentionPeriodMs: 3 * DAY_MS }).options());
+  await flush(fourLineChunk("old", -5), fourLineChunk("new"));
+  await runPass(env.setLimits("t", { retentionPeriodMs: 3 * DAY_MS }).passOptions());
   assert.deepEqual([(await listSegmentKeys()).length, await coveredRows()], [1, [4]]);
 });
 
 test("chunks that another compactor removed are purged after the grace period", async () => {
   const { env, flush, anySegmentContains, maintain, coveredRows } = setUp();
-  await flush(chunk("secret"), chunk("kept"));
+  await flush(fourLineChunk("secret"), fourLineChunk("kept"));
   for await (const { key } of env.objects.list("index/")) await env.objects.delete(key);
-  await env.store([chunk("kept")]);
+  await env.storeChunks([fourLineChunk("kept")]);
   await maintain();
   assert.ok(await anySegmentContains("secret"), "its index file might still be on its way");
   await env.clock.advance(HOUR_MS);
@@ -234,9 +233,9 @@ test("chunks that another compactor removed are purged after the grace period", 
 
 test("after a crash at any step, chunks stay covered and a processed delete leaves no trace", async () => {
   const origin = setUp();
-  await origin.flush(chunk("a"), chunk("secret", 1));
-  await origin.flush(chunk("b"));
-  await origin.env.delete({
+  await origin.flush(fourLineChunk("a"), fourLineChunk("secret", 1));
+  await origin.flush(fourLineChunk("b"));
+  await origin.env.requestDelete({
     tenant: "t",
     id: "00000001",
     query: '{app="secret"} |= "secret"',

@@ -11,7 +11,7 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 const MINUTE_MS = 60_000;
 
 function setUp() {
-  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).limit("t", {
+  const env = new CompactorTestEnv({ nowMs: DAY_0 + 20 * DAY_MS }).setLimits("t", {
     retentionPeriodMs: DAY_MS,
   });
   const logs: string[] = [];
@@ -24,7 +24,10 @@ function setUp() {
   };
   const createCompactor = (holder: string, overrides: Partial<CompactorOptions> = {}) =>
     new Compactor({
-      ...env.options({}, { logger, meter, sweepSettings: { delayMs: 2 * HOUR_MS, workers: 2 } }),
+      ...env.passOptions(
+        {},
+        { logger, meter, sweepSettings: { delayMs: 2 * HOUR_MS, workers: 2 } },
+      ),
       holder,
       compactionIntervalMs: 10 * MINUTE_MS,
       retentionIntervalMs: 0,
@@ -40,21 +43,21 @@ function setUp() {
 
 test("compaction, retention and the sweep each follow their own schedule", async () => {
   const { env, createCompactor, oneLineChunk, gauges } = setUp();
-  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
+  await env.storeChunks([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
   const compactor = createCompactor("a", { retentionIntervalMs: 20 * MINUTE_MS });
   compactor.start();
   // Passes run every 10 minutes and apply retention every 20. The sweep delay is two hours.
   await env.clock.advance(9 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 2);
+  assert.equal((await env.indexedLines()).length, 2);
   await env.clock.advance(2 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 1);
+  assert.equal((await env.indexedLines()).length, 1);
   assert.equal(gauges.get("loki_boltdb_shipper_compactor_running"), 1);
 
-  await env.store([oneLineChunk(6, "late")]);
+  await env.storeChunks([oneLineChunk(6, "late")]);
   await env.clock.advance(10 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 2, "compacted, retention not due");
+  assert.equal((await env.indexedLines()).length, 2, "compacted, retention not due");
   await env.clock.advance(10 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 1);
+  assert.equal((await env.indexedLines()).length, 1);
 
   assert.equal((await env.chunkKeys()).length, 3);
   await env.clock.advance(2 * HOUR_MS + 2 * MINUTE_MS);
@@ -72,16 +75,16 @@ test("only one of two servers compacts, and the other takes over when it stops",
   a.start();
   b.start();
   for (let round = 0; round < 4; round++) {
-    await env.store([oneLineChunk(20, `kept ${round}`), oneLineChunk(5, `old ${round}`)]);
+    await env.storeChunks([oneLineChunk(20, `kept ${round}`), oneLineChunk(5, `old ${round}`)]);
     await env.clock.advance(10 * MINUTE_MS);
   }
   const waited = logs.filter((text) => text === "info another compactor holds the lease").length;
   assert.equal(waited, 4);
-  assert.equal((await env.lines()).length, 4);
+  assert.equal((await env.indexedLines()).length, 4);
   await a.stop();
-  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
+  await env.storeChunks([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
   await env.clock.advance(31 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 5);
+  assert.equal((await env.indexedLines()).length, 5);
   assert.deepEqual(
     logs.filter((text) => text.startsWith("error")),
     [],
@@ -94,21 +97,21 @@ test("after a graceful stop the next server compacts on its first pass", async (
   const a = createCompactor("a");
   const b = createCompactor("b");
   a.start();
-  await env.store([oneLineChunk(5, "old")]);
+  await env.storeChunks([oneLineChunk(5, "old")]);
   await env.clock.advance(11 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 0);
+  assert.equal((await env.indexedLines()).length, 0);
   await a.stop();
   b.start();
-  await env.store([oneLineChunk(5, "old too")]);
+  await env.storeChunks([oneLineChunk(5, "old too")]);
   await env.clock.advance(11 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 0);
+  assert.equal((await env.indexedLines()).length, 0);
   assert.ok(!logs.includes("info another compactor holds the lease"));
   await b.stop();
 });
 
 test("a pass that hits a store failure is retried at the next interval", async () => {
   const { env, createCompactor, oneLineChunk, logs } = setUp();
-  await env.store([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
+  await env.storeChunks([oneLineChunk(20, "kept"), oneLineChunk(5, "old")]);
   const compactor = createCompactor("a");
   compactor.start();
   env.objects.faults.add({ op: "list" });
@@ -116,13 +119,13 @@ test("a pass that hits a store failure is retried at the next interval", async (
   assert.ok(logs.includes("error failed to run compaction"));
   env.objects.faults.clear();
   await env.clock.advance(10 * MINUTE_MS);
-  assert.equal((await env.lines()).length, 1);
+  assert.equal((await env.indexedLines()).length, 1);
   await compactor.stop();
 });
 
 test("a retention pass reports the marker metrics of Loki's dashboard", async () => {
   const { env, createCompactor, oneLineChunk } = setUp();
-  await env.store([oneLineChunk(5, "old")]);
+  await env.storeChunks([oneLineChunk(5, "old")]);
   const meter = new Metrics();
   const compactor = createCompactor("a", { meter });
   compactor.start();

@@ -8,8 +8,8 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { ConsistentListingStore } from "./consistent-listing.ts";
 import { acquireLeaseOnFullStore } from "./full-store.ts";
-import type { LeaseDeps } from "./lease.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
+import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions } from "./pass.ts";
 import {
@@ -90,7 +90,7 @@ export class Compactor {
     this.#stopping.abort();
     await this.#loop;
     this.#options.meter.gauge(RUNNING_METRIC, 0);
-    if (this.#hasHeldLease) await leaveLeases(this.#options);
+    if (this.#hasHeldLease) await endLeaseReservations(this.#options);
   }
 
   async #run(): Promise<void> {
@@ -249,11 +249,11 @@ export async function withLease(
  * A released lease stays reserved for its last holder for a while. This gives up that reservation
  * in every store. The leases must already be released.
  */
-export async function leaveLeases(
+export async function endLeaseReservations(
   options: Pick<PassOptions, "locations" | "clock" | "logger"> & Pick<LeaseDeps, "holder">,
 ): Promise<void> {
   for (const { objects: store } of onePerStore(options.locations)) {
-    await Lease.leave({ ...options, store }).catch((err) =>
+    await Lease.endReservation({ ...options, store }).catch((err) =>
       options.logger.log("warn", "failed to end the lease reservation", { err }),
     );
   }

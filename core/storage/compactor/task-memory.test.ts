@@ -22,13 +22,13 @@ function setUp(capacityBytes: number) {
     usage.peakBytes = Math.max(usage.peakBytes, budget.usedBytes);
   };
   const chunkMerge = { afterMs: 1, blockSize: MIB, targetSize: MIB };
-  const options = env.options({}, { memory: budget.holder("compactor"), chunkMerge });
+  const options = env.passOptions({}, { memory: budget.holder("compactor"), chunkMerge });
   /** Stores one-line chunks of a stream, each with an index file of about twice `labelBytes`. */
   const storeChunks = async (count: number, { labelBytes = 1, lineBytes = 1 }) => {
     const labels = { app: "a".repeat(labelBytes) };
     for (let index = 0; index < count; index++) {
       const lines = [{ timeMs: DAY_0 + 1000 * index, line: "x".repeat(lineBytes) }];
-      await env.store([{ tenant: "t", labels, lines }]);
+      await env.storeChunks([{ tenant: "t", labels, lines }]);
     }
   };
   const assertWithinBudget = () => {
@@ -45,7 +45,7 @@ test("a backlog of index files that exceeds the budget is merged in rounds", asy
   assert.deepEqual({ failures, tenants }, { failures: [], tenants: 1 });
   assertWithinBudget();
   assert.equal((await listKeys(env.objects, "index/")).length, 1);
-  assert.equal((await env.lines()).length, 60);
+  assert.equal((await env.indexedLines()).length, 60);
 });
 
 test("an index file that cannot fit is rejected before it is decompressed", async () => {
@@ -63,12 +63,12 @@ test("an index file that cannot fit is rejected before it is decompressed", asyn
 test("rewriting an index that cannot fit fails with the name of the limit and loses nothing", async () => {
   const { env, budget, options, storeChunks } = setUp(50 * KIB);
   await storeChunks(2, { labelBytes: 10 * KIB });
-  await runCompaction(env.options());
-  env.limit("t", { retentionPeriodMs: DAY_MS });
+  await runCompaction(env.passOptions());
+  env.setLimits("t", { retentionPeriodMs: DAY_MS });
   for (const report of [await runRetention(options), await runChunkMerge(options)])
     assert.match(String(report!.failures[0]?.error), NAMES_THE_LIMIT);
   assert.equal(budget.usedBytes, 0);
-  assert.equal((await env.lines()).length, 2);
+  assert.equal((await env.indexedLines()).length, 2);
 });
 
 test("a small budget makes the groups of merged chunks smaller", async () => {
@@ -78,7 +78,7 @@ test("a small budget makes the groups of merged chunks smaller", async () => {
   const { joined } = await runPass(options);
   assert.deepEqual(joined, { chunksBefore: 12, chunksAfter: 4, duplicates: 0, failures: [] });
   assertWithinBudget();
-  assert.equal((await env.lines()).length, 12);
+  assert.equal((await env.indexedLines()).length, 12);
 });
 
 test("the sweep handles more marks than fit in the budget at once", async () => {

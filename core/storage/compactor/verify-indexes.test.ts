@@ -10,32 +10,32 @@ import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 const MINUTE_MS = 60_000;
 
 /** Creates a table with one file for each of two tenants, and corrupts the file of `t`. */
-async function setUp(damage: (bytes: Uint8Array) => Uint8Array) {
+async function setUp(corrupt: (bytes: Uint8Array) => Uint8Array) {
   const env = new CompactorTestEnv({ nowMs: DAY_0 + DAY_MS });
   const chunk = (tenant: string) => ({
     tenant,
     labels: { app: "x" },
     lines: [{ timeMs: DAY_0, line: "a line" }],
   });
-  await env.store([chunk("t"), chunk("u")]);
-  await runPass(env.options());
+  await env.storeChunks([chunk("t"), chunk("u")]);
+  await runPass(env.passOptions());
   const key = (await Array.fromAsync(env.objects.list("index/index_19658/t/")))[0]!.key;
-  await env.objects.put(key, damage((await env.objects.get(key))!));
+  await env.objects.put(key, corrupt((await env.objects.get(key))!));
   return { env, key };
 }
 
 /** The offsets are arbitrary positions inside the file. */
-const damages: Record<string, (bytes: Uint8Array) => Uint8Array> = {
+const CORRUPTIONS: Record<string, (bytes: Uint8Array) => Uint8Array> = {
   truncated: (bytes) => bytes.slice(0, 200),
   empty: () => new Uint8Array(0),
-  "with a flipped bit": (bytes) => bytes.map((byte, at) => (at === 40 ? byte ^ 4 : byte)),
+  "with a flipped bit": (bytes) => bytes.map((byte, offset) => (offset === 40 ? byte ^ 4 : byte)),
 };
 
-for (const [name, damage] of Object.entries(damages)) {
+for (const [name, corrupt] of Object.entries(CORRUPTIONS)) {
   test(`real and dry passes report a tenant's only index file when it is ${name}`, async () => {
-    const { env, key } = await setUp(damage);
+    const { env, key } = await setUp(corrupt);
     for (const dryRun of [true, false]) {
-      const options = env.options({ enabled: false }, { dryRun, verifyAllIndexes: true });
+      const options = env.passOptions({ enabled: false }, { dryRun, verifyAllIndexes: true });
       const { failures, tables } = (await runPass(options)).compaction;
       assert.equal(tables, 0);
       assert.deepEqual(
@@ -53,7 +53,7 @@ test("a table outside the schema is skipped, and reported if corrupt", async () 
   const bytes = (await env.objects.get(key))!;
   const foreign = key.replace("index_", "other_");
   await env.objects.put(foreign, bytes);
-  const options = env.options({ enabled: false }, { verifyAllIndexes: true });
+  const options = env.passOptions({ enabled: false }, { verifyAllIndexes: true });
   assert.deepEqual((await runPass(options)).compaction.failures, []);
   await env.objects.put(foreign, bytes.slice(1));
   const { failures } = (await runPass(options)).compaction;
@@ -66,8 +66,8 @@ test("a table outside the schema is skipped, and reported if corrupt", async () 
 test("a corrupt file does not block compaction for other tenants", async () => {
   const { env } = await setUp(() => new Uint8Array(3));
   const later = { timeMs: DAY_0 + 1, line: "later" };
-  await env.store([{ tenant: "u", labels: { app: "x" }, lines: [later] }]);
-  const report = await runPass(env.options({ enabled: false }, { verifyAllIndexes: true }));
+  await env.storeChunks([{ tenant: "u", labels: { app: "x" }, lines: [later] }]);
+  const report = await runPass(env.passOptions({ enabled: false }, { verifyAllIndexes: true }));
   assert.equal(report.compaction.failures.length, 1);
   const { objects, folders } = await env.objects.folders("index/index_19658/");
   // The new multi-tenant file was merged, so only the tenant folders remain.
@@ -81,7 +81,7 @@ test("the compactor service verifies compacted files only once", async () => {
     log: (_, message, fields) => void logs.push(`${message} ${String(fields?.err)}`),
   };
   const compactor = new Compactor({
-    ...env.options({ enabled: false }, { logger }),
+    ...env.passOptions({ enabled: false }, { logger }),
     holder: "a",
     compactionIntervalMs: 10 * MINUTE_MS,
     retentionIntervalMs: 0,

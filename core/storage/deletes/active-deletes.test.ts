@@ -29,18 +29,14 @@ function createRequest(tenant: Tenant, overrides: Partial<DeleteRequest> = {}): 
   };
 }
 
-/**
- * Creates the cache over a fake store, which a test controls through `state`: `list` holds the
- * stored requests, `unreadable` the corrupt ones, `reads` counts the loads, and `fails` makes them
- * fail.
- */
+/** Creates the cache over a fake request store, which a test controls through `store`. */
 function setUp() {
   const clock = new SimClock();
-  const state = {
-    list: [] as DeleteRequest[],
+  const store = {
+    requests: [] as DeleteRequest[],
     unreadable: [] as UnreadableDeleteRequest[],
-    reads: 0,
-    fails: false,
+    loadCount: 0,
+    isFailing: false,
   };
   const limits = {
     of: (tenant: Tenant) => ({
@@ -50,29 +46,29 @@ function setUp() {
   };
   const requests = {
     list: async () => {
-      state.reads++;
-      if (state.fails) throw new Unavailable("no answer");
-      return [...state.list];
+      store.loadCount++;
+      if (store.isFailing) throw new Unavailable("no answer");
+      return [...store.requests];
     },
-    listUnreadable: () => state.unreadable,
+    listUnreadable: () => store.unreadable,
   };
   const deps = { requests, limits, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
-  return { state, clock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
+  return { store, clock, active: new ActiveDeletes({ ...deps, search: portableSearch }) };
 }
 
 test("getFilter() is undefined for tenants without requests, and for those that may not delete", async () => {
-  const { state, active } = setUp();
-  state.list = [createRequest(TENANT), createRequest(DISABLED_TENANT)];
+  const { store, active } = setUp();
+  store.requests = [createRequest(TENANT), createRequest(DISABLED_TENANT)];
   assert.ok((await active.getFilter(TENANT)) !== undefined);
   assert.equal(await active.getFilter("other" as Tenant), undefined);
   assert.equal(await active.getFilter(DISABLED_TENANT), undefined);
-  assert.equal(state.reads, 1);
+  assert.equal(store.loadCount, 1);
 });
 
 test("listProblems() reports only the tenant's corrupt and unparsable requests", async () => {
-  const { state, active } = setUp();
-  state.list = [{ ...createRequest(TENANT), query: '{app="a"} | later_stage' }];
-  state.unreadable = [TENANT, DISABLED_TENANT].map((tenant) => ({
+  const { store, active } = setUp();
+  store.requests = [{ ...createRequest(TENANT), query: '{app="a"} | later_stage' }];
+  store.unreadable = [TENANT, DISABLED_TENANT].map((tenant) => ({
     tenant,
     id: "x",
     why: `${tenant} is damaged`,
@@ -85,19 +81,19 @@ test("listProblems() reports only the tenant's corrupt and unparsable requests",
 });
 
 test("the list is reloaded periodically, and unchanged requests are not recompiled", async () => {
-  const { state, clock, active } = setUp();
-  state.list = [createRequest(TENANT)];
+  const { store, clock, active } = setUp();
+  store.requests = [createRequest(TENANT)];
   const filter = await active.getFilter(TENANT);
   // The list stays fresh for 10 seconds.
   await clock.advance(9_000);
   assert.equal(await active.getFilter(TENANT), filter);
-  assert.equal(state.reads, 1);
+  assert.equal(store.loadCount, 1);
   await clock.advance(2_000);
   // The reload runs in the background, so this query may still use the previous list.
-  state.list = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
+  store.requests = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
   await active.getFilter(TENANT);
   await settle();
-  assert.equal(state.reads, 2);
+  assert.equal(store.loadCount, 2);
   const newer = await active.getFilter(TENANT);
   assert.notEqual(newer, filter);
   // Reloading the same requests keeps the compiled filter.
@@ -107,29 +103,29 @@ test("the list is reloaded periodically, and unchanged requests are not recompil
   assert.equal(await active.getFilter(TENANT), newer);
   // After a long idle period, the query waits for the reload.
   await clock.advance(120_000);
-  state.list = [];
+  store.requests = [];
   assert.equal(await active.getFilter(TENANT), undefined);
 });
 
 test("changed(): the next query waits for a list that was read after the change", async () => {
-  const { state, active } = setUp();
+  const { store, active } = setUp();
   assert.equal(await active.getFilter(TENANT), undefined);
   const queryBeforeChanges = active.getFilter(TENANT);
-  state.list = [createRequest(TENANT)];
+  store.requests = [createRequest(TENANT)];
   active.changed();
   const queryBetweenChanges = active.getFilter(TENANT);
-  state.list = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
+  store.requests = [createRequest(TENANT), createRequest(TENANT, { id: "2" })];
   active.changed();
   await queryBeforeChanges;
   await queryBetweenChanges;
   assert.equal((await active.listActive(TENANT)).length, 2);
-  state.list = [];
+  store.requests = [];
   active.changed();
   assert.equal(await active.getFilter(TENANT), undefined);
 });
 
 test("a processed request keeps filtering for an hour, for readers with a stale index", async () => {
-  const { state, clock, active } = setUp();
+  const { store, clock, active } = setUp();
   const receipt = {
     processedMs: clock.nowMs(),
     linesMatched: 1,
@@ -137,7 +133,7 @@ test("a processed request keeps filtering for an hour, for readers with a stale 
     chunksRemoved: 1,
     chunksRewritten: 0,
   };
-  state.list = [createRequest(TENANT, { status: "processed", receipt })];
+  store.requests = [createRequest(TENANT, { status: "processed", receipt })];
   assert.equal((await active.listActive(TENANT)).length, 1);
   assert.deepEqual(active.pending(), []);
   await clock.advance(3_600_000);
@@ -145,19 +141,19 @@ test("a processed request keeps filtering for an hour, for readers with a stale 
 });
 
 test("pending() returns the cached list and reloads it in the background", async () => {
-  const { state, clock, active } = setUp();
-  state.list = [createRequest(TENANT)];
+  const { store, clock, active } = setUp();
+  store.requests = [createRequest(TENANT)];
   assert.deepEqual(active.pending(), []);
   await settle();
   assert.equal(active.pending().length, 1);
-  state.list = [];
+  store.requests = [];
   await clock.advance(3_600_000);
   // This call only starts the reload.
   active.pending();
   await settle();
   assert.deepEqual(active.pending(), []);
   // A failed reload keeps the cached list and does not throw.
-  state.fails = true;
+  store.isFailing = true;
   await clock.advance(3_600_000);
   active.pending();
   await settle();
@@ -165,13 +161,13 @@ test("pending() returns the cached list and reloads it in the background", async
 });
 
 test("queries fail if the list was never loaded, and fall back to a stale one otherwise", async () => {
-  const { state, clock, active } = setUp();
-  state.fails = true;
+  const { store, clock, active } = setUp();
+  store.isFailing = true;
   await assert.rejects(active.getFilter(TENANT), { name: "Unavailable" });
-  state.fails = false;
-  state.list = [createRequest(TENANT)];
+  store.isFailing = false;
+  store.requests = [createRequest(TENANT)];
   assert.ok((await active.getFilter(TENANT)) !== undefined);
-  state.fails = true;
+  store.isFailing = true;
   // The first age causes a background reload, and the second a blocking one.
   for (const ms of [11_000, 600_000]) {
     await clock.advance(ms);
@@ -181,12 +177,12 @@ test("queries fail if the list was never loaded, and fall back to a stale one ot
 });
 
 test("after a local change, queries fail rather than use a list without the new request", async () => {
-  const { state, active } = setUp();
+  const { store, active } = setUp();
   assert.equal(await active.getFilter(TENANT), undefined);
-  state.list = [createRequest(TENANT)];
+  store.requests = [createRequest(TENANT)];
   active.changed();
-  state.fails = true;
+  store.isFailing = true;
   await assert.rejects(active.getFilter(TENANT), { name: "Unavailable" });
-  state.fails = false;
+  store.isFailing = false;
   assert.ok((await active.getFilter(TENANT)) !== undefined);
 });

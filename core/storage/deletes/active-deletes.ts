@@ -1,6 +1,7 @@
 /**
- * A per-tenant cache of the delete requests that filter queries. It reloads at a short interval and
- * after a local change, and recompiles a filter only when its requests change.
+ * Queries must hide deleted lines from the moment of a delete request, long before the compactor
+ * removes them. This cache holds each tenant's requests for that purpose. It reloads at a short
+ * interval and after a local change, and recompiles a filter only when its requests change.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -33,7 +34,7 @@ const BACKGROUND_RELOAD_AGE_MS = 10_000;
 /** A list older than this is reloaded before the query proceeds. */
 const BLOCKING_RELOAD_AGE_MS = 60_000;
 /** How long a processed request keeps filtering, because readers may have a stale index. */
-const LINGER_MS = 3_600_000;
+const FILTER_AFTER_PROCESSED_MS = 3_600_000;
 
 const LOAD_ATTEMPTS_METRIC = "loki_compactor_load_pending_requests_attempts_total";
 
@@ -96,7 +97,8 @@ export class ActiveDeletes implements DeleteFilters {
   readonly isActive = ({ status, receipt }: DeleteRequest): boolean => {
     const { clock, retainMs = 0 } = this.#deps;
     return (
-      status === "received" || clock.nowMs() - (receipt?.processedMs ?? 0) < LINGER_MS + retainMs
+      status === "received" ||
+      clock.nowMs() - (receipt?.processedMs ?? 0) < FILTER_AFTER_PROCESSED_MS + retainMs
     );
   };
 

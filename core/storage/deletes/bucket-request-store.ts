@@ -301,7 +301,11 @@ function toRequestState({
   done,
 }: RequestObjects): RequestState {
   const isCancelled = cancelledAt !== undefined;
-  const timestamps = [request?.at, cancelledAt, ...Array.from(done.values(), (entry) => entry?.at)];
+  const timestamps = [
+    request?.writtenNs,
+    cancelledAt,
+    ...Array.from(done.values(), (entry) => entry?.writtenNs),
+  ];
   const changedAt = timestamps.reduce<bigint>(
     (max, timestamp = 0n) => (timestamp > max ? timestamp : max),
     0n,

@@ -9,6 +9,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { type DeleteCounts, DeleteFilter } from "./filter.ts";
 
 const SHOP_LABELS = streamOf({ app: "shop", env: "prod" }).labels;
+const END_OF_TIME = 2n ** 62n;
 const NS_PER_MS = 1_000_000n;
 
 function createRequest(
@@ -46,8 +47,8 @@ function decodeLines({ rows, text, starts, ends }: Block): string[] {
 
 test("apply() removes matching lines within the request's inclusive time range", () => {
   const lines = ["a=1", "b=2", "a=3", "b=4", "a=5"];
-  const check = (query: string, startMs: number, endMs: number, want: string) =>
-    assert.equal(applyRequests(lines, createRequest(query, startMs, endMs)), want, query);
+  const check = (query: string, startMs: number, endMs: number, remainingLines: string) =>
+    assert.equal(applyRequests(lines, createRequest(query, startMs, endMs)), remainingLines, query);
   check('{app="shop"}', 0, 9999, "");
   check('{app="shop"}', 1001, 1003, "a=1 a=5");
   check('{app="shop"}', 1004, 1004, "a=1 b=2 a=3 b=4");
@@ -68,7 +69,7 @@ test("apply() covers the whole last millisecond and nothing before the first", (
   const deletes = new DeleteFilter([createRequest('{app="shop"}', 1000, 1000)]).forStream(
     SHOP_LABELS,
     0n,
-    2n ** 62n,
+    END_OF_TIME,
   )!;
   assert.deepEqual(decodeLines(deletes.apply(blockOf(entries))), ["999999999", "1001000000"]);
 });
@@ -80,7 +81,7 @@ test("apply() filters by structured metadata and preserves it on the remaining r
     metadata: [["id", id]] as const,
   }));
   const deletes = new DeleteFilter([createRequest('{app="shop"} | id="y"', 0, 9999)]);
-  const remaining = deletes.forStream(SHOP_LABELS, 0n, 2n ** 62n)!.apply(blockOf(entries));
+  const remaining = deletes.forStream(SHOP_LABELS, 0n, END_OF_TIME)!.apply(blockOf(entries));
   assert.deepEqual(decodeLines(remaining), ["x", "z"]);
   const { symbols, firsts, pairs } = remaining.metadata!;
   // `pairs` alternates name and value symbols, so this reads each row's first metadata value.
@@ -96,7 +97,7 @@ test("apply() returns an unmatched block as is, and counts a line for the first 
   const second = createRequest('{app="shop"} |= "b"', 0, 9999, "00000002");
   const third = createRequest('{app="shop"} |= "c"', 0, 9999, "00000003");
   const counts: DeleteCounts = new Map();
-  const deletes = new DeleteFilter([first, second, third]).forStream(SHOP_LABELS, 0n, 2n ** 62n)!;
+  const deletes = new DeleteFilter([first, second, third]).forStream(SHOP_LABELS, 0n, END_OF_TIME)!;
   assert.equal(deletes.apply(block, counts).rows, 0);
   assert.deepEqual(
     [...counts],
@@ -105,7 +106,7 @@ test("apply() returns an unmatched block as is, and counts a line for the first 
       [second, 1],
     ],
   );
-  const none = new DeleteFilter([third]).forStream(SHOP_LABELS, 0n, 2n ** 62n)!;
+  const none = new DeleteFilter([third]).forStream(SHOP_LABELS, 0n, END_OF_TIME)!;
   assert.equal(none.apply(block), block);
 });
 
@@ -188,11 +189,12 @@ test("apply() agrees with a reference model on random requests and lines", () =>
         const counts: DeleteCounts = new Map();
         const block = blockOf(entries);
         const remaining =
-          new DeleteFilter(requests).forStream(SHOP_LABELS, 0n, 2n ** 62n)?.apply(block, counts) ??
-          block;
+          new DeleteFilter(requests)
+            .forStream(SHOP_LABELS, 0n, END_OF_TIME)
+            ?.apply(block, counts) ?? block;
         assert.deepEqual(
           decodeLines(remaining),
-          entries.filter((_, at) => first[at] === -1).map(({ line }) => line),
+          entries.filter((_, index) => first[index] === -1).map(({ line }) => line),
         );
         for (const [index, deleteRequest] of requests.entries()) {
           assert.equal(counts.get(deleteRequest) ?? 0, first.filter((one) => one === index).length);

@@ -37,12 +37,12 @@ interface Line {
 }
 
 /**
- * A simplified delete request. `needle` is the value of `word` in the lines to delete. An undefined
- * `stream` or `needle` matches everything. Times are inclusive offsets from `EPOCH_MS`.
+ * A simplified delete request. An undefined `stream` or `word` matches everything.
+ * Times are inclusive offsets from `EPOCH_MS`.
  */
-interface Rule {
+interface DeleteRule {
   readonly stream: string | undefined;
-  readonly needle: string | undefined;
+  readonly word: string | undefined;
   readonly startMs: number;
   readonly endMs: number;
 }
@@ -63,11 +63,11 @@ const lines: fc.Arbitrary<Line[]> = fc
       .sort((a, b) => a.ms - b.ms),
   );
 
-const rules: fc.Arbitrary<Rule[]> = fc.array(
+const rules: fc.Arbitrary<DeleteRule[]> = fc.array(
   fc
     .record({
       stream: fc.constantFrom("a", "b", undefined),
-      needle: fc.constantFrom("red", "blue", undefined),
+      word: fc.constantFrom("red", "blue", undefined),
       startMs: fc.nat(100),
       span: fc.nat(60),
     })
@@ -75,25 +75,28 @@ const rules: fc.Arbitrary<Rule[]> = fc.array(
   { maxLength: 4 },
 );
 
-function toRequest({ stream, needle, startMs, endMs }: Rule, part: number): DeleteRequest {
+function toRequest({ stream, word, startMs, endMs }: DeleteRule, part: number): DeleteRequest {
   const selector = stream === undefined ? '{app="x"}' : `{app="x", stream="${stream}"}`;
-  const query = needle === undefined ? selector : `${selector} | logfmt | word="${needle}"`;
+  const query = word === undefined ? selector : `${selector} | logfmt | word="${word}"`;
   const bounds = { startMs: EPOCH_MS + startMs, endMs: EPOCH_MS + endMs };
   const identity = { tenant: SINGLE_TENANT, id: "a", part, createdMs: 0 };
   return { ...identity, ...bounds, query, status: "received" };
 }
 
-function matches({ stream, needle, startMs, endMs }: Rule, line: Line): boolean {
+function matches({ stream, word, startMs, endMs }: DeleteRule, line: Line): boolean {
   const isSelected = stream === undefined || stream === line.stream;
   const isInTime = line.ms >= startMs && line.ms <= endMs;
-  return isSelected && isInTime && (needle === undefined || line.line.endsWith(`=${needle}`));
+  return isSelected && isInTime && (word === undefined || line.line.endsWith(`=${word}`));
 }
 
 /**
  * Stores half the lines in a bucket and half in an ingester, in small blocks, and filters both by
  * the rules.
  */
-async function createQuerier(all: readonly Line[], deleteRules: readonly Rule[]): Promise<Querier> {
+async function createQuerier(
+  all: readonly Line[],
+  deleteRules: readonly DeleteRule[],
+): Promise<Querier> {
   const clock = new SimClock(BigInt(EPOCH_MS + 1000) * 1_000_000n);
   const deps = {
     schema: SIM_SCHEMA,
@@ -177,9 +180,9 @@ test("every kind of query behaves as if the deleted lines had never been pushed"
   fc.assert(
     fc.asyncProperty(lines, rules, async (all, deleteRules) => {
       const survivors = all.filter((line) => !deleteRules.some((rule) => matches(rule, line)));
-      const got = await createQuerier(all, deleteRules);
-      const want = await createQuerier(survivors, []);
-      assert.deepEqual(await runQueries(got), await runQueries(want));
+      const filtering = await createQuerier(all, deleteRules);
+      const reference = await createQuerier(survivors, []);
+      assert.deepEqual(await runQueries(filtering), await runQueries(reference));
     }),
     { seed: 5, numRuns: 30 },
   ));
@@ -200,7 +203,7 @@ test("fully deleted spans are not opened, and unaffected spans pass through unch
   const spans = [span(0), span(10), span(20), span(30)];
   const source = { streams: async () => [{ stream, spans }] } as unknown as LogSource;
   // Each span lasts 10 ms, so the rule covers all of the second span and part of the third.
-  const rule = { stream: undefined, needle: undefined, startMs: 10, endMs: 25 };
+  const rule = { stream: undefined, word: undefined, startMs: 10, endMs: 25 };
   const filter = new DeleteFilter([toRequest(rule, 0)]);
   const filtered = new FilteredSource(source, {
     getFilter: async () => filter,
@@ -210,7 +213,7 @@ test("fully deleted spans are not opened, and unaffected spans pass through unch
   const [found] = await filtered.streams(select);
   assert.deepEqual(
     found?.spans.map(({ minTime }) => minTime),
-    [0, 2, 3].map((at) => spans[at]!.minTime),
+    [0, 2, 3].map((index) => spans[index]!.minTime),
   );
   assert.equal(found?.spans[0], spans[0]);
   assert.equal(found?.spans[2], spans[3]);

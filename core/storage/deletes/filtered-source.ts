@@ -56,7 +56,7 @@ export class FilteredSource implements LogSource {
     return found.flatMap(({ stream, spans }) => {
       const deletes = findDeletes(stream);
       if (deletes === undefined) return [{ stream, spans }];
-      const view = new StreamView(deletes, select, filter.requests);
+      const view = new SpanDeleteFilter(deletes, select, filter.requests);
       const remaining = spans.flatMap((span) => view.filterSpan(span) ?? []);
       return remaining.length === 0 ? [] : [{ stream, spans: remaining }];
     });
@@ -85,7 +85,7 @@ interface TimeBounds {
 }
 
 /** Filters the spans of one stream within the queried time range. */
-export class StreamView {
+export class SpanDeleteFilter {
   readonly #deletes: StreamDeletes;
   readonly #requests: readonly DeleteRequest[];
   readonly #from: bigint;

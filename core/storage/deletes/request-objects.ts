@@ -1,6 +1,6 @@
 /**
  * The keys and encoding of delete requests in a bucket. A request is split by time into parts, and
- * each part gets a receipt that counts what it removed. Objects are immutable, so concurrent
+ * each part gets a receipt that counts what it removed. Objects are written whole, so concurrent
  * writers and crashes leave no partial state. Under `<prefix><tenant>/<id>/`:
  *
  * - `request.json`: the query and the time range of each part.
@@ -52,19 +52,19 @@ export function parseRequestKey(key: string): RequestKey | undefined {
 }
 
 export interface StoredRequest {
-  readonly at: bigint;
+  readonly writtenNs: bigint;
   readonly parts: readonly DeleteRequest[];
 }
 
 export interface StoredReceipt {
-  readonly at: bigint;
+  readonly writtenNs: bigint;
   readonly receipt: DeleteReceipt;
 }
 
-export function encodeRequest(parts: readonly DeleteRequest[], at: bigint): Uint8Array {
+export function encodeRequest(parts: readonly DeleteRequest[], writtenNs: bigint): Uint8Array {
   const { query, createdMs } = parts[0]!;
   const bounds = parts.map(({ part, startMs, endMs }) => [part, startMs, endMs]);
-  return encodeVersionedJson({ at: `${at}`, query, createdMs, parts: bounds });
+  return encodeVersionedJson({ at: `${writtenNs}`, query, createdMs, parts: bounds });
 }
 
 /** Throws Corrupt. */
@@ -74,7 +74,7 @@ export function decodeRequest({ tenant, id }: RequestKey, bytes: Uint8Array): St
     throw new Corrupt("no delete request: query, createdMs or parts is missing");
   }
   return {
-    at: parseTimestamp(at),
+    writtenNs: parseTimestamp(at),
     parts: (parts as unknown[]).map((bounds): DeleteRequest => {
       if (!Array.isArray(bounds) || bounds.length !== 3 || !bounds.every(isInteger)) {
         throw new Corrupt(`a part of a delete request is ${JSON.stringify(bounds)}`);
@@ -85,8 +85,8 @@ export function decodeRequest({ tenant, id }: RequestKey, bytes: Uint8Array): St
   };
 }
 
-export function encodeReceipt(receipt: DeleteReceipt, at: bigint): Uint8Array {
-  return encodeVersionedJson({ at: `${at}`, ...receipt });
+export function encodeReceipt(receipt: DeleteReceipt, writtenNs: bigint): Uint8Array {
+  return encodeVersionedJson({ at: `${writtenNs}`, ...receipt });
 }
 
 /** Throws Corrupt. */
@@ -100,11 +100,11 @@ export function decodeReceipt(bytes: Uint8Array): StoredReceipt {
     chunksRemoved: number("chunksRemoved"),
     chunksRewritten: number("chunksRewritten"),
   };
-  return { at: parseTimestamp(fields["at"]), receipt };
+  return { writtenNs: parseTimestamp(fields["at"]), receipt };
 }
 
-export function encodeTimestamp(at: bigint): Uint8Array {
-  return encodeVersionedJson({ at: `${at}` });
+export function encodeTimestamp(writtenNs: bigint): Uint8Array {
+  return encodeVersionedJson({ at: `${writtenNs}` });
 }
 
 /** Throws Corrupt. */

@@ -136,8 +136,8 @@ function tryParseDuration(text: string): bigint | undefined {
 function split(startMs: number, endMs: number, intervalMs: number): [number, number][] {
   if (intervalMs === 0) return [[startMs, endMs]];
   const parts: [number, number][] = [];
-  for (let at = startMs; at <= endMs; at += intervalMs) {
-    parts.push([at, Math.min(at + intervalMs - 1, endMs)]);
+  for (let partStartMs = startMs; partStartMs <= endMs; partStartMs += intervalMs) {
+    parts.push([partStartMs, Math.min(partStartMs + intervalMs - 1, endMs)]);
   }
   return parts;
 }

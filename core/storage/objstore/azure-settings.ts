@@ -1,4 +1,7 @@
-/** Parses and validates `storage_config.azure`. */
+/**
+ * Turns the configuration block `storage_config.azure` into validated settings for the client of
+ * Azure Blob Storage.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import type { RemoteSettings } from "./open.ts";
 
@@ -70,7 +73,7 @@ const EMULATOR_CONNECTION_STRING =
   "AccountName=devstoreaccount1;AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1";
 
 const STALL_TIMEOUT_MS = 30_000;
-const DEFAULT_MAX_TRIES = 10;
+const DEFAULT_MAX_ATTEMPTS = 10;
 
 /**
  * Validates the block and fills in the defaults. Throws BadRequest, with a message that never
@@ -106,7 +109,7 @@ export function readAzureSettings(options: AzureOptions): AzureSettings {
     backoff: {
       minMs: options.min_retry_delay || 100,
       maxMs: options.max_retry_delay || 3000,
-      maxAttempts: options.max_retries || DEFAULT_MAX_TRIES,
+      maxAttempts: options.max_retries || DEFAULT_MAX_ATTEMPTS,
     },
   };
 }

@@ -1,4 +1,7 @@
-/** Parses and validates `storage_config.gcs`. */
+/**
+ * Turns the configuration block `storage_config.gcs` into validated settings for the client of
+ * Google Cloud Storage.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import type { RemoteSettings } from "./open.ts";
 
@@ -24,7 +27,7 @@ export interface GcsSettings extends RemoteSettings {
 
 const DEFAULT_ENDPOINT = "https://storage.googleapis.com";
 const STALL_TIMEOUT_MS = 30_000;
-const DEFAULT_MAX_TRIES = 10;
+const DEFAULT_MAX_ATTEMPTS = 10;
 
 /**
  * Validates the block and fills in the defaults. Throws BadRequest, with a message that never
@@ -38,7 +41,7 @@ export function readGcsSettings(options: GcsOptions): GcsSettings {
     endpoint: normalizeEndpoint(endpoint || DEFAULT_ENDPOINT),
     credentials: account ? parseGoogleCredentials(account) : undefined,
     http: { timeoutMs: options.request_timeout || Infinity, stallTimeoutMs: STALL_TIMEOUT_MS },
-    backoff: { minMs: 100, maxMs: 3000, maxAttempts: options.max_retries || DEFAULT_MAX_TRIES },
+    backoff: { minMs: 100, maxMs: 3000, maxAttempts: options.max_retries || DEFAULT_MAX_ATTEMPTS },
   };
 }
 

@@ -28,7 +28,7 @@ export interface MultipartDeps {
   readonly retrier: Retrier;
   readonly integrity: IntegrityChecker;
   /** Checks, with one request, whether the stored object came from this write. */
-  readonly isOurs: (attempt: Attempt) => Promise<boolean>;
+  readonly isOwnWrite: (attempt: Attempt) => Promise<boolean>;
   /**
    * Runs before the upload is completed, and throws a 412 failure if the key must not be
    * overwritten.
@@ -121,7 +121,7 @@ async function sendParts(
 }
 
 async function completeUpload(
-  { driver, retrier, isOurs, checkAbsent }: MultipartDeps,
+  { driver, retrier, isOwnWrite, checkAbsent }: MultipartDeps,
   upload: UploadLocation,
   etags: readonly string[],
   options: DriverWriteOptions,
@@ -132,7 +132,7 @@ async function completeUpload(
     tries = attempt.number;
     // An attempt whose response was lost may have succeeded, and some services reject a second
     // completion.
-    if (tries > 1 && (await isOurs(attempt))) return undefined;
+    if (tries > 1 && (await isOwnWrite(attempt))) return undefined;
     await checkAbsent(attempt);
     try {
       await driver.completeMultipart(upload, etags, options, attempt);
@@ -151,8 +151,8 @@ async function completeUpload(
   } catch (error) {
     // A slow earlier attempt may have completed since: then we caused the 404 or 412 ourselves.
     const isGone = error instanceof RemoteFailure && error.status === 404;
-    const maybeOurs = tries > 1 && (isGone || isPreconditionFailed(error));
-    if (maybeOurs && (await retrier.call("get", upload, isOurs, { signal }))) return true;
+    const mayBeOwnWrite = tries > 1 && (isGone || isPreconditionFailed(error));
+    if (mayBeOwnWrite && (await retrier.call("get", upload, isOwnWrite, { signal }))) return true;
     if (isPreconditionFailed(error)) return false;
     throw error;
   }

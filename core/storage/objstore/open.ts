@@ -1,4 +1,7 @@
-/** Builds an object store client from its settings and a driver. */
+/**
+ * Builds an object store client. A provider such as S3 or Azure supplies only a driver, which makes
+ * single requests; the client adds retries, timeouts and integrity checks.
+ */
 
 import type { Fetch } from "../../lib/net/transport.ts";
 import type { Clock, Random } from "../../ports/clock.ts";

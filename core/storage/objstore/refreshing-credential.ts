@@ -19,11 +19,11 @@ const RETRY_MS = 5000;
  * How long the caller that starts a renewal waits for it. Some waiting is needed because an edge
  * worker cancels background work when its request ends.
  */
-const WAIT_MS = 1000;
+const RENEWAL_WAIT_MS = 1000;
 /** A renewal that takes this long is abandoned. */
 const ABANDON_MS = 2 * 60_000;
 /** Expire early, to allow for the request's transit time. */
-const MARGIN_MS = 10_000;
+const EXPIRY_MARGIN_MS = 10_000;
 
 export class RefreshingCredential<T> {
   readonly #clock: Clock;
@@ -45,7 +45,7 @@ export class RefreshingCredential<T> {
     cached.renewMs = nowMs + RETRY_MS;
     // A persistent failure reaches callers when the cached credential expires.
     await waitAtMost(
-      { clock: this.#clock, ms: WAIT_MS },
+      { clock: this.#clock, ms: RENEWAL_WAIT_MS },
       this.#renew().catch(() => {}),
     );
     return (this.#cached ?? cached).value;
@@ -73,7 +73,7 @@ export class RefreshingCredential<T> {
     // The fractions keep the fixed margins from using up the life of a short-lived credential.
     this.#cached = {
       value,
-      endMs: startMs + Math.max(lifeMs - MARGIN_MS, 0.9 * lifeMs),
+      endMs: startMs + Math.max(lifeMs - EXPIRY_MARGIN_MS, 0.9 * lifeMs),
       renewMs: startMs + Math.max(lifeMs - RENEW_BEFORE_MS, lifeMs / 2),
     };
     return value;

@@ -27,13 +27,13 @@ import type { Attempt, ListPage, ListQuery, ObjectLocation, StoreDriver } from "
 import { isAbsent, isPastEnd, NO_RESPONSE, RemoteFailure } from "./failure.ts";
 import { IntegrityChecker } from "./integrity.ts";
 import { type Retrier, toStoreError } from "./retry.ts";
-import { Writer } from "./writer.ts";
+import { ObjectWriter } from "./writer.ts";
 
 /**
  * How many times to try reading a missing object when the caller says that it must exist (the
  * `named` option).
  */
-const MAX_NOT_FOUND_TRIES = 4;
+const MAX_NOT_FOUND_ATTEMPTS = 4;
 
 export interface RemoteStoreOptions {
   readonly driver: StoreDriver;
@@ -53,7 +53,7 @@ export class RemoteStore implements ObjectStore {
   readonly #integrity: IntegrityChecker;
   readonly #names: ChunkNames | undefined;
   readonly #capabilities: ProviderCapabilities;
-  readonly #writer: Writer;
+  readonly #writer: ObjectWriter;
 
   constructor(options: RemoteStoreOptions) {
     const { driver, retrier, buckets, clock, random, logger, digests, chunkDelimiter } = options;
@@ -65,7 +65,7 @@ export class RemoteStore implements ObjectStore {
     this.#names = chunkDelimiter ? new ChunkNames(chunkDelimiter) : undefined;
     this.#capabilities = new ProviderCapabilities(logger);
     const deps = { integrity: this.#integrity, capabilities: this.#capabilities, clock, random };
-    this.#writer = new Writer({ driver, retrier, ...deps });
+    this.#writer = new ObjectWriter({ driver, retrier, ...deps });
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Uint8Array | undefined> {
@@ -74,7 +74,7 @@ export class RemoteStore implements ObjectStore {
     const location = this.#locate(key);
     for (let tries = 1; ; tries++) {
       const bytes = await this.#get(location, options);
-      if (bytes !== undefined || !mustExist || tries === MAX_NOT_FOUND_TRIES) return bytes;
+      if (bytes !== undefined || !mustExist || tries === MAX_NOT_FOUND_ATTEMPTS) return bytes;
       await this.#retrier.backOff(tries, signal);
       signal?.throwIfAborted();
     }

@@ -1,6 +1,5 @@
 /**
- * Tests retries, throttling, timeouts and the circuit breaker for object store requests. The `run`
- * helper advances a simulated clock until the work is done.
+ * Tests retries, throttling, timeouts and the circuit breaker for object store requests.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,20 +19,17 @@ const POLICY = {
   timeouts: { stallTimeoutMs: 10_000, totalMs: 60_000 },
 };
 
-/**
- * Creates a Retrier on a simulated clock. `attempts` collects `[time in ms, HTTP status]` for every
- * attempt.
- */
+/** Creates a Retrier on a simulated clock, and records its attempts. */
 function setup(policy: Partial<typeof POLICY> = {}) {
   const clock = new SimClock();
-  const attempts: [number, number][] = [];
+  const attempts: { timeMs: number; status: number }[] = [];
   const retrier = new Retrier({
     clock,
     random: new Random(1),
     policy: { ...POLICY, ...policy },
-    observe: (_, status) => attempts.push([Math.round(clock.ticksMs()), status]),
+    observe: (_, status) => attempts.push({ timeMs: Math.round(clock.ticksMs()), status }),
   });
-  const run = async <T>(work: Promise<T>, stepMs = 10): Promise<T> => {
+  const advanceUntilDone = async <T>(work: Promise<T>, stepMs = 10): Promise<T> => {
     let done = false;
     const end = work.finally(() => {
       done = true;
@@ -45,14 +41,14 @@ function setup(policy: Partial<typeof POLICY> = {}) {
   };
   const call = <T>(request: (attempt: Attempt) => Promise<T>, signal?: AbortSignal) =>
     retrier.call("get", LOCATION, request, { signal });
-  return { clock, retrier, call, run, attempts };
+  return { clock, retrier, call, advanceUntilDone, attempts };
 }
 
 const slowDown = () => new RemoteFailure("SlowDown", 503, "Please reduce your request rate.");
 
 test("call() retries with exponential backoff and jitter", async () => {
-  const { call, run, attempts } = setup();
-  const result = await run(
+  const { call, advanceUntilDone, attempts } = setup();
+  const result = await advanceUntilDone(
     call(async ({ number }) => {
       if (number < 5) throw new RemoteFailure("InternalError", 500);
       return number;
@@ -60,10 +56,10 @@ test("call() retries with exponential backoff and jitter", async () => {
   );
   assert.equal(result, 5);
   assert.deepEqual(
-    attempts.map(([, status]) => status),
+    attempts.map(({ status }) => status),
     [500, 500, 500, 500, 200],
   );
-  const pauses = attempts.slice(1).map(([ms], index) => ms - attempts[index]![0]);
+  const pauses = attempts.slice(1).map(({ timeMs }, index) => timeMs - attempts[index]!.timeMs);
   for (const [index, pause] of pauses.entries()) {
     const fullMs = 100 * 2 ** index;
     // Jitter removes up to half of the delay. The extra 10 ms allow for one clock step.
@@ -73,9 +69,9 @@ test("call() retries with exponential backoff and jitter", async () => {
 
 test("call() stops after maxAttempts attempts, and does not retry permanent errors", async () => {
   const countAttempts = async (code: string, status: number) => {
-    const { call, run, attempts } = setup();
+    const { call, advanceUntilDone, attempts } = setup();
     const failure = new RemoteFailure(code, status);
-    await assert.rejects(run(call(async () => Promise.reject(failure))), failure);
+    await assert.rejects(advanceUntilDone(call(async () => Promise.reject(failure))), failure);
     return attempts.length;
   };
   assert.equal(await countAttempts("InternalError", 500), 5);
@@ -88,7 +84,7 @@ test("call() stops after maxAttempts attempts, and does not retry permanent erro
 });
 
 test("call() retries SlowDown responses and lowers the rate of the prefix", async () => {
-  const { retrier, clock, run } = setup({ maxConcurrentRequests: 100 });
+  const { retrier, clock, advanceUntilDone } = setup({ maxConcurrentRequests: 100 });
   const random = new Random(7);
   const times: number[] = [];
   const request = async () => {
@@ -100,7 +96,7 @@ test("call() retries SlowDown responses and lowers the rate of the prefix", asyn
     await clock.sleep(index);
     await retrier.call("get", LOCATION, request);
   });
-  await run(Promise.all(work));
+  await advanceUntilDone(Promise.all(work));
   const inSecond = (second: number) =>
     times.filter((ms) => ms >= 1000 * second && ms < 1000 * (second + 1)).length;
   assert.ok(inSecond(0) > 150, `${inSecond(0)} requests in the first second`);
@@ -110,25 +106,27 @@ test("call() retries SlowDown responses and lowers the rate of the prefix", asyn
 });
 
 test("the rate limit of a prefix is lifted after a time without SlowDown", async () => {
-  const { retrier, clock, call, run } = setup();
-  await run(call(async ({ number }) => (number === 1 ? Promise.reject(slowDown()) : number)));
+  const { retrier, clock, call, advanceUntilDone } = setup();
+  await advanceUntilDone(
+    call(async ({ number }) => (number === 1 ? Promise.reject(slowDown()) : number)),
+  );
   assert.ok(Number.isFinite(retrier.rateLimiter.getRate("logs/fake")));
   await clock.advance(600_000);
-  await run(call(async () => undefined));
+  await advanceUntilDone(call(async () => undefined));
   assert.equal(retrier.rateLimiter.getRate("logs/fake"), Number.POSITIVE_INFINITY);
 });
 
 test("call() times out on a silent server but not on a slow one", async () => {
-  const { clock, call, run, attempts } = setup({ maxAttempts: 2 });
+  const { clock, call, advanceUntilDone, attempts } = setup({ maxAttempts: 2 });
   await assert.rejects(
-    run(
+    advanceUntilDone(
       call(() => new Promise(() => {})),
       1000,
     ),
     { code: "Timeout" },
   );
   assert.deepEqual(
-    attempts.map(([, status]) => status),
+    attempts.map(({ status }) => status),
     [NO_RESPONSE, NO_RESPONSE],
   );
   const slow = async ({ progress }: Attempt) => {
@@ -138,21 +136,24 @@ test("call() times out on a silent server but not on a slow one", async () => {
     }
     return "whole";
   };
-  assert.equal(await run(call(slow), 1000), "whole");
+  assert.equal(await advanceUntilDone(call(slow), 1000), "whole");
 });
 
 test("call() aborts during a request and during backoff", async () => {
-  const { clock, call, run } = setup();
+  const { clock, call, advanceUntilDone } = setup();
   const stop = new AbortController();
   const work = call(() => new Promise(() => {}), stop.signal);
   const pausing = call(async () => Promise.reject(new RemoteFailure("x", 500)), stop.signal);
   const reason = new Error("enough");
   void clock.sleep(120).then(() => stop.abort(reason));
-  await Promise.all([assert.rejects(run(work), reason), assert.rejects(run(pausing), reason)]);
+  await Promise.all([
+    assert.rejects(advanceUntilDone(work), reason),
+    assert.rejects(advanceUntilDone(pausing), reason),
+  ]);
 });
 
 test("call() limits concurrent requests", async () => {
-  const { clock, retrier, run } = setup();
+  const { clock, retrier, advanceUntilDone } = setup();
   let active = 0;
   let peak = 0;
   const request = async () => {
@@ -161,7 +162,7 @@ test("call() limits concurrent requests", async () => {
     active--;
   };
   const calls = Array.from({ length: 40 }, () => retrier.call("list", LOCATION, request));
-  await run(Promise.all(calls));
+  await advanceUntilDone(Promise.all(calls));
   assert.equal(peak, 4);
 });
 
@@ -174,7 +175,7 @@ function createFailFastCall(setup: ReturnType<typeof setupWithManyRetries>) {
     const startMs = setup.clock.ticksMs();
     const options = { failFast: true };
     const call = setup.retrier.call("get", LOCATION, request, options);
-    const result = await setup.run(call, stepMs).catch((error: unknown) => {
+    const result = await setup.advanceUntilDone(call, stepMs).catch((error: unknown) => {
       assert.ok(error instanceof StoreUnreachable, String(error));
       return "unreachable";
     });
@@ -205,8 +206,11 @@ for (const [behavior, { failingRequest, failsWithinMs }] of Object.entries(OUTAG
     const failFastCall = createFailFastCall(fixture);
     // Even an instant call takes one 10 ms clock step.
     assert.deepEqual(await failFastCall(async () => "healthy"), ["healthy", 10]);
-    const first = await failFastCall(failingRequest);
-    assert.ok(first[0] === "unreachable" && first[1] <= failsWithinMs, `${first}`);
+    const [firstResult, firstMs] = await failFastCall(failingRequest);
+    assert.ok(
+      firstResult === "unreachable" && firstMs <= failsWithinMs,
+      `${firstResult} ${firstMs}`,
+    );
     const next = await Promise.all([
       failFastCall(failingRequest),
       failFastCall(failingRequest),

@@ -30,7 +30,7 @@ export interface RetryPolicy {
 }
 
 /** A request fails after being throttled this many times. */
-const MAX_THROTTLED_TRIES = 40;
+const MAX_THROTTLED_ATTEMPTS = 40;
 
 /**
  * The slowest tolerated upload rate. The stall timeout is extended by the time that sending the
@@ -128,7 +128,7 @@ export class Retrier {
         if (
           decision === "none" ||
           failures >= this.#policy.maxAttempts ||
-          slowdowns >= MAX_THROTTLED_TRIES
+          slowdowns >= MAX_THROTTLED_ATTEMPTS
         ) {
           throw error;
         }

@@ -1,4 +1,7 @@
-/** Parses and validates `storage_config.aws`. */
+/**
+ * Turns the configuration block `storage_config.aws` into validated settings for the client of
+ * Amazon S3 and compatible stores.
+ */
 import { toBase64, utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { S3_STORAGE_CLASSES } from "../../model/object-stores.ts";
@@ -91,7 +94,7 @@ export interface HttpClientSettings {
 const STALL_TIMEOUT_MS = 30_000;
 const IDLE_MS = 90_000;
 /** Loki tries reads five times and retries nothing else. More attempts survive a short outage. */
-const DEFAULT_MAX_TRIES = 10;
+const DEFAULT_MAX_ATTEMPTS = 10;
 
 /**
  * Validates the block and fills in the defaults. Explicit settings override values from the `s3`
@@ -120,7 +123,7 @@ export function readS3Settings(options: S3Options, defaultRegion?: string): S3Se
       minMs: options.backoff_config?.min_period ?? 100,
       maxMs: options.backoff_config?.max_period ?? 3000,
       // In Loki, 0 means unlimited; here it selects the default.
-      maxAttempts: options.backoff_config?.max_retries || DEFAULT_MAX_TRIES,
+      maxAttempts: options.backoff_config?.max_retries || DEFAULT_MAX_ATTEMPTS,
     },
   };
 }

@@ -1,8 +1,8 @@
 /**
- * Loki's URL of a bucket:
+ * Parses the URL with which Loki's configuration can name an S3 bucket:
  *
  *     s3://KEY:SECRET@eu-west-1/bucket          a region of AWS
- *     s3://KEY:SECRET@host.with.dot:port/bucket an endpoint, spoken to over http
+ *     s3://KEY:SECRET@host.with.dot:port/bucket an endpoint over http
  *     https://KEY:SECRET@endpoint.host/bucket   an endpoint over https
  *     s3:///bucket                              AWS, region and keys from elsewhere
  *

@@ -1,6 +1,8 @@
 /**
- * Writes objects, by multipart upload above 8 MiB. `ifAbsent` uses If-None-Match where the service
- * enforces it, and otherwise a claim:
+ * Uploads objects to a remote store, in parts if they exceed 8 MiB.
+ *
+ * Leases and delete requests need a write that succeeds only if the key is new (`ifAbsent`). That
+ * uses the If-None-Match header. Some services do not enforce it, so there a writer claims the key:
  *
  * 1. Check that the object does not exist.
  * 2. Write it with a unique write ID.
@@ -23,7 +25,7 @@ const WRITE_ID = "lokits-write";
 /** The time limit from the existence check to the end of the write. A slower claim fails. */
 export const CLAIM_WINDOW_MS = 3000;
 
-export interface WriterDeps {
+export interface ObjectWriterDeps {
   readonly driver: StoreDriver;
   readonly retrier: Retrier;
   readonly clock: Clock;
@@ -45,10 +47,10 @@ interface Write {
   readonly ifAbsent: "if-none-match" | "check-first" | undefined;
 }
 
-export class Writer {
-  readonly #deps: WriterDeps;
+export class ObjectWriter {
+  readonly #deps: ObjectWriterDeps;
 
-  constructor(deps: WriterDeps) {
+  constructor(deps: ObjectWriterDeps) {
     this.#deps = deps;
   }
 
@@ -135,8 +137,8 @@ export class Writer {
       throw new RemoteFailure("Timeout", NO_RESPONSE, text);
     }
     await clock.sleep(CLAIM_WINDOW_MS, signal);
-    const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
-    return await retrier.call("get", location, isOurs, { signal });
+    const isOwnWrite = (attempt: Attempt) => this.#isOwnWrite(location, id, attempt);
+    return await retrier.call("get", location, isOwnWrite, { signal });
   }
 
   /**
@@ -147,7 +149,7 @@ export class Writer {
   async #send(write: Write, onChecked: (ms: number) => void = () => {}): Promise<boolean> {
     const { location, bytes, id, signal, ifAbsent } = write;
     const { driver, retrier, clock, integrity } = this.#deps;
-    const isOurs = (attempt: Attempt) => this.#isOurs(location, id, attempt);
+    const isOwnWrite = (attempt: Attempt) => this.#isOwnWrite(location, id, attempt);
     let firstCheckMs: number | undefined;
     const checkAbsent = async (attempt: Attempt) => {
       if (ifAbsent !== "check-first") return;
@@ -164,7 +166,7 @@ export class Writer {
       const options = { ifAbsent: ifAbsent === "if-none-match", metadata: { [WRITE_ID]: id } };
       try {
         return await uploadMultipart(
-          { driver, retrier, integrity, isOurs, checkAbsent },
+          { driver, retrier, integrity, isOwnWrite, checkAbsent },
           location,
           bytes,
           options,
@@ -175,13 +177,13 @@ export class Writer {
         if (!(error instanceof RemoteFailure) || error.status !== 501) throw error;
       }
     }
-    return await this.#sendWhole(write, checkAbsent, isOurs);
+    return await this.#sendWhole(write, checkAbsent, isOwnWrite);
   }
 
   async #sendWhole(
     { location, bytes, id, signal, ifAbsent }: Write,
     checkAbsent: (attempt: Attempt) => Promise<void>,
-    isOurs: (attempt: Attempt) => Promise<boolean>,
+    isOwnWrite: (attempt: Attempt) => Promise<boolean>,
   ): Promise<boolean> {
     const { driver, retrier, integrity, capabilities } = this.#deps;
     const payload = integrity.payload(bytes);
@@ -206,7 +208,7 @@ export class Writer {
     } catch (error) {
       if (!isPreconditionFailed(error)) throw error;
       // An earlier attempt whose response was lost may have created the object.
-      return tries > 1 && (await retrier.call("get", location, isOurs, { signal }));
+      return tries > 1 && (await retrier.call("get", location, isOwnWrite, { signal }));
     }
   }
 
@@ -214,7 +216,7 @@ export class Writer {
     return (await this.#readWriteId(location, attempt)) !== undefined;
   }
 
-  async #isOurs(location: ObjectLocation, id: string, attempt: Attempt): Promise<boolean> {
+  async #isOwnWrite(location: ObjectLocation, id: string, attempt: Attempt): Promise<boolean> {
     return (await this.#readWriteId(location, attempt)) === id;
   }
 

@@ -25,7 +25,7 @@ import {
   readIndex,
   readTenantSeries,
 } from "./index-walk.ts";
-import { type ChunkId, RefTable } from "./ref-table.ts";
+import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
 
 /** A table of one tenant whose index is to be written. */
 export interface RebuildJob {
@@ -47,7 +47,7 @@ export interface RebuildJob {
  * "naming", the number of the key format from which the name can be rebuilt.
  */
 class ChunkList {
-  readonly #refs = new RefTable();
+  readonly #refs = new ChunkRefTable();
   #namings = new Uint8Array(1024);
   /** Bytes of all objects. */
   bytes = 0;
@@ -98,7 +98,7 @@ export interface PlanOptions extends IndexFolder {
 export interface RebuildPlan {
   readonly chunks: ChunkList;
   /** The chunks referenced by readable index files. */
-  readonly indexedChunks: RefTable;
+  readonly indexedChunks: ChunkRefTable;
   /** Sorted by tenant and then by day, so that a chunk crossing midnight is read once. */
   readonly jobs: readonly RebuildJob[];
   /** Index files as they were listed. */
@@ -117,7 +117,7 @@ const MAX_CHUNK_SPAN_DAYS = 400;
 export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const indexFiles = await listIndex(options);
   const tables = new TableNames(options, indexFiles);
-  const markedForDeletion = new RefTable();
+  const markedForDeletion = new ChunkRefTable();
   for await (const id of options.marked ?? []) markedForDeletion.add(id, { kb: 0, entries: 0 });
   const { indexedChunks, indexedTenantTables, damagedFiles } = await scanExistingIndex(
     indexFiles,
@@ -165,8 +165,8 @@ function compareJobs(a: RebuildJob, b: RebuildJob): number {
 /** Lists the selected chunks and returns a job for each `table/tenant` pair that has any. */
 async function groupChunksIntoJobs(
   tables: TableNames,
-  indexedChunks: RefTable,
-  markedForDeletion: RefTable,
+  indexedChunks: ChunkRefTable,
+  markedForDeletion: ChunkRefTable,
   options: PlanOptions,
 ): Promise<{ chunks: ChunkList; jobs: ReadonlyMap<string, RebuildJob> }> {
   const chunks = new ChunkList();
@@ -202,19 +202,17 @@ async function groupChunksIntoJobs(
  * indexed chunks that the listing omits are also fetched by key.
  */
 async function* storedChunks(
-  indexedChunks: RefTable,
+  indexedChunks: ChunkRefTable,
   options: PlanOptions,
 ): AsyncGenerator<NamedChunk & { readonly size: number }> {
   for await (const chunk of listChunks(options.store, options)) {
     const row = indexedChunks.find(chunk.name);
-    // This flag records that the chunk was listed. It is unrelated to the compactor's deletion
-    // marks.
-    if (row !== undefined) indexedChunks.mark(row);
+    if (row !== undefined) indexedChunks.setListed(row);
     yield chunk;
   }
   if (!options.replace) return;
   for (let row = 0; row < indexedChunks.count; row++) {
-    if (indexedChunks.isMarked(row)) continue;
+    if (indexedChunks.isListed(row)) continue;
     options.signal?.throwIfAborted();
     // Any naming scheme will do, because `candidateNames` derives the others.
     for (const object of candidateNames(objectName(0, indexedChunks.idAt(row)))) {
@@ -233,8 +231,12 @@ async function* storedChunks(
 async function scanExistingIndex(
   indexFiles: readonly IndexObject[],
   options: PlanOptions,
-): Promise<{ indexedChunks: RefTable; indexedTenantTables: Set<string>; damagedFiles: number }> {
-  const indexedChunks = new RefTable();
+): Promise<{
+  indexedChunks: ChunkRefTable;
+  indexedTenantTables: Set<string>;
+  damagedFiles: number;
+}> {
+  const indexedChunks = new ChunkRefTable();
   let damagedFiles = 0;
   const indexedTenantTables = new Set<string>();
   for (const indexFile of indexFiles) {

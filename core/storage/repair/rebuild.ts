@@ -7,11 +7,7 @@
  * files are deleted last. A crash never leaves the index worse than before.
  */
 
-import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
-import { labelsEqual } from "../../lib/labels/labels.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import type { Labels } from "../../model/labels.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
@@ -20,15 +16,9 @@ import { encodeStoredIndex } from "../store/index/stored-index.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { boltCompactedName, compactedFileName, indexKey } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import { readChunkName } from "./chunk-name.ts";
 import { type IndexObject, readIndex, readTenantSeries } from "./index-walk.ts";
-import { computeChunkRef, openChunk } from "./open-chunk.ts";
-import {
-  type PlanOptions,
-  planRebuild,
-  type RebuildJob,
-  type RebuildPlan,
-} from "./rebuild-plan.ts";
+import { type EntriesOptions, EntryReader, type IndexEntry } from "./rebuild-entries.ts";
+import { planRebuild, type RebuildJob, type RebuildPlan } from "./rebuild-plan.ts";
 
 export interface RebuildOptions extends EntriesOptions {
   readonly clock: Clock;
@@ -211,135 +201,4 @@ function inferIndexVersion(entries: readonly IndexEntry[]): 2 | 3 {
 
 function jobKey({ table, tenant }: { table: string; tenant: string }): string {
   return `${table}/${tenant}`;
-}
-
-// Reads chunks to compute their index entries for a rebuild. A chunk that extends into the next
-// table is read only once.
-
-const CONCURRENT_READS = 8;
-const MAX_BYTES_IN_FLIGHT = 64 << 20;
-
-interface EntriesOptions extends PlanOptions {
-  /**
-   * Applies deletes to an unindexed chunk. Returns its reference, that of a rewritten copy, or
-   * undefined if no line remains.
-   */
-  readonly applyDeletes?: (tenant: string, entry: IndexEntry) => Promise<ChunkRef | undefined>;
-  readonly onObject?: (bytes: number, total: number) => void;
-}
-
-interface IndexEntry {
-  readonly labels: Labels;
-  readonly fingerprint: bigint;
-  readonly ref: ChunkRef;
-  /** The chunk's format version. Format 4 added structured metadata. */
-  readonly format: number;
-}
-
-class EntryReader {
-  readonly #options: EntriesOptions;
-  readonly #plan: RebuildPlan;
-  /** The entries that the next table also needs, by row; undefined for unreadable chunks. */
-  #cachedEntries = new Map<number, IndexEntry | undefined>();
-  readonly #unreadable = new Set<number>();
-
-  constructor(options: EntriesOptions, plan: RebuildPlan) {
-    this.#options = options;
-    this.#plan = plan;
-  }
-
-  /** The number of chunks too corrupt to index. */
-  get leftOut(): number {
-    return this.#unreadable.size;
-  }
-
-  /**
-   * Reads the job's chunks and returns their index entries, or undefined if aborted. Entries that
-   * the `next` job also needs are cached for it.
-   */
-  async readEntries(
-    job: RebuildJob,
-    next: RebuildJob | undefined,
-  ): Promise<IndexEntry[] | undefined> {
-    const entries: IndexEntry[] = [];
-    const interner = new LabelInterner();
-    const entriesForNextJob = new Map<number, IndexEntry | undefined>();
-    const rowsOfNextJob = new Set(next?.tenant === job.tenant ? next.rows : []);
-    const completed = await forEachConcurrent(
-      job.rows,
-      async (row) => {
-        const entry = this.#cachedEntries.has(row)
-          ? this.#cachedEntries.get(row)
-          : await this.#read(row);
-        if (rowsOfNextJob.has(row)) entriesForNextJob.set(row, entry);
-        if (entry !== undefined) entries.push({ ...entry, labels: interner.intern(entry) });
-      },
-      {
-        concurrency: CONCURRENT_READS,
-        maxBytes: MAX_BYTES_IN_FLIGHT,
-        // Stored sizes are not tracked per chunk, so each read gets an equal share of the budget.
-        sizeOf: () => MAX_BYTES_IN_FLIGHT / CONCURRENT_READS,
-        signal: this.#options.signal,
-      },
-    );
-    if (!completed) return undefined;
-    this.#cachedEntries = entriesForNextJob;
-    return entries;
-  }
-
-  /** Returns undefined if the chunk is missing, too corrupt to index, or fully deleted. */
-  async #read(row: number): Promise<IndexEntry | undefined> {
-    const { codecs, onFinding, onObject, applyDeletes } = this.#options;
-    const { chunks } = this.#plan;
-    const id = chunks.idAt(row);
-    const object = chunks.objectAt(row);
-    const bytes = await this.#options.store.get(object);
-    if (bytes === undefined) return undefined;
-    onObject?.(bytes.length, chunks.bytes);
-    const key = readChunkName(object)!.key;
-    try {
-      const chunk = await openChunk(bytes, codecs);
-      const { tenant, fingerprint, fromMs, throughMs, labels } = chunk;
-      if (
-        tenant !== id.tenant ||
-        fingerprint !== id.fingerprint ||
-        fromMs !== id.fromMs ||
-        throughMs !== id.throughMs
-      ) {
-        throw new Corrupt(`object belongs to tenant ${tenant}, stream ${fingerprint.toString(16)}`);
-      }
-      // The index must hold the key's checksum even if the content differs, because readers build
-      // the key from it.
-      const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: id.checksum };
-      if (chunk.checksum !== id.checksum) {
-        // Blocks have their own checksums, so queries return the intact ones and warn about the
-        // rest.
-        const what =
-          "some of its bytes are damaged; the index names it for the blocks that are not";
-        await onFinding({ kind: "damaged", key, what });
-      }
-      const entry = { labels, fingerprint, ref, format: chunk.table.format };
-      if (applyDeletes === undefined || this.#plan.indexedChunks.find(id) !== undefined)
-        return entry;
-      const remainingRef = await applyDeletes(tenant, entry);
-      return remainingRef && { ...entry, ref: remainingRef };
-    } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
-      this.#unreadable.add(row);
-      await onFinding({ kind: "damaged", key, what: `left out: ${error.message}` });
-      return undefined;
-    }
-  }
-}
-
-/** Shares one labels object among the many chunks of a stream. */
-class LabelInterner {
-  readonly #byFingerprint = new Map<bigint, Labels>();
-
-  intern({ fingerprint, labels }: IndexEntry): Labels {
-    const existing = this.#byFingerprint.get(fingerprint);
-    if (existing !== undefined && labelsEqual(existing, labels)) return existing;
-    this.#byFingerprint.set(fingerprint, labels);
-    return labels;
-  }
 }

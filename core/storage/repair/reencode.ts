@@ -1,4 +1,7 @@
-/** Converts a stored chunk to another tenant, encoding, format or time range. */
+/**
+ * Converts a stored chunk to another tenant, encoding, format or time range, for the migration of a
+ * bucket.
+ */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import type { Block } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
@@ -7,6 +10,7 @@ import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs, Encoding } from "../../ports/codecs.ts";
 import { encodeChunk } from "../chunk/builder.ts";
 import type { WrittenFormat } from "../chunk/layout.ts";
+import { rowsWithin } from "../chunk/merge.ts";
 import { encodeObject } from "../chunk/object.ts";
 import { computeChunkRef, type OpenChunk, openBlock, openChunk } from "./open-chunk.ts";
 
@@ -105,8 +109,7 @@ async function readBlocksInRange(
 /** Returns the rows from `from` (inclusive) to `to` (exclusive), without copying them. */
 function sliceByTime(block: Block, from: bigint, to: bigint): Block {
   const { times, starts, ends, metadata } = block;
-  const first = lowerBound(times, from);
-  const end = lowerBound(times, to);
+  const { first, end } = rowsWithin(block, from, to);
   if (first === 0 && end === block.rows) return block;
   return {
     ...block,
@@ -118,18 +121,6 @@ function sliceByTime(block: Block, from: bigint, to: bigint): Block {
       metadata: { ...metadata, firsts: metadata.firsts.subarray(first, end + 1) },
     }),
   };
-}
-
-/** The first row at or after a time. */
-function lowerBound(times: BigInt64Array, time: bigint): number {
-  let low = 0;
-  let high = times.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (times[middle]! < time) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }
 
 function computeBounds(blocks: readonly Block[]): { fromMs: number; throughMs: number } {

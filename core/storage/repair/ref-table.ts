@@ -22,14 +22,14 @@ const CHECKSUM = 3;
 const KB = 4;
 const ENTRIES = 5;
 
-export class RefTable {
+export class ChunkRefTable {
   readonly #tenants: string[] = [];
   readonly #tenantNumbers = new Map<string, number>();
   #count = 0;
   #words = new Uint32Array(WORDS_PER_ROW * INITIAL_ROWS);
   /** The start and end time of each row. */
   #times = new Float64Array(2 * INITIAL_ROWS);
-  #marks = new Uint8Array(INITIAL_ROWS);
+  #listedFlags = new Uint8Array(INITIAL_ROWS);
   /**
    * An open-addressing hash table, at most half full. A slot holds the row number plus one, or 0 if
    * it is empty.
@@ -56,7 +56,7 @@ export class RefTable {
     this.#words.set(values, WORDS_PER_ROW * row);
     this.#times[2 * row] = id.fromMs;
     this.#times[2 * row + 1] = id.throughMs;
-    if (this.#count === this.#marks.length) this.#grow();
+    if (this.#count === this.#listedFlags.length) this.#grow();
     return row;
   }
 
@@ -96,13 +96,13 @@ export class RefTable {
     };
   }
 
-  /** Sets a flag on the row. Callers use it to record that a listing contained the chunk. */
-  mark(row: number): void {
-    this.#marks[row] = 1;
+  /** Records that a listing of the store contained the chunk. */
+  setListed(row: number): void {
+    this.#listedFlags[row] = 1;
   }
 
-  isMarked(row: number): boolean {
-    return this.#marks[row] === 1;
+  isListed(row: number): boolean {
+    return this.#listedFlags[row] === 1;
   }
 
   #internTenant(tenant: string): number {
@@ -140,10 +140,10 @@ export class RefTable {
   }
 
   #grow(): void {
-    const rows = 2 * this.#marks.length;
+    const rows = 2 * this.#listedFlags.length;
     this.#words = growArray(this.#words, WORDS_PER_ROW * rows);
     this.#times = growArray(this.#times, 2 * rows);
-    this.#marks = growArray(this.#marks, rows);
+    this.#listedFlags = growArray(this.#listedFlags, rows);
     this.#slots = new Uint32Array(2 * rows);
     for (let row = 0; row < this.#count; row++) {
       const rowOffset = WORDS_PER_ROW * row;

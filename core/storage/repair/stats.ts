@@ -23,7 +23,7 @@ import {
   readTenantSeries,
   type TenantSeries,
 } from "./index-walk.ts";
-import { RefTable } from "./ref-table.ts";
+import { ChunkRefTable } from "./ref-table.ts";
 
 export interface ChunkTotals {
   chunks: number;
@@ -106,7 +106,7 @@ interface TenantSum extends ChunkTotals {
 
 interface TableAccumulator {
   readonly sum: ChunkTotals;
-  readonly countedChunks: RefTable;
+  readonly countedChunks: ChunkRefTable;
   readonly streams: DistinctCount;
 }
 
@@ -127,7 +127,7 @@ class StatsCollector {
     totalIndexBytes: number,
   ): Promise<TableStats> {
     const sum = { chunks: 0, lines: 0, bytes: 0 };
-    const countedChunks = new RefTable();
+    const countedChunks = new ChunkRefTable();
     const streams = new DistinctCount();
     let files = 0;
     let indexBytes = 0;

@@ -18,7 +18,7 @@ import { checkSegments, type SegmentCheckResult } from "./check-segments.ts";
 import { candidateNames, listChunks, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
 import { type Finding, isFailure } from "./finding.ts";
 import { type IndexFolder, type IndexObject, listIndex } from "./index-walk.ts";
-import { type ChunkId, RefTable } from "./ref-table.ts";
+import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
 import {
   isSampled,
   type ObjectCounts,
@@ -67,7 +67,7 @@ export async function verifyBucket(options: VerifyOptions): Promise<VerifyReport
 
 class Verification {
   readonly #options: VerifyOptions;
-  #indexed: IndexedChunks = { refs: new RefTable(), files: [] };
+  #indexed: IndexedChunks = { refs: new ChunkRefTable(), files: [] };
   readonly #findingCounts: Record<Finding["kind"], number> = {
     missing: 0,
     truncated: 0,
@@ -84,7 +84,7 @@ class Verification {
    * end.
    */
   readonly #beforeSchema: StoredChunkInfo[] = [];
-  readonly #markedForDeletion = new RefTable();
+  readonly #markedForDeletion = new ChunkRefTable();
   #markedCount = 0;
   #segmentResult: SegmentCheckResult = { files: 0, bytes: 0, outdated: 0, strays: 0 };
 
@@ -158,7 +158,7 @@ class Verification {
     })) {
       this.#listed++;
       const row = this.#indexed.refs.find({ ...chunk.name });
-      if (row !== undefined) this.#indexed.refs.mark(row);
+      if (row !== undefined) this.#indexed.refs.setListed(row);
       else await this.#handleUnindexed(chunk);
       if (state !== undefined && compareText(chunk.object, state.after) <= 0) continue;
       if (isSampled(chunk.object, sample)) yield chunk;
@@ -212,9 +212,9 @@ class Verification {
    * still indexed.
    */
   async #reportMissing(): Promise<void> {
-    let indexed: RefTable | undefined;
+    let indexed: ChunkRefTable | undefined;
     for (let row = 0; row < this.#indexed.refs.count; row++) {
-      if (this.#indexed.refs.isMarked(row)) continue;
+      if (this.#indexed.refs.isListed(row)) continue;
       const id = this.#indexed.refs.idAt(row);
       // The schema version does not affect the check, because `#exists` tries every naming scheme.
       const key = chunkKey("v12", id.tenant, id.fingerprint, id);
@@ -236,7 +236,7 @@ class Verification {
       codecs: this.#options.codecs,
       chunkExists: async (id) => {
         const row = this.#indexed.refs.find(id);
-        if (row !== undefined && this.#indexed.refs.isMarked(row)) return true;
+        if (row !== undefined && this.#indexed.refs.isListed(row)) return true;
         return await this.#exists(chunkKey("v12", id.tenant, id.fingerprint, id));
       },
       shouldVerify: (key) => isSampled(key, sample),
@@ -257,37 +257,29 @@ function describeMissing({ entries, kb }: Pick<ChunkRef, "kb" | "entries">): str
   return `the index names it, with ${entries} entries and ${kb} KiB, and there is no such object`;
 }
 
-// Detects, by key, the objects that neither Loki nor lokits wrote.
-
 /** The expected keys other than chunks and index files. */
 const EXPECTED_KEY_PATTERNS = [/^loki_cluster_seed\.json$/, /^rules\//, /^lokits\//];
 
+/** Whether the key shows that neither Loki nor lokits wrote the object. */
 function isForeign(object: string, indexPrefix: string): boolean {
   if (object.startsWith(`${indexPrefix}${DELETE_REQUESTS}/`)) return false;
   return !EXPECTED_KEY_PATTERNS.some((name) => name.test(object));
 }
 
-// Collects the chunks that a bucket's index references, while a compactor may be replacing its
-// files.
-
 /** The index is listed up to this many times if files disappear while being read. */
 const MAX_LISTINGS = 4;
 
 interface IndexedChunks {
-  /**
-   * The indexed chunks. `mark` flags a row once the bucket's listing has shown that chunk; this is
-   * unrelated to deletion marks.
-   */
-  readonly refs: RefTable;
+  readonly refs: ChunkRefTable;
   readonly files: readonly IndexObject[];
 }
 
-/** Reads and checks every index file. */
+/** Reads and checks every index file, while a compactor may be replacing them. */
 async function readIndexedChunks(
   folder: IndexFolder,
   report: (finding: Finding) => Promise<void>,
 ): Promise<IndexedChunks> {
-  const refs = new RefTable();
+  const refs = new ChunkRefTable();
   const seen = new Set<string>();
   for (let attempt = 1; ; attempt++) {
     const files = await listIndex(folder);
@@ -311,7 +303,10 @@ async function readIndexedChunks(
 }
 
 /** Returns the current references, rereading the index only if its file list has changed. */
-async function refreshIndexedChunks(folder: IndexFolder, before: IndexedChunks): Promise<RefTable> {
+async function refreshIndexedChunks(
+  folder: IndexFolder,
+  before: IndexedChunks,
+): Promise<ChunkRefTable> {
   const keys = (files: readonly IndexObject[]) => files.map(({ key }) => key).join("\n");
   if (keys(await listIndex(folder)) === keys(before.files)) return before.refs;
   return (await readIndexedChunks(folder, async () => {})).refs;

@@ -21,7 +21,7 @@ async function pendingUpload() {
   const env = new CompactorTestEnv({ nowMs: DAY_0, objects });
   const lines = [{ timeMs: DAY_0, line: "one" }];
   let isDone = false;
-  void env.store([{ tenant: "t", labels: { app: "a" }, lines }]).then(() => {
+  void env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }]).then(() => {
     isDone = true;
   });
   const isDoneAfter = (ms: number) => env.clock.advance(ms).then(() => isDone);

@@ -41,7 +41,11 @@ import { SimRpc } from "../../../core/sim/rpc.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
 import { type PassOptions, runPass } from "../../../core/storage/compactor/pass.ts";
-import { Compactor, leaveLeases, withLease } from "../../../core/storage/compactor/service.ts";
+import {
+  Compactor,
+  endLeaseReservations,
+  withLease,
+} from "../../../core/storage/compactor/service.ts";
 import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
 import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
@@ -229,7 +233,7 @@ export class Deployment {
       this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
       this.counts.packedByCommand += packed?.packed ?? 0;
     }).catch(logTo(context.logger));
-    await leaveLeases(options);
+    await endLeaseReservations(options);
     process.exit();
   }
 

@@ -18,7 +18,7 @@ import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
 import { copyRows } from "../../../storage/chunk/sort.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
-import { StreamView } from "../../../storage/deletes/filtered-source.ts";
+import { SpanDeleteFilter } from "../../../storage/deletes/filtered-source.ts";
 import { openSpan, readOrWarn } from "../../../storage/store/open-span.ts";
 import { runTextTask } from "../files/file-scanner.ts";
 import { aggregateBlocks, type MetricResult } from "../operators/partial-aggregate.ts";
@@ -172,7 +172,7 @@ function createTaskSpans(
     const streamDeletes = filters.get(deletes)!.forStream(labels, from, through - 1n);
     return streamDeletes === undefined
       ? [span]
-      : (new StreamView(streamDeletes, select, deletes).filterSpan(span) ?? []);
+      : (new SpanDeleteFilter(streamDeletes, select, deletes).filterSpan(span) ?? []);
   };
   return streams.map(({ stream, spans }) => ({
     stream,

@@ -83,15 +83,15 @@ export class CompactorTestEnv {
     });
   }
 
-  limit(tenant: string, limits: Partial<Limits>): this {
+  setLimits(tenant: string, limits: Partial<Limits>): this {
     this.#limits.set(tenant, limits);
     return this;
   }
 
   /** Stores chunks of one stream each and an index file that names them, as an ingester does. */
-  async store(
+  async storeChunks(
     chunks: readonly { tenant: string; labels: Record<string, string>; lines: readonly Line[] }[],
-    bucket = this.bucket(`up-${this.#uploads++}`),
+    bucket = this.openBucket(`up-${this.#uploads++}`),
   ): Promise<void> {
     for (const { tenant, labels, lines } of chunks) {
       const set = createLabels(labels);
@@ -121,7 +121,7 @@ export class CompactorTestEnv {
   }
 
   /** Adds a delete request created at the current time. */
-  async delete(
+  async requestDelete(
     request: Pick<DeleteRequest, "id" | "query" | "startMs" | "endMs"> & { tenant: string },
   ): Promise<void> {
     await this.requests.add([
@@ -136,11 +136,11 @@ export class CompactorTestEnv {
   }
 
   /** Returns the options for a pass over this bucket. `store` may be a wrapper around it. */
-  options(
+  passOptions(
     settings: Partial<RetentionSettings> = {},
     { store = this.objects, ...overrides }: Partial<PassOptions> & { store?: ObjectStore } = {},
   ): PassOptions {
-    const chunks = this.bucket("compactor").chunks.withStore(store);
+    const chunks = this.openBucket("compactor").chunks.withStore(store);
     return {
       locations: [{ store, prefix: "index/", objects: store, chunks }],
       schema: SCHEMA,
@@ -173,7 +173,7 @@ export class CompactorTestEnv {
    * Returns each distinct indexed line as `tenant {labels} time line`. Throws if a chunk is
    * missing.
    */
-  async lines(): Promise<string[]> {
+  async indexedLines(): Promise<string[]> {
     const lines = new Set<string>();
     for (const { name, key } of await this.indexedChunks()) {
       const bytes = await this.objects.get(key);
@@ -195,8 +195,8 @@ export class CompactorTestEnv {
   }
 
   /** Returns a log source with its own index cache, like that of a separate server. */
-  source(): Bucket["source"] {
-    return this.bucket("querier").source;
+  openSource(): Bucket["source"] {
+    return this.openBucket("querier").source;
   }
 
   /** Returns each distinct chunk that the index references. */
@@ -224,7 +224,7 @@ export class CompactorTestEnv {
    * Returns the leaked chunks, which are neither indexed nor marked for deletion. Marks written
    * before `markedBeforeMs` are ignored.
    */
-  async orphans(options: { markedBeforeMs?: number } = {}): Promise<string[]> {
+  async leakedChunks(options: { markedBeforeMs?: number } = {}): Promise<string[]> {
     const referenced = new Set((await this.indexedChunks()).map(({ key }) => key));
     for await (const { key } of this.objects.list(MARKS_PREFIX)) {
       if (parseKeyTimestamp(MARKS_PREFIX, key)! < (options.markedBeforeMs ?? 0)) continue;
@@ -242,7 +242,7 @@ export class CompactorTestEnv {
     return keys;
   }
 
-  bucket(uploader: string, segments: SegmentSettings = {}): Bucket {
+  openBucket(uploader: string, segments: SegmentSettings = {}): Bucket {
     return new Bucket({
       objects: this.objects,
       codecs: CODECS,

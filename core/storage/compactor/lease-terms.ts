@@ -1,0 +1,168 @@
+/**
+ * The stored form of the compactor's lease (see lease.ts). Each acquisition, renewal and release
+ * writes the next in a sequence of numbered, immutable objects, called terms. This file lists,
+ * reads, creates and deletes them.
+ */
+import {
+  decodeVersionedJson,
+  encodeVersionedJson,
+  readIntegerField,
+} from "../../lib/bytes/versioned-json.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import type { Clock } from "../../ports/clock.ts";
+import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { LEASE_PREFIX } from "./keys.ts";
+
+/** How long a term lasts. */
+export const TERM_MS = 60_000;
+
+/**
+ * The default time for which an unreadable term counts as held: two intervals of Loki's compactor.
+ */
+const UNREADABLE_TERM_MS = 20 * 60_000;
+
+export interface Term {
+  readonly number: number;
+  readonly holder: string;
+  /** Creation and expiry times in Unix milliseconds. `endMs` is 0 for a released lease. */
+  readonly atMs: number;
+  readonly endMs: number;
+}
+
+export interface LeaseDeps {
+  readonly store: ObjectStore;
+  readonly clock: Clock;
+  /** Identifies this process to other contenders. */
+  readonly holder: string;
+  /**
+   * How long a released lease stays reserved for its previous holder; 0 by default. This keeps one
+   * of several servers the compactor while it is alive.
+   */
+  readonly reservationMs?: number;
+  /** How long a term that cannot be read counts as held. */
+  readonly unreadableTermMs?: number;
+  readonly logger?: Logger;
+}
+
+type TermTime = Pick<Term, "atMs" | "endMs">;
+
+/**
+ * Tries to write the term with this number. Returns false if another process owns the number or a
+ * higher term exists.
+ */
+export async function createTerm(
+  { store, holder }: LeaseDeps,
+  number: number,
+  { atMs, endMs }: TermTime,
+): Promise<boolean> {
+  const bytes = encodeVersionedJson({ holder, atMs, endMs });
+  const isCreated = await store.put(termKey(number), bytes, { ifAbsent: true });
+  if (!isCreated) {
+    // The put may have succeeded even though its response was lost.
+    const existing = await readTerm(store, number).catch(() => undefined);
+    if (existing?.holder !== holder || existing.endMs !== endMs) return false;
+  }
+  return (await listAndProbeTerms(store)).at(-1) === number;
+}
+
+/**
+ * For the lease holder only. If the write fails, as on a full store, deletes obsolete terms and
+ * retries.
+ */
+export async function createTermFreeingSpace(
+  deps: LeaseDeps,
+  number: number,
+  time: TermTime,
+): Promise<boolean> {
+  try {
+    return await createTerm(deps, number, time);
+  } catch {
+    for (const key of await listObsoleteTerms(deps.store)) await deps.store.delete(key);
+    return await createTerm(deps, number, time);
+  }
+}
+
+/**
+ * Returns all term numbers. A stale listing may omit the newest, so the keys after the last listed
+ * one are probed too.
+ */
+export async function listAndProbeTerms(store: ObjectStore): Promise<number[]> {
+  const terms = await listTerms(store);
+  for (let next = (terms.at(-1) ?? 0) + 1; await store.get(termKey(next)); next++) terms.push(next);
+  return terms;
+}
+
+/**
+ * Returns the listed term numbers. The last one must never be deleted, because probing for newer
+ * terms starts there.
+ */
+async function listTerms(store: ObjectStore): Promise<number[]> {
+  const terms: number[] = [];
+  for await (const { key } of store.list(LEASE_PREFIX)) {
+    const digits = /^\d{12}$/.exec(key.slice(LEASE_PREFIX.length));
+    if (digits !== null) terms.push(Number(digits[0]));
+  }
+  return terms;
+}
+
+/**
+ * Returns the keys of all terms but the highest. They are safe to delete: a process that reuses
+ * such a number then finds the higher term.
+ */
+export async function listObsoleteTerms(store: ObjectStore): Promise<string[]> {
+  return (await listTerms(store)).slice(0, -1).map(termKey);
+}
+
+/**
+ * Reads the current term. An unreadable term counts as held until a timeout after it was written.
+ */
+export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<Term | undefined> {
+  const { store, clock, logger = NOOP_LOGGER, unreadableTermMs = UNREADABLE_TERM_MS } = deps;
+  try {
+    return await readTerm(store, number);
+  } catch (error) {
+    if (!(error instanceof Corrupt)) throw error;
+    const key = termKey(number);
+    // Using the store's modification time makes all processes agree.
+    const endMs = (await readModifiedMs(store, key)) + unreadableTermMs;
+    const holder = `an unknown holder whose lease cannot be read (${key}: ${error.message})`;
+    if (clock.nowMs() < endMs) return { number, holder, atMs: 0, endMs };
+    logger.log("warn", "took over a lease that cannot be read and did not change", {
+      key,
+      err: error.message,
+    });
+    return undefined;
+  }
+}
+
+async function readModifiedMs(store: ObjectStore, key: string): Promise<number> {
+  for await (const info of store.list(key)) {
+    if (info.key === key && info.modifiedMs !== undefined) return info.modifiedMs;
+  }
+  throw new Unavailable(`the store does not report when ${key} was written`);
+}
+
+/** Returns undefined if the term does not exist. Throws Corrupt. */
+export async function readTerm(store: ObjectStore, number: number): Promise<Term | undefined> {
+  const bytes = await store.get(termKey(number));
+  if (bytes === undefined) return undefined;
+  const fields = decodeVersionedJson(bytes);
+  const atMs = readIntegerField(fields, "atMs");
+  const endMs = readIntegerField(fields, "endMs");
+  const { holder } = fields;
+  if (typeof holder !== "string") throw new Corrupt(`holder is ${JSON.stringify(holder)}`);
+  // No valid term is this long. Without a checksum, a flipped digit could lock the bucket for
+  // years.
+  if (endMs > atMs + 2 * TERM_MS) throw new Corrupt(`it lasts from ${atMs} to ${endMs}`);
+  return { number, holder, atMs, endMs };
+}
+
+export async function deleteTermsBefore(store: ObjectStore, number: number): Promise<void> {
+  for (const term of (await listTerms(store)).slice(0, -1))
+    if (term < number) await store.delete(termKey(term));
+}
+
+function termKey(number: number): string {
+  return `${LEASE_PREFIX}${number.toString().padStart(12, "0")}`;
+}

@@ -1,0 +1,96 @@
+/**
+ * Enforces `retention_size` by finding how many of the oldest days, of all tenants, must expire for
+ * the bucket to fit. The size comes from a listing, because the index does not record compressed
+ * chunk sizes.
+ */
+import { Corrupt } from "../../model/errors.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
+import { parseListing, partitionDay } from "../store/segments/keys.ts";
+import { ChunkSet } from "./chunk-set.ts";
+import { MARKS_PREFIX } from "./keys.ts";
+import { decodeMarks } from "./marks.ts";
+import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
+
+export interface SizeCutoffDeps extends MemoryDeps {
+  readonly store: ObjectStore;
+  readonly logger: Logger;
+}
+
+/**
+ * Returns the Unix millisecond before which chunks expire, or -Infinity if the bucket is within the
+ * limit.
+ */
+export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps): Promise<number> {
+  if (sizeBytes <= 0) return -Infinity;
+  const { days, total } = await withTaskMemory(deps, (memory) => measureBytesByDay(memory, deps));
+  if (total <= sizeBytes) return -Infinity;
+  const today = Math.floor(deps.clock.nowMs() / DAY_MS);
+  let remainingBytes = total;
+  let cutoffMs = -Infinity;
+  for (const [day, bytes] of [...days].sort(([a], [b]) => a - b)) {
+    // The current day is never removed, since it is still being written.
+    if (remainingBytes <= sizeBytes || day >= today) break;
+    remainingBytes -= bytes;
+    cutoffMs = (day + 1) * DAY_MS;
+  }
+  const suffix = remainingBytes > sizeBytes ? ", which is not enough without the current day" : "";
+  deps.logger.log("warn", `bucket is larger than retention_size${suffix}`, {
+    bytes: total,
+    retention_size: sizeBytes,
+    ...(Number.isFinite(cutoffMs) && { wanted_gone_before: new Date(cutoffMs).toISOString() }),
+  });
+  return cutoffMs;
+}
+
+/**
+ * Returns the bytes of chunks and segments by the day of their last line, and the bucket total.
+ * Marked chunks are excluded.
+ */
+async function measureBytesByDay(
+  memory: TaskMemory,
+  deps: SizeCutoffDeps,
+): Promise<{ days: Map<number, number>; total: number }> {
+  const marked = await readMarkedChunks(memory, deps);
+  const days = new Map<number, number>();
+  let total = 0;
+  for await (const { key, size } of deps.store.list("")) {
+    const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
+    if (name !== undefined && marked.has(name)) continue;
+    total += size;
+    // An object that is not a chunk has a day only if it is an index segment.
+    const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
+    if (day === undefined) continue;
+    days.set(day, (days.get(day) ?? 0) + size);
+  }
+  return { days, total };
+}
+
+async function readMarkedChunks(
+  memory: TaskMemory,
+  { store, logger }: SizeCutoffDeps,
+): Promise<ChunkSet> {
+  const marked = new ChunkSet(memory);
+  for await (const { key } of store.list(MARKS_PREFIX)) {
+    const bytes = await store.get(key);
+    if (bytes === undefined) continue;
+    try {
+      await marked.addAll(decodeMarks(bytes));
+    } catch (error) {
+      if (!(error instanceof Corrupt)) throw error;
+      logger.log("error", "marks are damaged", { key, err: error.message });
+    }
+  }
+  return marked;
+}
+
+function parseFilesystemChunkKey(key: string) {
+  try {
+    return parseChunkKey(fromFilesystemKey(key));
+  } catch (error) {
+    if (error instanceof Corrupt) return undefined;
+    throw error;
+  }
+}
