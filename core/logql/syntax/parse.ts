@@ -101,8 +101,8 @@ function parseCached(text: string, options: ParseOptions): Expr {
   return astCache.get(`${options.approxTopk} ${text}`, () => parseUncached(text, options));
 }
 
-/** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a match. */
-const matchCache = new Memo<ohm.MatchResult>(64);
+/** The grammar sees only the kinds of tokens, so queries that differ in names and literals share a tree. */
+const treeCache = new Memo<ohm.Node>(64);
 const MAX_CACHED_TOKENS = 128;
 
 function parseUncached(text: string, options: ParseOptions): Expr {
@@ -117,17 +117,18 @@ function parseUncached(text: string, options: ParseOptions): Expr {
   if (simple !== undefined) return simple;
   const { grammar, read } = (parser ??= makeParser());
   const kinds = encodeTokens(lexed);
-  const match =
-    kinds.length > MAX_CACHED_TOKENS
-      ? grammar.match(kinds)
-      : matchCache.get(kinds, () => grammar.match(kinds));
-  if (match.failed()) throw syntaxError(text, lexed, options);
+  const buildTree = () => {
+    const match = grammar.match(kinds);
+    if (match.failed()) throw syntaxError(text, lexed, options);
+    return read(match);
+  };
+  const node = kinds.length > MAX_CACHED_TOKENS ? buildTree() : treeCache.get(kinds, buildTree);
   const invalidIdentifier = lexed.tokens.find(
     ({ kind, text }) => kind === IDENTIFIER && !WORD.test(text),
   );
   if (invalidIdentifier !== undefined)
     throw new ParseError(describeInvalidIdentifier(invalidIdentifier), invalidIdentifier);
-  const expr = buildQuery({ node: read(match), tokens: lexed.tokens });
+  const expr = buildQuery({ node, tokens: lexed.tokens });
   const depth = measureDepth(expr);
   if (depth > MAX_DEPTH) throw new ParseError(`query nests too deep (${depth} > ${MAX_DEPTH})`);
   const stages = Math.max(0, ...collectLogExprs(expr).map((log) => log.stages.length));

@@ -218,19 +218,26 @@ function regroupByStream(
   return [...groups.values()];
 }
 
+/** Ends a point of a series that another point follows. */
+const POINT_SEPARATOR = '"],';
+
 /** The series of a result share their times, so `pointPrefixes` keeps the text for each time. */
 function encodeSeries({ labels, times, values }: MatrixSeries, pointPrefixes: Map<number, string>) {
-  let points = "";
+  if (times.length === 0) return `{"metric":${jsonLabels(labels)},"values":[]}`;
+  // One `join` converts the numbers and builds the text, without a string for each point.
+  const parts = new Array<string | number>(2 * times.length);
   for (let index = 0; index < times.length; index++) {
     const timeMs = times[index]!;
+    const value = values[index]!;
     let prefix = pointPrefixes.get(timeMs);
     if (prefix === undefined) {
-      prefix = `,[${formatFloat(timeMs / 1000)},"`;
+      prefix = `${POINT_SEPARATOR}[${formatFloat(timeMs / 1000)},"`;
       pointPrefixes.set(timeMs, prefix);
     }
-    points += `${prefix}${formatFloat(values[index]!)}"]`;
+    parts[2 * index] = index === 0 ? prefix.slice(POINT_SEPARATOR.length) : prefix;
+    parts[2 * index + 1] = value > 0 && (value | 0) === value ? value | 0 : formatFloat(value);
   }
-  return `{"metric":${jsonLabels(labels)},"values":[${points.slice(",".length)}]}`;
+  return `{"metric":${jsonLabels(labels)},"values":[${parts.join("")}"]]}`;
 }
 
 /**

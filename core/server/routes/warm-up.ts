@@ -63,7 +63,7 @@ const RANGE_QUERIES = [
   'sum by (level) (count_over_time({pod=~".+"} | json | logfmt | drop __error__ | level!="" [10s]))',
   'max_over_time({format="json"} | json size="http.size" | unwrap size [10s]) by (pod)',
   'quantile_over_time(0.9, {format="logfmt"} | logfmt | unwrap duration(took) [1m]) by (level)',
-  'sum by (level) (bytes_over_time({format="text"} | regexp "^(?P<level>[a-z]+) " [10s]))',
+  'sum by (word) (bytes_over_time({format="text"} | regexp " (?P<word>[a-z]+) " [10s]))',
 ];
 const INSTANT_QUERY = 'topk(5, sum by (user) (count_over_time({format="json"} | json [15m])))';
 
@@ -140,6 +140,7 @@ async function createQuerier(deps: TaskDeps, startMs: number, pacer: Pacer): Pro
   });
   await pushChunks(ingester, startMs, pacer);
   await ingester.createFlusher(bucket).sweep({ force: true });
+  await bucket.uploadIndex();
   await pushChunks(ingester, startMs + CHUNK_MS, pacer);
   await ingester.liveIndex?.update();
   return new Querier({

@@ -104,6 +104,11 @@ class ChunkLocations {
   /** The references are weak, so that a segment which leaves the cache is freed. */
   readonly #groups: (WeakRef<RowGroup> | undefined)[] = [];
   readonly #numberByGroup = new WeakMap<RowGroup, number>();
+  /** These totals let a search skip the loops over the chunks if its window overlaps them all. */
+  #latestFromMs = -Infinity;
+  #earliestThroughMs = Infinity;
+  #locatedChunks = 0;
+  #locatedBlocks = 0;
 
   constructor(selection: Selection) {
     for (const { stream, chunks } of selection) {
@@ -113,6 +118,8 @@ class ChunkLocations {
         this.#refs.push(ref);
         this.#fromMs.push(ref.fromMs);
         this.#throughMs.push(ref.throughMs);
+        this.#latestFromMs = Math.max(this.#latestFromMs, ref.fromMs);
+        this.#earliestThroughMs = Math.min(this.#earliestThroughMs, ref.throughMs);
       }
     }
     this.#blocks = new Int32Array(this.#refs.length);
@@ -131,6 +138,7 @@ class ChunkLocations {
 
   listMissing({ tenant, window }: PruneRequest): MissingChunk[] {
     const missing: MissingChunk[] = [];
+    if (this.#isFullyLocated) return missing;
     for (let position = 0; position < this.#refs.length; position++) {
       if (this.#groupNumbers[position] !== NOT_LOCATED || !this.#overlaps(position, window))
         continue;
@@ -141,6 +149,10 @@ class ChunkLocations {
   }
 
   setLocation(position: number, { group, blocks }: IndexedChunk): void {
+    // Concurrent searches may locate the same chunk.
+    if (this.#groupNumbers[position] !== NOT_LOCATED) return;
+    this.#locatedChunks++;
+    this.#locatedBlocks += blocks;
     let number = this.#numberByGroup.get(group);
     if (number === undefined) {
       number = this.#groups.push(new WeakRef(group)) - 1;
@@ -152,6 +164,7 @@ class ChunkLocations {
 
   /** Returns the row groups of the chunks in the window. */
   listGroups(window: Window): RowGroup[] {
+    if (this.#overlapsAll(window)) return this.#groups.flatMap((group) => group?.deref() ?? []);
     const isUsed = new Uint8Array(this.#groups.length);
     for (let position = 0; position < this.#refs.length; position++) {
       const number = this.#groupNumbers[position]!;
@@ -165,6 +178,12 @@ class ChunkLocations {
   listChunks(ruledOut: ReadonlySet<RowGroup | undefined>, { window, wants, stats }: PruneRequest) {
     const series: IndexedSeries[] = [];
     const isRuledOut = this.#groups.map((group) => ruledOut.has(group?.deref()));
+    const isAllRuledOut = this.#isFullyLocated && !isRuledOut.includes(false);
+    if (isAllRuledOut && wants === undefined && this.#overlapsAll(window)) {
+      stats.chunksRef += this.#locatedChunks;
+      stats.blocksSkipped += this.#locatedBlocks;
+      return series;
+    }
     for (let position = 0; position < this.#refs.length; position++) {
       if (!this.#overlaps(position, window)) continue;
       if (wants !== undefined && !wants(this.#streams[position]!)) continue;
@@ -177,6 +196,14 @@ class ChunkLocations {
       }
     }
     return series;
+  }
+
+  get #isFullyLocated(): boolean {
+    return this.#locatedChunks === this.#refs.length;
+  }
+
+  #overlapsAll({ fromMs, throughMs }: Window): boolean {
+    return fromMs <= this.#earliestThroughMs && throughMs > this.#latestFromMs;
   }
 
   #overlaps(position: number, { fromMs, throughMs }: Window): boolean {

@@ -106,7 +106,8 @@ class LeafWriter {
   }
 
   /** Returns the number of samples between the first and the last edge. */
-  add({ rows, tuples, outcomes, excluded, lengths, timestamps }: SampleBatch): number {
+  add(batch: SampleBatch): number {
+    const { rows, tuples, outcomes, excluded, lengths, timestamps } = batch;
     const { baseMs, offsets } = timestamps;
     const { isInWindow } = this.#leaf.panes;
     const { extremeSign } = this.#leaf;
@@ -118,6 +119,10 @@ class LeafWriter {
     const slots = createSlots(outcomes);
     // Stop if no tuple yields a sample.
     if (!slots.includes(UNASSIGNED)) return 0;
+    // With few tuples, a much simpler loop can count the rows before their series are looked up.
+    const countsLines = isCount && lengths === undefined;
+    if (countsLines && slots.length * edges.length <= rows.length)
+      return this.#addCounts(outcomes, countByTupleAndPane(batch, edges), slots);
     let samples = 0;
     for (let position = 0; position < rows.length; position++) {
       const tuple = tuples[position]!;
@@ -126,11 +131,7 @@ class LeafWriter {
       const ms = baseMs + offsets[row]!;
       if (ms <= firstMs || ms > lastMs) continue;
       samples++;
-      // Guess the pane by assuming evenly spaced edges, and search only if the guess is wrong.
-      // Half a millisecond is subtracted because a pane includes its end.
-      let pane = 1 + (((ms - firstMs - 0.5) * panesPerMs) | 0);
-      if (ms <= edges[pane - 1]! || ms > edges[pane]!)
-        pane = lowerBound(edges, ms, 0, edges.length);
+      const pane = findPane(edges, ms, panesPerMs);
       if (isInWindow[pane] !== 1) continue;
       if (slots[tuple] === UNASSIGNED)
         slots[tuple] = this.#getSlot((outcomes[tuple] as Sample).series);
@@ -147,6 +148,25 @@ class LeafWriter {
       if (isCount) this.#table[cell] = current + value;
       else if (current === 0 || extremeSign * value > extremeSign * current)
         this.#table[cell] = value;
+    }
+    return samples;
+  }
+
+  /** Adds the result of `countByTupleAndPane`, and returns the number of samples. */
+  #addCounts(outcomes: BatchResult["outcomes"], counts: Int32Array, slots: Int32Array): number {
+    const { isInWindow } = this.#leaf.panes;
+    const paneCount = this.#edgesMs.length;
+    let samples = 0;
+    for (let tuple = 0; tuple < slots.length; tuple++) {
+      if (slots[tuple] === NO_SAMPLE) continue;
+      for (let pane = 1; pane < paneCount; pane++) {
+        const count = counts[tuple * paneCount + pane]!;
+        samples += count;
+        if (count === 0 || isInWindow[pane] !== 1) continue;
+        const slot = this.#getSlot((outcomes[tuple] as Sample).series);
+        if (slot < this.#maxTableSlots) this.#table[slot * paneCount + pane]! += count;
+        else this.#accumulators[slot]!.add(pane, count, NO_ORIGIN);
+      }
     }
     return samples;
   }
@@ -180,6 +200,33 @@ class LeafWriter {
     slots[series.id] = slot;
     return slot;
   }
+}
+
+/** Guesses the pane by assuming evenly spaced edges, and searches only if the guess is wrong. */
+function findPane(edges: Float64Array, ms: number, panesPerMs: number): number {
+  // Half a millisecond is subtracted because a pane includes its end.
+  const guess = 1 + (((ms - edges[0]! - 0.5) * panesPerMs) | 0);
+  return ms > edges[guess - 1]! && ms <= edges[guess]!
+    ? guess
+    : lowerBound(edges, ms, 0, edges.length);
+}
+
+/** Returns the number of rows at `tuple * edges.length + pane`. */
+function countByTupleAndPane(
+  { rows, tuples, outcomes, excluded, timestamps }: SampleBatch,
+  edges: Float64Array,
+): Int32Array {
+  const { baseMs, offsets } = timestamps;
+  const firstMs = edges[0]!;
+  const lastMs = edges[edges.length - 1]!;
+  const panesPerMs = (edges.length - 1) / (lastMs - firstMs);
+  const counts = new Int32Array(outcomes.length * edges.length);
+  for (let position = 0; position < rows.length; position++) {
+    const ms = baseMs + offsets[rows[position]!]!;
+    if (ms > firstMs && ms <= lastMs && excluded[position] === 0)
+      counts[tuples[position]! * edges.length + findPane(edges, ms, panesPerMs)]!++;
+  }
+  return counts;
 }
 
 function createSlots(outcomes: BatchResult["outcomes"]): Int32Array {

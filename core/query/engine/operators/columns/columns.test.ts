@@ -157,6 +157,7 @@ class Generator extends Random {
       `count_over_time(${log} ${range})`,
       `sum ${by()} (sum_over_time(${unwrapped}))`,
       `max ${by()} (max_over_time(${unwrapped}) ${this.pick(["", by()])})`,
+      `min_over_time(${unwrapped}) ${by()}`,
       `quantile_over_time(0.3, ${unwrapped}) ${by()}`,
     ]);
   }
