@@ -165,6 +165,21 @@ test("grouping rows by their captures yields the same samples as processing each
   }
 });
 
+test("a filter on any metadata tests each row, although it names none of them", () => {
+  const entries = ["0", "1", "0", "1"].map((id) => ({
+    time: 0n,
+    line: "",
+    metadata: createLabels({ id }),
+  }));
+  const query = 'sum(count_over_time({app="x"} | __metadata__="1" [1m]))';
+  const { rows } = compileExtractor(pushGrouping(parseQuery(query) as VectorAggregation)!, {
+    search,
+  })
+    .forStream(streamOf({ app: "x" }))
+    .run(blockOf(entries), { first: 0, end: entries.length });
+  assert.deepEqual([...rows], [1, 3]);
+});
+
 /** Asserts that a query has the same samples with and without the grouping of rows. */
 function assertSameSamples(query: string, entries: readonly TestEntry[]): void {
   const extractSamples = (metadataNames?: Set<string>) => {

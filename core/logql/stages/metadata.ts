@@ -6,6 +6,7 @@
  */
 import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
+import { ANY_METADATA } from "../../model/matcher.ts";
 import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -163,7 +164,8 @@ export class MetadataRelevance {
   #isNeeded = false;
 
   constructor(neededNames: ReadonlySet<string> | undefined) {
-    this.#isWanted = neededNames && createStoredNameMatcher(new Set([...neededNames, ERROR]));
+    if (neededNames === undefined || neededNames.has(ANY_METADATA)) return;
+    this.#isWanted = createStoredNameMatcher(new Set([...neededNames, ERROR]));
   }
 
   isRelevant(column: MetadataColumn | undefined): boolean {
