@@ -339,6 +339,12 @@ export interface CompressedRows {
   readonly symbols: readonly string[];
 }
 
+/**
+ * Tests the encoded metadata names and values of a chunk. If it returns false, the chunk's blocks
+ * may be decoded without their metadata.
+ */
+export type SymbolsTest = (symbolBytes: Uint8Array) => boolean;
+
 /** A block with exact bounds, decoded on demand. */
 export interface BlockHandle {
   readonly minTime: bigint;
@@ -351,7 +357,7 @@ export interface BlockHandle {
   /** Set if `read` decompresses the text into a new buffer, which the caller may release. */
   readonly allocatesText?: boolean;
   /** Decodes the block, which may have rows outside the requested range. Throws Corrupt on damage. */
-  read(): Block | Promise<Block>;
+  read(mayNeedMetadata?: SymbolsTest): Block | Promise<Block>;
   /** Returns the block's data without decoding it. Only in-memory blocks have this method. */
   readonly content?: () => Block | CompressedRows | Promise<CompressedRows>;
 }

@@ -36,6 +36,14 @@ export function createStoredNameMatcher(names: ReadonlySet<string>): (symbol: st
   };
 }
 
+/** Returns a text that every stored spelling of a normalized name contains. It may be empty. */
+export function findSpellingInvariant(name: string): string {
+  if (name.startsWith("__")) return "__";
+  if (name.startsWith("U_")) return "";
+  const words = name.replace(/^key_/, "").split("_");
+  return words.reduce((longest, word) => (word.length > longest.length ? word : longest));
+}
+
 /** Whether some other name could normalize to this one. Every rewritten name has an underscore. */
 export function mayBeRewritten(name: string): boolean {
   return name.includes("_");

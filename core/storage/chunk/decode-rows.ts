@@ -24,7 +24,8 @@ export interface RowsOptions {
   /** An upper bound on the number of rows. FORMAT.md explains why a block may have fewer. */
   readonly maxRows: number;
   readonly tail: RowTail;
-  readonly symbols: readonly string[];
+  /** Undefined if the metadata is to be skipped. */
+  readonly symbols: readonly string[] | undefined;
 }
 
 /**
@@ -54,7 +55,9 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
     if (row === first) readRow(cursor, columns, row++);
     // Of the rows just read, only the last can have metadata.
     pairs.addEmptyRows(first, row - 1);
-    if (tail !== "none") pairs.read(cursor, row - 1, tail);
+    if (tail === "none") continue;
+    if (symbols === undefined) skipMetadata(cursor, tail);
+    else pairs.read(cursor, row - 1, tail);
   }
   const block = {
     rows: row,
@@ -63,7 +66,7 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
     starts: truncateArray(columns.starts, row),
     ends: truncateArray(columns.ends, row),
   };
-  const metadata = pairs.column(row, symbols);
+  const metadata = symbols && pairs.column(row, symbols);
   const whole = metadata === undefined ? block : { ...block, metadata };
   return isAscending(new Int32Array(times.buffer), row) ? whole : sortedByTime(whole);
 }
@@ -138,6 +141,11 @@ function readRow(cursor: ByteCursor, { lanes, starts, ends }: Columns, row: numb
   starts[row] = cursor.offset;
   cursor.offset += length;
   ends[row] = cursor.offset;
+}
+
+function skipMetadata(cursor: ByteCursor, tail: RowTail): void {
+  if (tail === "sized-pairs") cursor.uvarint();
+  for (let indexes = 2 * cursor.uvarint(); indexes > 0; indexes--) cursor.uvarint();
 }
 
 const SIGN_BIT = 1 << 31;

@@ -23,7 +23,7 @@ import {
   OLDEST_FORMAT,
 } from "./layout.ts";
 import type { RowBytes } from "./prefilter.ts";
-import { decodeSymbols, symbolLookup } from "./symbols.ts";
+import { decodeSymbols } from "./symbols.ts";
 
 /** A block's entry in the chunk's block table. The entries are called "metas", as in Loki. */
 export interface BlockMeta {
@@ -98,17 +98,16 @@ export function readSymbols(
     : decodeSymbols(text, count);
 }
 
-/**
- * Like `readSymbols`, but decodes each symbol only when it is looked up. Returns undefined for
- * formats 1 to 3.
- */
-export async function openSymbols(chunk: Uint8Array, table: ChunkTable, codecs: Codecs) {
-  if (table.symbols === undefined) return undefined;
+/** Like `readSymbols`, but leaves the strings encoded. */
+export async function readEncodedSymbols(
+  chunk: Uint8Array,
+  table: ChunkTable,
+  codecs: Codecs,
+): Promise<{ bytes: Uint8Array; count: number }> {
+  if (table.symbols === undefined) return { bytes: new Uint8Array(0), count: 0 };
   const { count, compressed } = readCompressedSymbols(chunk, table.symbols);
-  return symbolLookup(
-    await codecs.decompress(table.encoding, compressed, { maxBytes: MAX_SYMBOL_BYTES }),
-    count,
-  );
+  const bytes = await codecs.decompress(table.encoding, compressed, { maxBytes: MAX_SYMBOL_BYTES });
+  return { bytes, count };
 }
 
 export function readCompressedSymbols(
@@ -120,12 +119,15 @@ export function readCompressedSymbols(
   return { count, compressed: cursor.take(cursor.remaining) };
 }
 
-/** Decompresses one block and splits it into columns. Corruption affects only this block. */
+/**
+ * Decompresses one block and splits it into columns. Corruption affects only this block. Without
+ * `symbols`, the rows get no metadata.
+ */
 export function readBlock(
   chunk: Uint8Array,
   table: ChunkTable,
   meta: BlockMeta,
-  symbols: readonly string[],
+  symbols: readonly string[] | undefined,
   codecs: BlockCodecs,
 ): Block | Promise<Block> {
   const { format, encoding } = table;
@@ -152,7 +154,12 @@ function checkTimeBounds(block: Block, { offset, minTime, maxTime }: BlockMeta):
 export function decodeBlock(
   compressed: Uint8Array,
   meta: Pick<BlockMeta, "rows" | "uncompressedSize">,
-  options: { format: number; encoding: Encoding; symbols: readonly string[]; codecs: BlockCodecs },
+  options: {
+    format: number;
+    encoding: Encoding;
+    symbols: readonly string[] | undefined;
+    codecs: BlockCodecs;
+  },
 ): Block | Promise<Block> {
   const { format, encoding, symbols, codecs } = options;
   const text = codecs.decompress(encoding, compressed, {

@@ -18,20 +18,21 @@ import type {
   InMemoryBlock,
   RowSelection,
   SpanData,
+  SymbolsTest,
 } from "../../ports/log-source.ts";
 import type { BlockMeta } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
   decodeBlock,
-  openSymbols,
   readBlock,
   readCompressedSymbols,
-  readSymbols,
+  readEncodedSymbols,
   readTable,
 } from "../chunk/decode.ts";
 import { takeRows } from "../chunk/prefilter.ts";
 import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
 import { compactSymbols } from "../chunk/sort.ts";
+import { decodeSymbols, symbolLookup } from "../chunk/symbols.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
@@ -66,18 +67,30 @@ function createChunkHandles(
   // with a limit opens more chunks than it reads.
   if (table.symbols !== undefined && table.blocks.length > 0)
     readCompressedSymbols(chunk, table.symbols);
-  let symbols: ReturnType<typeof readSymbols> | undefined;
-  let symbolLookup: ReturnType<typeof openSymbols> | undefined;
-  const decode = async (meta: BlockMeta, rows: RowSelection[number]): Promise<Block> => {
+  let encodedSymbols: ReturnType<typeof readEncodedSymbols> | undefined;
+  let symbols: readonly string[] | undefined;
+  let getSymbol: ((index: number) => string) | undefined;
+  const decode = async (
+    meta: BlockMeta,
+    rows: RowSelection[number],
+    mayNeedMetadata?: SymbolsTest,
+  ): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
+    if (symbols !== undefined && rows === "all")
+      return await readBlock(chunk, table, meta, symbols, rowCodecs);
+    encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
+    const { bytes, count } = await encodedSymbols;
+    if (mayNeedMetadata?.(bytes) === false)
+      return await readBlock(chunk, table, meta, undefined, rowCodecs);
     if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
-      symbolLookup ??= openSymbols(chunk, table, codecs);
-      const getSymbol = await symbolLookup;
+      getSymbol ??= symbolLookup(bytes, count);
       // The block is read with an empty symbol table, and then gets only the symbols that it uses.
       return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
     }
-    symbols ??= readSymbols(chunk, table, codecs);
-    return await readBlock(chunk, table, meta, await symbols, rowCodecs);
+    symbols ??= decodeSymbols(bytes, count);
+    // Further whole blocks need only the strings, so the bytes can be freed.
+    if (selection === undefined) encodedSymbols = undefined;
+    return await readBlock(chunk, table, meta, symbols, rowCodecs);
   };
   const rethrowWithName = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
@@ -86,14 +99,14 @@ function createChunkHandles(
     const selected = selection?.[index] ?? "all";
     if (selected !== "all" && selected.length === 0) return [];
     const { minTime, maxTime, rows, size, uncompressedSize: bytes } = meta;
-    const read = () => {
+    const read = (mayNeedMetadata?: SymbolsTest) => {
       if (stats !== undefined) {
         stats.blocksRead++;
         stats.compressedBytes += size;
         stats.decompressedLines += rows;
         stats.decompressedBytes += bytes;
       }
-      return decode(meta, selected).catch(rethrowWithName);
+      return decode(meta, selected, mayNeedMetadata).catch(rethrowWithName);
     };
     return { minTime, maxTime, rows, bytes, read };
   });
@@ -158,9 +171,10 @@ async function decodeSelectedRows(
 export async function readOrWarn(
   handle: BlockHandle,
   stats: ScanStats,
+  mayNeedMetadata?: SymbolsTest,
 ): Promise<Block | undefined> {
   try {
-    return await handle.read();
+    return await handle.read(mayNeedMetadata);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     addWarning(stats, error.message);

@@ -12,7 +12,7 @@ import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
+import type { BlockHandle, Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
@@ -33,6 +33,7 @@ import {
   overlapsWindow,
   type ScanWindow,
 } from "../scan/scan-order.ts";
+import { createSymbolsTest } from "../scan/unused-metadata.ts";
 import type {
   FilterResult,
   FilterTask,
@@ -75,7 +76,8 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Me
   const spans = createTaskSpans(streams, window, decoder, context);
   const reservation = claim && new MemoryReservation(claim);
   try {
-    const blocks = readStreams(spans, window, decoder, context);
+    const mayNeedMetadata = createSymbolsTest(plan.consumers, context.search);
+    const blocks = readStreams(spans, window, decoder, mayNeedMetadata, context);
     return await aggregateBlocks(blocks, plan, new Budget(maxMemoryBytes, reservation), context);
   } finally {
     reservation?.close();
@@ -92,6 +94,7 @@ async function* readStreams(
   streams: readonly StreamSpans[],
   window: ScanWindow,
   decoder: BlockDecoder,
+  mayNeedMetadata: SymbolsTest | undefined,
   context: TaskContext,
 ): AsyncGenerator<StreamBlock> {
   const pacer = new Pacer(context.clock, context.signal);
@@ -114,7 +117,7 @@ async function* readStreams(
     for (const handle of handles) {
       if (handle.rows === 0 || !overlapsWindow(handle, window)) continue;
       await pacer.step();
-      const block = await readOrWarn(handle, context.stats);
+      const block = await readOrWarn(handle, context.stats, mayNeedMetadata);
       if (block === undefined || block.rows === 0) continue;
       yield { stream, block };
       decoder.release(block);
@@ -186,8 +189,8 @@ function clipBlock(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime"
   const maxTime = minBigInt(handle.maxTime, bounds.maxTime);
   if (minTime > maxTime) return [];
   if (minTime === handle.minTime && maxTime === handle.maxTime) return [handle];
-  const read = async () => {
-    const block = await handle.read();
+  const read = async (mayNeedMetadata?: SymbolsTest) => {
+    const block = await handle.read(mayNeedMetadata);
     const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
     return sliceRows(block, first, end);
   };

@@ -108,20 +108,33 @@ test("the statistics do not count the pruned chunks of hidden streams", async ()
 test("pruning by a selection's totals equals pruning chunk by chunk", async () => {
   const random = new Random(2);
   const groups = [{ rows: 1 }, { rows: 2 }] as RowGroup[];
-  const locateChunk = ({ ref }: ChunkKey) => ({ group: groups[ref.checksum % 2], blocks: ref.checksum }) as IndexedChunk;
+  const locateChunk = ({ ref }: ChunkKey) =>
+    ({ group: groups[ref.checksum % 2], blocks: ref.checksum }) as IndexedChunk;
   const pruner = new ChunkPruner({ locate: async (keys) => keys.map(locateChunk) });
   for (let round = 0; round < 300; round++) {
     const generateWindow = () => {
       const fromMs = random.int(0, 4);
       return { fromMs, throughMs: fromMs + random.int(1, 6) };
     };
-    const chunks = [1, 2, 3].map((checksum) => ({ ...generateWindow(), checksum, kb: 1, entries: 1 }));
+    const chunks = [1, 2, 3].map((checksum) => ({
+      ...generateWindow(),
+      checksum,
+      kb: 1,
+      entries: 1,
+    }));
     const selection = [{ stream: { labels: [], fingerprint: 1n }, chunks }];
     const matchingGroup = random.pick([undefined, ...groups]);
-    const groupFilter: GroupFilter = () => async (group) => group === matchingGroup ? "all" : "none";
+    const groupFilter: GroupFilter = () => async (group) =>
+      group === matchingGroup ? "all" : "none";
     const search = async (window: Window, wants?: () => boolean) => {
       const stats = newScanStats();
-      const series = await pruner.prune([selection], { tenant: "t", window, groupFilter, wants, stats });
+      const series = await pruner.prune([selection], {
+        tenant: "t",
+        window,
+        groupFilter,
+        wants,
+        stats,
+      });
       return { series, stats };
     };
     for (const window of [generateWindow(), generateWindow()]) {

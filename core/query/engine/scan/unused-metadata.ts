@@ -1,0 +1,46 @@
+/**
+ * Lets a metric query that reads text skip the structured metadata of a chunk, if the chunk has none
+ * of the names that the query uses. Decoding metadata can cost as much as parsing the lines.
+ */
+import { utf8 } from "../../../lib/bytes/text.ts";
+import { findSpellingInvariant } from "../../../lib/labels/metadata-name.ts";
+import { ERROR } from "../../../logql/stages/error-labels.ts";
+import type { Stage } from "../../../logql/syntax/ast-stages.ts";
+import type { ByteSearch } from "../../../ports/byte-search.ts";
+import type { SymbolsTest } from "../../../ports/log-source.ts";
+import type { MetricConsumer } from "../plan/physical.ts";
+
+/** Each name costs a search of the chunk's symbols. */
+const MAX_NAMES = 16;
+
+/** Returns undefined if the query may need any metadata. */
+export function createSymbolsTest(
+  consumers: readonly MetricConsumer[],
+  search: ByteSearch,
+): SymbolsTest | undefined {
+  const names = [ERROR];
+  for (const { metadataNames, aggregation } of consumers) {
+    const { log, unwrap } = aggregation.range;
+    // A line with an error keeps all its labels.
+    if (metadataNames === undefined || unwrap !== undefined || log.stages.some(maySetError))
+      return undefined;
+    names.push(...metadataNames);
+  }
+  const texts = new Set(names.map(findSpellingInvariant));
+  if (texts.has("") || texts.size > MAX_NAMES) return undefined;
+  const needles = [...texts].map(utf8);
+  // The blocks of a chunk share their symbols, which are searched only once.
+  let lastBytes: Uint8Array | undefined;
+  let hasName = true;
+  return (bytes) => {
+    if (bytes !== lastBytes)
+      hasName = needles.some((needle) => search.indexOf(bytes, needle, 0) >= 0);
+    lastBytes = bytes;
+    return hasName;
+  };
+}
+
+function maySetError(stage: Stage): boolean {
+  if (stage.kind === "label-filter") return stage.filter.kind !== "string";
+  return !["line-filter", "regexp", "pattern", "decolorize", "drop"].includes(stage.kind);
+}
