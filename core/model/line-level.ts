@@ -1,4 +1,7 @@
-/** Defines how a query asks for the level of lines that may be stored without `detected_level`. */
+/**
+ * Lines may be stored without a `detected_level`. This file defines the LogQL stage with which a
+ * query computes the level of such lines, from their labels or their text.
+ */
 import { DETECTED_LEVEL, LEVEL_NAMES } from "./levels.ts";
 
 /** Labels that state a level, in order of precedence. */

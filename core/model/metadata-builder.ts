@@ -6,7 +6,7 @@ import type { MetadataColumn } from "./block.ts";
  */
 export class MetadataBuilder {
   readonly #symbols = new Map<string, number>();
-  readonly #firsts = [0];
+  readonly #firstPairByRow = [0];
   readonly #pairs: number[] = [];
 
   add(name: string, value: string): void {
@@ -14,13 +14,13 @@ export class MetadataBuilder {
   }
 
   endRow(): void {
-    this.#firsts.push(this.#pairs.length / 2);
+    this.#firstPairByRow.push(this.#pairs.length / 2);
   }
 
   build(): MetadataColumn {
     return {
       symbols: [...this.#symbols.keys()],
-      firsts: new Uint32Array(this.#firsts),
+      firsts: new Uint32Array(this.#firstPairByRow),
       pairs: new Uint32Array(this.#pairs),
     };
   }

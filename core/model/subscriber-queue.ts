@@ -1,6 +1,6 @@
 /**
- * The bounded queue of a tail subscriber. Producers never block: a slow subscriber loses lines,
- * which are reported to it.
+ * Buffers newly pushed lines for one client of a live tail. The queue is bounded and never blocks a
+ * push: a slow client loses lines, and is told which.
  */
 import type { StreamBlock, StreamId } from "./block.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
@@ -15,7 +15,7 @@ interface Dropped {
 }
 
 export class SubscriberQueue {
-  #rows: StreamBlock[] = [];
+  #blocks: StreamBlock[] = [];
   #bytes = 0;
   readonly #dropped = new DroppedEntries<Dropped>(MAX_LISTED_DROPS);
   #wake: (() => void) | undefined;
@@ -32,7 +32,7 @@ export class SubscriberQueue {
     if (this.#bytes + bytes > MAX_QUEUED_BYTES) {
       for (const time of rows.block.times) this.#dropped.add({ stream: rows.stream, time });
     } else {
-      this.#rows.push(rows);
+      this.#blocks.push(rows);
       this.#bytes += bytes;
     }
     this.#wake?.();
@@ -44,15 +44,15 @@ export class SubscriberQueue {
    */
   take(): { rows: StreamBlock[]; dropped: Dropped[]; unlistedDropCount: number } {
     const { listed: dropped, unlistedCount: unlistedDropCount } = this.#dropped.take();
-    const batch = { rows: this.#rows, dropped, unlistedDropCount };
-    this.#rows = [];
+    const batch = { rows: this.#blocks, dropped, unlistedDropCount };
+    this.#blocks = [];
     this.#bytes = 0;
     return batch;
   }
 
   /** Resolves when there is something to take, or the signal is aborted. */
   async wait(signal: AbortSignal): Promise<void> {
-    if (this.#rows.length > 0 || !this.#dropped.isEmpty || signal.aborted) return;
+    if (this.#blocks.length > 0 || !this.#dropped.isEmpty || signal.aborted) return;
     await new Promise<void>((resolve) => {
       const done = () => {
         signal.removeEventListener("abort", done);

@@ -1,4 +1,6 @@
-/** The contract tests of the Cache port. */
+/**
+ * The tests that every Cache implementation must pass. Each one's test file calls `cacheContract`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Cache } from "./cache.ts";

@@ -1,11 +1,14 @@
-/** The contract tests of the Codecs port. */
+/**
+ * The tests that every implementation of Codecs, the compression interface, must pass: round trips,
+ * size limits and damaged input.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Corrupt } from "../model/errors.ts";
 import { type Codecs, ENCODINGS, type EncodingName } from "./codecs.ts";
 
 const MAX_SIZE = 1 << 20;
-const NAMES = Object.keys(ENCODINGS) as EncodingName[];
+const ALL_ENCODINGS = Object.keys(ENCODINGS) as EncodingName[];
 /** Encodings that compress empty input to no bytes. */
 const EMPTY_OUTPUT_ENCODINGS: readonly EncodingName[] = ["none", "snappy", "zstd"];
 
@@ -25,7 +28,7 @@ export interface ContractOptions {
 export function codecsContract(
   name: string,
   codecs: Codecs,
-  { writes = NAMES, undetectedTruncation = [] }: ContractOptions = {},
+  { writes = ALL_ENCODINGS, undetectedTruncation = [] }: ContractOptions = {},
 ): void {
   for (const encoding of writes) {
     const encodingId = ENCODINGS[encoding];
@@ -106,12 +109,15 @@ export function codecsContract(
       const decompressed = await codecs.decompress(ENCODINGS.gzip, compressed, {
         maxBytes: text.length,
       });
-      assert.ok(isSame(decompressed, text), title);
+      assert.ok(haveSameBytes(decompressed, text), title);
       // The standard requires DecompressionStream to reject a second member.
       const stream = new Blob([compressed as BlobPart])
         .stream()
         .pipeThrough(new DecompressionStream("gzip"));
-      assert.ok(isSame(new Uint8Array(await new Response(stream).arrayBuffer()), text), title);
+      assert.ok(
+        haveSameBytes(new Uint8Array(await new Response(stream).arrayBuffer()), text),
+        title,
+      );
       const whole = await codecs.compress(ENCODINGS.gzip, text);
       // The gzip header is the first 10 bytes.
       assert.deepEqual(compressed.subarray(0, 10), whole.subarray(0, 10), "Loki's header");
@@ -129,7 +135,7 @@ export function codecsContract(
 }
 
 /** Avoids deepEqual, which takes minutes to report a difference between large arrays. */
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
+function haveSameBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, index) => byte === b[index]);
 }
 

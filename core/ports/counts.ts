@@ -1,4 +1,7 @@
-/** Requests for counts over all lines of a log query, and their results. */
+/**
+ * The requests and results of the counting routes, which summarize all lines of a log query: the
+ * most frequent values of a field, the fields that occur, and the lines per time step.
+ */
 
 /** Counts the lines with `start <= time < end`, in Unix nanoseconds. */
 export type CountRequest = CountKind & {

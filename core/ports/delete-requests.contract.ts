@@ -1,4 +1,7 @@
-/** The contract tests of a delete request store. */
+/**
+ * The tests that every store of delete requests must pass. A request to delete log lines is stored
+ * as parts, each for a slice of its time range. A processed part has a receipt of what was removed.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { DeleteReceipt, DeleteRequest } from "../model/delete-request.ts";

@@ -1,6 +1,7 @@
 /**
- * The store of delete requests: SQLite on a node with a disk, otherwise objects in the bucket. The
- * compactor and the query-time filter read the same list.
+ * Stores users' requests to delete log lines: in SQLite on a node with a disk, otherwise as objects
+ * in the bucket. Queries read them to hide the lines, and the compactor to remove them. A request
+ * is split by time into parts, which are processed separately.
  */
 import type {
   DeleteReceipt,

@@ -1,4 +1,7 @@
-/** The contract tests of the GossipTransport port. */
+/**
+ * The tests that every GossipTransport, which carries packets and streams between cluster members,
+ * must pass.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../lib/bytes/text.ts";
@@ -45,8 +48,11 @@ export function gossipTransportContract(
     });
     const stream = await sender.dial(receiver.address);
     await stream.write(long);
-    // The expected reply is 13 bytes long.
-    assert.deepEqual(Uint8Array.from(await readAtLeast(stream, 13)), utf8("3000000 bytes"));
+    const expectedReply = utf8("3000000 bytes");
+    assert.deepEqual(
+      Uint8Array.from(await readAtLeast(stream, expectedReply.length)),
+      expectedReply,
+    );
     assert.equal(await stream.read(), undefined);
     stream.close();
     await Promise.all([sender.close(), receiver.close()]);

@@ -1,4 +1,4 @@
-/** The contract tests of the ObjectStore port. */
+/** The tests that every ObjectStore (S3, a local folder, memory and so on) must pass. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { ListOptions, ObjectStore } from "./object-store.ts";

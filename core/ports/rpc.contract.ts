@@ -1,4 +1,7 @@
-/** The contract tests of an RPC transport. */
+/**
+ * The tests that every RPC transport must pass, so that real gRPC and the simulated network behave
+ * alike.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {

@@ -1,6 +1,6 @@
 /**
- * The port for gRPC-style calls between processes. Messages are opaque bytes; core/rpc encodes
- * them.
+ * The port for gRPC-style calls between processes. Messages are opaque bytes; core/cluster/rpc
+ * encodes them.
  *
  *   await peer.unary("/logproto.Pusher/Push", request, { metadata, timeoutMs: 5000 });
  */

@@ -1,4 +1,7 @@
-/** The contract tests of the WalDisk port, apart from its behaviour in a crash. */
+/**
+ * The tests that every implementation of WalDisk, the storage of the write-ahead log, must pass.
+ * They do not cover crashes.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { WalDisk } from "./wal-disk.ts";

@@ -20,6 +20,6 @@ export function inlineWorkers<Task, Result>(
   handler: TaskHandler<Task, Result>,
   width = 1,
 ): Workers<Task, Result> {
-  const never = new AbortController().signal;
-  return { width, run: (task, signal = never) => handler(task, signal) };
+  const neverAborted = new AbortController().signal;
+  return { width, run: (task, signal = neverAborted) => handler(task, signal) };
 }
