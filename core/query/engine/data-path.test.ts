@@ -171,7 +171,7 @@ test("corrupt, truncated and missing objects lose only their own lines and are n
   await objects.put(keys["empty"]!, new Uint8Array(0));
   await objects.delete(keys["gone"]!);
 
-  const { lines, warnings } = await machine.answer('{app=~".+"}');
+  const { lines, warnings } = await machine.linesAndWarnings('{app=~".+"}');
   assert.deepEqual(lines, ["whole"]);
   assert.equal(warnings.length, 4);
   for (const app of ["flipped", "cut", "empty", "gone"]) {
@@ -185,7 +185,7 @@ test("corrupt, truncated and missing objects lose only their own lines and are n
   for await (const { key } of objects.list("index/"))
     await objects.put(key, Uint8Array.of(31, 139, 8, 0));
   machine.process.bucket.files.clearCaches();
-  const broken = await machine.answer('{app=~".+"}');
+  const broken = await machine.linesAndWarnings('{app=~".+"}');
   assert.deepEqual(broken.lines, []);
   assert.match(broken.warnings.join(), /^index index\/index_\d+\/.*: /);
 });
