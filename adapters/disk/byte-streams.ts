@@ -1,4 +1,7 @@
-/** ByteStream implementations over files and Node streams. */
+/**
+ * Presents files and Node streams as a ByteStream, the interface through which log files are read:
+ * each `read` fills the caller's buffer and returns the byte count, or 0 at the end.
+ */
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import type { Readable } from "node:stream";
 import type { ByteStream } from "../../core/ports/log-file.ts";

@@ -28,18 +28,20 @@ import { Bucket } from "../../core/storage/store/bucket.ts";
 import { LocalWalDisk } from "./log-disk.ts";
 import { DiskObjectStore } from "./object-store.ts";
 
-const SIZE = 2 << 20;
+const DISK_BYTES = 2 << 20;
 const START = 1_700_000_000_000_000_000n;
 const random = new Random(11);
 
 /** The mount point of a 2 MiB tmpfs, or the reason why mounting failed. */
 const mounted = mount();
-const options = mounted.root === undefined ? { skip: mounted.reason } : {};
+const skipWithoutTmpfs = mounted.root === undefined ? { skip: mounted.reason } : {};
 
 function mount(): { root?: string; reason: string } {
   const root = mkdtempSync(join(tmpdir(), "lokits-full-"));
   try {
-    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${SIZE}`, "tmpfs", root], { stdio: "pipe" });
+    execFileSync("mount", ["-t", "tmpfs", "-o", `size=${DISK_BYTES}`, "tmpfs", root], {
+      stdio: "pipe",
+    });
     return { root, reason: "" };
   } catch (error) {
     rmSync(root, { recursive: true });
@@ -88,13 +90,13 @@ class SmallDisk {
   }
 }
 
-function isFull(error: unknown): boolean {
+function isDiskFullError(error: unknown): boolean {
   return error instanceof Unavailable && error.message.includes("ENOSPC");
 }
 
 test(
   "a put on a full disk fails, keeps the old object and leaves no partial file",
-  options,
+  skipWithoutTmpfs,
   async () => {
     const disk = new SmallDisk();
     const store = new DiskObjectStore(disk.folder);
@@ -102,11 +104,11 @@ test(
     await store.put("chunks/a", old);
     for (const left of [0, 4096, 100_000]) {
       disk.fill(left);
-      await assert.rejects(store.put("chunks/a", random.bytes(200_000)), isFull);
-      await assert.rejects(store.put("chunks/b", random.bytes(200_000)), isFull);
+      await assert.rejects(store.put("chunks/a", random.bytes(200_000)), isDiskFullError);
+      await assert.rejects(store.put("chunks/b", random.bytes(200_000)), isDiskFullError);
       await assert.rejects(
         store.put("chunks/c", random.bytes(200_000), { ifAbsent: true }),
-        isFull,
+        isDiskFullError,
       );
       assert.deepEqual(await store.get("chunks/a"), old);
       assert.equal(await store.get("chunks/b"), undefined);
@@ -120,7 +122,7 @@ test(
   },
 );
 
-test("objects can be read and removed on a full disk", options, async () => {
+test("objects can be read and removed on a full disk", skipWithoutTmpfs, async () => {
   const disk = new SmallDisk();
   const store = new DiskObjectStore(disk.folder);
   const bytes = random.bytes(100_000);
@@ -159,7 +161,7 @@ class IngesterProcess {
   readonly lifecycle: IngesterLifecycle;
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
-  readonly #open: WalFile[] = [];
+  readonly #openFiles: WalFile[] = [];
   #isDead = false;
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
@@ -181,7 +183,7 @@ class IngesterProcess {
     const { append } = wal;
     wal.append = async (path) => {
       const file = await append.call(wal, path);
-      this.#open.push(file);
+      this.#openFiles.push(file);
       // Also close a file that was still being opened at the time of the crash.
       if (this.#isDead) await file.close();
       return file;
@@ -192,7 +194,7 @@ class IngesterProcess {
   /** Simulates a crash by only closing the open files. */
   async crash(): Promise<void> {
     this.#isDead = true;
-    for (const file of this.#open) await file.close().catch(() => {});
+    for (const file of this.#openFiles) await file.close().catch(() => {});
   }
 
   // Pushes one line with 20,000 random letters and digits, and records it once it is acknowledged.
@@ -216,7 +218,7 @@ class IngesterProcess {
       try {
         await this.push(number);
       } catch (error) {
-        assert.ok(isFull(error), String(error));
+        assert.ok(isDiskFullError(error), String(error));
         return number + 1;
       }
       assert.ok(number < from + 1000, "the disk never fills");
@@ -248,45 +250,49 @@ class IngesterProcess {
   }
 }
 
-test("a full WAL disk rejects pushes and loses no acknowledged line", options, async () => {
-  const disk = new SmallDisk();
-  const first = new IngesterProcess(disk);
-  await first.lifecycle.start();
-  disk.fill(500_000);
-  let next = await first.pushUntilFull(0);
-  // The 500 kB of free space must have held at least ten lines of 20 kB.
-  assert.ok(next > 10);
-  await assert.rejects(first.push(next++), isFull);
-  // After a crash, the next process starts on the full disk and serves reads.
-  await first.crash();
-  disk.fill();
-  const second = new IngesterProcess(disk, first.acknowledged);
-  await second.lifecycle.start();
-  assert.equal(second.lifecycle.phase.name, "running");
-  await second.assertNoLoss();
-  await assert.rejects(second.push(next++), isFull);
-  await second.assertNoLoss();
-  // Once space is freed, pushes resume without a restart.
-  disk.free();
-  await second.push(next++);
-  await second.push(next++);
-  await second.crash();
-  const third = new IngesterProcess(disk, second.acknowledged);
-  await third.lifecycle.start();
-  await third.assertNoLoss();
-  await third.lifecycle.stop({ flush: false });
-});
+test(
+  "a full WAL disk rejects pushes and loses no acknowledged line",
+  skipWithoutTmpfs,
+  async () => {
+    const disk = new SmallDisk();
+    const first = new IngesterProcess(disk);
+    await first.lifecycle.start();
+    disk.fill(500_000);
+    let next = await first.pushUntilFull(0);
+    // The 500 kB of free space must have held at least ten lines of 20 kB.
+    assert.ok(next > 10);
+    await assert.rejects(first.push(next++), isDiskFullError);
+    // After a crash, the next process starts on the full disk and serves reads.
+    await first.crash();
+    disk.fill();
+    const second = new IngesterProcess(disk, first.acknowledged);
+    await second.lifecycle.start();
+    assert.equal(second.lifecycle.phase.name, "running");
+    await second.assertNoLoss();
+    await assert.rejects(second.push(next++), isDiskFullError);
+    await second.assertNoLoss();
+    // Once space is freed, pushes resume without a restart.
+    disk.free();
+    await second.push(next++);
+    await second.push(next++);
+    await second.crash();
+    const third = new IngesterProcess(disk, second.acknowledged);
+    await third.lifecycle.start();
+    await third.assertNoLoss();
+    await third.lifecycle.stop({ flush: false });
+  },
+);
 
 test(
   "a full disk under the bucket keeps lines in memory until they can be stored",
-  options,
+  skipWithoutTmpfs,
   async () => {
     const disk = new SmallDisk();
     const process = new IngesterProcess(disk);
     await process.lifecycle.start();
     for (let number = 0; number < 20; number++) await process.push(number);
     disk.fill();
-    await assert.rejects(process.lifecycle.flusher.sweep({ force: true }), isFull);
+    await assert.rejects(process.lifecycle.flusher.sweep({ force: true }), isDiskFullError);
     await process.assertNoLoss();
     assert.deepEqual(
       disk.files().filter((name) => name.endsWith(".partial")),

@@ -40,14 +40,15 @@ export function formatFileFingerprint({
  * promtail or by a source other than a file.
  */
 export function parseFileFingerprint(text: string): FileFingerprint | undefined {
-  const [device, inode, tailChecksum = "", created, head = "", copied, finished] = text.split(":");
-  if (copied === undefined) return undefined;
+  const [device, inode, tailChecksum = "", created, head = "", lastCopyCreated, finished] =
+    text.split(":");
+  if (lastCopyCreated === undefined) return undefined;
   return {
     identity: `${device}:${inode}`,
     tailChecksum: Number.parseInt(tailChecksum, 16),
     headChecksum: Number.parseInt(head, 16),
     createdMs: Number(created),
-    lastCopyCreatedMs: Number(copied),
+    lastCopyCreatedMs: Number(lastCopyCreated),
     isFinished: finished !== undefined,
   };
 }

@@ -20,11 +20,14 @@ const syncDescriptor = promisify(fs.fsync);
  * The syncs of each directory. Callers that arrive during the `running` sync all wait for the same
  * `next` one.
  */
-const syncing = new Map<string, { running: Promise<void>; next: Promise<void> | undefined }>();
+const syncsByFolder = new Map<
+  string,
+  { running: Promise<void>; next: Promise<void> | undefined }
+>();
 
 /** Syncs a directory so that its entries survive a crash. Concurrent calls are coalesced. */
 export function syncFolder(path: string): Promise<void> {
-  const current = syncing.get(path);
+  const current = syncsByFolder.get(path);
   if (current === undefined) return beginSync(path);
   // The running sync may have missed the new entry.
   current.next ??= current.running.then(
@@ -36,9 +39,9 @@ export function syncFolder(path: string): Promise<void> {
 
 function beginSync(path: string): Promise<void> {
   const running = syncNow(path).finally(() => {
-    if (syncing.get(path)?.next === undefined) syncing.delete(path);
+    if (syncsByFolder.get(path)?.next === undefined) syncsByFolder.delete(path);
   });
-  syncing.set(path, { running, next: undefined });
+  syncsByFolder.set(path, { running, next: undefined });
   return running;
 }
 
@@ -68,11 +71,14 @@ export async function createSyncedFile(path: string, bytes: Uint8Array): Promise
 }
 
 /**
- * Makes new directories durable. `first` is mkdir's result: the topmost directory created, if any.
+ * Makes new directories durable. `firstCreated` is mkdir's result: the topmost directory created, if any.
  */
-export async function syncNewFolders(folder: string, first: string | undefined): Promise<void> {
-  if (first === undefined) return;
-  const top = dirname(first);
+export async function syncNewFolders(
+  folder: string,
+  firstCreated: string | undefined,
+): Promise<void> {
+  if (firstCreated === undefined) return;
+  const top = dirname(firstCreated);
   for (let path = dirname(folder); path.length >= top.length; path = dirname(path)) {
     await syncFolder(path);
     if (path === top) break;

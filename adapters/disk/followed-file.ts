@@ -26,7 +26,7 @@ export function openFollowedFile(path: string, signal: AbortSignal): FollowedFil
   const { mtimeMs: modifiedMs } = statSync(path);
   const file = openSync(path, "r");
   const end = findLastLineEnd(file);
-  const past = async (): Promise<ByteStream> => {
+  const openExisting = async (): Promise<ByteStream> => {
     let offset = 0;
     const read = (into: Uint8Array) => {
       const size = Math.min(into.length, end - offset);
@@ -36,10 +36,10 @@ export function openFollowedFile(path: string, signal: AbortSignal): FollowedFil
     };
     return { read, close: () => {} };
   };
-  const coming = async () => new FollowStream(path, { file, offset: end, signal });
+  const openFuture = async () => new FollowStream(path, { file, offset: end, signal });
   return {
-    existingLines: { name: path, modifiedMs, size: end, open: past },
-    futureLines: { name: path, modifiedMs: Date.now(), size: undefined, open: coming },
+    existingLines: { name: path, modifiedMs, size: end, open: openExisting },
+    futureLines: { name: path, modifiedMs: Date.now(), size: undefined, open: openFuture },
   };
 }
 

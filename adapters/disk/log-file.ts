@@ -111,9 +111,10 @@ export function recordPipe(pipe: LogFile, extent: "start" | "all"): LogFile {
       sizeBytes += bytes.length;
     } else if (extent === "all") {
       // On the first overflow, the pieces move from memory to the file.
-      path ??= await (await import("./archive.ts")).writeTempFile(
-        await toReadable(pieces.splice(0)),
-      );
+      if (path === undefined) {
+        const { writeTempFile } = await import("./archive.ts");
+        path = await writeTempFile(await toReadable(pieces.splice(0)));
+      }
       appendFileSync(path, bytes);
     }
   }

@@ -30,10 +30,8 @@ export function diskRuleFiles(root: string): RuleFiles {
 
 async function listNames(folder: string, kind: "isFile" | "isDirectory"): Promise<string[]> {
   const names: string[] = [];
-  for (const item of (await ignoreErrorCodes(
-    NOT_FOUND_CODES,
-    readdir(folder, { withFileTypes: true }),
-  )) ?? []) {
+  const items = await ignoreErrorCodes(NOT_FOUND_CODES, readdir(folder, { withFileTypes: true }));
+  for (const item of items ?? []) {
     const found = item.isSymbolicLink()
       ? await ignoreErrorCodes(NOT_FOUND_CODES, stat(join(folder, item.name)))
       : item;

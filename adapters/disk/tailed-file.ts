@@ -66,14 +66,14 @@ export class TailedFile implements FileFingerprint {
   /** Where lines end, for encodings in which a newline is not one byte. */
   findLineEnd: LineEndFinder | undefined;
   /** The file descriptor, or undefined while the file is closed. */
-  #file: number | undefined;
+  #descriptor: number | undefined;
   #mtimeMs = 0;
   /** True if the last read reached the end of the file, and no poll has seen a change since. */
   #isCaughtUp = false;
   /** True if the offset is in the middle of an overlong line that is being returned in parts. */
   #isInLongLine = false;
   /** The last result of `findDataEnd`, and the size of the file then. */
-  #scanned = { size: -1, dataEnd: 0 };
+  #lastPaddingScan = { size: -1, dataEnd: 0 };
 
   /** Does not open the file. That happens on the first read. */
   constructor(path: string, stat: Stats) {
@@ -114,7 +114,8 @@ export class TailedFile implements FileFingerprint {
     if (stat === undefined) this.status = "gone";
     else this.status = formatFileId(stat) === this.identity ? "same" : "replaced";
     // A file that has left its path can still be examined through its descriptor, if it is open.
-    if (this.status !== "same") stat = this.#file === undefined ? undefined : fstatSync(this.#file);
+    if (this.status !== "same")
+      stat = this.#descriptor === undefined ? undefined : fstatSync(this.#descriptor);
     if (stat === undefined) return false;
     if (stat.size !== this.size || stat.mtimeMs !== this.#mtimeMs) this.#isCaughtUp = false;
     this.size = stat.size;
@@ -144,14 +145,15 @@ export class TailedFile implements FileFingerprint {
       let dataLength = lengthWithoutZeros(text);
       // `findLineEnd` is set for UTF-16, where the second byte of the last character may be zero.
       if (this.findLineEnd !== undefined) dataLength += dataLength % 2;
-      if (dataLength < text.length && this.#scanned.size !== this.size) {
+      if (dataLength < text.length && this.#lastPaddingScan.size !== this.size) {
         // The text ends in zeros, which may be preallocated space. Find the end of the data and
         // then read again. In that order, any zeros before the end are a permanent hole, not space
         // that is about to be written.
         this.findDataEnd();
         return this.read(includesPartialLine);
       }
-      const isPadded = dataLength < text.length && this.#scanned.dataEnd <= start + dataLength;
+      const isPadded =
+        dataLength < text.length && this.#lastPaddingScan.dataEnd <= start + dataLength;
       if (isPadded) text = text.subarray(0, dataLength);
       const hasMore = bytesRead === buffer.length && !isPadded;
       let end = includesPartialLine && !hasMore ? text.length : this.#measureCompleteLines(text);
@@ -186,7 +188,7 @@ export class TailedFile implements FileFingerprint {
    */
   findDataEnd(): number {
     const { size } = this;
-    if (this.#scanned.size === size) return this.#scanned.dataEnd;
+    if (this.#lastPaddingScan.size === size) return this.#lastPaddingScan.dataEnd;
     let dataEnd = 0;
     const zeros = new Uint8Array(BUFFER.length);
     const scanLimit = Math.max(0, size - MAX_PADDING_BYTES);
@@ -196,17 +198,17 @@ export class TailedFile implements FileFingerprint {
       if (Buffer.compare(bytes, zeros.subarray(0, bytes.length)) !== 0)
         dataEnd = start + lengthWithoutZeros(bytes);
     }
-    this.#scanned = { size, dataEnd };
+    this.#lastPaddingScan = { size, dataEnd };
     return dataEnd;
   }
 
   /** Whether the open file has been deleted, in which case closing it discards its content. */
   get isUnlinked(): boolean {
-    return this.#file !== undefined && fstatSync(this.#file).nlink === 0;
+    return this.#descriptor !== undefined && fstatSync(this.#descriptor).nlink === 0;
   }
 
   get isClosed(): boolean {
-    return this.#file === undefined;
+    return this.#descriptor === undefined;
   }
 
   /**
@@ -214,10 +216,10 @@ export class TailedFile implements FileFingerprint {
    * unlink. Throws FileMoved if the file was closed and is no longer at its path.
    */
   open(): number {
-    if (this.#file !== undefined) return this.#file;
+    if (this.#descriptor !== undefined) return this.#descriptor;
     try {
-      this.#file = openSync(this.path, "r");
-      if (formatFileId(fstatSync(this.#file)) === this.identity) return this.#file;
+      this.#descriptor = openSync(this.path, "r");
+      if (formatFileId(fstatSync(this.#descriptor)) === this.identity) return this.#descriptor;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
@@ -227,8 +229,8 @@ export class TailedFile implements FileFingerprint {
 
   /** Releases the file descriptor. The next read reopens the file. */
   close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
-    this.#file = undefined;
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
+    this.#descriptor = undefined;
   }
 }
 

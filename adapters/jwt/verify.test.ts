@@ -58,7 +58,7 @@ async function verifyToken(text: string, overrides: Partial<VerifyOptions> = {})
   return verdict.ok ? `ok ${verdict.claims["sub"]}` : verdict.why;
 }
 
-const unsigned = (header: object, claims: object) =>
+const createUnsignedToken = (header: object, claims: object) =>
   `${[header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString("base64url")).join(".")}.`;
 
 test("a valid token is accepted, and an invalid one is rejected with the reason", async () => {
@@ -75,8 +75,11 @@ test("a valid token is accepted, and an invalid one is rejected with the reason"
     [await signToken({ claims: { nbf: NOW + 40 } }), "the token's claim nbf is invalid"],
     [await signToken({ key: otherPair.privateKey }), "the token's signature is wrong"],
     [await signToken({ kid: "k2" }), "the token is not signed by a known key"],
-    [unsigned({ alg: "none" }, claims), "the token's algorithm is not allowed"],
-    [unsigned({ alg: "HS256", kid: "k1" }, claims), "the token's algorithm is not allowed"],
+    [createUnsignedToken({ alg: "none" }, claims), "the token's algorithm is not allowed"],
+    [
+      createUnsignedToken({ alg: "HS256", kid: "k1" }, claims),
+      "the token's algorithm is not allowed",
+    ],
     ["a.b.c", "no token"],
     ["", "no token"],
     [`${(await signToken()).slice(0, -6)}AAAAAA`, "the token's signature is wrong"],
@@ -197,16 +200,12 @@ test("oversized JWKS and discovery responses are rejected", async () => {
   oversized.close();
 });
 
-/**
- * Starts a verifier whose JWKS server and clock the test controls. `setUp(false)` takes the server
- * down, `advance` takes minutes, and `stale` counts failed refreshes that left the cached keys in
- * use.
- */
+/** Starts a verifier whose key server and clock the test controls. */
 async function startRotationTest() {
   let body = jwks;
   let isUp = true;
   let elapsedMs = 0;
-  let stale = 0;
+  let failedRefreshes = 0;
   const server = await startKeyServer(() => ({ status: isUp ? 200 : 500, body }));
   const tokenVerifier = createVerifier({
     keys: { kind: "url", url: server.url },
@@ -214,13 +213,13 @@ async function startRotationTest() {
     clockSkewMs: 1e12,
     nowMs: () => NOW * 1000 + elapsedMs,
     onRefreshFailed: () => {
-      stale++;
+      failedRefreshes++;
     },
   });
   return {
     requests: server.requests,
     close: server.close,
-    stale: () => stale,
+    failedRefreshes: () => failedRefreshes,
     verdict: async (tokenOptions: TokenOptions = {}) => {
       const verdict = await tokenVerifier.verify(await signToken(tokenOptions)).catch((error) => {
         assert.ok(error instanceof Unavailable, String(error));
@@ -231,10 +230,10 @@ async function startRotationTest() {
     publish: (text: string) => {
       body = text;
     },
-    setUp: (value: boolean) => {
+    setServerAvailable: (value: boolean) => {
       isUp = value;
     },
-    advance: (minutes: number) => {
+    advanceMinutes: (minutes: number) => {
       elapsedMs += minutes * 60_000;
     },
   };
@@ -248,54 +247,55 @@ const formatJwks = async (keys: Readonly<Record<string, CryptoKey>>) => {
   });
   return JSON.stringify({ keys: await Promise.all(entries) });
 };
-const UNKNOWN = "the token is not signed by a known key";
+const UNKNOWN_KEY = "the token is not signed by a known key";
 
 test("an unknown key ID triggers a refresh, at most twice a minute", async () => {
-  const { verdict, publish, advance, requests, close } = await startRotationTest();
+  const { verdict, publish, advanceMinutes, requests, close } = await startRotationTest();
   const renewed = { key: otherPair.privateKey, kid: "k2" };
   assert.equal(await verdict(), "ok");
   publish(await formatJwks({ k1: pair.publicKey, k2: otherPair.publicKey }));
   // The new key stays unknown during the 30-second cooldown after the first fetch.
-  for (let time = 0; time < 5; time++) assert.equal(await verdict(renewed), UNKNOWN);
+  for (let time = 0; time < 5; time++) assert.equal(await verdict(renewed), UNKNOWN_KEY);
   assert.equal(requests(), 1);
-  advance(MINUTE);
+  advanceMinutes(MINUTE);
   assert.equal(await verdict(renewed), "ok");
-  assert.equal(await verdict({ ...renewed, kid: "k3" }), UNKNOWN);
+  assert.equal(await verdict({ ...renewed, kid: "k3" }), UNKNOWN_KEY);
   assert.equal(requests(), 2);
   close();
 });
 
 test("a revoked key is rejected after the next periodic refresh", async () => {
-  const { verdict, publish, advance, close } = await startRotationTest();
+  const { verdict, publish, advanceMinutes, close } = await startRotationTest();
   assert.equal(await verdict(), "ok");
   publish(await formatJwks({ k2: otherPair.publicKey }));
   assert.equal(await verdict(), "ok");
   // Keys are refreshed once they are ten minutes old.
-  advance(11 * MINUTE);
-  assert.equal(await verdict(), UNKNOWN);
+  advanceMinutes(11 * MINUTE);
+  assert.equal(await verdict(), UNKNOWN_KEY);
   close();
 });
 
 test("when refreshes fail, keys stay trusted for a day and each retry is reported", async () => {
-  const { verdict, setUp, advance, requests, stale, close } = await startRotationTest();
+  const { verdict, setServerAvailable, advanceMinutes, requests, failedRefreshes, close } =
+    await startRotationTest();
   assert.equal(await verdict(), "ok");
-  setUp(false);
+  setServerAvailable(false);
   // A refresh is due after ten minutes. It fails once, and the cooldown prevents further attempts.
-  advance(11 * MINUTE);
+  advanceMinutes(11 * MINUTE);
   for (let time = 0; time < 5; time++) assert.equal(await verdict(), "ok");
-  assert.deepEqual([requests(), stale()], [2, 1]);
+  assert.deepEqual([requests(), failedRefreshes()], [2, 1]);
   // During the outage, an unknown key could be a valid new one.
   assert.equal(await verdict({ kid: "k2" }), "unavailable");
-  advance(MINUTE);
+  advanceMinutes(MINUTE);
   assert.equal(await verdict(), "ok");
-  assert.deepEqual([requests(), stale()], [3, 2]);
+  assert.deepEqual([requests(), failedRefreshes()], [3, 2]);
   // After a day, the cached keys are no longer trusted until the server is back.
-  advance(DAY);
+  advanceMinutes(DAY);
   assert.equal(await verdict(), "unavailable");
-  setUp(true);
-  advance(MINUTE);
+  setServerAvailable(true);
+  advanceMinutes(MINUTE);
   assert.equal(await verdict(), "ok");
-  assert.equal(await verdict({ kid: "k2" }), UNKNOWN);
+  assert.equal(await verdict({ kid: "k2" }), UNKNOWN_KEY);
   close();
 });
 

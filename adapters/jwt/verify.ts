@@ -54,11 +54,11 @@ export function joseVerifier(options: VerifyOptions): TokenVerifier {
         });
         return { ok: true, claims: payload };
       } catch (error) {
-        const why = describeRejection(error);
-        if (why === undefined) {
+        const reason = describeRejection(error);
+        if (reason === undefined) {
           throw new Unavailable("failed to fetch the token signing keys", { cause: error });
         }
-        return { ok: false, why };
+        return { ok: false, why: reason };
       }
     },
   };
@@ -76,12 +76,12 @@ function createKeyGetter({
   const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, onRefreshFailed, fetch }).getKey;
   switch (keys.kind) {
     case "url": {
-      const set = remoteKeys(keys.url);
-      return async () => set;
+      const getKey = remoteKeys(keys.url);
+      return async () => getKey;
     }
     case "jwks": {
-      const set = createLocalJWKSet(JSON.parse(keys.text));
-      return async () => set;
+      const getKey = createLocalJWKSet(JSON.parse(keys.text));
+      return async () => getKey;
     }
     case "pem": {
       const { text } = keys;

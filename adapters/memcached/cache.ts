@@ -69,9 +69,9 @@ export class MemcachedCache implements Cache {
     const { address } = best;
     let server = this.#servers.get(address);
     if (server === undefined) {
-      const at = address.lastIndexOf(":");
-      const host = address.slice(0, at).replaceAll(/[[\]]/g, "");
-      const port = Number(address.slice(at + 1));
+      const portSeparator = address.lastIndexOf(":");
+      const host = address.slice(0, portSeparator).replaceAll(/[[\]]/g, "");
+      const port = Number(address.slice(portSeparator + 1));
       server = new ServerConnection({ ...this.#options, host, port });
       this.#servers.set(address, server);
     }

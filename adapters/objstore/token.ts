@@ -1,4 +1,7 @@
-/** Bearer tokens, and requests to the services that issue them. */
+/**
+ * The OAuth token handling that the Google and Azure clients share: requesting an access token from
+ * a token service, caching it, and renewing it before it expires.
+ */
 
 import { waitAtMost } from "../../core/lib/concurrency/timeout.ts";
 import type { Fetch } from "../../core/lib/net/transport.ts";
@@ -70,13 +73,13 @@ export const TOKEN_TIMEOUT_MS = 30_000;
 
 /**
  * Calls a token service and returns the response body. Errors never quote the request, which may
- * hold secrets. `transient` lists statuses to mark as retryable besides 408, 429 and 5xx.
+ * hold secrets. `transientStatuses` lists statuses to mark as retryable besides 408, 429 and 5xx.
  */
 export async function fetchText(
   { fetch }: { readonly fetch?: Fetch | undefined },
   address: string,
   init: RequestInit,
-  transient: readonly number[] = [],
+  transientStatuses: readonly number[] = [],
 ): Promise<string> {
   const url = new URL(address);
   const attempt = { signal: AbortSignal.timeout(TOKEN_TIMEOUT_MS), progress: () => {} };
@@ -94,7 +97,7 @@ export async function fetchText(
   const reasons = [`status ${status}`, error, description].filter(
     (part) => typeof part === "string",
   );
-  const isTransient = status >= 500 || [408, 429, ...transient].includes(status);
+  const isTransient = status >= 500 || [408, 429, ...transientStatuses].includes(status);
   throw credentialFailure(`${url.host} gave no token: ${reasons.join(": ")}`, isTransient);
 }
 
@@ -102,9 +105,9 @@ export async function fetchJson(
   deps: { readonly fetch?: Fetch | undefined },
   url: string,
   init: RequestInit,
-  transient?: readonly number[],
+  transientStatuses?: readonly number[],
 ): Promise<Record<string, unknown>> {
-  const json = parseJsonObject(await fetchText(deps, url, init, transient));
+  const json = parseJsonObject(await fetchText(deps, url, init, transientStatuses));
   if (json === undefined)
     throw credentialFailure(`${new URL(url).host} returned invalid JSON`, true);
   return json;

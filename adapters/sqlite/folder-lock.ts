@@ -23,8 +23,8 @@ export function lockFolder(folder: string): FolderLock {
     // is written.
     file.exec("PRAGMA journal_mode = MEMORY");
     file.exec("BEGIN EXCLUSIVE");
-    const held = file;
-    return { release: () => held.close() };
+    const lockedFile = file;
+    return { release: () => lockedFile.close() };
   } catch (error) {
     file?.close();
     return isBusy(error) ? "taken" : "none";

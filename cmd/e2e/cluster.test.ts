@@ -10,7 +10,7 @@ import {
 import { callUnary as call } from "../../core/cluster/rpc/call.ts";
 import { HEALTH } from "../../core/cluster/rpc/methods.ts";
 import { recordedCorpus } from "../../fixtures/grpc/calls.ts";
-import { CONSUL, startConsul, startEtcd } from "../../scripts/integration/key-value.ts";
+import { CONSUL, startConsul, startEtcd } from "../../scripts/integration/etcd-consul.ts";
 import { type ClusterOptions, TestCluster } from "../testing/cluster.ts";
 import { eventually, skipIfMissing } from "../testing/external-programs.ts";
 import type { Settings } from "../testing/member-settings.ts";

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { withoutWorkerd as skip } from "../../scripts/integration/miniflare.ts";
+import { WITHOUT_WORKERD as skip } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { buildS3Bindings, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
@@ -23,7 +23,7 @@ test(
       assert.deepEqual(await worker.queryStreams({ query: '{app="shop"}' }), pushed);
       // Hide the index file from listings. The refresh then needs a second request, which looks the
       // file up by name.
-      s3.listed = (keys) => keys.filter((key) => !key.endsWith(".tsdb.gz"));
+      s3.transformListing = (keys) => keys.filter((key) => !key.endsWith(".tsdb.gz"));
       let lookups = 0;
       // This hook injects no error. It only counts lookups and delays each response.
       s3.fault = async ({ key }) => {

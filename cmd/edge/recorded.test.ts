@@ -8,14 +8,14 @@ import { join, relative } from "node:path";
 import { test } from "node:test";
 import { readRecorded, replay } from "../../fixtures/golden/recordings.ts";
 import { diffWithRecording, type Recorded, readCorpus } from "../../fixtures/logql/recorded.ts";
-import { withoutWorkerd } from "../../scripts/integration/miniflare.ts";
+import { WITHOUT_WORKERD } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { startS3rver } from "../../scripts/integration/s3rver.ts";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
 import { LISTING_TTL_MS } from "./limits.ts";
 import { buildS3Bindings, type WorkerClient, withWorker } from "./testing/worker-harness.ts";
 
-const options = { skip: withoutWorkerd, timeout: 300_000 };
+const options = { skip: WITHOUT_WORKERD, timeout: 300_000 };
 /** The time range of the recorded lines, in Unix seconds. */
 const WINDOW = { start: "1698462000", end: "1698483600" };
 

@@ -7,7 +7,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../scripts/integration/free-port.ts";
-import { withoutWorkerd as skip } from "../../scripts/integration/miniflare.ts";
+import { WITHOUT_WORKERD as skip } from "../../scripts/integration/miniflare.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { eventually, withBackgroundProcess } from "../testing/external-programs.ts";
 import { inFolder, testedRuntime } from "../testing/process.ts";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { isolateAwsEnvironment } from "../../scripts/integration/aws-environment.ts";
-import { openConfigured } from "../../scripts/integration/configured-store.ts";
+import { openConfiguredStore } from "../../scripts/integration/configured-store.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { systemFetch } from "./network.ts";
 
@@ -36,7 +36,7 @@ test("300 pending requests to a slow service do not block object store requests"
       access_key_id: "id",
       secret_access_key: "secret",
     };
-    const store = await openConfigured("s3", { aws });
+    const store = await openConfiguredStore("s3", { aws });
     await store.put("a:b c", Uint8Array.of(1, 2, 3));
     assert.deepEqual(
       await store.get("a:b c", { range: { offset: 1, size: 2 } }),

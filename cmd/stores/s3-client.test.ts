@@ -15,7 +15,7 @@ import {
 } from "../../adapters/runtime/bun/testing/certificates.ts";
 import { selectBucket } from "../../core/storage/objstore/bucket-sharding.ts";
 import { readS3Settings, type S3Options } from "../../core/storage/objstore/s3-settings.ts";
-import { openConfigured } from "../../scripts/integration/configured-store.ts";
+import { openConfiguredStore } from "../../scripts/integration/configured-store.ts";
 import { MockS3 } from "../../scripts/integration/mock-s3.ts";
 import { openS3Options } from "./s3.ts";
 import { needsSdk } from "./s3-client.ts";
@@ -73,7 +73,7 @@ test("objects are named as in Loki, and the bucket is chosen before chunk_delimi
   const buckets = ["one", "two", "three"];
   for (const bucket of buckets) await mockS3.makeBucket(bucket);
   const aws = { ...BASE_OPTIONS, endpoint, bucketnames: buckets.join(), chunk_delimiter: "-" };
-  const store = await openConfigured("s3", { aws, object_prefix: "/loki" });
+  const store = await openConfiguredStore("s3", { aws, object_prefix: "/loki" });
   for (let index = 0; index < 10; index++) {
     // Alternate between the two chunk key formats, which have "/" or ":" after the fingerprint.
     const key = `fake/c3a8d9ab${"/:"[index % 2]}18b:18c:${index}`;
@@ -91,7 +91,7 @@ test("objects are named as in Loki, and the bucket is chosen before chunk_delimi
     access_key_id: "id",
     secret_access_key: "s",
   };
-  const thanos = await openConfigured("s3", {
+  const thanos = await openConfiguredStore("s3", {
     use_thanos_objstore: true,
     object_store: { s3, storage_prefix: "loki-prod" },
   });

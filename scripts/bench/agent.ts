@@ -1,5 +1,6 @@
 /**
- * Measures the agent's CPU time and memory against a server that only counts lines. Linux only.
+ * Measures the CPU time and memory of the log-shipping agent (`lokits ingest`), against a server
+ * that only counts lines. Linux only.
  *
  * Usage: bun scripts/bench/agent.ts SCENARIO [--stages 'cri: {}']
  *
@@ -35,11 +36,12 @@ const {
 });
 const random = new Random(1);
 const hex = (size: number) => Buffer.from(random.bytes(size)).toString("hex");
-const LINES = Array.from(
-  { length: 20_000 },
-  () =>
-    `2026-12-18T10:00:00.${random.int(1e8, 1e9)}Z stdout F level=info caller=orders.go:${random.int(1, 400)} msg="order updated" user=user${random.int(0, 500)} took=${random.int(1, 900)}ms trace_id=${hex(16)}\n`,
-);
+const LINES = Array.from({ length: 20_000 }, () => {
+  const criPrefix = `2026-12-18T10:00:00.${random.int(1e8, 1e9)}Z stdout F`;
+  const message = `level=info caller=orders.go:${random.int(1, 400)} msg="order updated"`;
+  const fields = `user=user${random.int(0, 500)} took=${random.int(1, 900)}ms trace_id=${hex(16)}`;
+  return `${criPrefix} ${message} ${fields}\n`;
+});
 const written = { lines: 0, bytes: 0 };
 const received = { lines: 0, bytes: 0 };
 

@@ -70,7 +70,8 @@ async function main(): Promise<void> {
     const folder = flags.keep ?? mkdtempSync(join(tmpdir(), "lokits-bench-"));
     const bucket = join(folder, scenario);
     try {
-      if (!existsSync(bucket)) await (scenario === "compact" ? fillCompact : fillRetention)(bucket);
+      if (!existsSync(bucket))
+        await (scenario === "compact" ? createCompactionBucket : createRetentionBucket)(bucket);
       // Run on a copy, so that a bucket saved with --keep can be reused.
       const copy = `${bucket}-copy`;
       rmSync(copy, { recursive: true, force: true });
@@ -109,7 +110,7 @@ async function runScenario(scenario: string, folder: string): Promise<void> {
     sweepSettings: { delayMs: 0, workers: 150 },
   };
   const before = readMemory();
-  const { live, watch } = sampleHeap();
+  const { peakHeap, timer } = sampleHeap();
   if (scenario === "compact") {
     const { filesIn, filesOut, bytes, failures } = await runCompaction(options);
     if (failures.length > 0) throw failures[0]!.error;
@@ -128,26 +129,26 @@ async function runScenario(scenario: string, folder: string): Promise<void> {
     const { chunksDeleted } = await runSweep(options);
     printTiming(`sweep: ${chunksDeleted} chunks`, sweepMs);
   }
-  clearInterval(watch);
+  clearInterval(timer);
   const { peak } = readMemory();
   console.log(
-    `memory: peak ${formatMib(peak)}, initial ${formatMib(before.now)}, peak live heap ${formatMib(live.bytes)}`,
+    `memory: peak ${formatMib(peak)}, initial ${formatMib(before.now)}, peak live heap ${formatMib(peakHeap.bytes)}`,
   );
 }
 
 /** Samples the live heap during the run. Peak resident memory needs no sampling. */
 function sampleHeap() {
-  const live = { bytes: 0 };
+  const peakHeap = { bytes: 0 };
   let count = 0;
-  const watch = setInterval(() => {
+  const timer = setInterval(() => {
     const { heapUsed, external } = process.memoryUsage();
-    live.bytes = Math.max(live.bytes, heapUsed + external);
+    peakHeap.bytes = Math.max(peakHeap.bytes, heapUsed + external);
     if (!flags.watch || count++ % 10 > 0) return;
     console.log(
       `  ${formatMib(readMemory().now)}, of it live ${formatMib(heapUsed)} + ${formatMib(external)}`,
     );
   }, 200);
-  return { live, watch };
+  return { peakHeap, timer };
 }
 
 function printTiming(what: string, startMs: number): void {
@@ -190,7 +191,7 @@ function createSeries(number: number) {
 }
 
 /** Fills one index table with files that each reference one chunk of every series. */
-async function fillCompact(folder: string): Promise<void> {
+async function createCompactionBucket(folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const random = new Random(1);
   const writer = new IndexWriter({ version: 2 });
@@ -250,7 +251,7 @@ function alignSeries(offset: number): number {
 /**
  * Writes one compacted index file for each of the last `DAYS` days. No chunk objects are stored.
  */
-async function fillRetention(folder: string): Promise<void> {
+async function createRetentionBucket(folder: string): Promise<void> {
   const store = new DiskObjectStore(folder);
   const random = new Random(1);
   const today = Math.floor(Date.now() / DAY_MS);

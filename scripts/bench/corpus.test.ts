@@ -1,4 +1,7 @@
-/** Benchmark results are comparable only while the corpus stays the same. */
+/**
+ * Pins the generated benchmark logs (the corpus), because results are comparable only while they
+ * stay the same.
+ */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * Measures the edge worker's heap and buffers in workerd during pushes, scheduled jobs and queries.
- * V8's inspector samples them whenever the worker waits.
+ * Measures the memory of lokits as a Cloudflare Worker during pushes, scheduled jobs and queries.
+ * It runs in workerd, Cloudflare's runtime, and V8's inspector samples it whenever it waits.
  *
  * The figures include garbage. Unlike on Cloudflare, no memory limit forces an early collection
  * here.
@@ -24,7 +24,8 @@ const toLineCount = (mb: string) => Math.floor((Number(mb) * 1e6) / LINE_BYTES);
 const lines = toLineCount(values.mb);
 const linesPerPush = toLineCount(values["push-mb"]);
 /** The lines run from 50 minutes ago until 100 seconds ago. */
-const startMs = Date.now() - 3_000_000;
+const startMs = Date.now() - 50 * 60_000;
+const SPAN_MS = 50 * 60_000 - 100_000;
 
 const s3 = await new MockS3("S3").listen();
 await s3.makeBucket("logs");
@@ -59,7 +60,7 @@ function generateStreams(firstLine: number): JsonStream[] {
       const lineNumber = firstLine + row * apps + app;
       const line = `level=info status=${200 + (lineNumber % 7)} trace=${Bun.hash(`${lineNumber}`).toString(16)} path=/orders/${lineNumber} msg=`;
       return [
-        `${startMs + Math.floor((2_900_000 * lineNumber) / lines)}000000`,
+        `${startMs + Math.floor((SPAN_MS * lineNumber) / lines)}000000`,
         line.padEnd(LINE_BYTES, "served"),
       ] as const;
     }),

@@ -34,14 +34,14 @@ const { values } = parseArgs({
 /** This many lines make about 100 MB. */
 const LINES = 917_000;
 const folder = values.write ?? mkdtempSync(join(tmpdir(), "lokits-files-"));
-const [log, small, compressed] = ["app.log", "small.log", "app.log.gz"].map((name) =>
-  join(folder, name),
-);
+const largeLog = join(folder, "app.log");
+const tinyLog = join(folder, "small.log");
+const gzippedLog = join(folder, "app.log.gz");
 
 if (values.write !== undefined) {
-  writeLog(log!, LINES);
-  writeLog(small!, 5);
-  writeFileSync(compressed!, gzipSync(readFileSync(log!), { level: 6 }));
+  writeLog(largeLog, LINES);
+  writeLog(tinyLog, 5);
+  writeFileSync(gzippedLog, gzipSync(readFileSync(largeLog), { level: 6 }));
   process.exit(0);
 }
 Bun.spawnSync([process.execPath, import.meta.path, "--write", folder]);
@@ -51,43 +51,55 @@ const buildCommand = (...args: string[]) => [bun(), program(["query"]), "query",
 const COUNT_QUERY = "sum by (level) (count_over_time({} | logfmt [1m]))";
 const CASES: readonly (readonly [
   name: string,
-  ours: (path: string) => string[],
-  peer: string[],
+  lokitsCommand: (path: string) => string[],
+  otherCommand: string[],
 ])[] = [
-  ["a count", (path) => buildCommand("-c", "timeout", path), ["rg", "-c", "timeout", log!]],
-  ["a count, -i", (path) => buildCommand("-ci", "timeout", path), ["rg", "-ci", "timeout", log!]],
-  ["a literal", (path) => buildCommand("payment refused", path), ["rg", "payment refused", log!]],
+  ["a count", (path) => buildCommand("-c", "timeout", path), ["rg", "-c", "timeout", largeLog]],
+  [
+    "a count, -i",
+    (path) => buildCommand("-ci", "timeout", path),
+    ["rg", "-ci", "timeout", largeLog],
+  ],
+  [
+    "a literal",
+    (path) => buildCommand("payment refused", path),
+    ["rg", "payment refused", largeLog],
+  ],
   [
     "(?i)error.*timeout",
     (path) => buildCommand('|~ "(?i)error.*timeout"', path, "-o", "raw"),
-    ["rg", "(?i)error.*timeout", log!],
+    ["rg", "(?i)error.*timeout", largeLog],
   ],
   [
     "user=[0-9]+ .* 50[03]",
     (path) => buildCommand('|~ "user=[0-9]+ .* 50[03]"', path, "-o", "raw"),
-    ["rg", "user=[0-9]+ .* 50[03]", log!],
+    ["rg", "user=[0-9]+ .* 50[03]", largeLog],
   ],
   [
     "a literal, gzip",
     (path) => buildCommand("payment refused", path),
-    ["zgrep", "payment refused", compressed!],
+    ["zgrep", "payment refused", gzippedLog],
   ],
   [
     "lines by level and minute",
     (path) => buildCommand(COUNT_QUERY, path, "-o", "jsonl"),
-    ["lnav", "-n", "-c", ";select log_level, count(*) from all_logs group by log_level", log!],
+    ["lnav", "-n", "-c", ";select log_level, count(*) from all_logs group by log_level", largeLog],
   ],
 ];
 
 console.log("| search | lokits: wall, CPU, memory | compared with |\n|---|---|---|");
-for (const [name, ours, peer] of CASES) {
-  const path = name.endsWith("gzip") ? compressed! : log!;
-  const startup = measure(ours(small!));
-  const whole = measure(ours(path));
-  const net = { ...whole!, wall: whole!.wall - startup!.wall, cpu: whole!.cpu - startup!.cpu };
-  const other = measure(peer);
+for (const [name, lokitsCommand, otherCommand] of CASES) {
+  const path = name.endsWith("gzip") ? gzippedLog : largeLog;
+  const startup = measure(lokitsCommand(tinyLog));
+  const whole = measure(lokitsCommand(path));
+  const withoutStartup = {
+    ...whole!,
+    wall: whole!.wall - startup!.wall,
+    cpu: whole!.cpu - startup!.cpu,
+  };
+  const other = measure(otherCommand);
   console.log(
-    `| ${name} | ${formatMeasurement(net)} | ${other === undefined ? "not installed" : `${peer[0]}: ${formatMeasurement(other)}`} |`,
+    `| ${name} | ${formatMeasurement(withoutStartup)} | ${other === undefined ? "not installed" : `${otherCommand[0]}: ${formatMeasurement(other)}`} |`,
   );
 }
 if (values.keep) console.log(`files kept in ${folder}`);

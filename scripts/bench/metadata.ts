@@ -29,13 +29,20 @@ const bodies = Array.from(
   (_, index) => encodeOtlpRequest(index * RECORDS_PER_BODY, RECORDS_PER_BODY, fromMs),
 );
 const records = bodies.length * RECORDS_PER_BODY;
-/** Each row has a name, a query and the expected line count. */
 const QUERIES = [
   // Every trace has four records.
-  ["one trace", `${ALL_SERVICES} | trace_id="${getTraceId(records >> 1)}"`, 4],
-  ["the newest 1,000", ALL_SERVICES, 1000],
-  ["counts by route", `sum by (http_route) (count_over_time(${ALL_SERVICES} [1h]))`, records],
-] as const;
+  {
+    name: "one trace",
+    query: `${ALL_SERVICES} | trace_id="${getTraceId(records >> 1)}"`,
+    expectedLines: 4,
+  },
+  { name: "the newest 1,000", query: ALL_SERVICES, expectedLines: 1000 },
+  {
+    name: "counts by route",
+    query: `sum by (http_route) (count_over_time(${ALL_SERVICES} [1h]))`,
+    expectedLines: records,
+  },
+];
 
 // This turns off heap sampling in the monitored server.
 process.env["SOAK_NO_HEAP"] = "1";
@@ -51,11 +58,13 @@ try {
   await fetch(`${server.url}/flush`, { method: "POST" });
   await waitUntilIdle(server.child.pid!);
   await restart("SIGTERM");
-  for (const [name, query, lines] of QUERIES) {
+  for (const { name, query, expectedLines } of QUERIES) {
     const times: number[] = [];
     // The extra first run is cold and is reported separately.
     for (let run = 0; run <= RUNS; run++)
-      times.push(await measureMs(async () => assert.equal(await countLines(query), lines, name)));
+      times.push(
+        await measureMs(async () => assert.equal(await countLines(query), expectedLines, name)),
+      );
     console.log(
       `${name}: ${median(times.slice(1)).toFixed(0)} ms, at first ${times[0]!.toFixed(0)}`,
     );
@@ -93,9 +102,8 @@ interface QueryResponse {
 async function countLines(query: string): Promise<number> {
   const times = { start: `${fromMs / 1000 - 1}`, end: `${fromMs / 1000 + 240}`, step: "10" };
   const params = new URLSearchParams({ query, limit: "1000", ...times });
-  const { data } = (await (
-    await fetch(`${server.url}/loki/api/v1/query_range?${params}`)
-  ).json()) as QueryResponse;
+  const response = await fetch(`${server.url}/loki/api/v1/query_range?${params}`);
+  const { data } = (await response.json()) as QueryResponse;
   const isLines = data.resultType === "streams";
   return data.result.reduce(
     (sum, { values }) => sum + (isLines ? values.length : Number(values.at(-1)![1])),

@@ -1,5 +1,6 @@
 /**
- * Starts a server with soak-watch.ts preloaded, and summarizes its memory and event loop samples.
+ * Starts a lokits server for a benchmark or soak test, samples its memory and event loop lag every
+ * second, and summarizes the samples. soak-watch.ts takes the samples inside the server.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -80,7 +81,7 @@ process.on("disconnect", () => process.exit());
 process.send(url.href);`;
 
 /** Starts a server that responds immediately, as a latency baseline. It exits with this process. */
-export async function startIdle(): Promise<Pick<MonitoredServer, "url" | "child">> {
+export async function startIdleServer(): Promise<Pick<MonitoredServer, "url" | "child">> {
   const child = spawn(process.execPath, ["-e", IDLE_SERVER], {
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });

@@ -5,6 +5,19 @@
 import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
 import { fromHex } from "../../core/lib/bytes/text.ts";
 
+/** The protobuf field numbers of OTLP's `LogRecord`. */
+const FIELD = {
+  time: 1,
+  severityNumber: 2,
+  severityText: 3,
+  body: 5,
+  attributes: 6,
+  traceId: 9,
+  spanId: 10,
+  observedTime: 11,
+};
+const SEVERITY_INFO = 9;
+
 const SERVICES = 8;
 const RESOURCE_ATTRIBUTES = [
   "host.name",
@@ -54,24 +67,20 @@ export function encodeOtlpRequest(
   return request.take();
 }
 
-/**
- * Encodes a `LogRecord`. Its fields are 1 time, 11 observed time, 2 and 3 severity, 5 body, 6
- * attributes, 9 trace ID and 10 span ID.
- */
 function encodeRecord(number: number, fromMs: number): ProtoWriter {
   const time = BigInt(fromMs) * 1_000_000n + BigInt(number) * 1000n;
   const line = `order ${hexId(number)} shipped to customer ${number % 977} in ${number % 131} ms`;
   return new ProtoWriter()
-    .fixed64(1, time)
-    .fixed64(11, time + 5n)
-    .uint(2, 9)
-    .string(3, "INFO")
-    .message(5, new ProtoWriter().string(1, line))
-    .message(6, attribute("http.method", number % 3 === 0 ? "POST" : "GET"))
-    .message(6, attribute("http.route", `/api/v1/${number % 20}`))
-    .message(6, attribute("thread.name", `worker-${number % 7}`))
-    .bytes(9, fromHex(getTraceId(number)))
-    .bytes(10, fromHex(hexId(number).repeat(2)));
+    .fixed64(FIELD.time, time)
+    .fixed64(FIELD.observedTime, time + 5n)
+    .uint(FIELD.severityNumber, SEVERITY_INFO)
+    .string(FIELD.severityText, "INFO")
+    .message(FIELD.body, new ProtoWriter().string(1, line))
+    .message(FIELD.attributes, attribute("http.method", number % 3 === 0 ? "POST" : "GET"))
+    .message(FIELD.attributes, attribute("http.route", `/api/v1/${number % 20}`))
+    .message(FIELD.attributes, attribute("thread.name", `worker-${number % 7}`))
+    .bytes(FIELD.traceId, fromHex(getTraceId(number)))
+    .bytes(FIELD.spanId, fromHex(hexId(number).repeat(2)));
 }
 
 function attribute(name: string, text: string): ProtoWriter {

@@ -114,11 +114,10 @@ async function measureRounds(server: RunningServer): Promise<void> {
     await sleep(60_000);
     const metrics = await (await fetch(`${server.url}/metrics`)).text();
     // Sums all series of the counters whose names end in `<name>_total`.
-    const sumCounter = (name: string) =>
-      [...metrics.matchAll(new RegExp(`^\\w+${name}_total\\{.* (\\d+)$`, "gm"))].reduce(
-        (sum, [, count]) => sum + Number(count),
-        0,
-      );
+    const sumCounter = (name: string) => {
+      const samples = [...metrics.matchAll(new RegExp(`^\\w+${name}_total\\{.* (\\d+)$`, "gm"))];
+      return samples.reduce((sum, [, count]) => sum + Number(count), 0);
+    };
     const counts = `${sumCounter("rule_evaluations")} evaluations, ${sumCounter("evaluation_failures")} failed, ${sumCounter("iterations_missed")} missed`;
     console.log(
       `minute ${round}: ${cpuMs(pid) - beforeMs} ms of CPU, ${formatMemory(pid)}; so far ${counts}`,

@@ -1,6 +1,6 @@
 /**
- * Compares the CPU time per request of the two S3 drivers against a local MinIO. Each run uses a
- * fresh process.
+ * Compares the CPU time per request of the two S3 drivers, the AWS SDK and the built-in client,
+ * against a local MinIO. Each run uses a fresh process.
  *
  * Usage: bun scripts/bench/s3-requests.ts
  */
@@ -12,7 +12,7 @@ import { DEFAULT_MAX_REQUESTS } from "../../core/storage/objstore/open.ts";
 import type { S3Options } from "../../core/storage/objstore/s3-settings.ts";
 
 /** CPU milliseconds per request, keyed by the kind of request. */
-type Figures = Record<string, number>;
+type CpuMsByRequest = Record<string, number>;
 
 const OBJECTS = 1000;
 const RUNS = 3;
@@ -37,9 +37,9 @@ async function compare(): Promise<void> {
       secret_access_key: keys.secretAccessKey,
     };
     await (await openS3Options(options)).put("object", bytes);
-    const table: Record<string, Figures> = {};
+    const table: Record<string, CpuMsByRequest> = {};
     for (const client of ["sdk", "auto"]) {
-      const runs: Figures[] = [];
+      const runs: CpuMsByRequest[] = [];
       while (runs.length < RUNS) {
         console.error(`${client}: run ${runs.length + 1} of ${RUNS}`);
         const args = [import.meta.filename, JSON.stringify(options)];
@@ -60,28 +60,34 @@ async function compare(): Promise<void> {
 }
 
 /** Runs in the child process, where LOKITS_S3_CLIENT selects the driver. */
-async function measure(options: S3Options): Promise<Figures> {
-  const figures: Figures = {};
+async function measure(options: S3Options): Promise<CpuMsByRequest> {
+  const figures: CpuMsByRequest = {};
   // Records the mean CPU time of `count` requests in `figures`, and returns the first request's
   // result.
-  const time = async <T>(name: string, count: number, request: (index: number) => Promise<T>) => {
+  const measureRequests = async <T>(
+    name: string,
+    count: number,
+    request: (index: number) => Promise<T>,
+  ) => {
     const start = process.cpuUsage();
     const [first] = await mapConcurrent([...Array(count).keys()], DEFAULT_MAX_REQUESTS, request);
     const { user, system } = process.cpuUsage(start);
     figures[name] = (user + system) / 1000 / count;
     return first!;
   };
-  const store = await time("open and first GET", 1, async () => {
+  const store = await measureRequests("open and first GET", 1, async () => {
     const opened = await openS3Options(options);
     await opened.get("object");
     return opened;
   });
   const queryReadOptions = { signal: new AbortController().signal, failFast: true };
   const range = { offset: 100, size: 4000 };
-  await time("next 100 GETs", 100, () => store.get("object", queryReadOptions));
-  await time("GET", OBJECTS, () => store.get("object", queryReadOptions));
-  await time("ranged GET", OBJECTS, () => store.get("object", { ...queryReadOptions, range }));
-  await time("PUT", OBJECTS, (index) => store.put(`many/${index}`, bytes));
-  await time("LIST of 1000", 5, () => Array.fromAsync(store.list("many/")));
+  await measureRequests("next 100 GETs", 100, () => store.get("object", queryReadOptions));
+  await measureRequests("GET", OBJECTS, () => store.get("object", queryReadOptions));
+  await measureRequests("ranged GET", OBJECTS, () =>
+    store.get("object", { ...queryReadOptions, range }),
+  );
+  await measureRequests("PUT", OBJECTS, (index) => store.put(`many/${index}`, bytes));
+  await measureRequests("LIST of 1000", 5, () => Array.fromAsync(store.list("many/")));
   return figures;
 }

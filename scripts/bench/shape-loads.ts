@@ -6,7 +6,7 @@
 
 type StringMap = Readonly<Record<string, string>>;
 
-export interface ShapedLine {
+export interface LineOverrides {
   /** The line's timestamp, in nanoseconds after the workload's start time. */
   readonly offsetNs?: number;
   /** Labels in addition to `app`. */
@@ -19,9 +19,9 @@ export interface Shape {
   /** Lines per unit of `size`, or a fixed count if the lines themselves grow. */
   readonly lines: number | { readonly fixed: number };
   /** If true, the push repeats the stream's labels for every line instead of grouping the lines. */
-  readonly isScattered?: boolean;
+  readonly repeatsLabels?: boolean;
   /** Returns the ways in which line number `index` differs from the default logfmt line. */
-  line(index: number, size: number): ShapedLine;
+  line(index: number, size: number): LineOverrides;
 }
 
 const LINES = 5000;
@@ -117,7 +117,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
   },
   scattered: {
     lines: LINES,
-    isScattered: true,
+    repeatsLabels: true,
     line: (index) => ({ metadata: traceMetadata(index) }),
   },
 };
@@ -134,7 +134,7 @@ export function buildPushBody(shape: Shape, size: number, fromMs: number): strin
       line = defaultLine,
       metadata,
     } = shape.line(index, size);
-    const key = shape.isScattered ? `${index}` : JSON.stringify(labels ?? {});
+    const key = shape.repeatsLabels ? `${index}` : JSON.stringify(labels ?? {});
     if (!streams.has(key)) streams.set(key, { stream: { app: "a", ...labels }, values: [] });
     const time = `${BigInt(fromMs) * 1_000_000n + BigInt(offsetNs)}`;
     streams.get(key)!.values.push(metadata === undefined ? [time, line] : [time, line, metadata]);

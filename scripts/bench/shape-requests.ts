@@ -19,13 +19,16 @@ const rangeQuery = (query: string): ShapeRequest => ({
 /**
  * A range query with a 25 ms step, so that each line falls into thousands of overlapping windows.
  */
-const manySteps = (query: string): ShapeRequest => ({
+const fineStepQuery = (query: string): ShapeRequest => ({
   path: "query_range",
   params: { query, step: "0.025" },
 });
 const logQuery = (stages: string) => rangeQuery(`${SELECTOR} ${stages}`);
 const countOverTime = (stages: string) => `count_over_time(${SELECTOR} ${stages} [1m])`;
-const route = (path: string): ShapeRequest => ({ path, params: { query: SELECTOR, step: "10" } });
+const metadataRequest = (path: string): ShapeRequest => ({
+  path,
+  params: { query: SELECTOR, step: "10" },
+});
 const UNWRAPPED_DURATION = `${SELECTOR} | logfmt took | unwrap duration(took) | __error__="" [1m]`;
 
 export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
@@ -55,21 +58,21 @@ export const SHAPE_REQUESTS: Readonly<Record<string, ShapeRequest>> = {
   ratio: rangeQuery(
     `sum(sum by (pod) (${countOverTime('|= "1"')}) / sum by (pod) (${countOverTime("")}))`,
   ),
-  "wide quantile": manySteps(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
-  "wide counter": manySteps(
+  "wide quantile": fineStepQuery(`quantile_over_time(0.9, ${UNWRAPPED_DURATION}) by (app)`),
+  "wide counter": fineStepQuery(
     `sum(rate_counter(${SELECTOR} | logfmt took | keep took | unwrap duration(took) | __error__="" [1m]))`,
   ),
   // A regular expression with 500 arbitrary, distinct alternatives.
   alternatives: logQuery(
     `|~ "(?i)${Array.from({ length: 500 }, (_, index) => `${7919 * index}x`).join("|")}"`,
   ),
-  labels: route("labels"),
-  values: route("label/pod/values"),
+  labels: metadataRequest("labels"),
+  values: metadataRequest("label/pod/values"),
   series: { path: "series", params: { "match[]": SELECTOR } },
-  stats: route("index/stats"),
+  stats: metadataRequest("index/stats"),
   volume: { path: "index/volume", params: { query: SELECTOR, targetLabels: "pod" } },
-  histogram: route("histogram"),
-  patterns: route("patterns"),
-  "detected labels": route("detected_labels"),
-  "detected fields": route("detected_fields"),
+  histogram: metadataRequest("histogram"),
+  patterns: metadataRequest("patterns"),
+  "detected labels": metadataRequest("detected_labels"),
+  "detected fields": metadataRequest("detected_fields"),
 };

@@ -9,12 +9,12 @@ import { fromUtf8 } from "../../core/lib/bytes/text.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
 import { corpus } from "./corpus.ts";
 import { LOAD } from "./load.ts";
-import { makeBodies, restampBody } from "./soak-bodies.ts";
+import { buildPushBodies, restampBody } from "./soak-bodies.ts";
 
 const LINES = 2000;
 
 test("a restamped push body keeps its lines and a realistic compressed size", () => {
-  const body = makeBodies(1, LINES)[0]!;
+  const body = buildPushBodies(1, LINES)[0]!;
   const expectedLines = [...corpus({ ...LOAD, lines: LINES })].map(({ line }) => line).sort();
   for (const nowMs of [1_700_000_000_000, 1_800_000_123_999]) {
     const bytes = snappyDecodeBlock(restampBody(body, nowMs), body.size);

@@ -23,7 +23,7 @@ const TIME_PLACEHOLDER = Uint8Array.of(
   ...[255, 255, 255, 255, 15],
 );
 
-export interface Body {
+export interface PushBody {
   /** The snappy-compressed protobuf. */
   readonly compressed: Uint8Array<ArrayBuffer>;
   /** The uncompressed size in bytes. */
@@ -32,9 +32,9 @@ export interface Body {
   readonly timestampOffsets: readonly number[];
 }
 
-/** Splits the corpus into consecutive push bodies. */
-export function makeBodies(count: number, lines: number): Body[] {
-  const bodies: Body[] = [];
+/** Returns `count` bodies, each with the next `lines` lines of the generated benchmark logs. */
+export function buildPushBodies(count: number, lines: number): PushBody[] {
+  const bodies: PushBody[] = [];
   let streams = new Map<string, ProtoWriter>();
   let lineCount = 0;
   for (const { labels, line } of corpus({ ...LOAD, lines: count * lines })) {
@@ -57,7 +57,7 @@ export function makeBodies(count: number, lines: number): Body[] {
  * this body.
  */
 export function restampBody(
-  { compressed, timestampOffsets }: Body,
+  { compressed, timestampOffsets }: PushBody,
   nowMs: number,
 ): Uint8Array<ArrayBuffer> {
   const seconds = Math.floor(nowMs / 1000);
@@ -92,7 +92,7 @@ const TAG_COPY_2_BYTE_OFFSET = 2;
  * elements: literals, and copies of earlier bytes. This keeps the normal encoder's copies, except
  * that bytes which are part of a timestamp, or copied from one, become literals.
  */
-function compressWithLiteralTimes(bytes: Uint8Array): Body {
+function compressWithLiteralTimes(bytes: Uint8Array): PushBody {
   const copyOffsets = readCopyOffsets(snappyEncodeBlock(bytes));
   const isTime = new Uint8Array(bytes.length);
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -143,11 +143,8 @@ function readCopyOffsets(block: Uint8Array): Uint16Array {
     if (kind === TAG_LITERAL) {
       // The upper bits hold the size minus one. The values 60 to 63 mean that it is in the next one
       // to four bytes instead.
-      const size =
-        1 +
-        (upperBits < MAX_ELEMENT_BYTES
-          ? upperBits
-          : readLittleEndian(upperBits - MAX_ELEMENT_BYTES + 1));
+      const sizeBytes = upperBits - MAX_ELEMENT_BYTES + 1;
+      const size = 1 + (sizeBytes > 0 ? readLittleEndian(sizeBytes) : upperBits);
       cursor.skip(size);
       position += size;
     } else if (kind === TAG_COPY_2_BYTE_OFFSET) {

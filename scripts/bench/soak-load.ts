@@ -24,10 +24,10 @@ import {
   mean,
   quantile,
   reportMemoryGrowth,
-  startIdle,
+  startIdleServer,
   startMonitoredServer,
 } from "./monitored-server.ts";
-import { makeBodies, restampBody } from "./soak-bodies.ts";
+import { buildPushBodies, restampBody } from "./soak-bodies.ts";
 import type { RequestTiming } from "./soak-query-thread.ts";
 import { createStealMeter, formatStealTime } from "./steal-time.ts";
 
@@ -44,7 +44,7 @@ const BODY_LINES = 5000;
 /** Enough bodies that no block repeats a line, which would compress unrealistically well. */
 const BODIES = 100;
 
-const bodies = makeBodies(BODIES, BODY_LINES);
+const bodies = buildPushBodies(BODIES, BODY_LINES);
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 // Disable heap statistics, because collecting them blocks the event loop and would delay `/ready`.
 process.env["SOAK_NO_HEAP"] = "1";
@@ -56,7 +56,7 @@ const server = await startMonitoredServer(folder, [
   "-ingester.per-stream-rate-limit-burst=10GB",
 ]);
 const { url, child, samples } = server;
-const idle = await startIdle();
+const idle = await startIdleServer();
 const stop = new AbortController();
 const failures = new Map<string, number>();
 const readyLatencies: number[] = [];

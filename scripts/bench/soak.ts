@@ -42,15 +42,14 @@ const WARM_SECONDS = Math.min(60, seconds / 5);
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
 const stop = new AbortController();
-/**
- * Totals for the run. At the end, `expectedInTails` should equal `tailed + dropped`.
- * - `pushed`: lines that the server accepted.
- * - `rejectedPushes`: push requests that it rejected.
- * - `expectedInTails`: lines that the tails should receive.
- * - `tailed`: lines that the tails did receive.
- * - `dropped`: lines that the tails reported as dropped.
- */
-const counts = { pushed: 0, rejectedPushes: 0, tailed: 0, dropped: 0, expectedInTails: 0 };
+/** At the end, `expectedInTails` should equal `tailedLines + droppedByTails`. */
+const counts = {
+  acceptedLines: 0,
+  rejectedPushes: 0,
+  tailedLines: 0,
+  droppedByTails: 0,
+  expectedInTails: 0,
+};
 const latencies: { ready: number[]; query: number[] } = { ready: [], query: [] };
 let runStartMs = performance.now();
 let reportedSamples = 0;
@@ -82,7 +81,7 @@ await Promise.all([...pushLoops, ...pollers]);
 // Give the tails up to five seconds to catch up.
 for (
   let waited = 0;
-  counts.tailed + counts.dropped < counts.expectedInTails && waited < 50;
+  counts.tailedLines + counts.droppedByTails < counts.expectedInTails && waited < 50;
   waited++
 ) {
   await Bun.sleep(100);
@@ -95,15 +94,17 @@ await new Promise((done) => server.child.once("exit", done));
 rmSync(folder, { recursive: true, force: true });
 
 const growth = reportMemoryGrowth(samples, WARM_SECONDS);
-const missingFromTails = counts.expectedInTails - counts.tailed - counts.dropped;
+const missingFromTails = counts.expectedInTails - counts.tailedLines - counts.droppedByTails;
 console.log(
-  `${counts.pushed} lines pushed, ${storedLines} found, ${counts.rejectedPushes} pushes refused; of ${counts.expectedInTails} followed lines ${counts.tailed} tailed, ${counts.dropped} dropped, ${missingFromTails} unseen`,
+  `${counts.acceptedLines} lines pushed, ${storedLines} found, ${counts.rejectedPushes} pushes refused; of ${counts.expectedInTails} followed lines ${counts.tailedLines} tailed, ${counts.droppedByTails} dropped, ${missingFromTails} unseen`,
 );
 console.log(
   `/ready ${formatPercentiles(latencies.ready)}; a small query ${formatPercentiles(latencies.query)} (clients share the processors)`,
 );
 process.exit(
-  growth > MAX_MEMORY_GROWTH || storedLines !== counts.pushed || missingFromTails > 0 ? 1 : 0,
+  growth > MAX_MEMORY_GROWTH || storedLines !== counts.acceptedLines || missingFromTails > 0
+    ? 1
+    : 0,
 );
 
 function report(): void {
@@ -116,7 +117,7 @@ function report(): void {
   const buffersMb = mean(recent.map(({ extra }) => extra / MB)).toFixed(0);
   const memory = `resident ${residentMb} MB, heap ${heapMb} MB, buffers ${buffersMb} MB`;
   const lag = `timers at most ${maxLagMs.toFixed(0)} ms late`;
-  const lines = `${counts.pushed} pushed, ${counts.tailed} tailed, ${counts.dropped} dropped`;
+  const lines = `${counts.acceptedLines} pushed, ${counts.tailedLines} tailed, ${counts.droppedByTails} dropped`;
   console.log(
     `${last?.second.toFixed(0)} s: ${memory}, ${last?.objects} objects, ${lag}; ${lines}`,
   );
@@ -129,7 +130,7 @@ async function push(url: string, index: number): Promise<void> {
     const now = BigInt(Date.now()) * 1_000_000n;
     const lines = Array.from({ length: LINES_PER_PUSH }, (_, line) => [
       String(now + BigInt(line)),
-      `level=info pusher=${index} n=${counts.pushed + line} msg="an order of ${index * 7} items was shipped" took=${line}ms`,
+      `level=info pusher=${index} n=${counts.acceptedLines + line} msg="an order of ${index * 7} items was shipped" took=${line}ms`,
     ]);
     const stream = { app: "soak", pusher: String(index) };
     const response = await fetch(`${url}/loki/api/v1/push`, {
@@ -139,7 +140,7 @@ async function push(url: string, index: number): Promise<void> {
     });
     await response.arrayBuffer();
     if (response.status === 204) {
-      counts.pushed += LINES_PER_PUSH;
+      counts.acceptedLines += LINES_PER_PUSH;
       // Only the first `tails` pushers have a tail on their stream.
       if (index < tails) counts.expectedInTails += LINES_PER_PUSH;
     } else counts.rejectedPushes++;
@@ -156,8 +157,8 @@ async function openTail(url: string, index: number): Promise<WebSocket> {
       streams: { values: unknown[] }[];
       dropped_entries?: unknown[] | null;
     };
-    for (const { values } of streams) counts.tailed += values.length;
-    counts.dropped += dropped_entries?.length ?? 0;
+    for (const { values } of streams) counts.tailedLines += values.length;
+    counts.droppedByTails += dropped_entries?.length ?? 0;
   };
   socket.onclose = ({ code, reason }) => {
     if (!stop.signal.aborted) console.log(`a tail was closed: ${code} ${reason}`);

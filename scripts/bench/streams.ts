@@ -31,7 +31,7 @@ import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
 import { testServices } from "../../fixtures/http/fakes.ts";
 
 /** An optional second argument, such as `memory`, filters the scenarios by name. */
-const ONLY = process.argv[3] ?? "";
+const SCENARIO_FILTER = process.argv[3] ?? "";
 
 const START = 1_700_000_000_000_000_000n;
 const STREAMS = Number(process.argv[2] ?? 100_000);
@@ -156,7 +156,7 @@ async function compact(): Promise<void> {
 }
 
 async function measure(name: string, sources: readonly LogSource[]): Promise<void> {
-  if (!name.includes(ONLY)) return;
+  if (!name.includes(SCENARIO_FILTER)) return;
   const querier = new Querier({ sources, limits, clock, search: portableSearch });
   const app = createHttpApp(testServices({ query: querier, limits, clock }), {
     ...DEFAULT_HTTP_SETTINGS,

@@ -1,6 +1,6 @@
 /**
- * Timing functions that run inside the browser, to exclude round trips. Each is serialized alone,
- * so it must be self-contained.
+ * The timing functions of the web UI's benchmark (ui.ts). They run inside the browser, to exclude
+ * round trips. Playwright sends each one's source text alone, so it must be self-contained.
  */
 
 /** Times a fixed computation, to show how fast the machine is. */
@@ -11,7 +11,7 @@ export function measureBaselineMs(): number {
   return performance.now() - started;
 }
 
-export function firstPaintMs(): Promise<number> {
+export function measureFirstPaintMs(): Promise<number> {
   return new Promise((resolve) => {
     new PerformanceObserver((entries) => {
       for (const { startTime } of entries.getEntriesByName("first-contentful-paint"))
@@ -21,7 +21,7 @@ export function firstPaintMs(): Promise<number> {
 }
 
 /** Measures the time from a click to the frame in which the list has `rows` rows. */
-export async function rowsAfterClickMs({
+export async function measureClickToRowsMs({
   button,
   rows,
 }: {
@@ -42,7 +42,7 @@ export async function rowsAfterClickMs({
  * Scrolls the list down from its middle by 100 pixels per frame, and returns each frame's duration
  * in milliseconds.
  */
-export async function scrollFrames(): Promise<number[]> {
+export async function measureScrollFramesMs(): Promise<number[]> {
   const list = document.getElementById("lines")!;
   list.scrollTop = list.scrollHeight / 2;
   const frames: number[] = [];
@@ -56,7 +56,7 @@ export async function scrollFrames(): Promise<number[]> {
 }
 
 /** Measures the time from an input event to the end of layout. */
-export async function inputMs({ id, text }: { id: string; text: string }): Promise<number> {
+export async function measureInputMs({ id, text }: { id: string; text: string }): Promise<number> {
   const field = document.getElementById(id) as HTMLInputElement;
   await new Promise((resolve) => setTimeout(resolve, 100));
   const started = performance.now();
@@ -69,7 +69,7 @@ export async function inputMs({ id, text }: { id: string; text: string }): Promi
 }
 
 /** Measures the time from a key press in the list to the next painted frame. */
-export async function keyMs(key: string): Promise<number> {
+export async function measureKeyPressMs(key: string): Promise<number> {
   const started = performance.now();
   document
     .getElementById("lines")!

@@ -13,12 +13,12 @@ import { createStream, push, startUiServer } from "../../cmd/ui/testing/server.t
 import { User } from "../../cmd/ui/testing/user.ts";
 import { median } from "./statistics.ts";
 import {
-  firstPaintMs,
-  inputMs,
-  keyMs,
   measureBaselineMs,
-  rowsAfterClickMs,
-  scrollFrames,
+  measureClickToRowsMs,
+  measureFirstPaintMs,
+  measureInputMs,
+  measureKeyPressMs,
+  measureScrollFramesMs,
 } from "./ui-probes.ts";
 
 const { values } = parseArgs({ options: { live: { type: "string", default: "200000" } } });
@@ -39,7 +39,6 @@ const SLOW_4G = {
 const [server, browser] = await Promise.all([startUiServer(CONFIG), openBrowser()]);
 const { page, violations } = await openPage(browser);
 const devTools = await page.context().newCDPSession(page);
-/** With `false`, the user works with the mouse instead of the keyboard. */
 const user = new User(page, { byKeyboard: false });
 let linesSent = 0;
 try {
@@ -64,7 +63,7 @@ async function measureLoading(): Promise<void> {
   await devTools.send("Network.setCacheDisabled", { cacheDisabled: true });
   const paint = async () => {
     await open("few", "100 lines");
-    return await page.evaluate(firstPaintMs);
+    return await page.evaluate(measureFirstPaintMs);
   };
   checkBudget("first paint, nothing cached", await measureMedian(7, paint), 300, "ms");
   await devTools.send("Network.emulateNetworkConditions", SLOW_4G);
@@ -77,19 +76,19 @@ async function measureManyLines(): Promise<void> {
   const firstRowTimes: number[] = [];
   await open("many", "of 100,000 lines");
   const all = await measureMedian(5, async () => {
-    firstRowTimes.push(await page.evaluate(rowsAfterClickMs, { button: "Run", rows: 1 }));
+    firstRowTimes.push(await page.evaluate(measureClickToRowsMs, { button: "Run", rows: 1 }));
     await user.waitForText("1,000 of 100,000 lines");
-    return await page.evaluate(rowsAfterClickMs, { button: "Load all", rows: LINES });
+    return await page.evaluate(measureClickToRowsMs, { button: "Load all", rows: LINES });
   });
   checkBudget("100,000 lines of 280 bytes: the first", median(firstRowTimes), 200, "ms");
   checkBudget("all of them ready to scroll", all, 1500, "ms");
   checkBudget("memory with them", await memoryMb(), 100, "MB");
-  const frames = (await page.evaluate(scrollFrames)).sort((a, b) => a - b);
+  const frames = (await page.evaluate(measureScrollFramesMs)).sort((a, b) => a - b);
   checkBudget("scrolling them: median frame", median(frames), 17, "ms");
   checkBudget("95 % of frames", frames[Math.floor(0.95 * frames.length)]!, 50, "ms");
   checkBudget("elements in the document", await page.locator("*").count(), 500, "");
   const measureTyping = (id: string, prefix: string) =>
-    measureMedian(9, (round) => page.evaluate(inputMs, { id, text: prefix + round }));
+    measureMedian(9, (round) => page.evaluate(measureInputMs, { id, text: prefix + round }));
   checkBudget(
     "a key in the query",
     await measureTyping("query", '{app="many"} |= "order" | json | took_ms > '),
@@ -106,7 +105,7 @@ async function measureLongLine(): Promise<void> {
   await open("long", "1 line");
   const times: number[] = [];
   for (const key of ["j", "Enter", "Enter", "Enter", "k"])
-    times.push(await page.evaluate(keyMs, key));
+    times.push(await page.evaluate(measureKeyPressMs, key));
   checkBudget("a line of 20 MB: slowest key", Math.max(...times), 300, "ms");
 }
 

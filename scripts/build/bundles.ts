@@ -16,6 +16,13 @@ const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as co
 const NODE_20_POLYFILL =
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
+const NOT_IN_QUERY_BUNDLE = [
+  "./bucket.ts",
+  "./bucket-api.ts",
+  "./cli/help/help.ts",
+  "./background-thread.ts",
+];
+
 let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
 /** Writes all bundles that the npm package ships in `dist/bundle`. */
@@ -37,15 +44,10 @@ export async function writeQueryBundle(outdir: string): Promise<void> {
     setup(builder) {
       builder.onResolve({ filter: /^\.\/.*\.ts$/ }, ({ path, importer, kind }) => {
         // Leave out the other commands, and the modules for buckets, help and background threads.
-        const isUnused =
-          importer === join(cmdDir, "cli/commands.ts")
-            ? path !== "./query/query.ts"
-            : [
-                "./bucket.ts",
-                "./bucket-api.ts",
-                "./cli/help/help.ts",
-                "./background-thread.ts",
-              ].includes(path);
+        const isCommand = importer === join(cmdDir, "cli/commands.ts");
+        const isUnused = isCommand
+          ? path !== "./query/query.ts"
+          : NOT_IN_QUERY_BUNDLE.includes(path);
         return kind === "dynamic-import" && isUnused ? { path, external: true } : undefined;
       });
       // Load re2js lazily, since it only supplies Unicode classes.

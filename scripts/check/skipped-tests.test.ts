@@ -5,7 +5,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder, testedRuntime } from "../../cmd/testing/process.ts";
-import { ALLOWED, unexpectedSkips } from "./skipped-tests.ts";
+import { ALLOWED_SKIPS, unexpectedSkips } from "./skipped-tests.ts";
 import { findTestFiles, ROOT } from "./test-plan.ts";
 
 /** A test file with three skips. The R2 title is on the allowed list, and the last two are not. */
@@ -43,7 +43,7 @@ test("a skip that the runner counted but did not name is reported", () => {
 test("every allowed skip still names a test", () => {
   const sources = findTestFiles().map((file) => readFileSync(join(ROOT, file), "utf8"));
   assert.deepEqual(
-    ALLOWED.filter((name) => !sources.some((source) => source.includes(name))),
+    ALLOWED_SKIPS.filter((name) => !sources.some((source) => source.includes(name))),
     [],
   );
 });

@@ -7,7 +7,7 @@
  * Title prefixes of the tests that may be skipped. Do not add a test whose requirements `.ci/run`
  * could install.
  */
-export const ALLOWED = [
+export const ALLOWED_SKIPS = [
   // This test is skipped on Bun but runs on Node.
   "R2: it runs on Node",
   // These tests mount a file system, which a container may forbid.
@@ -32,6 +32,8 @@ export function unexpectedSkips(output: string, count: number): string[] {
   const names = new Set(
     Array.from(output.matchAll(SKIPPED), ([, bun, node, deno]) => (bun ?? node ?? deno)!),
   );
-  const unexpected = [...names].filter((name) => !ALLOWED.some((start) => name.startsWith(start)));
+  const unexpected = [...names].filter(
+    (name) => !ALLOWED_SKIPS.some((start) => name.startsWith(start)),
+  );
   return count > names.size ? [...unexpected, `${count - names.size} more`] : unexpected;
 }

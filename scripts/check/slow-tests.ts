@@ -181,6 +181,6 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "scripts/stress/differential.test.ts",
   "scripts/stress/differential/counts.test.ts",
   "scripts/stress/fuzz.test.ts",
-  "scripts/stress/kill.test.ts",
+  "scripts/stress/random-kills.test.ts",
   "scripts/stress/storage/run.test.ts",
 ]);

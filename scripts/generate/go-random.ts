@@ -12,28 +12,28 @@ import { join } from "node:path";
 import { nextSeed } from "../../core/cluster/ring/go-random.ts";
 import { toBase64 } from "../../core/lib/bytes/text.ts";
 
-const LENGTH = 607;
-const TAP = 273;
+const LONG_LAG = 607;
+const SHORT_LAG = 273;
 const STEPS = 7_800_000_000_000n;
 const toUint64 = (value: bigint) => BigInt.asUintN(64, value);
 
 /** Multiplies two polynomials modulo z^607 - z^334 - 1, with 64-bit coefficients. */
 function multiply(a: readonly bigint[], b: readonly bigint[]): bigint[] {
-  const product = new Array<bigint>(2 * LENGTH - 1).fill(0n);
+  const product = new Array<bigint>(2 * LONG_LAG - 1).fill(0n);
   for (const [i, x] of a.entries()) {
     if (x !== 0n) for (const [j, y] of b.entries()) product[i + j] = product[i + j]! + x * y;
   }
   // Reduce the high powers with z^n = z^(n-607) + z^(n-273).
-  for (let power = product.length - 1; power >= LENGTH; power--) {
+  for (let power = product.length - 1; power >= LONG_LAG; power--) {
     const coefficient = toUint64(product[power]!);
-    product[power - LENGTH] = product[power - LENGTH]! + coefficient;
-    product[power - TAP] = product[power - TAP]! + coefficient;
+    product[power - LONG_LAG] = product[power - LONG_LAG]! + coefficient;
+    product[power - SHORT_LAG] = product[power - SHORT_LAG]! + coefficient;
   }
-  return product.slice(0, LENGTH).map(toUint64);
+  return product.slice(0, LONG_LAG).map(toUint64);
 }
 
 function powerOfZ(exponent: bigint): bigint[] {
-  const zeros = new Array<bigint>(LENGTH).fill(0n);
+  const zeros = new Array<bigint>(LONG_LAG).fill(0n);
   let result = zeros.with(0, 1n);
   let square = zeros.with(1, 1n);
   for (let remainingBits = exponent; remainingBits > 0n; remainingBits >>= 1n) {
@@ -47,7 +47,7 @@ function powerOfZ(exponent: bigint): bigint[] {
 function createSeededState(): bigint[] {
   const state: bigint[] = [];
   let x = 1;
-  for (let index = -20; index < LENGTH; index++) {
+  for (let index = -20; index < LONG_LAG; index++) {
     x = nextSeed(x);
     if (index < 0) continue;
     const high = BigInt(x) << 20n;
@@ -61,8 +61,8 @@ function createSeededState(): bigint[] {
 
 /** Returns a term's index in the state array, which the generator walks backwards. */
 function getStateIndex(term: bigint): number {
-  const remainder = Number((BigInt(LENGTH - TAP - 1) - term) % BigInt(LENGTH));
-  return (remainder + LENGTH) % LENGTH;
+  const remainder = Number((BigInt(LONG_LAG - SHORT_LAG - 1) - term) % BigInt(LONG_LAG));
+  return (remainder + LONG_LAG) % LONG_LAG;
 }
 
 const seededState = createSeededState();
@@ -71,15 +71,15 @@ const seededState = createSeededState();
  * recurrence.
  */
 const terms = Array.from(
-  { length: 2 * LENGTH },
+  { length: 2 * LONG_LAG },
   (_, term) => seededState[getStateIndex(BigInt(term))]!,
 );
-for (let term = LENGTH; term < terms.length; term++)
-  terms[term] = toUint64(terms[term - LENGTH]! + terms[term - TAP]!);
+for (let term = LONG_LAG; term < terms.length; term++)
+  terms[term] = toUint64(terms[term - LONG_LAG]! + terms[term - SHORT_LAG]!);
 
 const coefficients = powerOfZ(STEPS);
-const state = new BigUint64Array(LENGTH);
-for (let term = 0; term < LENGTH; term++) {
+const state = new BigUint64Array(LONG_LAG);
+for (let term = 0; term < LONG_LAG; term++) {
   let sum = 0n;
   for (const [power, factor] of coefficients.entries()) sum += factor * terms[term + power]!;
   state[getStateIndex(STEPS + BigInt(term))] = toUint64(sum);

@@ -12,7 +12,7 @@ import { MessageTable } from "../../core/logql/syntax/message-table.ts";
 import { LOKI_TABLE, OUR_TABLE } from "../../core/logql/syntax/messages.gen.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { findOutdatedFiles } from "./grammar.ts";
-import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
+import { buildParserStates, type Grammar, readGrammar } from "./lalr.ts";
 
 const SOURCE = readFileSync(
   new URL("../../core/logql/syntax/messages.bnf", import.meta.url),
@@ -38,11 +38,11 @@ test("the generated files are up to date", () => {
   assert.deepEqual(findOutdatedFiles(), [], "run: bun scripts/generate/grammar.ts");
 });
 
-test("makeStates() gives the table of a textbook grammar", () => {
+test("buildParserStates() gives the table of a textbook grammar", () => {
   const grammar = readGrammar("%left +\n%left *\nE = E + E\nE = E * E\nE = ( E )\nE = id", {
     withExtensions: false,
   });
-  const states = makeStates(grammar);
+  const states = buildParserStates(grammar);
   // The table in Aho, Sethi and Ullman, figure 4.48, has ten states. Ours has one more, for after
   // `$end`.
   assert.equal(states.length, 11);

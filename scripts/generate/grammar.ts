@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { grammar } from "ohm-js";
 import { encodeTokenKind, tokenKind } from "../../core/logql/syntax/tokens.ts";
-import { type Grammar, makeStates, readGrammar } from "./lalr.ts";
+import { buildParserStates, type Grammar, readGrammar } from "./lalr.ts";
 
 const FOLDER = resolve(import.meta.dirname, "../../core/logql/syntax");
 
@@ -75,7 +75,7 @@ function printTable(grammar: Grammar): string {
   const productions = grammar.productions.map(
     ({ left, right }) => `${nonterminal(left)}:${right.length}`,
   );
-  const states = makeStates(grammar).map(({ shifts, gotos, defaultReduction, reductions }) =>
+  const states = buildParserStates(grammar).map(({ shifts, gotos, defaultReduction, reductions }) =>
     [
       formatActions(shifts, ">", tokenKind),
       formatActions(gotos, ">", nonterminal),

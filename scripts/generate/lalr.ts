@@ -2,7 +2,7 @@
  * Builds LALR(1) parser tables as yacc does, so that LogQL syntax errors match Loki's. See
  * messages.bnf for the grammar format.
  *
- * The builder computes the FIRST sets, constructs the LR(0) states ("cores"), and propagates
+ * The builder computes the FIRST sets, constructs the LR(0) item sets, and propagates
  * lookahead tokens between them (Aho, Sethi, Ullman: algorithm 4.63). It then derives each state's
  * actions. Conflicts are resolved by precedence or else by shifting, and a state's most frequent
  * reduction becomes its default.
@@ -30,7 +30,7 @@ interface Item {
  * An LR(0) state. Its kernel is the items with which the parser enters it; the closure adds the
  * productions of every nonterminal after a dot. `next` gives the following state for each symbol.
  */
-interface Core {
+interface ItemSet {
   readonly kernel: readonly Item[];
   readonly next: Map<string, number>;
   /** The lookaheads of each item of the kernel. */
@@ -41,7 +41,7 @@ interface Core {
 const DUMMY_LOOKAHEAD = "#";
 
 /** Builds the parser's states. State 0 is the start state. */
-export function makeStates(grammar: Grammar): State[] {
+export function buildParserStates(grammar: Grammar): State[] {
   const tables = new TableBuilder(grammar);
   return tables.states();
 }
@@ -51,7 +51,7 @@ class TableBuilder {
   readonly #productionsByNonterminal: ReadonlyMap<string, readonly number[]>;
   readonly #nullable = new Set<string>();
   readonly #firstSets = new Map<string, Set<string>>();
-  readonly #cores: Core[] = [];
+  readonly #itemSets: ItemSet[] = [];
 
   constructor(grammar: Grammar) {
     this.#grammar = grammar;
@@ -59,12 +59,12 @@ class TableBuilder {
       this.#left(index),
     );
     this.#computeAllFirstSets();
-    this.#makeCores();
+    this.#buildItemSets();
     this.#propagateLookaheads();
   }
 
   states(): State[] {
-    return this.#cores.map((core) => this.#buildState(core));
+    return this.#itemSets.map((itemSet) => this.#buildState(itemSet));
   }
 
   #left(production: number): string {
@@ -102,29 +102,29 @@ class TableBuilder {
     return { tokens, isNullable: true };
   }
 
-  #makeCores(): void {
+  #buildItemSets(): void {
     const existing = new Map<string, number>();
     const add = (kernel: readonly Item[]): number => {
       const key = kernel.map(getItemKey).sort().join(" ");
       let index = existing.get(key);
       if (index === undefined) {
-        index = this.#cores.length;
+        index = this.#itemSets.length;
         existing.set(key, index);
         const lookaheads = kernel.map(() => new Set<string>());
-        this.#cores.push({ kernel, next: new Map(), lookaheads });
+        this.#itemSets.push({ kernel, next: new Map(), lookaheads });
       }
       return index;
     };
     add([{ production: 0, dot: 0 }]);
-    // The loop also visits the cores that `add` appends along the way.
-    for (const core of this.#cores) {
-      const closure = this.#closure(core.kernel.map((item) => ({ item, lookaheads: [] })));
+    // The loop also visits the item sets that `add` appends along the way.
+    for (const itemSet of this.#itemSets) {
+      const closure = this.#closure(itemSet.kernel.map((item) => ({ item, lookaheads: [] })));
       const itemsByNextSymbol = groupBy(
         [...closure.values()].map(({ item }) => item).filter((item) => this.#symbolAt(item)),
         (item) => this.#symbolAt(item)!,
       );
       for (const [symbol, moved] of itemsByNextSymbol)
-        core.next.set(symbol, add(moved.map(advanceDot)));
+        itemSet.next.set(symbol, add(moved.map(advanceDot)));
     }
   }
 
@@ -163,17 +163,17 @@ class TableBuilder {
   #propagateLookaheads(): void {
     // Each link means that all lookaheads in `from` must also be in `to`.
     const links: { from: Set<string>; to: Set<string> }[] = [];
-    for (const core of this.#cores) {
-      core.kernel.forEach((item, index) => {
+    for (const itemSet of this.#itemSets) {
+      itemSet.kernel.forEach((item, index) => {
         for (const entry of this.#closure([{ item, lookaheads: [DUMMY_LOOKAHEAD] }]).values()) {
           const symbol = this.#symbolAt(entry.item);
           if (symbol === undefined || symbol === END) continue;
-          const target = this.#cores[core.next.get(symbol)!]!;
+          const target = this.#itemSets[itemSet.next.get(symbol)!]!;
           const key = getItemKey(advanceDot(entry.item));
-          const to =
-            target.lookaheads[target.kernel.findIndex((other) => getItemKey(other) === key)]!;
+          const kernelIndex = target.kernel.findIndex((other) => getItemKey(other) === key);
+          const to = target.lookaheads[kernelIndex]!;
           for (const token of entry.lookaheads) {
-            if (token === DUMMY_LOOKAHEAD) links.push({ from: core.lookaheads[index]!, to });
+            if (token === DUMMY_LOOKAHEAD) links.push({ from: itemSet.lookaheads[index]!, to });
             else to.add(token);
           }
         }
@@ -189,14 +189,14 @@ class TableBuilder {
     }
   }
 
-  #buildState(core: Core): State {
+  #buildState(itemSet: ItemSet): State {
     const isNonterminal = (symbol: string) => this.#firstSets.has(symbol);
-    const next = [...core.next];
+    const next = [...itemSet.next];
     const shifts = new Map(next.filter(([symbol]) => !isNonterminal(symbol)));
     const gotos = new Map(next.filter(([symbol]) => isNonterminal(symbol)));
     const reductions = new Map<string, number>();
     const closure = this.#closure(
-      core.kernel.map((item, index) => ({ item, lookaheads: core.lookaheads[index]! })),
+      itemSet.kernel.map((item, index) => ({ item, lookaheads: itemSet.lookaheads[index]! })),
     );
     // Items with the dot at the end can be reduced, except for production 0, the `$accept` rule.
     const complete = [...closure.values()]

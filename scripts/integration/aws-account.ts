@@ -12,7 +12,7 @@ const IAM_AUTHORIZATION =
   "AWS4-HMAC-SHA256 Credential=x/20231101/us-east-1/iam/aws4_request, SignedHeaders=host, Signature=x";
 
 /** Creates the role ROLE_ARN with minimal permissions on one bucket. */
-export async function makeRole(moto: S3Service, bucket: string): Promise<void> {
+export async function createBucketRole(moto: S3Service, bucket: string): Promise<void> {
   const anyone = { Effect: "Allow", Action: "sts:AssumeRoleWithWebIdentity", Principal: "*" };
   const policy = {
     Version: "2012-10-17",
@@ -60,7 +60,7 @@ export interface StsProxy {
   /** The web identity tokens that were exchanged, in order. */
   readonly tokens: readonly string[];
   /** The lifetime of new credentials. Undefined keeps moto's default. */
-  lifeMs: number | undefined;
+  credentialLifetimeMs: number | undefined;
   close(): Promise<void>;
 }
 
@@ -80,10 +80,10 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
     };
     const upstream = await fetch(moto.endpoint, { method: "POST", headers, body });
     const xml = await upstream.text();
-    const expiration = new Date(Date.now() + (proxy.lifeMs ?? 0)).toISOString();
+    const expiration = new Date(Date.now() + (proxy.credentialLifetimeMs ?? 0)).toISOString();
     response.writeHead(upstream.status, { "content-type": "text/xml" });
     response.end(
-      proxy.lifeMs === undefined
+      proxy.credentialLifetimeMs === undefined
         ? xml
         : xml.replace(/<Expiration>[^<]*/, () => `<Expiration>${expiration}`),
     );
@@ -93,7 +93,7 @@ export async function startStsProxy(moto: S3Service): Promise<StsProxy> {
   const proxy: StsProxy = {
     endpoint: `http://127.0.0.1:${typeof address === "object" ? address?.port : 0}`,
     tokens,
-    lifeMs: undefined,
+    credentialLifetimeMs: undefined,
     close: async () => {
       server.closeAllConnections();
       await new Promise((resolve) => server.close(resolve));

@@ -3,7 +3,7 @@ import { openNamedStore } from "../../cmd/stores/named-store.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 
-export async function openConfigured(type: string, storage: object): Promise<ObjectStore> {
+export async function openConfiguredStore(type: string, storage: object): Promise<ObjectStore> {
   const period = {
     from: "2020-01-01",
     store: "tsdb",

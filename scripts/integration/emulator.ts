@@ -5,7 +5,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 
 /** The directory in which `.ci/run` installs test tools. */
-export const INSTALLED = join(homedir(), ".cache/lokits");
+export const TOOLS_DIR = join(homedir(), ".cache/lokits");
 
 const NODE = join(import.meta.dirname, "../../node_modules/.bin/node");
 
@@ -18,7 +18,7 @@ export interface Emulator {
 }
 
 /**
- * Runs `program`, a path relative to `INSTALLED`, and waits until `endpoint` responds. Returns
+ * Runs `program`, a path relative to `TOOLS_DIR`, and waits until `endpoint` responds. Returns
  * undefined if the program is not installed.
  */
 export async function startEmulator(
@@ -27,7 +27,7 @@ export async function startEmulator(
   endpoint: string,
   env: NodeJS.ProcessEnv = process.env,
 ): Promise<Emulator | undefined> {
-  const path = join(INSTALLED, program);
+  const path = join(TOOLS_DIR, program);
   if (!existsSync(path)) return undefined;
   // Use the Node from node_modules, because the system's may be too old for the emulator.
   const command = path.endsWith(".js") ? [NODE, path] : [path];

@@ -2,9 +2,9 @@
 import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { INSTALLED } from "./emulator.ts";
+import { TOOLS_DIR } from "./emulator.ts";
 
-const PROGRAM = join(INSTALLED, "helm/bin/helm");
+const PROGRAM = join(TOOLS_DIR, "helm/bin/helm");
 
 export const WITHOUT_HELM = !existsSync(PROGRAM) && "Helm is not installed (.ci/run installs it)";
 

@@ -5,10 +5,10 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TestCertificates } from "../../adapters/runtime/bun/testing/certificates.ts";
-import { INSTALLED } from "./emulator.ts";
+import { TOOLS_DIR } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
 
-const PROGRAM = join(INSTALLED, "kubernetes/bin/kube-apiserver");
+const PROGRAM = join(TOOLS_DIR, "kubernetes/bin/kube-apiserver");
 
 /**
  * The value for a test's `skip` option: a reason if a required program is missing, and false

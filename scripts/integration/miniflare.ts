@@ -7,7 +7,7 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { R2Bucket } from "../../adapters/objstore/r2/binding.ts";
 
-const INSTALLED = join(homedir(), ".cache/lokits/miniflare/node_modules/miniflare");
+const MINIFLARE_DIR = join(homedir(), ".cache/lokits/miniflare/node_modules/miniflare");
 
 export interface Workerd {
   readonly ready: Promise<URL>;
@@ -28,10 +28,10 @@ export interface WorkerdOptions {
 }
 
 /** The value for a test's `skip` option: a reason if Miniflare is missing, and false otherwise. */
-export const withoutWorkerd = existsSync(INSTALLED) ? false : "miniflare is not installed";
+export const WITHOUT_WORKERD = existsSync(MINIFLARE_DIR) ? false : "miniflare is not installed";
 
 export async function startWorkerd(options: WorkerdOptions): Promise<Workerd> {
-  const { Miniflare } = (await import(join(INSTALLED, "dist/src/index.js"))) as {
+  const { Miniflare } = (await import(join(MINIFLARE_DIR, "dist/src/index.js"))) as {
     Miniflare: new (options: WorkerdOptions & { cf: false }) => Workerd;
   };
   // `cf: false` stops Miniflare from fetching geolocation data from Cloudflare.

@@ -10,7 +10,7 @@ import { promisify } from "node:util";
 import { Signer, UNSIGNED_PAYLOAD } from "../../adapters/objstore/s3/sign.ts";
 import { nativeDigests } from "../../adapters/runtime/bun/digests.ts";
 import { eventually } from "../../cmd/testing/external-programs.ts";
-import { INSTALLED, startEmulator } from "./emulator.ts";
+import { startEmulator, TOOLS_DIR } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
 import type { S3Service } from "./s3-service.ts";
 
@@ -55,7 +55,7 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
   };
   if (server === undefined) return void (await close());
   const admin = (...args: string[]) =>
-    promisify(execFile)(join(INSTALLED, "minio/bin/mc"), ["admin", ...args], { env });
+    promisify(execFile)(join(TOOLS_DIR, "minio/bin/mc"), ["admin", ...args], { env });
   await writeFile(join(folder, "policy.json"), JSON.stringify(POLICY));
   // Retry, because MinIO accepts connections before it has loaded its users.
   await eventually(

@@ -10,15 +10,15 @@ import type { S3Service } from "./s3-service.ts";
 /** How a service differs from S3. */
 export interface MockCapabilities {
   /**
-   * How a write with If-None-Match is handled. S3 enforces the condition ("kept"). B2, OVH and
-   * StorageGRID reject the request ("refused"). MinIO ignored the header in 2023.
+   * How a write with If-None-Match is handled. S3 enforces the condition. B2, OVH and
+   * StorageGRID reject the request. MinIO ignored the header in 2023.
    */
-  readonly conditions?: "kept" | "refused" | "ignored";
+  readonly conditionalWrites?: "supported" | "rejected" | "ignored";
   /**
    * How `x-amz-checksum-…` headers are handled. S3 stores them, B2 rejects the request, and older
    * services ignore them.
    */
-  readonly checksums?: "kept" | "refused" | "ignored";
+  readonly checksums?: "supported" | "rejected" | "ignored";
   /**
    * ETags are MD5 hashes or random. With `kms` they are random and the response has the encryption
    * header.
@@ -28,7 +28,7 @@ export interface MockCapabilities {
    * The supported version of ListObjects. Version 1 paginates with `marker` instead of a
    * continuation token.
    */
-  readonly listings?: 1 | 2;
+  readonly listObjectsVersion?: 1 | 2;
 }
 
 export interface MockS3Request {
@@ -65,7 +65,7 @@ export class MockS3 implements S3Service {
    */
   fault: (s3Request: MockS3Request) => Fault | Promise<Fault> = () => undefined;
   /** Transforms the listed keys, to simulate stale listings. */
-  listed: (keys: string[]) => string[] = (keys) => keys;
+  transformListing: (keys: string[]) => string[] = (keys) => keys;
   readonly buckets = new Map<string, Map<string, StoredObject>>();
   readonly #uploads = new Map<
     string,
@@ -118,7 +118,7 @@ export class MockS3 implements S3Service {
     const objects = this.buckets.get(s3Request.bucket);
     if (objects === undefined) return failure(404, "NoSuchBucket");
     const checksum = Object.keys(headers).find((name) => name.startsWith("x-amz-checksum-"));
-    if (checksum !== undefined && this.capabilities.checksums === "refused") {
+    if (checksum !== undefined && this.capabilities.checksums === "rejected") {
       const text = `Unsupported header '${checksum}' received for this API call.`;
       return failure(400, "InvalidArgument", text);
     }
@@ -142,21 +142,21 @@ export class MockS3 implements S3Service {
     objects: Map<string, StoredObject>,
   ): MockS3Response | undefined {
     if (headers["if-none-match"] === undefined) return undefined;
-    const { conditions = "kept" } = this.capabilities;
-    if (conditions === "refused") {
+    const { conditionalWrites = "supported" } = this.capabilities;
+    if (conditionalWrites === "rejected") {
       return failure(501, "NotImplemented", "Conditional object PUTs are not supported.");
     }
-    const isTaken = conditions === "kept" && objects.has(key);
+    const isTaken = conditionalWrites === "supported" && objects.has(key);
     return isTaken ? failure(412, "PreconditionFailed") : undefined;
   }
 
   #createObject(bytes: Buffer, headers: IncomingMessage["headers"]): StoredObject {
-    const { etags = "md5", checksums = "kept" } = this.capabilities;
+    const { etags = "md5", checksums = "supported" } = this.capabilities;
     const md5 = createHash("md5").update(bytes).digest("hex");
     const storedHeaders = Object.entries(headers).filter(
       ([name]) =>
         name.startsWith("x-amz-meta-") ||
-        (checksums === "kept" && name.startsWith("x-amz-checksum-crc")),
+        (checksums === "supported" && name.startsWith("x-amz-checksum-crc")),
     );
     return {
       bytes,
@@ -179,7 +179,7 @@ export class MockS3 implements S3Service {
       parts: new Map(),
       headers: this.#createObject(Buffer.of(), headers).headers,
     });
-    return xml("InitiateMultipartUploadResult", `<UploadId>${id}</UploadId>`);
+    return xmlResponse("InitiateMultipartUploadResult", `<UploadId>${id}</UploadId>`);
   }
 
   /**
@@ -210,16 +210,16 @@ export class MockS3 implements S3Service {
       bytes: Buffer.concat(parts),
       headers: { ...upload.headers, etag },
     });
-    return xml("CompleteMultipartUploadResult", `<ETag>${etag}</ETag>`);
+    return xmlResponse("CompleteMultipartUploadResult", `<ETag>${etag}</ETag>`);
   }
 
   #list(objects: Map<string, StoredObject>, query: URLSearchParams): MockS3Response {
     const prefix = query.get("prefix") ?? "";
-    const isV1 = this.capabilities.listings === 1;
+    const isV1 = this.capabilities.listObjectsVersion === 1;
     const v2Cursor = query.get("continuation-token") ?? query.get("start-after");
     const after = (isV1 ? query.get("marker") : v2Cursor) ?? "";
     const delimiter = query.get("delimiter");
-    const keys = this.listed([...objects.keys()]).sort(compareText);
+    const keys = this.transformListing([...objects.keys()]).sort(compareText);
     const xmlByName = new Map<string, string>();
     for (const key of keys) {
       if (!key.startsWith(prefix)) continue;
@@ -243,7 +243,7 @@ export class MockS3 implements S3Service {
       elements.push(`<NextContinuationToken>${escapeXml(lastName)}</NextContinuationToken>`);
     }
     for (const [, element] of page) elements.push(element);
-    return xml("ListBucketResult", elements.join(""));
+    return xmlResponse("ListBucketResult", elements.join(""));
   }
 }
 
@@ -272,7 +272,7 @@ export function failure(status: number, code: string, message = ""): MockS3Respo
   return { status, headers: { "content-type": "application/xml" }, body };
 }
 
-function xml(name: string, content: string): MockS3Response {
+function xmlResponse(name: string, content: string): MockS3Response {
   const headers = { "content-type": "application/xml" };
   return { status: 200, headers, body: `<${name}>${content}</${name}>` };
 }

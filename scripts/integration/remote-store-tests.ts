@@ -1,4 +1,7 @@
-/** Contract and fault tests for every object store client, run against third-party servers. */
+/**
+ * The tests that every client of a cloud object store (S3, GCS, Azure) must pass against a local
+ * emulator: the ObjectStore contract, large objects, and network faults.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
@@ -57,10 +60,10 @@ export function remoteStoreTests(service: RemoteService): void {
     const bytes = new Random(1).bytes(17 * MIB + 5);
     assert.equal(await store.put("big", bytes), true);
     assert.deepEqual(await Array.fromAsync(store.list(""), toKeyAndSize), [["big", bytes.length]]);
-    assertSame(await store.get("big"), bytes);
+    assertSameBytes(await store.get("big"), bytes);
     // This range crosses the boundary between the first two parts.
     const range = { offset: 8 * MIB - 3, size: 10 };
-    assertSame(await store.get("big", { range }), bytes.subarray(8 * MIB - 3, 8 * MIB + 7));
+    assertSameBytes(await store.get("big", { range }), bytes.subarray(8 * MIB - 3, 8 * MIB + 7));
     assert.equal(await store.put("big", bytes, { ifAbsent: true }), false);
   });
 
@@ -146,7 +149,7 @@ export function remoteStoreTests(service: RemoteService): void {
         },
         deps: { ...systemDeps, clock, maxConcurrentRequests: 16 },
       });
-      await exercise(store);
+      await checkAllOperations(store);
       const listed = await Array.fromAsync(open(bucket).list(""), ({ key }) => key);
       // Keys under `lokits/` are written by the store itself, not by this test.
       const testKeys = listed.filter((key) => !key.startsWith("lokits/"));
@@ -168,7 +171,7 @@ const KEPT_KEYS = Array.from(
 const DELETED_KEYS = Array.from({ length: 20 }, (_, index) => `gone/${index}`);
 
 /** Writes, reads, lists and deletes objects, and checks every result. */
-async function exercise(store: ObjectStore): Promise<void> {
+async function checkAllOperations(store: ObjectStore): Promise<void> {
   // The content is seeded from the number after `kept/` or `gone/`, so it can be generated again
   // for comparison.
   const generateBytes = (key: string) => new Random(key.length + Number(key.slice(5))).bytes(3000);
@@ -185,15 +188,15 @@ async function exercise(store: ObjectStore): Promise<void> {
   ]);
   assert.equal(await store.put("kept/00", new Uint8Array(1), { ifAbsent: true }), false);
   await Promise.all([
-    ...KEPT_KEYS.map(async (key) => assertSame(await store.get(key), generateBytes(key))),
+    ...KEPT_KEYS.map(async (key) => assertSameBytes(await store.get(key), generateBytes(key))),
     ...DELETED_KEYS.map((key) => store.delete(key)),
   ]);
-  assertSame(await store.get("big"), big);
+  assertSameBytes(await store.get("big"), big);
   assert.equal(await store.get("gone/1"), undefined);
   assert.deepEqual(await Array.fromAsync(store.list("kept/"), ({ key }) => key), KEPT_KEYS);
 }
 
-export function assertSame(actual: Uint8Array | undefined, expected: Uint8Array): void {
+export function assertSameBytes(actual: Uint8Array | undefined, expected: Uint8Array): void {
   assert.ok(actual !== undefined && Buffer.compare(actual, expected) === 0, "the bytes differ");
 }
 

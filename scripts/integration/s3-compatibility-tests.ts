@@ -1,4 +1,7 @@
-/** Tests both S3 adapters against providers that are only partly compatible with S3. */
+/**
+ * The tests that both S3 drivers (the AWS SDK and the built-in client) must pass against providers
+ * that are only partly compatible with S3. A mock server imitates each provider's gaps.
+ */
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Clock } from "../../core/ports/clock.ts";
@@ -11,23 +14,26 @@ import { readS3Settings } from "../../core/storage/objstore/s3-settings.ts";
 import { CLAIM_WINDOW_MS } from "../../core/storage/objstore/writer.ts";
 import { failure, type MockCapabilities, MockS3 } from "./mock-s3.ts";
 import { systemDeps } from "./remote-store-tests.ts";
-import { bucketMaker, type MakeStore, optionsFor } from "./s3-store-tests.ts";
+import { createBucketFactory, optionsFor, type S3StoreFactory } from "./s3-store-tests.ts";
 
 const MIB = 1024 * 1024;
 
 const SERVICES: Readonly<Record<string, MockCapabilities>> = {
-  "like Backblaze B2": { conditions: "refused", checksums: "refused" },
-  "like OVH": { conditions: "refused", checksums: "ignored" },
-  "like an older MinIO": { conditions: "ignored", checksums: "ignored" },
+  "like Backblaze B2": { conditionalWrites: "rejected", checksums: "rejected" },
+  "like OVH": { conditionalWrites: "rejected", checksums: "ignored" },
+  "like an older MinIO": { conditionalWrites: "ignored", checksums: "ignored" },
   "with SSE-KMS by default": { etags: "kms", checksums: "ignored" },
   "whose ETags are not MD5 hashes": { etags: "random", checksums: "ignored" },
 };
 
-export async function testS3Compatibility(name: string, createStore: MakeStore): Promise<void> {
+export async function testS3Compatibility(
+  name: string,
+  createStore: S3StoreFactory,
+): Promise<void> {
   for (const [description, capabilities] of Object.entries(SERVICES)) {
     const service = await new MockS3(description, capabilities).listen();
     after(() => service.close());
-    const newBucket = bucketMaker(service);
+    const newBucket = createBucketFactory(service);
     objectStoreContract(`${name} on a service ${description}`, async () => {
       const options = optionsFor(service, await newBucket());
       return openWithClaimClock((clock) =>
@@ -37,9 +43,8 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
   }
 
   /**
-   * Starts a mock provider and opens a store on it. `requests()` returns the requests since its
-   * previous call. Each line of `logs` ends with the provider's response, which is logged as
-   * `answer`.
+   * Starts a mock provider and opens a store on it. `takeRequests` returns the requests since its
+   * previous call. Each line of `logs` ends with the provider's response.
    */
   async function setUp(capabilities: MockCapabilities) {
     const service = await new MockS3("a service", capabilities).listen();
@@ -52,19 +57,20 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
     const store = openWithClaimClock((clock) =>
       createStore(readS3Settings(optionsFor(service, "b")), createDeps(clock)),
     );
-    const requests = () => service.requests.splice(0).map(({ method, key }) => `${method} ${key}`);
-    return { service, store, logs, requests, [Symbol.asyncDispose]: () => service.close() };
+    const takeRequests = () =>
+      service.requests.splice(0).map(({ method, key }) => `${method} ${key}`);
+    return { service, store, logs, takeRequests, [Symbol.asyncDispose]: () => service.close() };
   }
   const bytes = new Random(3).bytes(100);
 
   test(`${name}: a truncated listing without a token continues by marker`, async () => {
-    await using fixture = await setUp({ listings: 1 });
+    await using fixture = await setUp({ listObjectsVersion: 1 });
     const { service, store } = fixture;
     // The mock returns 50 entries per page, so this needs three pages.
     const folders = Array.from({ length: 120 }, (_, index) => `f${index}`).sort();
     const keys = folders.map((folder) => `${folder}/a`);
     // Include the empty placeholder objects that web consoles create for folders.
-    service.listed = () => [...keys, "f1/", "f2/"];
+    service.transformListing = () => [...keys, "f1/", "f2/"];
     const list = (startAfter: string) =>
       Array.fromAsync(store.list("", { startAfter }), ({ key }) => key);
     assert.deepEqual(await list(""), keys);
@@ -100,12 +106,12 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
   });
 
   test(`${name}: an unsupported feature is detected once, logged once and then avoided`, async () => {
-    await using fixture = await setUp({ conditions: "refused", checksums: "refused" });
-    const { store, logs, requests } = fixture;
+    await using fixture = await setUp({ conditionalWrites: "rejected", checksums: "rejected" });
+    const { store, logs, takeRequests } = fixture;
     await store.put("a", bytes, { ifAbsent: true });
     await store.get("a");
     // Without the rejected attempts there would be four requests: HEAD, PUT, HEAD and GET.
-    assert.ok(requests().length > 4);
+    assert.ok(takeRequests().length > 4);
     assert.deepEqual(logs, [
       "info the object store does not support checksum headers: InvalidArgument: Unsupported header 'x-amz-checksum-crc32c' received for this API call.",
       "warn the object store has no conditional writes: leases are written, waited for and read back: NotImplemented: Conditional object PUTs are not supported.",
@@ -114,24 +120,24 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
     await store.put("c", bytes);
     await store.get("c");
     // The emulated conditional put checks that the object is absent, writes it, and checks who won.
-    assert.deepEqual(requests(), ["HEAD b", "PUT b", "HEAD b", "PUT c", "GET c"]);
+    assert.deepEqual(takeRequests(), ["HEAD b", "PUT b", "HEAD b", "PUT c", "GET c"]);
     assert.equal(logs.length, 2);
   });
 
   test(`${name}: support for If-None-Match is probed only once`, async () => {
     await using fixture = await setUp({});
-    const { store, logs, requests } = fixture;
+    const { store, logs, takeRequests } = fixture;
     assert.equal(await store.put("a", bytes, { ifAbsent: true }), true);
     // The second PUT is the probe: a provider that enforces the condition must reject it.
-    assert.deepEqual(requests(), ["HEAD a", "PUT a", "PUT a"]);
+    assert.deepEqual(takeRequests(), ["HEAD a", "PUT a", "PUT a"]);
     assert.equal(await store.put("b", bytes, { ifAbsent: true }), true);
     assert.equal(await store.put("b", bytes, { ifAbsent: true }), false);
-    assert.deepEqual(requests(), ["HEAD b", "PUT b", "HEAD b"]);
+    assert.deepEqual(takeRequests(), ["HEAD b", "PUT b", "HEAD b"]);
     assert.deepEqual(logs, []);
   });
 
   test(`${name}: only one of several conditional multipart uploads succeeds`, async () => {
-    await using fixture = await setUp({ conditions: "refused" });
+    await using fixture = await setUp({ conditionalWrites: "rejected" });
     const { store } = fixture;
     // Objects above 8 MiB are uploaded in parts.
     const large = new Random(1).bytes(9 * MIB);
@@ -144,7 +150,7 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
 
   test(`${name}: writes still succeed after a bucket switches to SSE-KMS`, async () => {
     await using fixture = await setUp({ checksums: "ignored" });
-    const { service, store, requests } = fixture;
+    const { service, store, takeRequests } = fixture;
     await store.put("before", bytes);
     for (const etags of ["kms", "random"] as const) {
       service.capabilities = { etags, checksums: "ignored" };
@@ -155,7 +161,7 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
     await store.put("big", large);
     assert.equal(Buffer.compare((await store.get("big"))!, large), 0);
     // The write is retried if the response does not explain why its ETag is no longer an MD5.
-    assert.deepEqual(requests().slice(0, 5), [
+    assert.deepEqual(takeRequests().slice(0, 5), [
       "PUT before",
       "PUT kms",
       "GET kms",
@@ -165,7 +171,7 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
   });
 
   test(`${name}: a flipped bit is detected without provider checksums or MD5 ETags`, async () => {
-    await using fixture = await setUp({ etags: "kms", checksums: "refused" });
+    await using fixture = await setUp({ etags: "kms", checksums: "rejected" });
     const { service, store } = fixture;
     await store.put("a", bytes);
     const [, stored] = [...service.buckets.get("b")!][0]!;
@@ -238,7 +244,7 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
 
   test(`${name}: a 404 for an object that the index refers to is retried`, async () => {
     await using fixture = await setUp({});
-    const { service, store, requests } = fixture;
+    const { service, store, takeRequests } = fixture;
     await store.put("a", bytes);
     let attempts = 0;
     service.fault = ({ method }) =>
@@ -246,16 +252,16 @@ export async function testS3Compatibility(name: string, createStore: MakeStore):
     // `named` says that the index refers to the object, so it is expected to exist.
     assert.deepEqual(await store.get("a", { named: true }), bytes);
     // Discard the requests so far.
-    requests();
+    takeRequests();
     assert.equal(await store.get("b", { named: true }), undefined);
     // An object that is really missing costs one attempt and three retries.
-    assert.deepEqual(requests(), Array(4).fill("GET b"));
+    assert.deepEqual(takeRequests(), Array(4).fill("GET b"));
     assert.equal(await store.get("b"), undefined);
-    assert.equal(requests().length, 1);
+    assert.equal(takeRequests().length, 1);
   });
 
   test(`${name}: requests use no AWS-only streaming encodings or trailers`, async () => {
-    await using fixture = await setUp({ checksums: "refused" });
+    await using fixture = await setUp({ checksums: "rejected" });
     const { service, store } = fixture;
     await store.put("a", bytes);
     await store.put("big", new Uint8Array(9 * MIB));

@@ -1,4 +1,7 @@
-/** Contract and S3-specific tests for both S3 adapters, run against every available server. */
+/**
+ * The tests that both S3 drivers (the AWS SDK and the built-in client) must pass against local S3
+ * emulators. Each driver's test file calls `s3StoreTests`.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
@@ -12,22 +15,22 @@ import {
   type S3Settings,
 } from "../../core/storage/objstore/s3-settings.ts";
 import { startMoto } from "./moto.ts";
-import { assertSame, remoteStoreTests, systemDeps } from "./remote-store-tests.ts";
+import { assertSameBytes, remoteStoreTests, systemDeps } from "./remote-store-tests.ts";
 import { type S3Service, TEST_KEYS } from "./s3-service.ts";
 import { startS3rver } from "./s3rver.ts";
 
-export type MakeStore = (settings: S3Settings, deps: RemoteStoreDeps) => ObjectStore;
+export type S3StoreFactory = (settings: S3Settings, deps: RemoteStoreDeps) => ObjectStore;
 
 const MIB = 1024 * 1024;
 
 /** Defines the tests of one adapter on each of `services`. By default it starts s3rver and moto. */
 export async function s3StoreTests(
   name: string,
-  createStore: MakeStore,
+  createStore: S3StoreFactory,
   services?: readonly S3Service[],
 ): Promise<void> {
   for (const service of services ?? (await startServices())) {
-    const newBucket = bucketMaker(service);
+    const newBucket = createBucketFactory(service);
     const open = (options: S3Options, deps = systemDeps) =>
       createStore(readS3Settings(options), deps);
     const title = `${name} on ${service.name}`;
@@ -70,7 +73,7 @@ export async function s3StoreTests(
       for (const [key, bytes] of objects) await store.put(key, bytes);
       const keys = objects.map(([key]) => key);
       assert.deepEqual(await Array.fromAsync(store.list(""), ({ key }) => key), keys);
-      for (const [key, bytes] of objects) assertSame(await store.get(key), bytes);
+      for (const [key, bytes] of objects) assertSameBytes(await store.get(key), bytes);
       assert.deepEqual((await store.folders("index/")).folders, ["loki_index_19658"]);
     });
 
@@ -111,7 +114,7 @@ function testObjectHeaders(
   open: (options: S3Options) => ObjectStore,
 ): void {
   test(`${title}: single and multipart uploads set encryption and storage class`, async () => {
-    const bucket = await bucketMaker(service)();
+    const bucket = await createBucketFactory(service)();
     const sse = { type: "SSE-KMS", kms_key_id: "our-key", kms_encryption_context: '{"a":"b"}' };
     const store = open({ ...optionsFor(service, bucket), sse, storage_class: "STANDARD_IA" });
     // moto requires an Authorization header but does not verify it.
@@ -160,7 +163,7 @@ export function optionsFor(service: S3Service, buckets: string): S3Options {
 }
 
 /** Returns a function that creates a uniquely named bucket on each call. */
-export function bucketMaker(service: S3Service): () => Promise<string> {
+export function createBucketFactory(service: S3Service): () => Promise<string> {
   let count = 0;
   return async () => {
     const name = `bucket-${crypto.randomUUID().slice(0, 8)}-${count++}`;

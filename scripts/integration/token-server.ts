@@ -1,4 +1,7 @@
-/** A mock token endpoint that records requests and returns the test's responses. */
+/**
+ * A mock of the endpoints at which cloud providers issue credentials, for tests of authentication.
+ * It records each request and responds as the test chooses.
+ */
 import { createServer } from "node:http";
 
 export interface TokenRequest {

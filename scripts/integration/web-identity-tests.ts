@@ -14,7 +14,7 @@ import type { ObjectStore } from "../../core/ports/object-store.ts";
 import { SimClock } from "../../core/sim/clock.ts";
 import { Random } from "../../core/sim/random.ts";
 import { readS3Settings, type S3Settings } from "../../core/storage/objstore/s3-settings.ts";
-import { enforcePermissions, makeRole, ROLE_ARN, startStsProxy } from "./aws-account.ts";
+import { createBucketRole, enforcePermissions, ROLE_ARN, startStsProxy } from "./aws-account.ts";
 import { startMoto } from "./moto.ts";
 
 export interface WebIdentityTestOptions {
@@ -27,7 +27,7 @@ export interface WebIdentityTestOptions {
 
 export function webIdentityTests(
   name: string,
-  make: (settings: S3Settings, identity: WebIdentityTestOptions) => ObjectStore,
+  createStore: (settings: S3Settings, identity: WebIdentityTestOptions) => ObjectStore,
 ): void {
   test(`${name}: all operations work with a role, a token file and four permissions`, async (t) => {
     const moto = await startMoto();
@@ -36,7 +36,7 @@ export function webIdentityTests(
     try {
       await moto.makeBucket("my-logs");
       await moto.makeBucket("not-mine");
-      await makeRole(moto, "my-logs");
+      await createBucketRole(moto, "my-logs");
       const tokenFile = join(await mkdtemp(join(tmpdir(), "lokits-irsa-")), "token");
       await writeFile(tokenFile, "token-1");
       const clock = new SimClock(BigInt(Date.now()) * 1_000_000n);
@@ -44,16 +44,16 @@ export function webIdentityTests(
       const open = (bucketnames: string) => {
         const options = { endpoint: moto.endpoint, region: "us-east-1", bucketnames };
         const backoff_config = { min_period: 5, max_period: 50, max_retries: 3 };
-        return make(readS3Settings({ ...options, backoff_config }), identity);
+        return createStore(readS3Settings({ ...options, backoff_config }), identity);
       };
       const store = open("my-logs");
       const forbiddenStore = open("not-mine");
 
       // Credentials are refreshed shortly before they expire, with the current token from the file.
-      sts.lifeMs = 10 * 60_000;
+      sts.credentialLifetimeMs = 10 * 60_000;
       assert.equal(await store.get("fake/a"), undefined);
       assert.deepEqual([...new Set(sts.tokens)], ["token-1"]);
-      sts.lifeMs = undefined;
+      sts.credentialLifetimeMs = undefined;
       await writeFile(tokenFile, "token-2\n");
       await clock.advance(9 * 60_000);
       const requestCount = sts.tokens.length;

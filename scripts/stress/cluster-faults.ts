@@ -82,7 +82,7 @@ const [initialFault, ...repeatedFaults] = createFaults(
 );
 const startMs = Date.now();
 for (let round = 0; Date.now() - startMs < 60_000 * Number(values.minutes); round++) {
-  const [description, inject] =
+  const { description, inject } =
     round === 0 ? initialFault! : repeatedFaults[(round - 1) % repeatedFaults.length]!;
   console.log(
     `${Math.round((Date.now() - startMs) / 1000)} s, ${ledger.acknowledged} lines: ${description}`,

@@ -112,8 +112,8 @@ for (
   });
   const { results, empty, errors } = report.outcomes;
   console.log(`seed ${seed}: ${results} queries with results, ${empty} empty, ${errors} errors`);
-  for (const { name, compared, ms, evidence } of report.setups) {
-    const counts = Object.entries(evidence).map(([what, times]) => `, ${times} ${what}`);
+  for (const { name, compared, ms, pathUsage } of report.setups) {
+    const counts = Object.entries(pathUsage).map(([what, times]) => `, ${times} ${what}`);
     console.log(`  ${name}: ${compared} compared in ${Math.round(ms / 1000)} s${counts.join("")}`);
   }
   queriesDone += results + empty + errors;

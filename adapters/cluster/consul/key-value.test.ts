@@ -9,7 +9,7 @@ import { DEFAULT_LIFECYCLER, Lifecycler } from "../../../core/cluster/ring/lifec
 import type { KeyValueStore } from "../../../core/ports/key-value.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Daemon } from "../../../scripts/integration/daemon.ts";
-import { CONSUL, startConsul, startEtcd } from "../../../scripts/integration/key-value.ts";
+import { CONSUL, startConsul, startEtcd } from "../../../scripts/integration/etcd-consul.ts";
 import { systemClock as clock } from "../../runtime/bun/clock.ts";
 import { systemRandom as random } from "../../runtime/bun/random.ts";
 import { GrpcDialer } from "../grpc/dialer.ts";

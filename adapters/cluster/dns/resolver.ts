@@ -10,26 +10,26 @@ const MAX_NDOTS = 15;
 
 export const systemResolver: Resolver = {
   addresses: async (host) => {
-    const found = await lookup(host, { all: true }).catch(notFound(host));
+    const found = await lookup(host, { all: true }).catch(rethrowAsUnavailable(host));
     return [...new Set(found.map(({ address }) => address))];
   },
   services: async (name) => {
-    const conf = await readFile("/etc/resolv.conf", "utf8").catch(() => "");
-    return await searchServices(name, conf, resolveSrv);
+    const resolvConf = await readFile("/etc/resolv.conf", "utf8").catch(() => "");
+    return await searchServices(name, resolvConf, resolveSrv);
   },
 };
 
 /**
- * Looks up SRV records, trying each domain in the search list of `conf`, the text of resolv.conf.
+ * Looks up SRV records, trying each domain in the search list of `resolvConf`, the text of resolv.conf.
  * The runtime's own lookup tries only the literal name.
  */
 export async function searchServices(
   name: string,
-  conf: string,
+  resolvConf: string,
   resolve: (name: string) => Promise<SrvRecord[]>,
 ): Promise<ServiceRecord[]> {
   let failure: unknown = { code: "ENOTFOUND" };
-  for (const candidate of searchNames(name, conf)) {
+  for (const candidate of searchNames(name, resolvConf)) {
     try {
       const found = await resolve(candidate);
       if (found.length > 0) return found.map(({ name: host, port }) => ({ host, port }));
@@ -38,15 +38,15 @@ export async function searchServices(
       if (!/^ENO(TFOUND|DATA)$/.test((error as { code?: string }).code ?? "")) failure = error;
     }
   }
-  return notFound(name)(failure);
+  return rethrowAsUnavailable(name)(failure);
 }
 
 /** The names to try, in the order of resolv.conf(5). */
-export function searchNames(name: string, conf: string): string[] {
+export function searchNames(name: string, resolvConf: string): string[] {
   if (name.endsWith(".")) return [name.slice(0, -1)];
   let domains: string[] = [];
   let ndots = 1;
-  for (const line of conf.split("\n")) {
+  for (const line of resolvConf.split("\n")) {
     const [keyword, ...words] = line
       .replace(/[#;].*/, "")
       .trim()
@@ -60,7 +60,7 @@ export function searchNames(name: string, conf: string): string[] {
   return [...new Set(name.split(".").length > ndots ? [name, ...searched] : [...searched, name])];
 }
 
-function notFound(name: string): (cause: unknown) => never {
+function rethrowAsUnavailable(name: string): (cause: unknown) => never {
   return (cause) => {
     const code = (cause as { code?: string }).code ?? String(cause);
     throw new Unavailable(`${name}: ${code}`, { cause });

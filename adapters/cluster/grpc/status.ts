@@ -8,6 +8,10 @@ import { ProtoReader, ProtoWriter } from "../../../core/lib/bytes/proto.ts";
 import { RPC_CODES, type RpcDetail, RpcFailure } from "../../../core/ports/rpc.ts";
 
 const DETAILS_KEY = "grpc-status-details-bin";
+/** The protobuf field numbers of `google.rpc.Status`, which that trailer holds. */
+const STATUS_FIELD = { code: 1, message: 2, details: 3 };
+/** The field numbers of `google.protobuf.Any`, the type of each detail. */
+const ANY_FIELD = { type: 1, value: 2 };
 
 /** The final status of a call, in the form that grpc-js expects. */
 export interface Status {
@@ -16,10 +20,7 @@ export interface Status {
   readonly metadata: Metadata;
 }
 
-/**
- * Converts a handler's error to a status. Details are encoded as a `google.rpc.Status` message,
- * whose fields are code (1), message (2) and details (3).
- */
+/** Converts a handler's error to a status. */
 export function toStatus(error: unknown): Status {
   const metadata = new Metadata();
   if (!(error instanceof RpcFailure)) {
@@ -28,9 +29,12 @@ export function toStatus(error: unknown): Status {
   }
   const { code, message, details } = error;
   if (details.length > 0) {
-    const status = new ProtoWriter().uint(1, code).string(2, message);
+    const status = new ProtoWriter()
+      .uint(STATUS_FIELD.code, code)
+      .string(STATUS_FIELD.message, message);
     for (const { type, value } of details) {
-      status.message(3, new ProtoWriter().string(1, type).bytes(2, value));
+      const detail = new ProtoWriter().string(ANY_FIELD.type, type).bytes(ANY_FIELD.value, value);
+      status.message(STATUS_FIELD.details, detail);
     }
     metadata.set(DETAILS_KEY, Buffer.from(status.take()));
   }
@@ -46,15 +50,12 @@ export function toRpcFailure(error: unknown): RpcFailure {
   return new RpcFailure(code, text, encoded instanceof Uint8Array ? decodeDetails(encoded) : []);
 }
 
-/**
- * Reads the details (field 3) of a `google.rpc.Status`. Each is a `google.protobuf.Any`, with a
- * type URL (1) and a value (2).
- */
+/** Reads the details of an encoded `google.rpc.Status`. */
 function decodeDetails(encoded: Uint8Array): RpcDetail[] {
   const details: RpcDetail[] = [];
   const status = new ProtoReader(encoded);
   while (status.next()) {
-    if (status.number !== 3) {
+    if (status.number !== STATUS_FIELD.details) {
       status.skip();
       continue;
     }
@@ -62,8 +63,8 @@ function decodeDetails(encoded: Uint8Array): RpcDetail[] {
     let value = new Uint8Array(0);
     const any = status.message();
     while (any.next()) {
-      if (any.number === 1) type = any.string();
-      else if (any.number === 2) value = new Uint8Array(any.bytes());
+      if (any.number === ANY_FIELD.type) type = any.string();
+      else if (any.number === ANY_FIELD.value) value = new Uint8Array(any.bytes());
       else any.skip();
     }
     details.push({ type, value });

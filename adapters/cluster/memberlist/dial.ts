@@ -1,4 +1,4 @@
-/** Opens TCP or TLS connections to other members, with a timeout. */
+/** Opens TCP or TLS connections to other gossip members, and parses and formats their addresses. */
 import { connect, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { Unavailable } from "../../../core/model/errors.ts";

@@ -1,4 +1,7 @@
-/** Tests interoperability with serf, which uses HashiCorp's memberlist. */
+/**
+ * Tests that our gossip interoperates with HashiCorp's memberlist, the library that Loki uses. The
+ * peer is serf, a small program built on that library.
+ */
 import assert from "node:assert/strict";
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { test } from "node:test";
@@ -29,26 +32,26 @@ const SETTINGS = { ...LAN_GOSSIP_SETTINGS, syncIntervalMs: 2000, gossipToDeadMs:
 const run = promisify(execFile);
 
 /** The serf processes started so far. They are killed when the test ends, even if it fails. */
-const started: Serf[] = [];
+const startedAgents: Serf[] = [];
 
 class Serf {
   readonly address: string;
-  readonly #rpc: string;
+  readonly #rpcFlag: string;
   readonly #process: ChildProcess;
 
   private constructor(name: string, ports: readonly [number, number], key: Uint8Array | undefined) {
     this.address = `${host}:${ports[0]}`;
-    this.#rpc = `-rpc-addr=${host}:${ports[1]}`;
+    this.#rpcFlag = `-rpc-addr=${host}:${ports[1]}`;
     const encrypt = key === undefined ? [] : [`-encrypt=${toBase64(key)}`];
     const nodeFlags = [`-node=${name}`, `-bind=${this.address}`];
-    const args = ["agent", ...nodeFlags, this.#rpc, ...encrypt];
+    const args = ["agent", ...nodeFlags, this.#rpcFlag, ...encrypt];
     this.#process = spawn("serf", args, { stdio: "ignore" });
   }
 
   static async start(name: string, key: Uint8Array | undefined): Promise<Serf> {
     const port = await freePorts(2);
     const serf = new Serf(name, [port, port + 1], key);
-    started.push(serf);
+    startedAgents.push(serf);
     await waitFor("serf runs", () =>
       serf.members().then(
         () => true,
@@ -60,7 +63,7 @@ class Serf {
 
   /** Returns `name state tags` for each member, dropping the address in serf's second column. */
   async members(): Promise<readonly string[]> {
-    const { stdout } = await run("serf", ["members", this.#rpc]);
+    const { stdout } = await run("serf", ["members", this.#rpcFlag]);
     return stdout
       .trim()
       .split("\n")
@@ -68,7 +71,7 @@ class Serf {
   }
 
   async runCommand(...args: readonly string[]): Promise<void> {
-    await run("serf", [args[0]!, this.#rpc, ...args.slice(1)]);
+    await run("serf", [args[0]!, this.#rpcFlag, ...args.slice(1)]);
   }
 
   kill(): void {
@@ -136,7 +139,7 @@ test("serf and lokits see each other join, change, leave and die, with and witho
     );
     for (const result of results) if (result.status === "rejected") throw result.reason;
   } finally {
-    for (const serf of started) serf.kill();
+    for (const serf of startedAgents) serf.kill();
   }
 });
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { readAzureSettings } from "../../../core/storage/objstore/azure-settings.ts";
-import { openConfigured } from "../../../scripts/integration/configured-store.ts";
+import { openConfiguredStore } from "../../../scripts/integration/configured-store.ts";
 import { startEmulator } from "../../../scripts/integration/emulator.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
 import { remoteStoreTests, systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
@@ -60,7 +60,7 @@ if (server === undefined) {
         container_name: name,
         connection_string: `AccountName=${ACCOUNT};BlobEndpoint=${endpoint}/${ACCOUNT};AccountKey=${KEY}`,
       };
-      const store = await openConfigured("azure", { azure, object_prefix: prefix });
+      const store = await openConfiguredStore("azure", { azure, object_prefix: prefix });
       // The first two are chunk keys, in the new and the old format. Only in those do colons become
       // hyphens.
       const keys = [
@@ -95,7 +95,7 @@ test("azure: listings omit the directories of a hierarchical namespace", async (
   const azure = {
     connection_string: `AccountName=a;BlobEndpoint=${service.url};AccountKey=${KEY}`,
   };
-  const store = await openConfigured("azure", { azure });
+  const store = await openConfiguredStore("azure", { azure });
   assert.deepEqual(await Array.fromAsync(store.list("")), [{ key: "a/b", size: 0 }]);
 });
 

@@ -61,7 +61,7 @@ type Query = Readonly<Record<string, string>>;
 class AzureDriver implements StoreDriver {
   readonly maxParts = MAX_BLOCKS;
   readonly #settings: AzureSettings;
-  readonly #key: AccountKey | undefined;
+  readonly #accountKey: AccountKey | undefined;
   readonly #tokens: TokenSource;
   readonly #fetch: Fetch | undefined;
   readonly #clock: Clock;
@@ -69,7 +69,7 @@ class AzureDriver implements StoreDriver {
   constructor(settings: AzureSettings, { tokens, clock, fetch }: AzureDeps) {
     const { identity, account } = settings;
     this.#settings = settings;
-    this.#key = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
+    this.#accountKey = identity.kind === "key" ? new AccountKey(account, identity.key) : undefined;
     this.#tokens = tokens;
     this.#fetch = fetch;
     this.#clock = clock;
@@ -186,9 +186,9 @@ class AzureDriver implements StoreDriver {
       ...options.headers,
     };
     let token: string | undefined;
-    if (this.#key !== undefined) {
+    if (this.#accountKey !== undefined) {
       const call = { method, url, headers, size: options.body?.length ?? 0 };
-      headers["authorization"] = await this.#key.authorization(call);
+      headers["authorization"] = await this.#accountKey.authorization(call);
     } else if (identity.kind === "sas") {
       url.search += `${url.search === "" ? "?" : "&"}${identity.query}`;
     } else {

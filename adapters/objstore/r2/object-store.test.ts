@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { objectStoreContract } from "../../../core/ports/object-store.contract.ts";
-import { startWorkerd, withoutWorkerd } from "../../../scripts/integration/miniflare.ts";
+import { startWorkerd, WITHOUT_WORKERD } from "../../../scripts/integration/miniflare.ts";
 import { request } from "../request.ts";
 import type { R2Bucket } from "./binding.ts";
 import { R2ObjectStore } from "./object-store.ts";
@@ -50,7 +50,7 @@ test("the subrequest limit is a client error that names its setting, for R2 and 
 });
 
 const isBun = process.versions["bun"] !== undefined;
-const skipReason = isBun ? "it runs on Node" : withoutWorkerd;
+const skipReason = isBun ? "it runs on Node" : WITHOUT_WORKERD;
 if (skipReason) test(`R2: ${skipReason}`, { skip: true }, () => {});
 else await registerContractTests();
 

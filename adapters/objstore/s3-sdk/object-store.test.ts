@@ -2,10 +2,10 @@
 
 import { staticCredentials } from "../../../core/storage/objstore/s3-credentials.ts";
 import { testS3Compatibility } from "../../../scripts/integration/s3-compatibility-tests.ts";
-import { type MakeStore, s3StoreTests } from "../../../scripts/integration/s3-store-tests.ts";
+import { type S3StoreFactory, s3StoreTests } from "../../../scripts/integration/s3-store-tests.ts";
 import { makeS3Store } from "./object-store.ts";
 
-const make: MakeStore = (settings, deps) =>
+const make: S3StoreFactory = (settings, deps) =>
   makeS3Store(settings, { ...deps, credentials: staticCredentials(settings.keys!) });
 
 await s3StoreTests("s3", make);

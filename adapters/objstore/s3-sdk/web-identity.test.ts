@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import { isolateAwsEnvironment } from "../../../scripts/integration/aws-environment.ts";
-import { openConfigured } from "../../../scripts/integration/configured-store.ts";
+import { openConfiguredStore } from "../../../scripts/integration/configured-store.ts";
 import { MockS3 } from "../../../scripts/integration/mock-s3.ts";
 import { systemDeps } from "../../../scripts/integration/remote-store-tests.ts";
 import { startTokenServer, stsResponse } from "../../../scripts/integration/token-server.ts";
@@ -51,7 +51,10 @@ test("sts_endpoint is used, and InvalidIdentityToken is retried but AccessDenied
       region: "us-east-1",
       sts_endpoint: sts.url,
     };
-    const store = await openConfigured("s3", { use_thanos_objstore: true, object_store: { s3 } });
+    const store = await openConfiguredStore("s3", {
+      use_thanos_objstore: true,
+      object_store: { s3 },
+    });
     await assert.rejects(store.get("a"), /NoCredentials: AccessDenied/);
     assert.equal(await store.get("a"), undefined);
     assert.match(service.requests[0]!.headers.authorization!, /Credential=ROLE/);

@@ -126,12 +126,10 @@ export class SignedHttp {
    */
   #correctClock({ status, headers }: BufferedResponse, signedAtMs: number): boolean {
     const serverMs = Date.parse(headers.get("date") ?? "");
-    // The comparison is negated so that a missing Date header, which gives NaN, counts as no skew.
-    if (
-      (status !== 400 && status !== 403) ||
-      !(Math.abs(serverMs - signedAtMs) > MAX_CLOCK_SKEW_MS)
-    )
-      return false;
+    // A missing Date header gives NaN, which counts as no skew.
+    const isSkewed = Math.abs(serverMs - signedAtMs) > MAX_CLOCK_SKEW_MS;
+    const isRejection = status === 400 || status === 403;
+    if (!isRejection || !isSkewed) return false;
     this.#clockOffsetMs = serverMs - this.#deps.clock.nowMs();
     return true;
   }

@@ -8,15 +8,15 @@ import { staticCredentials } from "../../../core/storage/objstore/s3-credentials
 import { startMinio, WITHOUT_MINIO } from "../../../scripts/integration/minio.ts";
 import { testS3Compatibility } from "../../../scripts/integration/s3-compatibility-tests.ts";
 import {
-  bucketMaker,
-  type MakeStore,
+  createBucketFactory,
   optionsFor,
+  type S3StoreFactory,
   s3StoreTests,
 } from "../../../scripts/integration/s3-store-tests.ts";
 import { nativeDigests as digests } from "../../runtime/bun/digests.ts";
 import { makeFetchS3Store } from "./object-store.ts";
 
-const make: MakeStore = (settings, deps) =>
+const make: S3StoreFactory = (settings, deps) =>
   makeFetchS3Store(settings, { ...deps, digests, credentials: staticCredentials(settings.keys!) });
 
 await s3StoreTests("fetch-s3", make);
@@ -30,7 +30,7 @@ if (minio === undefined) {
   await s3StoreTests("fetch-s3", make, [minio]);
 
   test("on MinIO, which checks signatures, both clients agree on generated keys and ranges", async () => {
-    const options = optionsFor(minio, await bucketMaker(minio)());
+    const options = optionsFor(minio, await createBucketFactory(minio)());
     const fetchStore = await openS3Options(options, {});
     const sdkStore = await openS3Options(options, { LOKITS_S3_CLIENT: "sdk" });
     const random = new Random(5);

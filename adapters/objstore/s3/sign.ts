@@ -1,5 +1,6 @@
 /**
- * AWS Signature Version 4 with synchronous digests (aws4fetch, on WebCrypto, costs more than the request itself):
+ * Signs requests to AWS with Signature Version 4. The aws4fetch package is not used, because its
+ * WebCrypto calls cost more than the request itself. A signature is built from these parts:
  *
  *     canonical request  method, path, query, headers, names of the signed headers, SHA-256 of the body
  *     text to sign       AWS4-HMAC-SHA256, time, day/region/service/aws4_request, SHA-256 of the above

@@ -57,7 +57,7 @@ export const bunCodecs: Codecs = createCodecs(
     },
     flate: {
       compress: (bytes) => asUint8Array(zlib.deflateRawSync(bytes)),
-      decompress: decompressor("flate", zlib.inflateRawSync),
+      decompress: createBoundedDecompressor("flate", zlib.inflateRawSync),
     },
     zstd: {
       compress: (bytes, useHighLevel) => {
@@ -78,15 +78,17 @@ export const bunCodecs: Codecs = createCodecs(
         // first.
         const frames = readZstdFrames(bytes, maxBytes);
         const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
-        return isSized ? unzstdSized(bytes) : unzstd(bytes, maxBytes, sizeHint);
+        return isSized
+          ? decompressSizedZstdFrame(bytes)
+          : decompressZstd(bytes, maxBytes, sizeHint);
       },
     },
   },
   createGzipStream,
 );
 
-const gunzip = decompressor("gzip", zlib.gunzipSync);
-const unzstd = decompressor("zstd", zlib.zstdDecompressSync);
+const gunzip = createBoundedDecompressor("gzip", zlib.gunzipSync);
+const decompressZstd = createBoundedDecompressor("zstd", zlib.zstdDecompressSync);
 
 /**
  * Whether the frame starts the input and declares a decompressed size of at most 4 MiB, which is
@@ -100,7 +102,7 @@ function declaresSmallSize({ start, declaredSize = 0 }: ZstdFrame): boolean {
  * Decompresses a frame that declares its size. This is a third faster than streaming, and returns
  * an exactly sized buffer that the caller may release.
  */
-function unzstdSized(bytes: Uint8Array): Uint8Array {
+function decompressSizedZstdFrame(bytes: Uint8Array): Uint8Array {
   try {
     return asUint8Array(Bun.zstdDecompressSync(bytes));
   } catch (cause) {
@@ -194,7 +196,7 @@ type Decompressor = (
 ) => Uint8Array;
 
 /** Wraps a zlib function with a size limit, and converts its errors to TooLarge or Corrupt. */
-function decompressor(name: string, decompress: Decompress): Decompressor {
+function createBoundedDecompressor(name: string, decompress: Decompress): Decompressor {
   return (bytes, maxBytes, sizeHint, chunkSize = estimateBufferSize(bytes.length, sizeHint)) => {
     try {
       // zlib throws when the output exceeds maxOutputLength, and does not accept a limit of 0.

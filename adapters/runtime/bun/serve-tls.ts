@@ -31,7 +31,7 @@ export interface ListeningTls extends HttpListener {
  * Maps each HTTP server's `env` (the second argument of its fetch handler) to the proxy in front of
  * that server.
  */
-const proxies = new WeakMap<object, TlsProxy>();
+const proxyByServerEnv = new WeakMap<object, TlsProxy>();
 
 /** How long the last responses may take to reach clients at shutdown. */
 const DRAIN_MS = 1_000;
@@ -52,7 +52,7 @@ export async function listenTls(
     port: 0,
     fetch: (request, env) => {
       // Register the proxy here, because `env` is available only inside this handler.
-      if (proxy !== undefined) proxies.set(env, proxy);
+      if (proxy !== undefined) proxyByServerEnv.set(env, proxy);
       const isFromProxy = proxy !== undefined && findPeer(request, env) !== undefined;
       return isFromProxy
         ? rest.fetch(request, env)
@@ -84,7 +84,7 @@ const DIRECT_ACCESS_MESSAGE = "this port is for the TLS listener of the same pro
 
 /** Returns the client's address rather than the proxy's. */
 export function getPeerAddress(request: Request, env: unknown): string | undefined {
-  return proxies.has(env as object)
+  return proxyByServerEnv.has(env as object)
     ? findPeer(request, env)?.address
     : (env as Connections).getPeerAddress(request)?.address;
 }
@@ -98,6 +98,8 @@ export function getClientCertificate(
 }
 
 function findPeer(request: Request, env: unknown): TlsPeer | undefined {
-  const from = (env as Connections).getPeerAddress(request)?.port;
-  return from === undefined ? undefined : proxies.get(env as object)?.findPeerByPort(from);
+  const sourcePort = (env as Connections).getPeerAddress(request)?.port;
+  return sourcePort === undefined
+    ? undefined
+    : proxyByServerEnv.get(env as object)?.findPeerByPort(sourcePort);
 }

@@ -22,20 +22,21 @@ if (hasOpenssl) {
   for (const name of ["server", "server2"]) certificates.issue(name, "ca");
   certificates.issue("anna", "ca", { subject: "/O=acme/CN=anna" });
   certificates.issue("bert", "ca", { subject: "/CN=bert/CN=second" });
-  // Mallory claims Anna's name, but with a certificate from an untrusted CA. "late" has expired.
+  // Mallory claims Anna's name, but with a certificate from an untrusted CA.
   certificates.issue("mallory", "foreign", { subject: "/CN=anna" });
-  certificates.issue("late", "ca", { days: -1 });
+  certificates.issue("expired", "ca", { days: -1 });
 }
 const tlsTest = (name: string, run: () => Promise<void>) =>
   test(name, { skip: WITHOUT_OPENSSL }, run);
 
-const text = (file: string) => certificates.text(file);
-const pair = (name: string) => certificates.readKeyPair(name);
+const readPem = (file: string) => certificates.text(file);
+const keyPair = (name: string) => certificates.readKeyPair(name);
 const tlsConfig = (overrides: Partial<TlsProxyConfig> = {}): TlsProxyConfig => ({
-  ...pair("server"),
+  ...keyPair("server"),
   ...overrides,
 });
-const clients = (areRequired: boolean) => ({ clients: { authority: text("ca.pem"), areRequired } });
+const clientAuthConfig = ({ areRequired }: { areRequired: boolean }) =>
+  tlsConfig({ clients: { authority: readPem("ca.pem"), areRequired } });
 
 type Fetch = (request: Request, env: unknown) => Response | Promise<Response>;
 
@@ -87,10 +88,10 @@ async function sendTls(
 tlsTest(
   "each request is given the client certificate and address of its own connection",
   async () => {
-    await withServer(tlsConfig(clients(true)), async (_server, port) => {
+    await withServer(clientAuthConfig({ areRequired: true }), async (_server, port) => {
       const [anna, bert] = await Promise.all([
-        sendTls(port, pair("anna")),
-        sendTls(port, pair("bert")),
+        sendTls(port, keyPair("anna")),
+        sendTls(port, keyPair("bert")),
       ]);
       assert.match(
         anna,
@@ -111,15 +112,15 @@ tlsTest("listenTls() gives the fingerprint that openssl gives", async () => {
     "-sha256",
   );
   const want = printed.split("=")[1]!.trim().replaceAll(":", "").toLowerCase();
-  await withServer(tlsConfig(clients(true)), async (_server, port) => {
-    assert.match(await sendTls(port, pair("anna")), new RegExp(`"sha256":"${want}"`));
+  await withServer(clientAuthConfig({ areRequired: true }), async (_server, port) => {
+    assert.match(await sendTls(port, keyPair("anna")), new RegExp(`"sha256":"${want}"`));
   });
 });
 
 tlsTest("untrusted, expired and missing certificates are rejected, as is plain HTTP", async () => {
-  await withServer(tlsConfig(clients(true)), async (_server, port) => {
-    for (const name of ["mallory", "late"])
-      assert.equal(await sendTls(port, pair(name)), "refused", name);
+  await withServer(clientAuthConfig({ areRequired: true }), async (_server, port) => {
+    for (const name of ["mallory", "expired"])
+      assert.equal(await sendTls(port, keyPair(name)), "refused", name);
     assert.equal(await sendTls(port), "refused");
     assert.equal(await sendPlain(port), "");
   });
@@ -128,24 +129,29 @@ tlsTest("untrusted, expired and missing certificates are rejected, as is plain H
 tlsTest(
   "an invalid client certificate is rejected even when certificates are optional",
   async () => {
-    await withServer(tlsConfig(clients(false)), async (_server, port) => {
-      assert.match(await sendTls(port, pair("anna")), /"commonNames":\["anna"\]/);
+    await withServer(clientAuthConfig({ areRequired: false }), async (_server, port) => {
+      assert.match(await sendTls(port, keyPair("anna")), /"commonNames":\["anna"\]/);
       assert.match(await sendTls(port), /\{"peer":"127.0.0.1"\}/);
-      for (const name of ["mallory", "late"])
-        assert.equal(await sendTls(port, pair(name)), "refused", name);
+      for (const name of ["mallory", "expired"])
+        assert.equal(await sendTls(port, keyPair(name)), "refused", name);
     });
   },
 );
 
 tlsTest("a client certificate is ignored when no client CA is configured", async () => {
   await withServer(tlsConfig(), async (_server, port) => {
-    assert.match(await sendTls(port, pair("mallory")), /\{"peer":"127.0.0.1"\}/);
+    assert.match(await sendTls(port, keyPair("mallory")), /\{"peer":"127.0.0.1"\}/);
   });
 });
 
 tlsTest("session resumption does not bypass the client certificate check", async () => {
-  await withServer(tlsConfig(clients(true)), async (_server, port) => {
-    const socket = connect({ port, host: "127.0.0.1", rejectUnauthorized: false, ...pair("anna") });
+  await withServer(clientAuthConfig({ areRequired: true }), async (_server, port) => {
+    const socket = connect({
+      port,
+      host: "127.0.0.1",
+      rejectUnauthorized: false,
+      ...keyPair("anna"),
+    });
     let session: Buffer | undefined;
     socket.on("session", (bytes) => {
       session = bytes;
@@ -203,31 +209,31 @@ tlsTest(
         return name;
       };
       assert.equal(await servedCommonName(), "server");
-      const truncatedCert = text("server2.pem").slice(0, -40);
+      const truncatedCert = readPem("server2.pem").slice(0, -40);
       for (const wrong of [
-        { key: text("anna.key") },
+        { key: readPem("anna.key") },
         { key: "" },
         { cert: "no PEM" },
         { cert: "", key: "" },
-        { cert: truncatedCert, key: text("server2.key") },
+        { cert: truncatedCert, key: readPem("server2.key") },
         { clients: { authority: "", areRequired: true } },
-        { clients: { authority: text("ca.pem").slice(0, -40), areRequired: true } },
-        { clients: { authority: text("server.key"), areRequired: true } },
+        { clients: { authority: readPem("ca.pem").slice(0, -40), areRequired: true } },
+        { clients: { authority: readPem("server.key"), areRequired: true } },
       ]) {
         assert.throws(() => server.renew(tlsConfig(wrong)), JSON.stringify(wrong));
         assert.equal(await servedCommonName(), "server");
       }
-      server.renew(pair("server2"));
+      server.renew(keyPair("server2"));
       assert.equal(await servedCommonName(), "server2");
     });
   },
 );
 
 tlsTest("renew() with a new client CA rejects certificates from the old one", async () => {
-  await withServer(tlsConfig(clients(true)), async (server, port) => {
-    server.renew(tlsConfig({ clients: { authority: text("foreign.pem"), areRequired: true } }));
-    assert.equal(await sendTls(port, pair("anna")), "refused");
-    assert.match(await sendTls(port, pair("mallory")), /"commonNames":\["anna"\]/);
+  await withServer(clientAuthConfig({ areRequired: true }), async (server, port) => {
+    server.renew(tlsConfig({ clients: { authority: readPem("foreign.pem"), areRequired: true } }));
+    assert.equal(await sendTls(port, keyPair("anna")), "refused");
+    assert.match(await sendTls(port, keyPair("mallory")), /"commonNames":\["anna"\]/);
   });
 });
 
@@ -277,13 +283,13 @@ tlsTest(
       const proxy = await startTlsProxy({
         hostname: "127.0.0.1",
         port: 0,
-        tls: tlsConfig(clients(areRequired)),
+        tls: clientAuthConfig({ areRequired }),
         // The backend is never contacted, because every client is rejected.
         backendPort: 1,
         onHandshakeError: ({ code, reason: why }, address) =>
           reported.push(`${code} ${why} ${address}`),
       });
-      assert.equal(await sendTls(proxy.port, pair("late")), "refused");
+      assert.equal(await sendTls(proxy.port, keyPair("expired")), "refused");
       await until("the rejection is reported", () => reported.length > 0);
       assert.deepEqual(reported, [`CERT_HAS_EXPIRED ${reason} 127.0.0.1`]);
       await sendPlain(proxy.port);
@@ -311,7 +317,7 @@ tlsTest("large request and response bodies pass through unchanged", async () => 
   await withServer(
     tlsConfig(),
     async ({ url }) => {
-      const tls = { ca: text("ca.pem") };
+      const tls = { ca: readPem("ca.pem") };
       const response = await fetch(url, { method: "POST", body, tls });
       assert.deepEqual(Buffer.compare(Buffer.from(await response.arrayBuffer()), body), 0);
     },
@@ -392,9 +398,9 @@ tlsTest("WebSockets go through, with the certificate of their client", async () 
     return upgraded ?? new Response("no", { status: 400 });
   };
   await withServer(
-    tlsConfig(clients(true)),
+    clientAuthConfig({ areRequired: true }),
     async ({ url }) => {
-      const tls = { ca: text("ca.pem"), ...pair("anna") };
+      const tls = { ca: readPem("ca.pem"), ...keyPair("anna") };
       // Bun accepts options where the standard type declares a list of protocols.
       const socket = new WebSocket(url.replace("https", "wss"), { tls } as unknown as string[]);
       const message = await new Promise((resolve) => {
@@ -448,7 +454,7 @@ tlsTest("stop() closes idle connections without truncating an active response", 
   const ended = new Promise((resolve) => idle.once("close", resolve));
   idle.on("error", () => {});
   await new Promise((resolve) => idle.once("secureConnect", resolve));
-  const response = fetch(server.url, { tls: { ca: text("ca.pem") } });
+  const response = fetch(server.url, { tls: { ca: readPem("ca.pem") } });
   const { body } = await response;
   const reader = body!.getReader();
   let got = (await reader.read()).value?.length ?? 0;

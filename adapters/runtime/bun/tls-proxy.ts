@@ -69,7 +69,7 @@ const HANDSHAKE_MS = 10_000;
 const DRAIN_IDLE_MS = 20;
 
 /** How long a client may take to read its last response. */
-const LAST_BYTES_MS = 30_000;
+const LAST_RESPONSE_TIMEOUT_MS = 30_000;
 
 /** Rejects if the address is in use or the certificate or key is invalid. */
 export async function startTlsProxy({
@@ -80,7 +80,7 @@ export async function startTlsProxy({
   handshakeTimeoutMs = HANDSHAKE_MS,
   onHandshakeError = () => {},
 }: TlsProxyOptions): Promise<TlsProxy> {
-  const peers = new Map<number, TlsPeer>();
+  const peerBySourcePort = new Map<number, TlsPeer>();
   const openSockets = new Set<Socket>();
   let current = tls;
   const server = createServer({
@@ -101,8 +101,10 @@ export async function startTlsProxy({
       current.clients !== undefined && Object.keys(peerCertificate ?? {}).length > 0;
     // Reject a certificate that failed verification, or the lack of one that is required.
     if (hasCertificate ? !socket.authorized : current.clients?.areRequired) {
-      const why = hasCertificate ? socket.authorizationError : "PEER_DID_NOT_RETURN_A_CERTIFICATE";
-      onHandshakeError(describeFailure(why), socket.remoteAddress ?? "");
+      const failure = hasCertificate
+        ? socket.authorizationError
+        : "PEER_DID_NOT_RETURN_A_CERTIFICATE";
+      onHandshakeError(describeFailure(failure), socket.remoteAddress ?? "");
       socket.destroy();
       return;
     }
@@ -117,14 +119,14 @@ export async function startTlsProxy({
     backend.once("connect", () => {
       // Register the peer before forwarding, so that every request has one.
       sourcePort = backend.localPort ?? -1;
-      peers.set(sourcePort, peer);
+      peerBySourcePort.set(sourcePort, peer);
       client.pipe(backend);
       backend.pipe(client);
     });
     backend.once("close", () => {
       // Another connection may already have reused the source port.
-      if (peers.get(sourcePort) === peer) peers.delete(sourcePort);
-      client.setTimeout(LAST_BYTES_MS, () => client.destroy());
+      if (peerBySourcePort.get(sourcePort) === peer) peerBySourcePort.delete(sourcePort);
+      client.setTimeout(LAST_RESPONSE_TIMEOUT_MS, () => client.destroy());
       client.destroySoon();
     });
     client.once("close", () => {
@@ -144,7 +146,7 @@ export async function startTlsProxy({
   });
   return {
     port: (server.address() as AddressInfo).port,
-    findPeerByPort: (from) => peers.get(from),
+    findPeerByPort: (from) => peerBySourcePort.get(from),
     renew: (next) => {
       server.setSecureContext(toTlsOptions(next));
       current = next;

@@ -1,6 +1,7 @@
 /**
- * argon2 hashes in the form `$argon2id$v=19$m=65536,t=2,p=1$salt$tag`. Node 24.7 and later compute
- * them on the thread pool; the JavaScript fallback takes seconds.
+ * Hashes and verifies passwords with argon2 on Node and Deno. A hash has the form
+ * `$argon2id$v=19$m=65536,t=2,p=1$salt$tag`. Node 24.7 and later compute it on the thread pool; the
+ * JavaScript fallback takes seconds.
  */
 import crypto from "node:crypto";
 import { promisify } from "node:util";
@@ -17,7 +18,7 @@ interface Argon2Params {
   readonly tagLength: number;
 }
 
-const HASH = /^\$(argon2(?:id|i|d))\$v=19\$m=(\d+),t=(\d+),p=(\d+)\$([^$]+)\$([^$]+)$/;
+const HASH_PATTERN = /^\$(argon2(?:id|i|d))\$v=19\$m=(\d+),t=(\d+),p=(\d+)\$([^$]+)\$([^$]+)$/;
 
 /** The same defaults as Bun's. */
 const DEFAULTS = { memory: 65_536, parallelism: 1, tagLength: 32 };
@@ -25,14 +26,15 @@ const DEFAULTS = { memory: 65_536, parallelism: 1, tagLength: 32 };
 export async function hashArgon2(password: string, passes: number): Promise<string> {
   const nonce = crypto.randomBytes(32);
   const tag = await derive("argon2id", { ...DEFAULTS, message: password, nonce, passes });
-  const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("base64").replace(/=+$/, "");
+  const toUnpaddedBase64 = (bytes: Uint8Array) =>
+    Buffer.from(bytes).toString("base64").replace(/=+$/, "");
   const costs = `m=${DEFAULTS.memory},t=${passes},p=${DEFAULTS.parallelism}`;
-  return `$argon2id$v=19$${costs}$${text(nonce)}$${text(tag)}`;
+  return `$argon2id$v=19$${costs}$${toUnpaddedBase64(nonce)}$${toUnpaddedBase64(tag)}`;
 }
 
 /** Whether the password matches the hash. Returns false for a malformed hash. */
 export async function verifyArgon2(password: string, hash: string): Promise<boolean> {
-  const [, variant, memory, passes, lanes, salt = "", tag = ""] = HASH.exec(hash) ?? [];
+  const [, variant, memory, passes, lanes, salt = "", tag = ""] = HASH_PATTERN.exec(hash) ?? [];
   if (variant === undefined) return false;
   const expected = Buffer.from(tag, "base64");
   return await derive(variant as Variant, {

@@ -48,8 +48,8 @@ export function plainResponse(status: number, text: string): Response {
 /** Keeps all values of repeated headers, some of which Node's `headers` drops. */
 export function toHeaders({ rawHeaders }: IncomingMessage): Headers {
   const headers = new Headers();
-  for (let at = 0; at < rawHeaders.length; at += 2)
-    headers.append(rawHeaders[at]!, rawHeaders[at + 1]!);
+  for (let offset = 0; offset < rawHeaders.length; offset += 2)
+    headers.append(rawHeaders[offset]!, rawHeaders[offset + 1]!);
   return headers;
 }
 
@@ -88,8 +88,8 @@ export async function sendResponse(
 ): Promise<void> {
   const { req: incoming } = outgoing;
   const write = async (bytes: Uint8Array) => {
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES)
-      await writePiece(bytes.subarray(at, at + PIECE_BYTES), outgoing, options);
+    for (let offset = 0; offset < bytes.length; offset += PIECE_BYTES)
+      await writePiece(bytes.subarray(offset, offset + PIECE_BYTES), outgoing, options);
     // Yield, since writes to a fast client complete without returning to the event loop.
     await setImmediate();
   };

@@ -65,9 +65,8 @@ function downloadBun(platform: Platform, { path }: StagingDir): string {
   const name = `@oven/bun-${platform.replace("arm64", "aarch64")}`;
   const { version, integrity } = lockedPackages()[`node_modules/${name}`]!;
   const file = npmPack([`${name}@${version}`], path);
-  const sum = `sha512-${createHash("sha512")
-    .update(readFileSync(join(path, file)))
-    .digest("base64")}`;
+  const tarball = readFileSync(join(path, file));
+  const sum = `sha512-${createHash("sha512").update(tarball).digest("base64")}`;
   if (sum !== integrity) throw new Error(`${name} has the checksum ${sum}, want ${integrity}`);
   runTool(["tar", "-xzf", file], path);
   return join(path, `package/bin/bun${getExecutableSuffix(platform)}`);
@@ -88,13 +87,11 @@ export async function buildArchive({ platform, path }: Executable, out: string):
   const names = [basename(path), "LICENSE", "NOTICES"];
   const isZip = platform.startsWith("windows");
   const file = join(out, `lokits-${VERSION}-${platform}.${isZip ? "zip" : "tar.gz"}`);
-  if (isZip)
-    writeFileSync(
-      file,
-      zipSync(
-        Object.fromEntries(names.map((name) => [name, readFileSync(join(stage.path, name))])),
-      ),
-    );
-  else runTool(["tar", "--owner=0", "--group=0", "-czf", file, ...names], stage.path);
+  if (isZip) {
+    const contents = names.map((name) => [name, readFileSync(join(stage.path, name))]);
+    writeFileSync(file, zipSync(Object.fromEntries(contents)));
+  } else {
+    runTool(["tar", "--owner=0", "--group=0", "-czf", file, ...names], stage.path);
+  }
   return file;
 }

@@ -1,4 +1,7 @@
-/** Checks the Helm values that run lokits with Loki's charts. */
+/**
+ * Checks the example values in docs/examples/helm, with which Grafana's own Helm charts for Loki
+ * deploy lokits instead.
+ */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -15,7 +15,7 @@ import {
   createDataFolder,
   listFiles,
   runSmokeTest,
-  withoutRoot as skip,
+  WITHOUT_ROOT as skip,
 } from "./smoke-test.ts";
 
 /** The reason to skip the tests that clone the repository, or false if they can run. */

@@ -10,7 +10,7 @@ import { freePort } from "../../integration/free-port.ts";
 import { runTool, type StagingDir } from "./files.ts";
 
 /** The reason to skip tests that must switch users, or false if they can run. */
-export const withoutRoot =
+export const WITHOUT_ROOT =
   process.platform === "linux" && process.getuid?.() === 0
     ? false
     : "only root on Linux can become another user";
@@ -48,7 +48,7 @@ export function listFiles(folder: string): string[] {
 }
 
 /** The command lines that run an installed lokits, and their working directory. */
-export interface Installed {
+export interface Installation {
   readonly lokits: readonly string[];
   /** `serve` and `health` default to `lokits serve` and `lokits serve -health`. */
   readonly serve?: readonly string[];
@@ -60,13 +60,13 @@ export interface Installed {
  * Starts the server, pushes a line, loads the web UI, shuts down cleanly, and finds the line after
  * a restart.
  */
-export async function runSmokeTest(installed: Installed): Promise<void> {
+export async function runSmokeTest(installation: Installation): Promise<void> {
   const {
     lokits,
     cwd,
     serve = [...lokits, "serve"],
     health = [...lokits, "serve", "-health"],
-  } = installed;
+  } = installation;
   await withServer(serve, cwd, async (url) => {
     assert.equal(
       runTool([...health, `-server.http-listen-port=${new URL(url).port}`], cwd),

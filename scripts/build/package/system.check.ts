@@ -11,9 +11,9 @@ import { VERSION } from "../../../cmd/platform/version.ts";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { HOST } from "./executable.ts";
 import { runTool, StagingDir } from "./files.ts";
-import { asNobody, createDataFolder, listFiles, runSmokeTest, withoutRoot } from "./smoke-test.ts";
+import { asNobody, createDataFolder, listFiles, runSmokeTest, WITHOUT_ROOT } from "./smoke-test.ts";
 
-const skip = withoutRoot || skipIfMissing("dpkg-deb");
+const skip = WITHOUT_ROOT || skipIfMissing("dpkg-deb");
 const out = new StagingDir();
 before(() => {
   if (!skip)

@@ -11,7 +11,7 @@ import { VERSION } from "../../../cmd/platform/version.ts";
 import { eventually, skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
 import { runTool, StagingDir } from "../../build/package/files.ts";
-import { INSTALLED } from "../../integration/emulator.ts";
+import { TOOLS_DIR } from "../../integration/emulator.ts";
 import { freePort, freePorts } from "../../integration/free-port.ts";
 import { WITHOUT_HELM } from "../../integration/helm.ts";
 import {
@@ -31,8 +31,9 @@ import type { S3Service } from "../../integration/s3-service.ts";
 import { readPage } from "../manual/pages.ts";
 import { Release } from "./release.ts";
 
-const DEBS = join(INSTALLED, "image-debs");
-const WITHOUT_DEBS = !existsSync(DEBS) && "the image's C library is missing (.ci/run downloads it)";
+const IMAGE_DEBS_DIR = join(TOOLS_DIR, "image-debs");
+const WITHOUT_DEBS =
+  !existsSync(IMAGE_DEBS_DIR) && "the image's C library is missing (.ci/run downloads it)";
 const TIMEOUT_MS = 300_000;
 const POD_ADDRESSES = ["127.0.0.10", "127.0.0.11", "127.0.0.12"];
 /** Pods share the host's network here, so these variables bind each to its own address. */
@@ -44,8 +45,8 @@ const LISTEN_VARIABLES = [
 ];
 
 const skip = WITHOUT_HELM || WITHOUT_KUBE_APISERVER || WITHOUT_DEBS || skipIfMissing("umoci");
-const apiTest = { skip, timeout: TIMEOUT_MS };
-const podTest = { skip: skip || WITHOUT_MOUNTS, timeout: TIMEOUT_MS };
+const needsApiServer = { skip, timeout: TIMEOUT_MS };
+const needsPodRunner = { skip: skip || WITHOUT_MOUNTS, timeout: TIMEOUT_MS };
 
 const folder = new StagingDir();
 let api: KubeApiserver;
@@ -56,7 +57,7 @@ before(
   async () => {
     if (skip) return;
     const build = [process.execPath, "scripts/build/package.ts", "image", "chart", "sbom"];
-    runTool([...build, `--debs=${DEBS}`, `--out=${folder.path}`]);
+    runTool([...build, `--debs=${IMAGE_DEBS_DIR}`, `--out=${folder.path}`]);
     api = await startKubeApiserver(folder.path);
     if (WITHOUT_MOUNTS) return;
     minio = (await startMinio()) ?? assert.fail(WITHOUT_MINIO);
@@ -73,7 +74,7 @@ after(async () => {
   folder[Symbol.dispose]();
 });
 
-test("the checksums cover every file, and the SBOM lists what is shipped", apiTest, () => {
+test("the checksums cover every file, and the SBOM lists what is shipped", needsApiServer, () => {
   const report = runTool(["sha256sum", "--check", "SHA256SUMS"], folder.path);
   // The three files are the image, the chart and the SBOM.
   assert.equal(report.match(/: OK$/gm)?.length, 3);
@@ -85,7 +86,7 @@ test("the checksums cover every file, and the SBOM lists what is shipped", apiTe
 
 test(
   "both modes are admitted as restricted, and an upgrade keeps the credentials",
-  apiTest,
+  needsApiServer,
   async () => {
     for (const kind of ["ServiceMonitor", "PodMonitor", "PrometheusRule"])
       await defineOperatorResource(kind);
@@ -130,7 +131,7 @@ const CONFIGURATIONS = [
 for (const { name, bucket, values } of CONFIGURATIONS) {
   test(
     `in pods: the ${name} configuration keeps all lines through a move to cluster mode and restarts`,
-    podTest,
+    needsPodRunner,
     async () => {
       const namespace = `${name}-config`;
       const release = await install(
@@ -177,7 +178,7 @@ for (const { name, bucket, values } of CONFIGURATIONS) {
 
 test(
   "in pods: each token has only its own permissions, and the image knows time zones",
-  podTest,
+  needsPodRunner,
   async () => {
     const { server, client } = await startSingleServer("tokens", {
       ingress: { enabled: true, host: "logs.example" },
@@ -199,7 +200,7 @@ test(
   },
 );
 
-test("in pods: doctor finds no error beside a running server", podTest, async () => {
+test("in pods: doctor finds no error beside a running server", needsPodRunner, async () => {
   const { release } = await startSingleServer("doctor", {});
   const [pod] = await release.serverPods();
   Object.assign(pod!.spec.containers[0], { command: ["lokits", "doctor"] });
@@ -218,7 +219,7 @@ const WORKLOADS = [
   { app: "etcd-node-a", name: "etcd-node-a", owner: `Node/${NODE_NAME}`, staticPodHash: "0a1b" },
 ];
 
-test("in pods: the agent labels logs by workload", podTest, async () => {
+test("in pods: the agent labels logs by workload", needsPodRunner, async () => {
   await createNamespace("agents", "privileged");
   await createNamespace("shop", "baseline");
   const extraArgs = [

@@ -23,6 +23,9 @@ import { codeBlocks, markdownFiles, readPage } from "./pages.ts";
 const LOKITS_ARGUMENTS = /(?<=(?:^|\| |npx )lokits ).*/gm;
 const SHELL_OPERATOR = /^(#|\|+|&+|>+|<)$/;
 
+/** The agent and doctor parse flags such as `-config.file` separately from their other flags. */
+const isGoStyleFlag = (word: string) => /^-[a-z.-]{4}/.test(word) && !word.startsWith("--");
+
 const blocks = ["README.md", ...markdownFiles("docs")].flatMap(codeBlocks);
 
 test("YAML examples parse, and server and agent configurations load", async () => {
@@ -70,14 +73,9 @@ test("every command in the manual exists and takes the flags shown", async () =>
       const args = end < 0 ? words : words.slice(0, end);
       try {
         const command = await COMMANDS[name]!(args);
+        const ownArgs = args.filter((word) => !isGoStyleFlag(word));
         if (name === "serve") await loadConfig({ args, readFile: async () => "{}", env: {} });
-        // Leave out Go-style flags such as `-config.file`, which the agent and doctor parse
-        // separately.
-        else
-          parseFlags(
-            args.filter((word) => !/^-[a-z.-]{4}/.test(word) || word.startsWith("--")),
-            { args: command.args as ArgsDef },
-          );
+        else parseFlags(ownArgs, { args: command.args as ArgsDef });
         checked++;
       } catch (error) {
         problems.push(`${page}: ${line}: ${error}`);

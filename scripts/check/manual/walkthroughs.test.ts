@@ -16,12 +16,12 @@ import { text as readText } from "node:stream/consumers";
 import { test } from "node:test";
 import { skipIfMissing } from "../../../cmd/testing/external-programs.ts";
 import { inFolder, program } from "../../../cmd/testing/process.ts";
-import { INSTALLED } from "../../integration/emulator.ts";
+import { TOOLS_DIR } from "../../integration/emulator.ts";
 import { freePort } from "../../integration/free-port.ts";
 import { WITHOUT_MINIO } from "../../integration/minio.ts";
 import { type CodeBlock, codeBlocks, ROOT } from "./pages.ts";
 
-const MINIO = join(INSTALLED, "minio/bin");
+const MINIO = join(TOOLS_DIR, "minio/bin");
 /**
  * This is shorter than the test runner's timeout, so that the servers of a stuck script are still
  * killed.

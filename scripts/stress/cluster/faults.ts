@@ -9,7 +9,10 @@ import { startMemcached } from "../../integration/daemon.ts";
 import type { Network } from "./network.ts";
 import type { Topology } from "./topology.ts";
 
-export type Fault = readonly [description: string, inject: () => Promise<unknown>];
+export interface Fault {
+  readonly description: string;
+  readonly inject: () => Promise<unknown>;
+}
 
 const INGESTERS = ["ingester-0", "ingester-1", "ingester-2"] as const;
 
@@ -40,18 +43,18 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     description: string,
     seconds: number,
     setActive: (isOn: boolean) => unknown,
-  ): Fault => [
-    `${description} for ${seconds} s`,
-    async () => {
+  ): Fault => ({
+    description: `${description} for ${seconds} s`,
+    inject: async () => {
       await setActive(true);
       await sleep(1000 * seconds);
       await setActive(false);
     },
-  ];
-  const killFault = (...names: string[]): Fault => [
-    `${names.join(" and ")} killed`,
-    () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
-  ];
+  });
+  const killFault = (...names: string[]): Fault => ({
+    description: `${names.join(" and ")} killed`,
+    inject: () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
+  });
   const pauseFault = (name: string) =>
     createTimedFault(`${name} paused`, 20, (isOn) =>
       cluster.members.get(name)!.child.kill(isOn ? "SIGSTOP" : "SIGCONT"),
@@ -69,11 +72,14 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
   return [
     // This must run first, while every line still has three replicas. Later faults leave some lines
     // with two, and losing one of those would break the quorum.
-    ["ingester-2 loses its disk", () => restart("ingester-2", "SIGKILL", wipe)],
+    {
+      description: "ingester-2 loses its disk",
+      inject: () => restart("ingester-2", "SIGKILL", wipe),
+    },
     killFault("ingester-0"),
     pauseFault("ingester-1"),
     killFault("ingester-0", "ingester-1"),
-    ["all ingesters flush", () => flush(topology)],
+    { description: "all ingesters flush", inject: () => flush(topology) },
     createTimedFault("memcached gone", 10, async (isOn) => {
       if (isOn) await topology.memcached.stop();
       else topology.memcached = await startMemcached(topology.memcached.address);
@@ -86,6 +92,6 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     pauseFault("index-gateway"),
     killFault("compactor"),
     partitionFault("querier", 20),
-    ["rolling restart", rollingRestart],
+    { description: "rolling restart", inject: rollingRestart },
   ];
 }

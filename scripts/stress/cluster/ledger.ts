@@ -1,4 +1,8 @@
-/** Pushes numbered lines with retries, and checks query results against the acknowledged lines. */
+/**
+ * The client of the cluster fault test (cluster-faults.ts). It pushes numbered lines and keeps a
+ * ledger of those that were acknowledged, so that it can detect lost lines, duplicates and wrong
+ * counts.
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 
 const STREAMS = 6;

@@ -10,7 +10,7 @@ const IN_NAMESPACE_VARIABLE = "HAS_OWN_NETWORK";
 /**
  * The bridge's address, at which members reach this process and shared servers such as memcached.
  */
-export const HUB = "10.77.0.1";
+export const BRIDGE_ADDRESS = "10.77.0.1";
 
 export class Network {
   /**
@@ -40,7 +40,7 @@ export class Network {
       [],
       "link set lo up",
       "link add name hub type bridge",
-      `addr add ${HUB}/24 dev hub`,
+      `addr add ${BRIDGE_ADDRESS}/24 dev hub`,
     );
     // Give the bridge a fixed MAC address. By default it borrows that of a link, and changes it
     // when the link is detached.
@@ -52,7 +52,7 @@ export class Network {
 
   // Members get consecutive addresses after the bridge's, starting at 10.77.0.2.
   hostOf(name: string): string {
-    return HUB.replace(/1$/, `${2 + [...this.#namespacePids.keys()].indexOf(name)}`);
+    return BRIDGE_ADDRESS.replace(/1$/, `${2 + [...this.#namespacePids.keys()].indexOf(name)}`);
   }
 
   /** Returns the command prefix that runs a program in a member's namespace. */

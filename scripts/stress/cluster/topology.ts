@@ -11,7 +11,7 @@ import { type Daemon, startDaemon, startMemcached } from "../../integration/daem
 import { freePorts } from "../../integration/free-port.ts";
 import { TEST_KEYS } from "../../integration/s3-service.ts";
 import { startS3rver } from "../../integration/s3rver.ts";
-import { HUB } from "./network.ts";
+import { BRIDGE_ADDRESS } from "./network.ts";
 
 export interface Topology {
   readonly cluster: TestCluster;
@@ -41,7 +41,7 @@ export async function startTopology(
   options: ClusterOptions & { readonly settings?: Settings },
 ): Promise<Topology> {
   const { folder, network } = options;
-  const host = network === undefined ? "127.0.0.1" : HUB;
+  const host = network === undefined ? "127.0.0.1" : BRIDGE_ADDRESS;
   const base = parse(readProjectFile("fixtures/config/seed-rendered.yaml"));
   const s3 = await startS3rver(host);
   await s3.makeBucket(base.storage_config.aws.bucketnames);

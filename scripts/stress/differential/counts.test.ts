@@ -1,14 +1,14 @@
 /**
- * Checks that the counting routes agree with the lines that the same log
- * query returns. The inputs are edge cases, such as parse errors and duplicate keys, in which
- * metric and log queries can differ.
+ * Checks that the routes that count a log query's lines (`line_counts`, `top_values` and
+ * `field_counts`) agree with the lines that the query itself returns. The inputs are edge cases,
+ * such as parse errors and duplicate keys.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../core/sim/random.ts";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { rounds } from "../../../fixtures/rounds.ts";
-import { countLines, queryCounts } from "./counts.ts";
+import { computeExpectedCounts, queryCounts } from "./counts.ts";
 
 const LINES = [
   '{"desk":"info","log":"ERROR disk full","a":"1"}',
@@ -85,7 +85,7 @@ test("the counting routes agree with the returned lines for random pipelines", a
       end: `${START + 20_000_000_000n}`,
       step: 5,
     };
-    const { rows } = await countLines(get, request);
+    const { rows } = await computeExpectedCounts(get, request);
     // The request is on both sides so that a failure prints it.
     assert.deepEqual({ request, ...(await queryCounts(get, request)) }, { request, rows });
   }

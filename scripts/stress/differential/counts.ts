@@ -1,11 +1,11 @@
 /**
  * Support for testing the counting routes (`line_counts`, `top_values` and `field_counts`).
- * `queryCounts` calls a route, and `countLines` computes the expected result from the query's log
+ * `queryCounts` calls a route, and `computeExpectedCounts` computes the expected result from the query's log
  * lines.
  */
 import { lineLevel } from "../../../core/lib/log-format/line-level.ts";
 import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
-import type { Pairs } from "./data.ts";
+import type { StringMap } from "./data.ts";
 
 export type CountRoute = "line_counts" | "top_values" | "field_counts";
 
@@ -24,7 +24,7 @@ interface CountResult {
 }
 
 /** Sends a GET request to a path below `/loki/api/v1/`. */
-export type Get = (path: string, params: Record<string, string>) => Promise<Response>;
+export type ApiGet = (path: string, params: Record<string, string>) => Promise<Response>;
 
 interface JsonCounts {
   readonly lines?: number;
@@ -36,7 +36,7 @@ interface JsonCounts {
 }
 
 interface JsonLine {
-  readonly labels: Pairs;
+  readonly labels: StringMap;
   readonly line: string;
   readonly timestamp: string;
   readonly error?: string;
@@ -48,11 +48,11 @@ interface JsonLine {
  */
 const MAX_VALUES = 10_000;
 
-export function httpGet(url: string): Get {
+export function httpGet(url: string): ApiGet {
   return (path, params) => fetch(`${url}/loki/api/v1/${path}?${new URLSearchParams(params)}`);
 }
 
-export async function queryCounts(get: Get, request: CountParams): Promise<CountResult> {
+export async function queryCounts(get: ApiGet, request: CountParams): Promise<CountResult> {
   const { route, query, start, end, step, label = "" } = request;
   const params = { query, start: start!, end: end!, step: `${step}`, limit: `${MAX_VALUES}` };
   const response = await get(route!, { ...params, by: label, field: label });
@@ -71,7 +71,10 @@ export async function queryCounts(get: Get, request: CountParams): Promise<Count
 }
 
 /** Computes what `queryCounts` must return, without the counting routes. */
-export async function countLines(get: Get, request: CountParams): Promise<CountResult> {
+export async function computeExpectedCounts(
+  get: ApiGet,
+  request: CountParams,
+): Promise<CountResult> {
   const { route, query, start, end, step, label = "" } = request;
   // With streaming and no limit, the response has one JSON object per log line. A failure is
   // reported in the last object.

@@ -4,24 +4,24 @@
  */
 import { Random } from "../../../core/sim/random.ts";
 
-export type Pairs = Readonly<Record<string, string>>;
+export type StringMap = Readonly<Record<string, string>>;
 export type Format = "json" | "logfmt" | "access" | "packed" | "text";
 
 export interface Entry {
   readonly time: bigint;
   /** May contain the characters of `INVALID_BYTES`. */
   readonly line: string;
-  readonly metadata: Pairs;
+  readonly metadata: StringMap;
   readonly format: Format;
   /**
    * The fields from which the line was generated. They guide the query generator and are not
    * expected results.
    */
-  readonly fields: Pairs;
+  readonly fields: StringMap;
 }
 
 export interface Stream {
-  readonly labels: Pairs;
+  readonly labels: StringMap;
   readonly entries: readonly Entry[];
 }
 
@@ -115,12 +115,12 @@ const QUIRKS = [
 ] as const;
 type Quirk = (typeof QUIRKS)[number] | keyof typeof ODD_VALUES;
 
-/** Describes a stream to generate. `padding` is the number of filler words per line. */
-interface Profile {
+/** Describes a stream to generate. */
+interface StreamProfile {
   readonly formats: readonly Format[];
   readonly lines: number;
   readonly quirks: readonly Quirk[];
-  readonly padding?: number;
+  readonly fillerWords?: number;
 }
 
 /**
@@ -129,7 +129,7 @@ interface Profile {
 export function generateData(seed: number, maxLines = Infinity): Dataset {
   const random = new Random(seed);
   const streams: Stream[] = [];
-  const add = (app: string, profile: Profile) => {
+  const addStream = (app: string, profile: StreamProfile) => {
     const labels = {
       app,
       pod: `${app}-${streams.length}`,
@@ -144,33 +144,34 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
   const someQuirks = () => [random.pick(QUIRKS), random.pick(QUIRKS)];
   for (const format of ["json", "logfmt"] as const) {
     const formats = [format];
-    add(format, { formats, lines: 2500, quirks: [] });
-    add(format, { formats, lines: 600, quirks: ["empty", "missing"] });
-    add(format, { formats, lines: 600, quirks: ["backslash"] });
+    addStream(format, { formats, lines: 2500, quirks: [] });
+    addStream(format, { formats, lines: 600, quirks: ["empty", "missing"] });
+    addStream(format, { formats, lines: 600, quirks: ["backslash"] });
     // Give each stream only a few quirks. With many, queries would fall back to scanning and leave
     // the index untested.
     for (const quirk of QUIRKS)
-      add(`odd-${format}`, {
+      addStream(`odd-${format}`, {
         formats,
         lines: random.int(100, 450),
         quirks: random.chance(0.7) ? [quirk] : [quirk, ...someQuirks()],
       });
     // Enough bytes to be handed to worker threads.
-    add("bulk", { formats, lines: 1000, quirks: someQuirks(), padding: 700 });
+    addStream("bulk", { formats, lines: 1000, quirks: someQuirks(), fillerWords: 700 });
   }
   for (const format of ["access", "packed", "text"] as const) {
-    add(format, { formats: [format], lines: 600, quirks: [] });
-    add(format, { formats: [format], lines: 400, quirks: ["unicode", ...someQuirks()] });
+    addStream(format, { formats: [format], lines: 600, quirks: [] });
+    addStream(format, { formats: [format], lines: 400, quirks: ["unicode", ...someQuirks()] });
   }
   const formats = ["json", "logfmt", "access", "text"] as const;
-  for (let count = 0; count < 2; count++) add("mixed", { formats, lines: 500, quirks: QUIRKS });
+  for (let count = 0; count < 2; count++)
+    addStream("mixed", { formats, lines: 500, quirks: QUIRKS });
   for (let count = 0; count < 120; count++)
-    add("small", {
+    addStream("small", {
       formats: [random.pick(formats)],
       lines: random.int(1, 20),
       quirks: someQuirks(),
     });
-  for (const format of formats) add("deleted", { formats: [format], lines: 400, quirks: [] });
+  for (const format of formats) addStream("deleted", { formats: [format], lines: 400, quirks: [] });
 
   // Delete from the four "deleted" streams and from the two small streams before them.
   const deletions = streams.slice(-formats.length - 2).map(({ labels, entries }, index) => {
@@ -213,7 +214,7 @@ export function timeSlice(streams: readonly Stream[], from: number, to: number):
   }));
 }
 
-function generateEntries(random: Random, profile: Profile): Entry[] {
+function generateEntries(random: Random, profile: StreamProfile): Entry[] {
   // Short streams need a higher chance to get any quirks at all.
   const quirkChance = profile.lines < 50 ? 0.2 : random.pick([0.01, 0.03, 0.15]);
   const drawsQuirk = (quirk: Quirk) => profile.quirks.includes(quirk) && random.chance(quirkChance);
@@ -223,11 +224,11 @@ function generateEntries(random: Random, profile: Profile): Entry[] {
   return generateTimes(random, profile.lines).flatMap((time) => {
     const format = drawsQuirk("foreign") ? "text" : random.pick(profile.formats);
     const pairs = generateFields(random, drawsQuirk);
-    const padding = Array.from({ length: profile.padding ?? 0 }, () =>
+    const fillerWords = Array.from({ length: profile.fillerWords ?? 0 }, () =>
       random.pick(["lorem", "ipsum", "dolor"]),
     );
-    const printed = PRINTERS[format](
-      padding.length > 0 ? [...pairs, ["body", padding.join(" ")]] : pairs,
+    const printed = LINE_FORMATTERS[format](
+      fillerWords.length > 0 ? [...pairs, ["body", fillerWords.join(" ")]] : pairs,
       random,
       drawsQuirk("syntax"),
     );
@@ -341,7 +342,7 @@ const ODD_LOGFMT = [
  * Formats a line's fields in each log format. With `isOdd`, the line gets unusual or invalid
  * syntax.
  */
-const PRINTERS: Record<
+const LINE_FORMATTERS: Record<
   Format,
   (pairs: readonly Field[], random: Random, isOdd: boolean) => string
 > = {
@@ -377,7 +378,7 @@ const PRINTERS: Record<
   packed(pairs, random, isOdd) {
     return JSON.stringify({
       ...Object.fromEntries(pairs.slice(0, 4)),
-      _entry: PRINTERS.logfmt(pairs.slice(3), random, isOdd),
+      _entry: LINE_FORMATTERS.logfmt(pairs.slice(3), random, isOdd),
     });
   },
   text(pairs, random, isOdd) {

@@ -4,9 +4,8 @@
  *
  * Each request is built around one entry of the dataset, so that most requests have a result, and
  * around one "focus" label, so that its stages often interact. Most methods of QueryGenerator
- * produce one construct of the grammar; `#choose` picks among `[weight, generator]` pairs. A query
- * is built as a Tree: pieces of text with `simpler` replacements, which are used to shrink a
- * failing query.
+ * produce one construct of the grammar; `#chooseWeighted` picks among `[weight, generator]` pairs. A query
+ * is built as a QueryTree, so that it can be shrunk if it fails.
  */
 import { Random } from "../../../core/sim/random.ts";
 import {
@@ -14,19 +13,19 @@ import {
   type Entry,
   type Format,
   INVALID_BYTES,
-  type Pairs,
   SECOND,
   SPAN_SECONDS,
   START,
   type Stream,
+  type StringMap,
   WORDS,
 } from "./data.ts";
-import { optional, print, sequence, type Tree } from "./query-tree.ts";
-import type { Request } from "./results.ts";
+import { optional, printQuery, type QueryTree, sequence } from "./query-tree.ts";
+import type { TestRequest } from "./results.ts";
 
 export interface GeneratedQuery {
-  readonly tree: Tree;
-  readonly request: Request;
+  readonly tree: QueryTree;
+  readonly request: TestRequest;
 }
 
 /**
@@ -40,7 +39,7 @@ export interface GeneratedQuery {
 type Precision = "integer" | "exact" | "rounded";
 
 interface Metric {
-  readonly tree: Tree;
+  readonly tree: QueryTree;
   readonly precision: Precision;
 }
 
@@ -101,7 +100,8 @@ const PATTERNS = {
  * order.
  */
 export function generateQuery(data: Dataset, seed: number, index: number): GeneratedQuery {
-  const generator = new QueryGenerator(data, new Random((index + 1) * 2 ** 32 + seed));
+  const querySeed = (index + 1) * 2 ** 32 + seed;
+  const generator = new QueryGenerator(data, new Random(querySeed));
   // One query in eight uses a counting route, two test a single condition, and the rest are
   // general.
   if (index % 8 === 1) return generator.countRequest();
@@ -112,7 +112,7 @@ export function generateQuery(data: Dataset, seed: number, index: number): Gener
  * Returns requests that reliably use index segments, worker threads and frontend splitting. They
  * prove that a setup takes those paths.
  */
-export function probeRequests({ streams }: Dataset): Request[] {
+export function probeRequests({ streams }: Dataset): TestRequest[] {
   const range = (seconds: number) => ({
     start: `${START}`,
     end: `${START + BigInt(seconds) * SECOND}`,
@@ -143,15 +143,15 @@ class QueryGenerator {
   readonly #random: Random;
   readonly #stream: Stream;
   readonly #entry: Entry;
-  readonly #selector: Tree;
+  readonly #selector: QueryTree;
   /** The labels that the entry probably has at the end of the stages generated so far. */
-  #labels: Pairs = {};
+  #labels: StringMap = {};
   /** The label name that most generated stages refer to. */
-  #focus = "";
+  #focusLabel = "";
 
   constructor({ streams }: Dataset, random: Random) {
     this.#random = random;
-    const app = this.#choose(
+    const app = this.#chooseWeighted(
       ...Object.entries(APP_WEIGHTS).map(([name, weight]) => [weight, () => name] as const),
     );
     this.#stream = random.pick(streams.filter(({ labels }) => labels["app"] === app));
@@ -167,11 +167,11 @@ class QueryGenerator {
     const random = this.#random;
     const isLog = random.chance(0.35);
     const tree = isLog ? this.#logQuery() : this.#metricQuery();
-    const query = print(tree);
+    const query = printQuery(tree);
     const { time } = this.#entry;
     const seconds = (max: number) => BigInt(random.int(0, max)) * SECOND;
     const minute = time - (time % (60n * SECOND));
-    const [start, end] = this.#choose<[bigint, bigint]>(
+    const [start, end] = this.#chooseWeighted<[bigint, bigint]>(
       [4, () => [START, START + BigInt(SPAN_SECONDS) * SECOND]],
       // The range covers whole minutes, up to about an hour on each side of the entry.
       [4, () => [minute - 60n * seconds(60), minute + 60n * (SECOND + seconds(60))]],
@@ -181,7 +181,7 @@ class QueryGenerator {
     );
     const range = { query, start: `${start}`, end: `${end}` };
     if (isLog) {
-      const request: Request = {
+      const request: TestRequest = {
         ...range,
         limit: random.pick([1, 3, 20, 20, 100, 100, 100, 1000]),
         direction: random.pick(["forward", "backward"] as const),
@@ -215,9 +215,9 @@ class QueryGenerator {
     const route = random.chance(0.15)
       ? "field_counts"
       : random.pick(["line_counts", "top_values"] as const);
-    const request: Request = {
+    const request: TestRequest = {
       route,
-      query: print(tree),
+      query: printQuery(tree),
       start: `${center - random.pick([0n, 600n, 3600n]) * SECOND}`,
       end: `${center + random.pick([600n, 1800n]) * SECOND}`,
       step: random.pick([60, 437, 600, 3600]),
@@ -234,17 +234,17 @@ class QueryGenerator {
     const random = this.#random;
     const { fields, metadata, format, line, time } = this.#entry;
     this.#labels = { ...fields, ...metadata, ...this.#stream.labels };
-    this.#focus = random.pick(this.#labelNames());
+    this.#focusLabel = random.pick(this.#labelNames());
     // Prefer a field that is escaped in the line, because a text search for its value would miss
     // it.
     const escaped = Object.keys(fields).filter((name) => !line.includes(fields[name]!));
     const isEscaped = line.includes("\\") && escaped.length > 0;
-    const name = isEscaped ? random.pick(escaped) : this.#focus;
+    const name = isEscaped ? random.pick(escaped) : this.#focusLabel;
     const value = quote(this.#labels[name]!);
-    const parsed = (stages: Tree) => sequence(this.#parser(format), stages, ' | __error__=""');
+    const parsed = (stages: QueryTree) => sequence(this.#parser(format), stages, ' | __error__=""');
     const word = () =>
       random.pick([this.#literal(), fields["level"] ?? "", fields["method"] ?? ""]);
-    const condition = this.#choose<Tree>(
+    const condition = this.#chooseWeighted<QueryTree>(
       [2, () => this.#lineFilter()],
       [4, () => ` |~ ${quote(this.#regex(word(), random.pick(WORDS)))}`],
       [isEscaped ? 12 : 1, () => parsed(` | ${name}=${value}`)],
@@ -262,10 +262,10 @@ class QueryGenerator {
       " [4h]))",
     );
     const end = random.pick([time, time - 1n, START + BigInt(SPAN_SECONDS) * SECOND]);
-    return { tree, request: { query: print(tree), time: `${end}` } };
+    return { tree, request: { query: printQuery(tree), time: `${end}` } };
   }
 
-  #choose<T>(...options: (readonly [weight: number, make: () => T])[]): T {
+  #chooseWeighted<T>(...options: (readonly [weight: number, make: () => T])[]): T {
     let draw = this.#random.fraction() * options.reduce((sum, [weight]) => sum + weight, 0);
     for (const [weight, make] of options) {
       draw -= weight;
@@ -276,18 +276,18 @@ class QueryGenerator {
     return makeFirst();
   }
 
-  #maybe(chance: number, make: () => Tree): Tree {
+  #maybe(chance: number, make: () => QueryTree): QueryTree {
     return this.#random.chance(chance) ? optional(make()) : "";
   }
 
-  #list(make: () => Tree): Tree {
+  #commaList(make: () => QueryTree): QueryTree {
     return sequence(
       make(),
-      this.#maybe(0.4, () => sequence(", ", this.#list(make))),
+      this.#maybe(0.4, () => sequence(", ", this.#commaList(make))),
     );
   }
 
-  #newSelector(): Tree {
+  #newSelector(): QueryTree {
     const { app, pod, env, workers } = this.#stream.labels;
     const single = `{pod="${pod}"}`;
     const extraMatchers = [
@@ -297,7 +297,7 @@ class QueryGenerator {
       'env!="dev"',
       'pod!~".*[05]"',
     ];
-    const text = this.#choose(
+    const text = this.#chooseWeighted(
       [app === "small" ? 3 : 30, () => single],
       [45, () => `{app="${app}"}`],
       [15, () => `{app="${app}", ${this.#random.pick(extraMatchers)}}`],
@@ -309,7 +309,7 @@ class QueryGenerator {
 
   #pickLabelName(isAllowed: (name: string) => boolean = () => true): string {
     const random = this.#random;
-    if (random.chance(0.45) && isAllowed(this.#focus)) return this.#focus;
+    if (random.chance(0.45) && isAllowed(this.#focusLabel)) return this.#focusLabel;
     if (random.chance(0.07)) return random.pick(RARE_NAMES);
     return random.pick(this.#labelNames().filter(isAllowed));
   }
@@ -332,7 +332,7 @@ class QueryGenerator {
       characters.slice(from, from + random.pick([1, 2, 3, 4, 5, 6, 8, 12, 20, 40])).join("");
     // Find the first backslash or non-ASCII character, ignoring the µ of durations.
     const unusual = characters.findIndex((character) => character > "µ" || character === "\\");
-    return this.#choose(
+    return this.#chooseWeighted(
       [30, () => substring(random.int(0, characters.length))],
       [unusual < 0 ? 0 : 40, () => substring(Math.max(0, unusual - random.int(0, 5)))],
       [30, () => random.pick(WORDS)],
@@ -381,7 +381,7 @@ class QueryGenerator {
       a.replace(/[a-f]/, "[a-f]"),
       a.replace(/[a-z]/, "$&x?"),
     ];
-    return this.#choose(
+    return this.#chooseWeighted(
       [2, () => a],
       [4, () => `(?i)${escapeRegex(recased)}`],
       [3, () => random.pick(alternations)],
@@ -390,7 +390,7 @@ class QueryGenerator {
     );
   }
 
-  #lineFilter(): Tree {
+  #lineFilter(): QueryTree {
     const random = this.#random;
     const otherEntry = () => random.pick(this.#stream.entries);
     const filter = (operator: string, operand: (entry: Entry) => string, orChance = 0.2) => {
@@ -401,7 +401,7 @@ class QueryGenerator {
         this.#maybe(orChance, () => ` or ${operand(otherEntry())}`),
       );
     };
-    return this.#choose(
+    return this.#chooseWeighted(
       [35, () => filter("=", (entry) => quote(this.#literal(entry)))],
       [20, () => filter("=", () => quote(random.pick(WORDS)), 0.4)],
       [
@@ -422,7 +422,7 @@ class QueryGenerator {
 
   #matcher(name: string): string {
     const value = this.#pickLabelValue(name);
-    return this.#choose(
+    return this.#chooseWeighted(
       [5, () => `${name}=${quote(value)}`],
       [2, () => `${name}!=${quote(this.#random.pick(["", value]))}`],
       [
@@ -433,7 +433,7 @@ class QueryGenerator {
     );
   }
 
-  #condition(name = this.#pickLabelName()): Tree {
+  #condition(name = this.#pickLabelName()): QueryTree {
     const random = this.#random;
     if (random.chance(0.15)) {
       const left = this.#condition(name);
@@ -452,15 +452,15 @@ class QueryGenerator {
     return this.#matcher(name);
   }
 
-  #parser(format: Format): Tree {
+  #parser(format: Format): QueryTree {
     const random = this.#random;
     const field = () => this.#pickLabelName((name) => name in this.#entry.fields || name === "app");
     // In JSON lines, `req_cost` is nested as `req.cost`.
     const path = (name: string) => (format === "json" ? name.replace("req_", "req.") : name);
     const extractions = () =>
       optional(
-        ` ${this.#focus}="${path(this.#focus)}", `,
-        this.#list(() => (random.chance(0.6) ? field() : `${field()}="${path(field())}"`)),
+        ` ${this.#focusLabel}="${path(this.#focusLabel)}", `,
+        this.#commaList(() => (random.chance(0.6) ? field() : `${field()}="${path(field())}"`)),
       );
     const regexp = () => ` | regexp ${quote(random.pick(EXTRACTION_REGEXES))}`;
     if (random.chance(0.04)) return regexp();
@@ -509,28 +509,28 @@ class QueryGenerator {
     );
   }
 
-  #rename(): string {
+  #labelRename(): string {
     const target = this.#pickLabelName();
     const isAlike = (name: string) =>
       name !== target && NUMERIC_LABELS.includes(name) === NUMERIC_LABELS.includes(target);
-    const source = this.#random.pick([...this.#labelNames().filter(isAlike), this.#focus]);
+    const source = this.#random.pick([...this.#labelNames().filter(isAlike), this.#focusLabel]);
     this.#labels = { ...this.#labels, [target]: this.#labels[source] ?? "" };
     return `${target}=${source}`;
   }
 
-  #stage(): Tree {
+  #stage(): QueryTree {
     const random = this.#random;
     const selected = () =>
       random.chance(0.25) ? this.#matcher(this.#pickLabelName()) : this.#pickLabelName();
     // A `!=` line filter right behind a name would be read as a matcher; an empty filter between them prevents that.
-    return this.#choose<Tree>(
+    return this.#chooseWeighted<QueryTree>(
       [40, () => sequence(" | ", this.#condition())],
       [10, () => sequence(optional(' |= ""'), this.#lineFilter())],
-      [16, () => ` | label_format ${this.#rename()}`],
+      [16, () => ` | label_format ${this.#labelRename()}`],
       [7, () => ` | label_format ${this.#pickLabelName()}=${this.#template()}`],
       [6, () => ` | line_format ${this.#template()}`],
-      [7, () => sequence(" | drop ", this.#list(selected))],
-      [6, () => sequence(" | keep ", optional(`${this.#focus}, `), this.#list(selected))],
+      [7, () => sequence(" | drop ", this.#commaList(selected))],
+      [6, () => sequence(" | keep ", optional(`${this.#focusLabel}, `), this.#commaList(selected))],
       [2, () => " | decolorize"],
       [5, () => this.#parser(random.pick(["json", "logfmt", this.#entry.format] as const))],
     );
@@ -540,7 +540,7 @@ class QueryGenerator {
    * Generates a pipeline. Most are short, because long pipelines rarely qualify for the fast paths
    * under test.
    */
-  #pipeline(purpose: "lines" | "count" | "unwrap"): Tree {
+  #pipeline(purpose: "lines" | "count" | "unwrap"): QueryTree {
     const random = this.#random;
     const { fields, metadata, format, line } = this.#entry;
     const hasParser = random.chance(purpose === "unwrap" ? 0.85 : 0.6);
@@ -555,7 +555,7 @@ class QueryGenerator {
       purpose === "unwrap"
         ? [...UNWRAPPABLE_LABELS, "ms", "ms"]
         : [...this.#labelNames(), "level", "user", "path", "method", "id", "span"];
-    this.#focus = random.pick(favorites.filter((name) => name in parsed));
+    this.#focusLabel = random.pick(favorites.filter((name) => name in parsed));
     // The focus is chosen among all labels, but stages before the parser see only the unparsed
     // ones.
     this.#labels = unparsed;
@@ -586,14 +586,14 @@ class QueryGenerator {
     return ["json", "logfmt"].includes(this.#stream.labels["app"]!) ? 0.3 : 0.85;
   }
 
-  #logQuery(): Tree {
+  #logQuery(): QueryTree {
     const random = this.#random;
     const labelName = () => this.#pickLabelName();
     const sortKey = () => labelName() + random.pick(["", " asc", " desc"]);
     const globalStage = () =>
-      this.#choose<Tree>(
-        [1, () => sequence(" | distinct ", this.#list(labelName))],
-        [1, () => sequence(" | sort by ", this.#list(sortKey))],
+      this.#chooseWeighted<QueryTree>(
+        [1, () => sequence(" | distinct ", this.#commaList(labelName))],
+        [1, () => sequence(" | sort by ", this.#commaList(sortKey))],
         [1, () => ` | ${random.pick(["first", "last"])} ${random.pick([1, 2, 10])}`],
       );
     return sequence(
@@ -604,21 +604,21 @@ class QueryGenerator {
     );
   }
 
-  #grouping(): Tree {
+  #grouping(): QueryTree {
     const random = this.#random;
     const name = () =>
       this.#pickLabelName(
         (candidate) => !HIGH_CARDINALITY_LABELS.includes(candidate) || random.chance(0.03),
       );
-    if (random.chance(0.92)) return sequence(" by (", optional(this.#list(name)), ")");
+    if (random.chance(0.92)) return sequence(" by (", optional(this.#commaList(name)), ")");
     return sequence(
       ` without (${HIGH_CARDINALITY_LABELS.join(", ")}, addr, msg, user, path, body, shard, `,
-      this.#list(name),
+      this.#commaList(name),
       ")",
     );
   }
 
-  #range(pipeline: Tree): Tree {
+  #range(pipeline: QueryTree): QueryTree {
     const random = this.#random;
     const window = sequence(
       ` [${random.pick(["1m", "5m", "5m", "10m", "30m", "1h", "1h", "4h", "437s", "90500ms"])}]`,
@@ -630,7 +630,7 @@ class QueryGenerator {
       : sequence(selector, pipeline, window);
   }
 
-  #count(): Metric {
+  #countAggregation(): Metric {
     const op = this.#random.pick([
       "count_over_time",
       "count_over_time",
@@ -645,9 +645,9 @@ class QueryGenerator {
     };
   }
 
-  #unwrapped(): Tree {
+  #unwrappedRange(): QueryTree {
     const pipeline = this.#pipeline("unwrap");
-    const name = this.#focus;
+    const name = this.#focusLabel;
     const durationConversion = this.#random.pick(["duration", "duration_seconds"]);
     const conversion = { took: durationConversion, size: "bytes" }[name];
     return this.#range(
@@ -681,15 +681,15 @@ class QueryGenerator {
         "stdvar",
       ]);
       const parameter = op === "quantile" ? `${random.pick([0, 0.5, 0.95, 1])}, ` : "";
-      const tree = sequence(`${op}_over_time(${parameter}`, this.#unwrapped(), ")");
+      const tree = sequence(`${op}_over_time(${parameter}`, this.#unwrappedRange(), ")");
       const precision = /avg|std/.test(op) ? "rounded" : "exact";
       if (random.chance(0.85)) return { tree: sequence(tree, this.#grouping()), precision };
       return this.#aggregate({ tree, precision }, random.pick(["min", "max", "sum"]));
     };
     const sum = (op: string) =>
-      grouped({ tree: sequence(op, "(", this.#unwrapped(), ")"), precision: "rounded" });
-    return this.#choose<Metric>(
-      [52, () => grouped(this.#count())],
+      grouped({ tree: sequence(op, "(", this.#unwrappedRange(), ")"), precision: "rounded" });
+    return this.#chooseWeighted<Metric>(
+      [52, () => grouped(this.#countAggregation())],
       [30, statistic],
       [15, () => sum(random.pick(["sum_over_time", "sum_over_time", "rate"]))],
       [1, () => sum("rate_counter")],
@@ -752,7 +752,7 @@ class QueryGenerator {
     const random = this.#random;
     const window = random.pick(["5m", "30m", "4h"]);
     const grouping = random.pick(["", " by (pod)", " by (env)"]);
-    const count = (pipeline: Tree): Metric => ({
+    const count = (pipeline: QueryTree): Metric => ({
       tree: sequence(
         `sum${grouping} (count_over_time(`,
         this.#selector,
@@ -787,7 +787,7 @@ class QueryGenerator {
         `and ignoring (${this.#pickLabelName()})`,
         `or on (${this.#pickLabelName()})`,
       ]);
-    return this.#choose(
+    return this.#chooseWeighted(
       [3, () => this.#binary(inner, setOperator(), other)],
       [1, () => this.#binary(inner, operator, other)],
       [2, () => this.#binary(inner, `${operator} on () group_left ()`, single)],
@@ -801,7 +801,7 @@ class QueryGenerator {
     if (depth === 0 || random.chance(0.7))
       return random.chance(0.1) ? this.#ratio() : this.#rangeAggregation();
     const inner = this.#metric(depth - 1);
-    const wrap = (before: Tree, after: string): Metric => ({
+    const wrap = (before: QueryTree, after: string): Metric => ({
       tree: { parts: [before, inner.tree, after], simpler: [inner.tree] },
       precision: inner.precision,
     });
@@ -815,7 +815,7 @@ class QueryGenerator {
         ),
         ")",
       );
-    return this.#choose(
+    return this.#chooseWeighted(
       [3, () => this.#aggregate(inner)],
       [inner.precision === "rounded" ? 0 : 4, topOrBottom],
       [
@@ -830,10 +830,10 @@ class QueryGenerator {
     );
   }
 
-  #metricQuery(): Tree {
+  #metricQuery(): QueryTree {
     const { tree, precision } = this.#metric(2);
-    const wrap = (...parts: Tree[]): Tree => ({ parts, simpler: [tree] });
-    return this.#choose(
+    const wrap = (...parts: QueryTree[]): QueryTree => ({ parts, simpler: [tree] });
+    return this.#chooseWeighted(
       [95, () => tree],
       [3, () => wrap(this.#random.pick(["sort(", "sort_desc("]), tree, ")")],
       [precision === "rounded" ? 0 : 2, () => wrap("approx_topk(3, ", tree, ")")],
@@ -842,7 +842,7 @@ class QueryGenerator {
         () =>
           sequence(
             "variants(",
-            this.#list(() => this.#rangeAggregation().tree),
+            this.#commaList(() => this.#rangeAggregation().tree),
             ") of (",
             this.#selector,
             " [5m])",

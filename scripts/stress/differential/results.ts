@@ -1,13 +1,14 @@
 /**
- * Sends a request over HTTP or to the library, and compares two results in every respect that the
- * API defines.
+ * Fetches and compares query results for the differential test, which checks that every read path
+ * agrees with a plain scan. Responses from HTTP and from the library are flattened to the same
+ * rows. Only what the API leaves unspecified, such as the order of series, may differ.
  */
 import type { Logs } from "../../../cmd/library/types.d.ts";
-import { type CountRoute, countLines, httpGet, queryCounts } from "./counts.ts";
-import type { Pairs } from "./data.ts";
+import { type CountRoute, computeExpectedCounts, httpGet, queryCounts } from "./counts.ts";
+import type { StringMap } from "./data.ts";
 
 /** Parameters of the query API. Times are Unix nanoseconds, the step is in seconds, and only log queries have a limit. */
-export interface Request {
+export interface TestRequest {
   readonly query: string;
   readonly time?: string;
   readonly start?: string;
@@ -50,12 +51,17 @@ export interface ComparedOutcome extends QueryOutcome {
 type JsonValue = [
   time: string | number,
   value: string,
-  categories?: { structuredMetadata?: Pairs; parsed?: Pairs },
+  categories?: { structuredMetadata?: StringMap; parsed?: StringMap },
 ];
 
 interface JsonData {
   readonly resultType: string;
-  readonly result: { stream?: Pairs; metric?: Pairs; values?: JsonValue[]; value?: JsonValue }[];
+  readonly result: {
+    stream?: StringMap;
+    metric?: StringMap;
+    values?: JsonValue[];
+    value?: JsonValue;
+  }[];
   readonly stats: { readonly summary: NonNullable<QueryOutcome["stats"]> };
 }
 
@@ -63,13 +69,13 @@ interface JsonData {
  * Returns the expected result. Counts come from the query's lines, so that the counting routes do
  * not check themselves.
  */
-export function queryReference(url: string, request: Request): Promise<QueryOutcome> {
-  return request.route ? countLines(httpGet(url), request) : queryServer(url, request);
+export function queryReference(url: string, request: TestRequest): Promise<QueryOutcome> {
+  return request.route ? computeExpectedCounts(httpGet(url), request) : queryServer(url, request);
 }
 
 export async function queryServer(
   url: string,
-  { categorize, ...request }: Request,
+  { categorize, ...request }: TestRequest,
 ): Promise<QueryOutcome> {
   if (request.route) return await queryCounts(httpGet(url), request);
   const params = new URLSearchParams(
@@ -109,7 +115,7 @@ export async function queryServer(
 
 export async function queryLibrary(
   logs: Logs,
-  { query, time, start, end, step, limit, direction }: Request,
+  { query, time, start, end, step, limit, direction }: TestRequest,
 ): Promise<QueryOutcome> {
   const rows: Row[] = [];
   const window = { from: start!, to: end! };
@@ -132,7 +138,7 @@ export async function queryLibrary(
   }
 }
 
-function printLabels(labels: Pairs = {}): string {
+function printLabels(labels: StringMap = {}): string {
   const pairs = Object.keys(labels)
     .sort()
     .map((name) => `${name}=${JSON.stringify(labels[name]!.toWellFormed())}`);
@@ -141,7 +147,7 @@ function printLabels(labels: Pairs = {}): string {
 
 /** Describes the first difference; undefined when there is none. */
 export function findDifference(
-  request: Request,
+  request: TestRequest,
   expected: QueryOutcome,
   actual: QueryOutcome,
 ): string | undefined {
@@ -149,11 +155,11 @@ export function findDifference(
     return isSameError(expected, actual)
       ? undefined
       : `expected ${summarize(expected)}\nreceived ${summarize(actual)}`;
-  const unsortedDifference = firstDifference(expected.rows, actual.rows);
+  const unsortedDifference = findRowDifference(expected.rows, actual.rows);
   if (unsortedDifference === undefined) return undefined;
   return (
-    firstDifference(canonicalize(request, expected), canonicalize(request, actual)) ??
-    orderDifference(request, expected.rows, actual.rows)
+    findRowDifference(canonicalize(request, expected), canonicalize(request, actual)) ??
+    findOrderDifference(request, expected.rows, actual.rows)
   );
 }
 
@@ -180,7 +186,7 @@ function summarize({ error, rows }: QueryOutcome): string {
  * Sorts the rows for comparison. If the limit was reached, rows at the cut-off timestamp become
  * placeholders, because any of the tied lines may be returned.
  */
-function canonicalize({ limit, direction, query }: Request, { rows }: QueryOutcome): Row[] {
+function canonicalize({ limit, direction, query }: TestRequest, { rows }: QueryOutcome): Row[] {
   const sorted = rows.toSorted(
     (a, b) => compare(a.time, b.time) || compare(a.labels, b.labels) || compare(a.value, b.value),
   );
@@ -195,13 +201,13 @@ function canonicalize({ limit, direction, query }: Request, { rows }: QueryOutco
  * Checks the row order where the API defines it: by value after `sort()`, by label after `| sort
  * by`, and otherwise by time within each log stream.
  */
-function orderDifference(
-  { query, time, direction, categorize }: Request,
+function findOrderDifference(
+  { query, time, direction, categorize }: TestRequest,
   expected: readonly Row[],
   actual: readonly Row[],
 ): string | undefined {
   const compareBy = (view: (rows: readonly Row[]) => Row[]) => {
-    const found = firstDifference(view(expected), view(actual));
+    const found = findRowDifference(view(expected), view(actual));
     return found && `in another order: ${found}`;
   };
   if (time !== undefined && /^sort(_desc)?\(/.test(query))
@@ -235,7 +241,7 @@ function orderDifference(
   return wrong && `out of time order: ${printRow(wrong)}`;
 }
 
-function firstDifference(expected: readonly Row[], actual: readonly Row[]): string | undefined {
+function findRowDifference(expected: readonly Row[], actual: readonly Row[]): string | undefined {
   for (let index = 0; index < Math.max(expected.length, actual.length); index++) {
     const a = expected[index];
     const b = actual[index];

@@ -6,9 +6,9 @@
 
 import { generateData } from "./data.ts";
 import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
-import { print, simplifications } from "./query-tree.ts";
-import { findDifference, type QueryOutcome, queryReference, type Request } from "./results.ts";
-import { type Observed, SETUPS, type Subject, startReference } from "./setups.ts";
+import { printQuery, simplifications } from "./query-tree.ts";
+import { findDifference, type QueryOutcome, queryReference, type TestRequest } from "./results.ts";
+import { type OptimizationCounts, type QueryTarget, SETUPS, startReference } from "./setups.ts";
 import { Testbed } from "./testbed.ts";
 
 export interface RunOptions {
@@ -27,7 +27,7 @@ export interface RunOptions {
   /** Another checkout to run as the reference. */
   readonly reference?: string | undefined;
   /** A request to send instead of generated queries. */
-  readonly request?: Request | undefined;
+  readonly request?: TestRequest | undefined;
   readonly clusterPort?: number | undefined;
   readonly maxFailures: number;
   readonly onFailure?: (text: string) => void;
@@ -43,14 +43,14 @@ export interface Report {
     compared: number;
     ms: number;
     // How often the setup used each read path that it is meant to test.
-    evidence: Record<string, number>;
+    pathUsage: Record<string, number>;
   }[];
 }
 
 interface RunningSetup {
   readonly name: string;
-  readonly subject: Subject;
-  readonly observed: Observed;
+  readonly target: QueryTarget;
+  readonly optimizations: OptimizationCounts;
   compared: number;
   ms: number;
 }
@@ -67,8 +67,8 @@ export async function runDifferential(options: RunOptions): Promise<Report> {
   try {
     const reference = startReference(testbed, options.reference);
     const starting = options.setups.map(async (name): Promise<RunningSetup> => {
-      const observed = { pruned: 0, aggregated: 0, split: 0, sharded: 0 };
-      return { name, subject: await SETUPS[name]!(testbed), observed, compared: 0, ms: 0 };
+      const optimizations = { pruned: 0, aggregated: 0, split: 0, sharded: 0 };
+      return { name, target: await SETUPS[name]!(testbed), optimizations, compared: 0, ms: 0 };
     });
     // Wait for every setup, so that none starts a process after another's failure has triggered the
     // cleanup.
@@ -134,7 +134,9 @@ async function compareAll(
       expected: await queryReference(reference, request),
     })),
   );
-  for (const problem of await Promise.all(setups.map((setup) => probe(setup, probes, options))))
+  for (const problem of await Promise.all(
+    setups.map((setup) => verifyPathsAreUsed(setup, probes, options)),
+  ))
     if (problem !== undefined) fail(problem);
   let next = 0;
   const runWorker = async () => {
@@ -144,9 +146,9 @@ async function compareAll(
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, runWorker));
-  for (const { name, subject, observed, compared, ms } of setups) {
-    const evidence = (await subject.evidence?.(observed)) ?? {};
-    report.setups.push({ name, compared, ms, evidence });
+  for (const { name, target, optimizations, compared, ms } of setups) {
+    const pathUsage = (await target.pathUsage?.(optimizations)) ?? {};
+    report.setups.push({ name, compared, ms, pathUsage });
   }
   return report;
 }
@@ -155,9 +157,9 @@ async function compareAll(
  * Repeats the probe queries until the setup shows that it uses the read paths under test, since it
  * may still be indexing. Returns a description of any failure.
  */
-async function probe(
+async function verifyPathsAreUsed(
   setup: RunningSetup,
-  probes: readonly { request: Request; expected: QueryOutcome }[],
+  probes: readonly { request: TestRequest; expected: QueryOutcome }[],
   options: RunOptions,
 ): Promise<string | undefined> {
   if (probes.length === 0) return undefined;
@@ -168,10 +170,10 @@ async function probe(
       if (difference !== undefined)
         return `a probe differs in ${setup.name}\n${difference}\n${formatReproCommand(options, setup.name, request)}`;
     }
-    const evidence = (await setup.subject.evidence?.(setup.observed)) ?? {};
-    if (!Object.values(evidence).includes(0)) return undefined;
+    const pathUsage = (await setup.target.pathUsage?.(setup.optimizations)) ?? {};
+    if (!Object.values(pathUsage).includes(0)) return undefined;
     if (attempt === PROBE_ATTEMPTS)
-      return `${setup.name} does not take the paths that it tests: ${JSON.stringify(evidence)}`;
+      return `${setup.name} does not take the paths that it tests: ${JSON.stringify(pathUsage)}`;
     await Bun.sleep(1000);
   }
 }
@@ -182,11 +184,11 @@ async function probe(
  */
 async function compareWithReference(
   setup: RunningSetup,
-  request: Request,
+  request: TestRequest,
   expected: QueryOutcome,
 ): Promise<string | undefined> {
   const started = performance.now();
-  const results = await setup.subject.query(request).catch((cause) => {
+  const results = await setup.target.query(request).catch((cause) => {
     throw new Error(`${setup.name} did not answer ${JSON.stringify(request)}`, { cause });
   });
   setup.ms += performance.now() - started;
@@ -194,14 +196,15 @@ async function compareWithReference(
   if (results.length > 0) setup.compared++;
   const stats = results[0]?.stats;
   if (stats !== undefined && expected.stats !== undefined) {
-    const { observed } = setup;
+    const { optimizations } = setup;
     const readLess = stats.totalBytesProcessed < expected.stats.totalBytesProcessed / 2;
     // A query that reaches its limit stops early, with or without an index.
-    if (readLess && expected.rows.length < (request.limit ?? 0)) observed.pruned++;
+    if (readLess && expected.rows.length < (request.limit ?? 0)) optimizations.pruned++;
     // Only log queries have a limit, so this counts metric queries.
-    if (readLess && request.limit === undefined && expected.rows.length > 0) observed.aggregated++;
-    if (stats.splits > 1) observed.split++;
-    if (stats.shards > 1) observed.sharded++;
+    if (readLess && request.limit === undefined && expected.rows.length > 0)
+      optimizations.aggregated++;
+    if (stats.splits > 1) optimizations.split++;
+    if (stats.shards > 1) optimizations.sharded++;
   }
   return results
     .map((result) => findDifference(request, result.expected ?? expected, result))
@@ -212,10 +215,10 @@ async function compareWithReference(
 async function shrink(
   { tree, request }: GeneratedQuery,
   difference: string,
-  test: (request: Request) => Promise<string | undefined>,
-): Promise<{ request: Request; difference: string }> {
+  test: (request: TestRequest) => Promise<string | undefined>,
+): Promise<{ request: TestRequest; difference: string }> {
   for (const simpler of simplifications(tree)) {
-    const candidate = { ...request, query: print(simpler) };
+    const candidate = { ...request, query: printQuery(simpler) };
     // Skip candidates that are unchanged, or that have no stream selector and so read no data.
     if (candidate.query === request.query || !candidate.query.includes("{")) continue;
     const candidateDifference = await test(candidate);
@@ -228,7 +231,7 @@ async function shrink(
 function formatReproCommand(
   { seed, reference, lines }: RunOptions,
   setup: string,
-  request: Request,
+  request: TestRequest,
 ): string {
   const quote = (text: string) => `'${text.replaceAll("'", "'\\''")}'`;
   const flags = [`--seed ${seed}`];

@@ -1,8 +1,10 @@
 /**
  * The setups of the differential test. Each stores and reads the same lines in a different way, and
- * must return the same results as a reference server that does a plain scan. A setup also reports
- * "evidence": counters which prove that it used the read path it is meant to test. In this file,
- * "index" means the index segments over chunk contents. To add a setup, extend `SETUPS`.
+ * must return the same results as a reference server that does a plain scan. To add a setup, extend
+ * `SETUPS`.
+ *
+ * Many setups exercise index segments, which describe the lines of chunks so that queries can avoid
+ * reading them.
  */
 
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,12 +23,12 @@ import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-reque
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { applyDeletions, SECOND, SPAN_SECONDS, START, type Stream, timeSlice } from "./data.ts";
-import { type ComparedOutcome, queryLibrary, queryServer, type Request } from "./results.ts";
-import { SlidingSubject } from "./sliding.ts";
+import { type ComparedOutcome, queryLibrary, queryServer, type TestRequest } from "./results.ts";
+import { SlidingWindowTarget } from "./sliding.ts";
 import { flush, NO_INDEX, push, readMetric, type Server, type Testbed } from "./testbed.ts";
 
 /** Counts of the queries whose statistics showed that an optimisation was used. */
-export interface Observed {
+export interface OptimizationCounts {
   /** Log queries that read under half of the reference's bytes. */
   pruned: number;
   /** Metric queries with a result that read under half of the reference's bytes. */
@@ -36,26 +38,26 @@ export interface Observed {
 }
 
 /** A running setup that can be queried. */
-export interface Subject {
+export interface QueryTarget {
   /**
    * Returns one result per execution, each of which must match the reference. The list is empty if
    * the setup does not support the request.
    */
-  query(request: Request): Promise<ComparedOutcome[]>;
+  query(request: TestRequest): Promise<ComparedOutcome[]>;
   /** Counts that show that the paths under test were taken. A zero fails the run. */
-  evidence?(observed: Observed): Promise<Record<string, number>>;
+  pathUsage?(optimizations: OptimizationCounts): Promise<Record<string, number>>;
 }
 
 /** Keeps full chunks in memory until a flush is requested. */
 const KEEPS_CHUNKS = { ingester: { flush_check_period: "24h" } };
 const CLUSTER_ROLES = ["write-0", "write-1", "write-2", "querier", "compactor"];
 const REPLICATED = { common: { replication_factor: 3 } };
-const indexEvidence = async ({ pruned, aggregated }: Observed) => ({ pruned, aggregated });
+const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
-export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subject>>> = {
+export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
   /** Stored lines, all indexed. */
   async indexed(testbed) {
-    return { query: queryOnce(await testbed.createOnce(indexedServer)), evidence: indexEvidence };
+    return { query: queryOnce(await testbed.createOnce(indexedServer)), pathUsage: indexUsage };
   },
 
   /** Stored lines without an index, scanned by worker threads. */
@@ -64,7 +66,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
       copyBucket(testbed, await testbed.createOnce(plainBucket)),
       NO_INDEX,
     );
-    return { query: queryOnce(server), evidence: async () => workerThreads(server) };
+    return { query: queryOnce(server), pathUsage: async () => countWorkerThreads(server) };
   },
 
   /**
@@ -83,7 +85,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await testbed.requestDeletions(url);
     return {
       query: async (request) => [await queryServer(url, request), await queryServer(url, request)],
-      evidence: async () => ({
+      pathUsage: async () => ({
         "chunks in memory": await readMetric(url, "loki_ingester_memory_chunks"),
       }),
     };
@@ -98,7 +100,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(server.url);
     await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
     await testbed.requestDeletions(server.url);
-    return { query: queryOnce(server), evidence: indexEvidence };
+    return { query: queryOnce(server), pathUsage: indexUsage };
   },
 
   /** Lines in memory, in segments that were cut before and after late and repeated lines came. */
@@ -110,7 +112,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await waitForCut(url);
     await push(url, timeSlice(streams, 0.68, 0.82));
     await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), evidence: memoryIndexEvidence(url) };
+    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Lines in memory, in segments that were merged from several cuts. */
@@ -125,8 +127,8 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await testbed.requestDeletions(url);
     return {
       query: queryOnce({ url }),
-      evidence: async (observed) => ({
-        ...(await memoryIndexEvidence(url)(observed)),
+      pathUsage: async (optimizations) => ({
+        ...(await memoryIndexUsage(url)(optimizations)),
         merges: await readMetric(url, "lokits_live_segment_merges_total"),
       }),
     };
@@ -144,7 +146,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await flush(url);
     await push(url, timeSlice(testbed.data.streams, 0.34, 1));
     await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), evidence: memoryIndexEvidence(url) };
+    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Lines in memory, in segments that were rebuilt after a WAL replay. */
@@ -157,7 +159,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await writer.stop();
     const { url } = await testbed.serve(bucket, settings);
     await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), evidence: memoryIndexEvidence(url) };
+    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Three replicas that aggregate from their in-memory segments. Nothing is stored. */
@@ -169,7 +171,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     return {
       query: queryOnce({ url }),
       // The probes are so small that the querier fetches their lines instead of pushing down.
-      async evidence() {
+      async pathUsage() {
         const { rows, stats } = await countLines(url, "bulk");
         const bulkBytes = testbed.data.streams
           .filter(({ labels }) => labels["app"] === "bulk")
@@ -200,7 +202,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     // prove that it used the index.
     return {
       query: queryOnce(await testbed.serve(bucket)),
-      evidence: async ({ pruned }) => ({ pruned }),
+      pathUsage: async ({ pruned }) => ({ pruned }),
     };
   },
 
@@ -210,7 +212,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
     await buildIndex(testbed, bucket);
     await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
-    return { query: queryOnce(await testbed.serve(bucket)), evidence: indexEvidence };
+    return { query: queryOnce(await testbed.serve(bucket)), pathUsage: indexUsage };
   },
 
   /** The segments of three flushes, merged by the compactor. */
@@ -223,8 +225,8 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     const segmentsRemoved = Math.max(0, countSegments(bucket) - countSegments(merged));
     return {
       query: queryOnce(server),
-      evidence: async (observed) => ({
-        ...(await indexEvidence(observed)),
+      pathUsage: async (optimizations) => ({
+        ...(await indexUsage(optimizations)),
         "merged segments": segmentsRemoved,
       }),
     };
@@ -244,8 +246,8 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     rmSync(join(bucketCopy, DELETES_PREFIX), { recursive: true });
     return {
       query: queryOnce(await testbed.serve(bucketCopy)),
-      evidence: async (observed) => ({
-        ...(await indexEvidence(observed)),
+      pathUsage: async (optimizations) => ({
+        ...(await indexUsage(optimizations)),
         processed: Number(isDone),
       }),
     };
@@ -274,7 +276,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     }
     return {
       query: queryOnce(await testbed.serve(bucket)),
-      evidence: async () => ({ "damaged files": files.length }),
+      pathUsage: async () => ({ "damaged files": files.length }),
     };
   },
 
@@ -290,7 +292,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
     await push(writer, timeSlice(testbed.data.streams, 0.3, 1));
     return {
       query: queryOnce({ url }),
-      evidence: async () => ({
+      pathUsage: async () => ({
         "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
       }),
     };
@@ -327,7 +329,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
         });
         return [await queryServer(url, request)];
       },
-      evidence: async ({ split, sharded }) => ({
+      pathUsage: async ({ split, sharded }) => ({
         split,
         sharded,
         "cache hits": await readMetric(url, "loki_cache_hits"),
@@ -336,7 +338,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Subje
   },
 
   /** Repeated metric queries on sliding windows, with late lines and deletes between them. */
-  sliding: SlidingSubject.start,
+  sliding: SlidingWindowTarget.start,
 
   /** `openBucket` on the indexed bucket. */
   async library(testbed) {
@@ -373,7 +375,7 @@ export async function startReference(testbed: Testbed, checkout?: string): Promi
   return server;
 }
 
-function queryOnce({ url }: { readonly url: string }): Subject["query"] {
+function queryOnce({ url }: { readonly url: string }): QueryTarget["query"] {
   return async (request) => [await queryServer(url, request)];
 }
 
@@ -394,11 +396,11 @@ async function storeUnindexed(
   await writer.stop();
 }
 
-let countQueries = 0;
+let countQueriesSent = 0;
 
 /** Each call has its own range, so that no cached result can answer it. */
 function countLines(url: string, app: string): Promise<ComparedOutcome> {
-  const rangeSeconds = SPAN_SECONDS + countQueries++;
+  const rangeSeconds = SPAN_SECONDS + countQueriesSent++;
   const query = `sum by (pod) (count_over_time({app="${app}"}[${rangeSeconds}s]))`;
   return queryServer(url, { query, time: `${START + BigInt(SPAN_SECONDS) * SECOND}` });
 }
@@ -416,9 +418,9 @@ function waitForCut(url: string, linesBefore = 0): Promise<void> {
   }, 600);
 }
 
-function memoryIndexEvidence(ingesterUrl: string) {
-  return async (observed: Observed) => ({
-    ...(await indexEvidence(observed)),
+function memoryIndexUsage(ingesterUrl: string) {
+  return async (optimizations: OptimizationCounts) => ({
+    ...(await indexUsage(optimizations)),
     "lines indexed in memory": await readMetric(ingesterUrl, "lokits_live_segment_lines"),
   });
 }
@@ -499,7 +501,7 @@ async function indexedServer(testbed: Testbed): Promise<Server> {
  * Counts the server's worker threads, which exist only if they were given a task. Returns no count
  * without /proc or on a single core.
  */
-function workerThreads({ pid }: Server): Record<string, number> {
+function countWorkerThreads({ pid }: Server): Record<string, number> {
   const tasks = `/proc/${pid}/task`;
   if (!existsSync(tasks) || availableParallelism() === 1) return {};
   const isWorker = (task: string) => {

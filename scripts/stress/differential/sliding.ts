@@ -8,13 +8,13 @@
  */
 import { Random } from "../../../core/sim/random.ts";
 import { SECOND, type Stream, timeSlice } from "./data.ts";
-import { type ComparedOutcome, queryReference, queryServer, type Request } from "./results.ts";
+import { type ComparedOutcome, queryReference, queryServer, type TestRequest } from "./results.ts";
 import { flush, NO_INDEX, post, push, type Testbed } from "./testbed.ts";
 
 const MAX_SHIFT_STEPS = 4;
 const DELETED_SECONDS = 600n;
 
-export class SlidingSubject {
+export class SlidingWindowTarget {
   readonly #url: string;
   readonly #referenceUrl: string;
   readonly #streams: readonly Stream[];
@@ -31,7 +31,7 @@ export class SlidingSubject {
     this.#random = new Random(seed);
   }
 
-  static async start(testbed: Testbed): Promise<SlidingSubject> {
+  static async start(testbed: Testbed): Promise<SlidingWindowTarget> {
     const { streams } = testbed.data;
     const { url } = await testbed.serve(testbed.createFolder());
     const reference = await testbed.serve(testbed.createFolder(), NO_INDEX);
@@ -39,11 +39,11 @@ export class SlidingSubject {
     await push(url, timeSlice(streams, 0, 0.5));
     await flush(url);
     await push(url, timeSlice(streams, 0.5, 1));
-    return new SlidingSubject(testbed, url, reference.url);
+    return new SlidingWindowTarget(testbed, url, reference.url);
   }
 
   /** Queries run one at a time, so that both servers have the same lines during each. */
-  async query(request: Request): Promise<ComparedOutcome[]> {
+  async query(request: TestRequest): Promise<ComparedOutcome[]> {
     // Skip instant queries, which have no step, and log queries, which have a limit.
     if (request.step === undefined || request.limit !== undefined) return [];
     const outcomes = this.#previousQuery.then(() => this.#refresh(request));
@@ -51,11 +51,11 @@ export class SlidingSubject {
     return await outcomes;
   }
 
-  async evidence(): Promise<Record<string, number>> {
+  async pathUsage(): Promise<Record<string, number>> {
     return { reused: this.#reused };
   }
 
-  async #refresh(request: Request): Promise<ComparedOutcome[]> {
+  async #refresh(request: TestRequest): Promise<ComparedOutcome[]> {
     const steps = this.#random.int(-MAX_SHIFT_STEPS, MAX_SHIFT_STEPS + 1);
     const shift = BigInt(steps * Math.round(request.step! * Number(SECOND)));
     const start = `${BigInt(request.start!) + shift}`;

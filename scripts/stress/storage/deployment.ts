@@ -251,7 +251,7 @@ export class Deployment {
     const process = new SimProcess(this.#env, name, () => this.#restart(server));
     const context = openContext(process, this.#setup, server);
     const { clock, buckets, requests } = context;
-    const local = roles.includes("ingester")
+    const localIngester = roles.includes("ingester")
       ? await this.#startIngester(server, process, context)
       : undefined;
     if (!process.isAlive) return;
@@ -259,10 +259,11 @@ export class Deployment {
     // An interval of 0 turns health checks off.
     const peers = new PeerPool({ dialer, clock, checkIntervalMs: 0, checkTimeoutMs: 0 });
     if (roles.includes("compactor")) {
-      const flushes = this.withRole("ingester").map(({ name: peer }): [string, FlushForDeletes] => [
-        peer,
-        local?.flush ?? ((...call) => createRemoteFlusher(peers.getPeer(peer))(...call)),
-      ]);
+      const flushes = this.withRole("ingester").map(({ name: peer }): [string, FlushForDeletes] => {
+        const flushRemotely: FlushForDeletes = (...args) =>
+          createRemoteFlusher(peers.getPeer(peer))(...args);
+        return [peer, localIngester?.flush ?? flushRemotely];
+      });
       new Compactor({
         ...this.#passOptions(context, this.#createFlushBarrier(context, flushes)),
         compactionIntervalMs: PASS_INTERVAL_MS,
@@ -270,7 +271,9 @@ export class Deployment {
       }).start();
     }
     const active = new ActiveDeletes(context);
-    const sources = local ? [local.source, buckets.source] : this.#remoteSources(context, peers);
+    const sources = localIngester
+      ? [localIngester.source, buckets.source]
+      : this.#remoteSources(context, peers);
     const querier = new Querier({
       ...context,
       sources: sources.map((source) => new FilteredSource(source, active)),
@@ -279,8 +282,8 @@ export class Deployment {
       process,
       requests,
       querier,
-      ingester: local?.ingester,
-      lifecycle: local?.lifecycle,
+      ingester: localIngester?.ingester,
+      lifecycle: localIngester?.lifecycle,
     };
     this.onReady();
   }

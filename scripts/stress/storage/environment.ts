@@ -1,6 +1,7 @@
 /**
- * The environment of the storage simulation: a clock, a bucket with lagging listings, disks, and
- * their faults.
+ * The simulated surroundings in which the storage simulation (run.ts) runs real servers: a clock, a
+ * bucket whose listings lag behind writes, and processes whose I/O can fail, stall or end in a
+ * kill. One seed determines every fault.
  */
 import { Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";

@@ -1,4 +1,7 @@
-/** Reintroduces past bugs by patching methods, to verify that the simulation detects them. */
+/**
+ * Reintroduces past bugs by patching methods, to verify that the storage fault simulation (run.ts)
+ * detects them. `storage-seeds.ts --mistakes` runs this check.
+ */
 
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";

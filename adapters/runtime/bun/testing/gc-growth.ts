@@ -5,12 +5,12 @@ const MB = 1 << 20;
 watchGarbage(new AbortController().signal);
 const before = process.memoryUsage.rss();
 let peak = 0;
-const held: Uint8Array[][] = [];
+const liveBatches: Uint8Array[][] = [];
 for (let round = 0; round < 60; round++) {
-  held.push(Array.from({ length: 5 }, () => new Uint8Array(MB).fill(1)));
+  liveBatches.push(Array.from({ length: 5 }, () => new Uint8Array(MB).fill(1)));
   // Hold each batch for four rounds, so that it ages into the old generation, which is collected
   // less often.
-  if (held.length > 4) held.shift();
+  if (liveBatches.length > 4) liveBatches.shift();
   await new Promise((done) => setTimeout(done, 10));
   peak = Math.max(peak, process.memoryUsage.rss() - before);
 }

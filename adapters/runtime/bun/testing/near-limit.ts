@@ -5,13 +5,13 @@
 import { watchLimit } from "../gc.ts";
 
 const MB = 1 << 20;
-const limit = Number(process.argv[2] ?? 0);
-const held = Array.from({ length: 200 }, () => new Uint8Array(MB).fill(1));
-if (limit > 0) watchLimit(new AbortController().signal, limit * MB);
+const limitMb = Number(process.argv[2] ?? 0);
+const liveBuffers = Array.from({ length: 200 }, () => new Uint8Array(MB).fill(1));
+if (limitMb > 0) watchLimit(new AbortController().signal, limitMb * MB);
 let peakBytes = 0;
 for (let round = 0; round < 120; round++) {
-  for (let index = 0; index < 2; index++) held.push(new Uint8Array(MB).fill(1));
-  held.splice(0, 2);
+  for (let index = 0; index < 2; index++) liveBuffers.push(new Uint8Array(MB).fill(1));
+  liveBuffers.splice(0, 2);
   await new Promise((done) => setTimeout(done, 10));
   peakBytes = Math.max(peakBytes, process.memoryUsage.rss());
 }

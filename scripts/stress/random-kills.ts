@@ -2,7 +2,7 @@
  * Kills and restarts the server at random times during pushes. Afterwards, every acknowledged line
  * must be present exactly once, and no unsent line may appear.
  *
- * Usage: bun scripts/stress/kill-test.ts --rounds 100 --seed 1
+ * Usage: bun scripts/stress/random-kills.ts --rounds 100 --seed 1
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -35,7 +35,12 @@ const FLUSH_INTERVAL_MS = 100;
 /** The range of time for which the server runs before it is killed. */
 const UPTIME_MS = { min: 30, max: 700 };
 
-export async function killTest({ rounds, seed, port, log }: KillOptions): Promise<KillReport> {
+export async function runRandomKills({
+  rounds,
+  seed,
+  port,
+  log,
+}: KillOptions): Promise<KillReport> {
   const random = createRandom(seed);
   const folder = mkdtempSync(join(tmpdir(), "lokits-kill-"));
   const ledger: Ledger = { sent: new Set(), acknowledged: new Set(), lastOffsetNs: 0n };
@@ -237,7 +242,7 @@ if (import.meta.main) {
     log: console.log,
   };
   console.log(`seed ${options.seed}`);
-  const { acknowledged, lost, spurious } = await killTest(options);
+  const { acknowledged, lost, spurious } = await runRandomKills(options);
   console.log(
     `${options.rounds} rounds, ${acknowledged} acknowledged lines: ${lost} lost, ${spurious} spurious`,
   );
