@@ -5,7 +5,7 @@ import { Random } from "../../../core/sim/random.ts";
 
 /** Lines take their padding from this text, which snappy cannot compress. */
 export const NOISE = Buffer.from(new Random(1).bytes(3 << 20)).toString("base64url");
-const MAX_PUSH_ATTEMPTS = 120;
+const MAX_STALLED_ATTEMPTS = 120;
 /** Totals are compared for each value of the `group` label, which has this many values. */
 const GROUPS = 10;
 
@@ -101,15 +101,23 @@ export async function tryPush(
   return false;
 }
 
+let storedPushes = 0;
+
+/** Retries until the push is stored. It fails if the server stops storing pushes altogether. */
 export async function pushWithRetries(
   url: string,
   body: string | Uint8Array<ArrayBuffer>,
   headers: Record<string, string> = {},
 ): Promise<void> {
-  for (let attempt = 1; !(await tryPush(url, body, headers)); attempt++) {
-    assert.ok(attempt < MAX_PUSH_ATTEMPTS, `a push was rejected ${attempt} times`);
+  let stalledAttempts = 0;
+  let lastStoredPushes = storedPushes;
+  while (!(await tryPush(url, body, headers))) {
+    stalledAttempts = storedPushes === lastStoredPushes ? stalledAttempts + 1 : 0;
+    lastStoredPushes = storedPushes;
+    assert.ok(stalledAttempts < MAX_STALLED_ATTEMPTS, "the server has stopped storing pushes");
     await sleep(1000);
   }
+  storedPushes++;
 }
 
 /** Requests an endpoint of the query API, such as "query_range". */

@@ -39,8 +39,6 @@ const CONCURRENT_QUERIES = 20;
 const STALLED_CLIENTS = 30;
 const QUEUED_QUERIES = 60;
 const FLEET_LINES = 1_000_000;
-/** A slow host must not turn a scenario into a test of timeouts. */
-const PATIENT_SETTINGS = { limits_config: { query_timeout: "10m" } };
 
 /** The chunks that overlap in time are together larger than a querier's limit. */
 async function fullChunks(testbed: Testbed): Promise<void> {
@@ -100,7 +98,7 @@ async function stalledReaders(testbed: Testbed): Promise<void> {
 /** A small single process ingests a day of the benchmark's fleet and answers all its queries. */
 async function fleetDay(testbed: Testbed): Promise<void> {
   const lines = FLEET_LINES * testbed.options.scale;
-  const cluster = await testbed.start(["all"], PATIENT_SETTINGS, {
+  const cluster = await testbed.start(["all"], {
     ingester: { chunk_encoding: "zstd" },
   });
   const url = cluster.url("all");
@@ -126,7 +124,7 @@ async function fleetDay(testbed: Testbed): Promise<void> {
 /** Starts a cluster whose bucket has the dataset. `readerUrls` are the querier's and the frontend's. */
 async function startWithDataset(testbed: Testbed, dataset: Dataset, settings = {}) {
   const roles = ["ingester-0", "distributor", "querier", "query-frontend"];
-  const cluster = await testbed.start(roles, PATIENT_SETTINGS, settings, {
+  const cluster = await testbed.start(roles, settings, {
     // Without index segments, every query reads the text.
     storage_config: { index_segments: false },
     ingester_client: { grpc_client_config: { grpc_compression: "" } },

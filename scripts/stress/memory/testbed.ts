@@ -39,6 +39,8 @@ const BASE_SETTINGS: Settings = {
     per_stream_rate_limit: "1GB",
     per_stream_rate_limit_burst: "1GB",
     max_global_streams_per_user: 0,
+    // A slow host must not turn a scenario into a test of timeouts.
+    query_timeout: "10m",
   },
 };
 

@@ -89,7 +89,6 @@ async function storeOutage(testbed: Testbed, limitMultiple: number): Promise<voi
     // With deletes enabled, a restarted process answers no query until it has read the requests.
     compactor: { retention_enabled: false },
     ingester: { flush_check_period: "2s" },
-    limits_config: { query_timeout: "10m" },
   });
   const url = cluster.url("all");
   const ledger = new Ledger(LONG_LINES);
