@@ -228,6 +228,11 @@ function exceedsByteLimit(text: string, maxBytes: number): boolean {
 // Validates the age, size and metadata of pushed entries. Timestamps are compared as 32-bit halves
 // instead of BigInts, so only rejected entries allocate.
 
+const EARLIEST_TIME = -(2n ** 63n);
+/** Splits two timestamps into halves, without allocating a buffer for every push. */
+const SCRATCH_TIMES = new BigInt64Array(2);
+const SCRATCH_HALVES = toLanes(SCRATCH_TIMES);
+
 /** A tenant's limits, with the time bounds precomputed for one push. */
 class EntryValidator {
   readonly limits: Limits;
@@ -239,10 +244,11 @@ class EntryValidator {
   constructor(limits: Limits, now: bigint) {
     this.limits = limits;
     const age = BigInt(limits.rejectOldSamplesMaxAgeMs) * NS_PER_MS;
-    this.oldest = limits.rejectOldSamples ? now - age : -(2n ** 63n);
+    this.oldest = limits.rejectOldSamples ? now - age : EARLIEST_TIME;
     this.newest = now + BigInt(limits.creationGracePeriodMs) * NS_PER_MS;
-    const bounds = BigInt64Array.of(this.oldest, this.newest);
-    this.#bounds = new Uint32Array(bounds.buffer);
+    SCRATCH_TIMES[0] = this.oldest;
+    SCRATCH_TIMES[1] = this.newest;
+    this.#bounds = SCRATCH_HALVES.slice();
   }
 
   /**

@@ -11,6 +11,8 @@ const MAX_SIZE = 80;
 
 export class TextCache {
   readonly #texts: string[] = new Array(SLOTS).fill("");
+  /** The hash of each string, which rejects most mismatches without loading the string. */
+  readonly #hashes = new Int32Array(SLOTS);
   /**
    * A string that was read again survives the next collision, so that unique IDs seldom evict the
    * strings that repeat.
@@ -22,14 +24,18 @@ export class TextCache {
     const size = end - start;
     if (size === 0) return "";
     if (size > MAX_SIZE) return fromUtf8(bytes, start, end);
-    const slot = findSlot(bytes, start, end);
+    const hash = hashSample(bytes, start, end);
+    const slot = hash >>> (32 - SLOT_BITS);
     const cached = this.#texts[slot]!;
-    if (equalsAscii(cached, bytes, start, size)) {
+    if (this.#hashes[slot] === hash && equalsAscii(cached, bytes, start, size)) {
       this.#wasReused[slot] = 1;
       return cached;
     }
     const text = fromUtf8(bytes, start, end);
-    if (this.#wasReused[slot] === 0) this.#texts[slot] = text;
+    if (this.#wasReused[slot] === 0) {
+      this.#texts[slot] = text;
+      this.#hashes[slot] = hash;
+    }
     this.#wasReused[slot] = 0;
     return text;
   }
@@ -39,12 +45,12 @@ export class TextCache {
 export const sharedTextCache = new TextCache();
 
 /** Hashes only the length and four bytes. A collision merely causes a miss. */
-function findSlot(bytes: Uint8Array, start: number, end: number): number {
+function hashSample(bytes: Uint8Array, start: number, end: number): number {
   const size = end - start;
   const leading = (bytes[start]! << 8) | bytes[start + (size >> 1)]!;
   const trailing = (bytes[Math.max(start, end - 2)]! << 8) | bytes[end - 1]!;
   const sample = Math.imul((leading << 16) | trailing, 0x85ebca77);
-  return Math.imul(sample ^ size, 0x9e3779b1) >>> (32 - SLOT_BITS);
+  return Math.imul(sample ^ size, 0x9e3779b1);
 }
 
 function equalsAscii(text: string, bytes: Uint8Array, start: number, size: number): boolean {
