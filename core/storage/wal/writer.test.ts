@@ -320,3 +320,38 @@ test("an oversized record is rejected before any write", async () => {
   await assert.rejects(wal.log(large), LimitExceeded);
   assert.deepEqual(await disk.list(""), []);
 });
+
+/**
+ * Runs clients that start 5 ms apart, and that each log a record `pauseMs` after their last one was
+ * acknowledged. Returns the latencies of the first client. A write with its sync takes 11 ms.
+ */
+async function measureLatencies(recordsByClient: number[], { pauseMs = 1, recordBytes = 10 } = {}) {
+  const clock = new SimClock(0n, 100);
+  const wal = await WalWriter.open(new SlowDisk(new SimDisk(), clock), { sync: "commit", clock });
+  const clients = recordsByClient.map(async (records, client) => {
+    const latenciesMs: number[] = [];
+    await clock.sleep(5 * client);
+    while (latenciesMs.length < records) {
+      const startMs = clock.ticksMs();
+      await wal.log(new Uint8Array(recordBytes));
+      latenciesMs.push(clock.ticksMs() - startMs);
+      await clock.sleep(pauseMs);
+    }
+    return latenciesMs;
+  });
+  await clock.advance(10_000);
+  return await clients[0]!;
+}
+
+test("busy clients come to share writes, and a client that has stopped is awaited only once", async () => {
+  const latenciesMs = await measureLatencies([10, 6]);
+  // At first the clients take turns. Later the first one waits 2 ms in vain for the second.
+  assert.deepEqual(latenciesMs, [11, 21, 21, 11, 11, 11, 11, 13, 11, 11]);
+});
+
+test("a lone client, occasional records and large records are written without a delay", async () => {
+  assert.deepEqual(new Set(await measureLatencies([10])), new Set([11]));
+  assert.deepEqual(new Set(await measureLatencies([10, 10], { pauseMs: 100 })), new Set([11]));
+  const largeRecords = await measureLatencies([10, 10], { recordBytes: 40_000 });
+  assert.deepEqual(new Set(largeRecords.slice(1)), new Set([21]));
+});

@@ -11,6 +11,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { type Logger, NOOP_LOGGER } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
 import type { AppendOptions, WalDisk, WalFile } from "../../ports/wal-disk.ts";
+import { CommitDelay } from "./commit-delay.ts";
 import { frameRecord, maxFramedSize, padPage } from "./frame.ts";
 import {
   MAX_RECORD_SIZE,
@@ -46,6 +47,7 @@ export class WalWriter {
   readonly #options: WalOptions;
   readonly #logger: Logger;
   readonly #segments: SegmentWriter;
+  readonly #commitDelay: CommitDelay | undefined;
   #pending: PendingWrite[] = [];
   /** The tail of the job queue, which serializes access to the segment. */
   #jobs: Promise<void> = Promise.resolve();
@@ -78,6 +80,7 @@ export class WalWriter {
     this.#options = options;
     this.#logger = options.logger ?? NOOP_LOGGER;
     const syncsEveryWrite = options.sync === "commit";
+    if (syncsEveryWrite) this.#commitDelay = new CommitDelay(options.clock);
     this.#segments = new SegmentWriter(disk, { ...options, syncsEveryWrite }, nextIndex);
   }
 
@@ -97,6 +100,7 @@ export class WalWriter {
     }
     await new Promise<void>((resolve, reject) => {
       this.#pending.push({ records: list, size, resolve, reject });
+      this.#commitDelay?.afterQueueGrew(this.#pending);
       this.#scheduleBatch();
     });
   }
@@ -182,9 +186,11 @@ export class WalWriter {
   #scheduleBatch(): void {
     if (this.#batchScheduled || this.#pending.length === 0) return;
     this.#batchScheduled = true;
-    this.#enqueue(() => {
+    this.#enqueue(async () => {
+      const delay = this.#commitDelay?.beforeWrite(this.#pending);
+      if (delay !== undefined) await delay;
       this.#batchScheduled = false;
-      return this.#writeBatch();
+      await this.#writeBatch();
     });
   }
 
@@ -201,6 +207,7 @@ export class WalWriter {
       for (const { reject } of batch) reject(error);
       return;
     }
+    this.#commitDelay?.afterWrite(batch.length + this.#pending.length);
     if (sync === "interval") this.#scheduleSync();
     for (const { resolve } of batch) resolve();
   }
