@@ -37,6 +37,8 @@ const NO_NUMBERS: Uint32Array = new Uint32Array(0);
 
 const SMALL_BUFFER_BYTES = 1024;
 const LARGE_BUFFER_BYTES = 16 << 10;
+/** The heads of slow streams are usually cut below this size, so larger buffers double again. */
+const BUSY_BUFFER_BYTES = 72 << 10;
 /** A head whose rows span less time than this belongs to a fast stream. */
 const FAST_FILL_NS = 60_000_000_000n;
 
@@ -57,7 +59,8 @@ export function isSlowlyFilled({
 function nextCapacity(length: number, itemBytes: number): number {
   const bytes = length * itemBytes;
   if (bytes <= SMALL_BUFFER_BYTES) return 4 * length;
-  return bytes <= LARGE_BUFFER_BYTES ? 2 * length : Math.ceil(1.4 * length);
+  const isLarge = bytes > LARGE_BUFFER_BYTES && bytes < BUSY_BUFFER_BYTES;
+  return isLarge ? Math.ceil(1.4 * length) : 2 * length;
 }
 
 export class HeadBlock {
