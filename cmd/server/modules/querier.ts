@@ -9,7 +9,7 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
-import { runWarmUpQueries } from "../../../core/server/routes/warm-up.ts";
+import { runWarmUpQueries, waitForLull } from "../../../core/server/routes/warm-up.ts";
 import { querierSources } from "../../../core/server/settings/querier-sources.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -22,7 +22,7 @@ import { readFetchBounds } from "../storage/server-storage.ts";
 import type { ModuleContext } from "./context.ts";
 
 /** The warm-up is delayed so that it does not slow the start, and skipped in small processes. */
-const WARM_UP_DELAY_MS = 2000;
+const WARM_UP_DELAY_MS = 1000;
 const WARM_UP_MIN_MEMORY_BYTES = 512 << 20;
 
 export function querierModule(
@@ -77,10 +77,16 @@ async function warmUp(querier: Querier, signal: AbortSignal): Promise<void> {
   const { clock, codecs, search } = runtime;
   const isNeeded = () => !querier.wasQueried && !signal.aborted;
   await clock.sleep(WARM_UP_DELAY_MS, signal);
+  await waitForLull(clock, readCpuMs, signal);
   if (hasWarmUpBegun || !isNeeded()) return;
   hasWarmUpBegun = true;
   // Each iteration advances the warm-up, which ends early at shutdown or on the first real query.
   for await (const _ of runWarmUpQueries({ clock, codecs, search })) if (!isNeeded()) return;
+}
+
+function readCpuMs(): number {
+  const { user, system } = process.cpuUsage();
+  return (user + system) / 1000;
 }
 
 export function querierWorkerModule(

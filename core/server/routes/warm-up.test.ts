@@ -8,7 +8,7 @@ import { Querier } from "../../query/engine/querier.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { countResultEntries } from "../http/encode-json.ts";
 import { EPOCH } from "./testing/storage-layouts.ts";
-import { runWarmUpQueries } from "./warm-up.ts";
+import { runWarmUpQueries, waitForLull } from "./warm-up.ts";
 
 /** Returns the output of each query that `work` runs, which has more statistics than its response. */
 async function recordOutputs(work: () => Promise<void>): Promise<QueryOutput[]> {
@@ -47,4 +47,18 @@ test("every warm-up query has results, from stored and in-memory segments", asyn
     indexedLines += stats.scan.indexedLines;
   }
   assert.ok(indexedLines > 0);
+});
+
+test("waitForLull() waits for one quiet second, but for a minute at most", async () => {
+  const measureWaitMs = async (busyMs: number) => {
+    const clock = new SimClock();
+    const readCpuMs = () => Math.min(busyMs, clock.ticksMs());
+    const lull = waitForLull(clock, readCpuMs, new AbortController().signal);
+    const waitedMs = lull.then(() => clock.ticksMs());
+    await clock.advance(100_000);
+    return await waitedMs;
+  };
+  assert.equal(await measureWaitMs(0), 1000);
+  assert.equal(await measureWaitMs(5500), 7000);
+  assert.equal(await measureWaitMs(Number.POSITIVE_INFINITY), 60_000);
 });

@@ -4,6 +4,7 @@
  * longer. The lines live in an ingester and a bucket of their own, which are garbage afterwards. No
  * data, cache or metric of the server is touched.
  */
+
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
@@ -15,6 +16,7 @@ import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { inlineExchange, type TaskDeps } from "../../query/engine/exchange/run-task.ts";
@@ -66,6 +68,27 @@ const RANGE_QUERIES = [
   'sum by (word) (bytes_over_time({format="text"} | regexp " (?P<word>[a-z]+) " [10s]))',
 ];
 const INSTANT_QUERY = 'topk(5, sum by (user) (count_over_time({format="json"} | json [15m])))';
+
+/** A lull is a period of this length in which the process uses at most this much CPU time. */
+const LULL_MS = 1000;
+const MAX_LULL_CPU_MS = 150;
+const MAX_LULL_WAIT_MS = 60_000;
+
+/**
+ * Resolves at the first lull, or after a minute without one. Shippers send their backlog to a server
+ * that has just started, and a warm-up would slow that down and add to its peak memory.
+ */
+export async function waitForLull(
+  clock: Clock,
+  readCpuMs: () => number,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let waitedMs = 0; waitedMs < MAX_LULL_WAIT_MS && !signal.aborted; waitedMs += LULL_MS) {
+    const cpuBeforeMs = readCpuMs();
+    await clock.sleep(LULL_MS, signal);
+    if (readCpuMs() - cpuBeforeMs <= MAX_LULL_CPU_MS) return;
+  }
+}
 
 /** Yields the body of each response. The caller ends the warm-up early by ending the iteration. */
 export async function* runWarmUpQueries(deps: TaskDeps): AsyncGenerator<string> {
