@@ -4,7 +4,7 @@
  * query, so `--first 4711 --count 1` reproduces one.
  */
 import { parseArgs } from "node:util";
-import { compareOne } from "../../core/query/engine/testing/compare.ts";
+import { compareOne } from "../../core/query/engine/testing/compare-with-reference.ts";
 
 const { values } = parseArgs({
   options: {

@@ -8,8 +8,8 @@
  */
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { fuzzOne } from "../../core/query/engine/testing/fuzz.ts";
-import { fuzzText } from "../../core/query/engine/testing/fuzz-text.ts";
+import { runFuzzCase } from "../../core/query/engine/testing/fuzz.ts";
+import { generateFuzzText } from "../../core/query/engine/testing/fuzz-text.ts";
 
 export interface FuzzOptions {
   readonly seed: number;
@@ -63,7 +63,7 @@ export async function fuzz({
   const found = { crash: [] as string[], hang: [] as string[] };
   const end = first + count;
   const recordFailure = (kind: "crash" | "hang", index: number, detail: string) => {
-    const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${detail}\n  ${JSON.stringify(fuzzText(seed, index))}`;
+    const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${detail}\n  ${JSON.stringify(generateFuzzText(seed, index))}`;
     found[kind].push(text);
     log(text);
   };
@@ -132,7 +132,7 @@ async function runWorker({ seed, first, end, progress }: Task): Promise<void> {
   for (let index = first; index < end; index++) {
     Atomics.store(currentInput, 0, index - first);
     const startMs = cpuMs();
-    const { kind, error } = await fuzzOne(seed, index);
+    const { kind, error } = await runFuzzCase(seed, index);
     const ms = cpuMs() - startMs;
     outcomes[kind] = (outcomes[kind] ?? 0) + 1;
     if (kind === "crashed") send({ kind: "crash", index, detail: describeError(error) });

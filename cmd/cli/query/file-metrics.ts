@@ -16,8 +16,8 @@ import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import type { TextResult } from "../../../core/query/engine/exchange/tasks.ts";
 import { selectFiles } from "../../../core/query/engine/files/file-reader.ts";
-import { fileScanner } from "../../../core/query/engine/files/file-scanner.ts";
-import { fileSource } from "../../../core/query/engine/files/file-source.ts";
+import { createFileScanner } from "../../../core/query/engine/files/file-scanner.ts";
+import { createFileSource } from "../../../core/query/engine/files/file-source.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
@@ -148,10 +148,10 @@ function createFileQuerier(
   const { workers } = runtime;
   const { maxQueryMemoryBytes: maxMemoryBytes } = COMMAND_LIMITS.of(SINGLE_TENANT);
   return new Querier({
-    sources: [fileSource(inputs)],
+    sources: [createFileSource(inputs)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    scanner: fileScanner(inputs, { workers, maxMemoryBytes, onResult, isMeasured: true }),
+    scanner: createFileScanner(inputs, { workers, maxMemoryBytes, onResult, isMeasured: true }),
   });
 }
 

@@ -18,18 +18,19 @@ import {
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../sim/random.ts";
-import { partitionSpans, scanRanges } from "./exchange/partition.ts";
+import { groupIntoScanRanges, partitionSpans } from "./exchange/partition.ts";
 import type { Querier } from "./querier.ts";
 
 const labels = createLabels({ app: "x" });
 /** Tiny chunks that are all flushed and have index segments. */
-const INDEXED_LAYOUT = {
+const TINY_CHUNK_LAYOUT = {
   blockSize: 100,
   targetSize: 400,
   flushedTenths: 10,
   pushesFlushedAgain: false,
   hasSegments: true,
 };
+const TASK_BYTES = 1000;
 const COUNT_QUERY = 'sum(count_over_time({app="x"}[10s]))';
 
 /** Generates 150 lines. `gapNs` returns the time from each line to the next. */
@@ -68,11 +69,10 @@ function withDuplicates<T>(all: readonly T[]): T[] {
 }
 
 test("chunks that share a millisecond but no timestamp are counted without reading text", async () => {
-  // Lines are 0.17 ms apart. In these tests, the third argument of `createLayoutQuerier` is the
-  // task size in bytes.
+  // Lines are 0.17 ms apart.
   const entries = generateEntries(() => 170_000);
   const { count, chunksRef, blocksRead } = await runCount(
-    await createLayoutQuerier(entries, INDEXED_LAYOUT, 1000),
+    await createLayoutQuerier(entries, TINY_CHUNK_LAYOUT, TASK_BYTES),
   );
   assert.deepEqual([count, blocksRead], [150, 0]);
   assert.ok(chunksRef > 5);
@@ -91,8 +91,8 @@ test("the index and the text give the same line and byte counts within a millise
     const reference = await createLayoutQuerier(entries, MEMORY);
     const stored = await createLayoutQuerier(
       entries,
-      { ...INDEXED_LAYOUT, targetSize: 400 * seed },
-      1000,
+      { ...TINY_CHUNK_LAYOUT, targetSize: 400 * seed },
+      TASK_BYTES,
     );
     assert.equal((await runCount(stored)).blocksRead, 0);
     for (const query of queries)
@@ -105,12 +105,12 @@ test("the index and the text give the same line and byte counts within a millise
 
 test("only the overlapping ends of chunks are read", async () => {
   const entries = withDuplicates(generateEntries(() => 3_000_000));
-  const layout = { ...INDEXED_LAYOUT, targetSize: 1500, keepsPushOrder: true };
+  const layout = { ...TINY_CHUNK_LAYOUT, targetSize: 1500, keepsPushOrder: true };
   const { count, blocksRead, duplicates } = await runCount(
-    await createLayoutQuerier(entries, layout, 1000),
+    await createLayoutQuerier(entries, layout, TASK_BYTES),
   );
   const all = await runCount(
-    await createLayoutQuerier(entries, { ...layout, hasSegments: false }, 1000),
+    await createLayoutQuerier(entries, { ...layout, hasSegments: false }, TASK_BYTES),
   );
   assert.deepEqual([count, duplicates], [150, all.duplicates]);
   assert.ok(duplicates > 0 && 2 * blocksRead < all.blocksRead, `${blocksRead} blocks`);
@@ -122,8 +122,8 @@ test("a flushed chunk that is still in memory is read only from memory", async (
     const found = await runCount(
       await createLayoutQuerier(
         entries,
-        { ...INDEXED_LAYOUT, retainsFlushedChunks: true, hasSegments },
-        1000,
+        { ...TINY_CHUNK_LAYOUT, retainsFlushedChunks: true, hasSegments },
+        TASK_BYTES,
       ),
     );
     assert.deepEqual([found.count, found.headLines, found.chunksDownloaded], [150, 150, 0]);
@@ -137,7 +137,7 @@ test("each line counts once, regardless of chunk boundaries and duplicates", asy
       random.pick([0, 0, 1, 90_000, 600_000, 1e6 * (seed % 4)]),
     );
     const layout = {
-      ...INDEXED_LAYOUT,
+      ...TINY_CHUNK_LAYOUT,
       flushedTenths: random.int(5, 11),
       pushesFlushedAgain: seed % 2 === 0,
       hasSegments: seed % 3 > 0,
@@ -162,7 +162,7 @@ test("each line counts once, regardless of chunk boundaries and duplicates", asy
   }
 });
 
-test("scanRanges() splits a thousand touching chunks into small contiguous ranges", () => {
+test("groupIntoScanRanges() splits a thousand touching chunks into small contiguous ranges", () => {
   const spans = Array.from({ length: 1000 }, (_, age) => {
     const low = BigInt(10 * age);
     const high = BigInt(10 * age + 10);
@@ -179,7 +179,7 @@ test("scanRanges() splits a thousand touching chunks into small contiguous range
       },
     };
   });
-  const ranges = [...scanRanges([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
+  const ranges = [...groupIntoScanRanges([{ stream: { labels, fingerprint: 1n }, spans }], 400)];
   // A range has four spans of 100 bytes, plus one that crosses over from the previous range.
   assert.ok(ranges.every((range) => range.spans.length <= 5));
   assert.ok(

@@ -51,7 +51,7 @@ async function run({ query, options, form, entries }: Case, blockRows = 500): Pr
     parseQuery(query, { approxTopk: true }),
     { ...options, instant: form === "instant", limits },
     {
-      scanner: new MemoryScanner(entries, blockRows),
+      scanner: new MemoryScanner(entries, { blockRows }),
       search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),

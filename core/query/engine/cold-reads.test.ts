@@ -33,19 +33,21 @@ const SCHEMA: Schema = [{ ...PERIOD, indexPrefix: "index_", tableMs: DAY_MS }];
 const LIMITS = {
   of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0, rejectOldSamples: false }),
 };
+/** A scan starts by prefetching this many chunks, besides the one that it awaits. */
+const INITIAL_PREFETCH_CHUNKS = 32;
 const DAYS = 3;
 const CHUNKS_PER_DAY = 20;
 const LINES_PER_CHUNK = 30;
 
+/** An object store that delays each read, and counts the reads of each key. */
 class SlowStore extends MemoryObjectStore {
-  readonly gets = new Map<string, number>();
-  /** The current and the peak number of requests in flight. */
+  readonly getsByKey = new Map<string, number>();
   inFlight = 0;
   peakInFlight = 0;
   fetchedBytes = 0;
 
   override async get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
-    this.gets.set(key, (this.gets.get(key) ?? 0) + 1);
+    this.getsByKey.set(key, (this.getsByKey.get(key) ?? 0) + 1);
     this.inFlight++;
     this.peakInFlight = Math.max(this.peakInFlight, this.inFlight);
     // Yield, so that the caller can start all its concurrent requests.
@@ -148,15 +150,15 @@ for (const query of [
     const { warnings } = await run(querier, query);
     assert.deepEqual(warnings, []);
     // Each day has its chunks and one index file.
-    assert.equal(store.gets.size, DAYS * (CHUNKS_PER_DAY + 1));
-    for (const [key, count] of store.gets) assert.equal(count, 1, key);
+    assert.equal(store.getsByKey.size, DAYS * (CHUNKS_PER_DAY + 1));
+    for (const [key, count] of store.getsByKey) assert.equal(count, 1, key);
   });
 }
 
 test("concurrent queries share one fetch of each index file", async () => {
   const { store, querier } = await setUp();
   await Promise.all([1, 2, 3].map(() => run(querier, '{app=~".+"}')));
-  const index = [...store.gets].filter(([key]) => key.startsWith("index/"));
+  const index = [...store.getsByKey].filter(([key]) => key.startsWith("index/"));
   assert.deepEqual(
     index.map(([, count]) => count),
     [1, 1, 1],
@@ -167,7 +169,7 @@ test("objects are fetched concurrently, within the bound", async () => {
   const parallel = await setUp();
   await run(parallel.querier, '{app=~".+"}');
   assert.ok(parallel.store.peakInFlight > 8, `${parallel.store.peakInFlight} at once`);
-  assert.ok(parallel.store.peakInFlight <= 32 + 1);
+  assert.ok(parallel.store.peakInFlight <= INITIAL_PREFETCH_CHUNKS + 1);
   const narrow = await setUp({ bytes: 1 << 30, spans: 3 });
   await run(narrow.querier, '{app=~".+"}');
   // The peak is either one index file per day, or three prefetched chunks plus the awaited one.
@@ -180,7 +182,7 @@ test("objects are fetched concurrently, within the bound", async () => {
 test("a query that reaches its limit prefetches no more than the bound", async () => {
   const { store, querier } = await setUp({ bytes: 30_000, spans: 32 });
   await run(querier, '{app=~".+"}', 5);
-  const chunks = [...store.gets.keys()].filter((key) => !key.startsWith("index/"));
+  const chunks = [...store.getsByKey.keys()].filter((key) => !key.startsWith("index/"));
   assert.ok(chunks.length < (DAYS * CHUNKS_PER_DAY) / 2, `${chunks.length} chunks for five lines`);
 });
 

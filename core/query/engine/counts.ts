@@ -1,7 +1,8 @@
 /**
- * Executes count requests: the top values of a field, line counts per level over time, and line
- * counts per field. A request runs as metric queries where possible, and otherwise by reading every
- * matching line. plan/counts.ts builds the metric queries.
+ * Executes count requests, such as those of the UI's field sidebar: the top values of a field, line
+ * counts per level over time, and line counts per field. `runCount` is the entry point. A request
+ * runs as the metric queries that plan/counts.ts builds where possible, and otherwise by reading
+ * every matching line.
  */
 
 import { labelValue } from "../../lib/labels/labels.ts";

@@ -134,9 +134,9 @@ test("duplicate lines are dropped within a push, across pushes and across a flus
 test("a repeated push is deduplicated regardless of block boundaries", async () => {
   const lines = createNumberedLines(0, 500);
   for (const first of [500, 499, 496, 333]) {
-    // The arguments are the default limits, the random seed, and a chunk size large enough for all
-    // lines.
-    const machine = await new Machine({}, 1, { chunkTargetSize: 1 << 20 }).boot();
+    const seed = 1;
+    const singleChunkSettings = { chunkTargetSize: 1 << 20 };
+    const machine = await new Machine({}, seed, singleChunkSettings).boot();
     // The repeated push gets different block boundaries.
     await machine.push({ app: "a" }, lines.slice(0, first));
     await machine.push({ app: "a" }, lines);

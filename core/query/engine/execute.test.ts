@@ -116,7 +116,7 @@ test("a log query equals filtering, sorting and truncating the entries", () =>
           .map(({ entry: { time, line } }) => `${time} ${line}`);
         const got = await runQuery(
           '{app="x"} != "info" | keep app',
-          new MemoryScanner(input, blockRows),
+          new MemoryScanner(input, { blockRows }),
           {
             params: { limit, direction },
           },
@@ -135,7 +135,7 @@ test("without ties, a backward query is the reverse of the forward one", () =>
       // Keep one entry per timestamp, so that there are no ties.
       const times = new Set<bigint>();
       const unique = input.filter(({ time }) => !times.has(time) && times.add(time) !== undefined);
-      const scanner = new MemoryScanner(unique, blockRows);
+      const scanner = new MemoryScanner(unique, { blockRows });
       const query = '{app="x"} | logfmt | v > 10 | keep app';
       const forward = await runQuery(query, scanner);
       const backward = await runQuery(query, scanner, { params: { direction: "backward" } });
@@ -168,10 +168,12 @@ test("block boundaries do not affect a metric result", () =>
       fc.array(fc.integer({ min: 1, max: 7 }), { minLength: 1, maxLength: 5 }),
       async (input, query, sizes) => {
         let blockIndex = 0;
-        const smallBlocks = new MemoryScanner(input, () => sizes[blockIndex++ % sizes.length]!);
+        const smallBlocks = new MemoryScanner(input, {
+          blockRows: () => sizes[blockIndex++ % sizes.length]!,
+        });
         assertClose(
           await runQuery(query, smallBlocks),
-          await runQuery(query, new MemoryScanner(input, 1000)),
+          await runQuery(query, new MemoryScanner(input, { blockRows: 1000 })),
           query,
         );
       },
@@ -182,7 +184,7 @@ test("block boundaries do not affect a metric result", () =>
 test("each step of a range query is the instant query at its time", () =>
   fc.assert(
     fc.asyncProperty(entries, fc.constantFrom(...METRIC_QUERIES), async (input, query) => {
-      const scanner = new MemoryScanner(input, 6);
+      const scanner = new MemoryScanner(input, { blockRows: 6 });
       const matrix = await runQuery(query, scanner);
       assert.equal(matrix.kind, "matrix");
       for (let time = PARAMS.start; time <= PARAMS.end; time += PARAMS.step) {
@@ -234,7 +236,7 @@ function generateEntries(
 test("a log query stops reading once it reaches its limit", async () => {
   const scanner = new MemoryScanner(
     generateEntries(1000, () => ({})),
-    10,
+    { blockRows: 10 },
   );
   const stats = newScanStats();
   await runQuery('{app="x"}', scanner, { params: { limit: 15 }, stats });
@@ -247,7 +249,7 @@ test("`last` reads from the end and stops, whatever the direction", async () => 
   const query = { kind: "log", matchers: [{ name: "app", op: "=", value: "x" }] } as const;
   const scanner = new MemoryScanner(
     generateEntries(1000, () => ({})),
-    10,
+    { blockRows: 10 },
   );
   const result = await evaluate({ ...query, stages: [{ kind: "last", count: 2 }] }, PARAMS, {
     scanner,
@@ -284,7 +286,7 @@ test("the series limit stops the scan early when every series reaches the result
   const limits = { maxQuerySeries: 10 };
   const counts = 'count_over_time({app="x"} | logfmt [1m])';
   for (const query of [counts, `sum by (v) (${counts})`, `max by (v, app) (${counts})`]) {
-    const scanner = new MemoryScanner(entries, 10);
+    const scanner = new MemoryScanner(entries, { blockRows: 10 });
     await assert.rejects(runQuery(query, scanner, { limits }), { limit: "max_query_series" });
     assert.ok(scanner.blocksRead <= 2, `${query}: ${scanner.blocksRead} blocks`);
   }
@@ -322,7 +324,7 @@ test("the memory limit error states the requested and the allowed bytes", async 
 test("an aborted query rejects with the reason at the next block", async () => {
   const scanner = new MemoryScanner(
     generateEntries(1000, () => ({})),
-    10,
+    { blockRows: 10 },
   );
   const controller = new AbortController();
   const reason = new Error("gone");

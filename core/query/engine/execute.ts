@@ -7,13 +7,13 @@ import type { LineEntry } from "../../ports/query-service.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
 import { LogQuery } from "./operators/log-query.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
-import { openLeaves } from "./operators/partial-aggregate.ts";
+import { createLeafRuns } from "./operators/partial-aggregate.ts";
 import { attachSeriesLimit } from "./operators/range/series-limit.ts";
 import { buildMetricResult } from "./operators/vector/result.ts";
 import { planMetricScan } from "./plan/physical.ts";
 import type { LogPlan, MetricPlan, Plan } from "./plan/plan.ts";
 import { withRanking } from "./plan/ranking.ts";
-import { spansSplits } from "./plan/time-splits.ts";
+import { rangeCrossesSplits } from "./plan/time-splits.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
@@ -26,7 +26,7 @@ export function runPlan(plan: Plan, limits: Limits, context: QueryContext): Prom
 }
 
 async function runLogs(plan: LogPlan, limits: Limits, context: QueryContext): Promise<QueryResult> {
-  const query = new LogQuery(plan, limits, context, { ignoresRest: true });
+  const query = new LogQuery(plan, limits, context, { skipsHasMoreCheck: true });
   return buildLogResult(plan, await collectLines(query.lines(), query.budget));
 }
 
@@ -36,7 +36,7 @@ export function buildLogResult(plan: LogPlan, lines: readonly LineEntry[]): Quer
   const isSorted = plan.log.stages.some(({ kind }) => kind === "sort");
   const streams = groupLines(lines, !isSorted);
   // Loki reverses the streams when it merges the time splits of a backward query.
-  const isSplit = spansSplits({ start, end, direction }, splitMs, lines[limit - 1]?.time);
+  const isSplit = rangeCrossesSplits({ start, end, direction }, splitMs, lines[limit - 1]?.time);
   if (!isSorted && direction === "backward" && isSplit) streams.reverse();
   return { kind: "streams", streams };
 }
@@ -49,7 +49,7 @@ async function runMetrics(plan: MetricPlan, limits: Limits, context: QueryContex
   const { steps } = plan;
   const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
   const leaves = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
-  const leafRuns = openLeaves({ leaves, steps }, budget);
+  const leafRuns = createLeafRuns({ leaves, steps }, budget);
   for (const scan of plan.scans) {
     const scanPlan = withRanking(planMetricScan({ scan, leaves, steps }), plan.root);
     await context.scanner.aggregate(scanPlan, leafRuns, context);

@@ -16,16 +16,16 @@ import type { Explanation, IndexStats } from "../../ports/query-service.ts";
 import { rowsWithin } from "../../storage/chunk/merge.ts";
 import { runPlan } from "./execute.ts";
 import { planWithinLimits } from "./limits/admission.ts";
-import { checkBytesRead, estimate, listScans } from "./limits/estimate.ts";
+import { checkBytesRead, estimateScanSize, listScans } from "./limits/estimate.ts";
 import { lokiDifferences } from "./loki-differences.ts";
 import { LinePipeline } from "./operators/pipeline.ts";
 import type { LeafRun } from "./operators/range/leaf.ts";
-import { partialPipeline } from "./plan/distribution.ts";
+import { getDistributableStages } from "./plan/distribution.ts";
 import type { MetricScan } from "./plan/physical.ts";
 import type { LogPlan, Plan } from "./plan/plan.ts";
-import { explainPlan, planToJson } from "./plan/print.ts";
-import type { ValidatedQuery } from "./prepare-query.ts";
+import { planToJson, planToText } from "./plan/print.ts";
 import type { QueryContext, ScanContext, Scanner, ScanRequest } from "./runtime/context.ts";
+import type { ValidatedQuery } from "./validate-query.ts";
 
 /**
  * The longest pipeline that can be analyzed. Every prefix of the pipeline is run, so the cost is
@@ -47,7 +47,8 @@ export async function explainQuery(
   const { clock, signal } = context;
   const plan = planWithinLimits(expr, params, clock.now());
   const estimates: IndexStats[] = [];
-  for (const scan of listScans(plan)) estimates.push(await estimate(scan, { ...scope, signal }));
+  for (const scan of listScans(plan))
+    estimates.push(await estimateScanSize(scan, { ...scope, signal }));
   const notes = estimates.map((stats) => [printEstimate(stats)]);
   const differences = await lokiDifferences(expr, new Pacer(clock, signal));
   const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
@@ -56,7 +57,7 @@ export async function explainQuery(
     estimates,
     ...(differences.length > 0 && { lokiDifferences: differences }),
   };
-  if (!analyze) return { text: [explainPlan(plan, notes), ...footnotes].join("\n"), json };
+  if (!analyze) return { text: [planToText(plan, notes), ...footnotes].join("\n"), json };
 
   await checkBytesRead(listScans(plan), params.limits, { ...scope, signal });
   const originalScans = listOriginalScans(plan);
@@ -66,18 +67,21 @@ export async function explainQuery(
   scanner.finishSequences?.();
   const ms = clock.ticksMs() - startMs;
   const scans: (ScanMeasurement & StageCounts)[] = [];
-  for (const [index, measure] of scanner.measures.entries()) {
+  for (const [index, measure] of scanner.measurements.entries()) {
     // A log query runs its pipeline outside the scanner, so copy the count from the query's
     // statistics.
     if (plan.kind === "log") measure.stats.postFilterLines = context.stats.postFilterLines;
-    const counts = await countStages({ ...originalScans[index]!, ...scanner.covered }, context);
+    const counts = await countStages(
+      { ...originalScans[index]!, ...scanner.scannedRange },
+      context,
+    );
     scans.push({ ...measure, ...counts });
   }
   for (const [index, note] of notes.entries())
     note.push(...(scans[index] ? printMeasurement(scans[index]) : ["not executed"]));
   const { warnings } = context.stats;
   const text = [
-    explainPlan(plan, notes),
+    planToText(plan, notes),
     `returned ${found} in ${printMs(ms)}`,
     ...warnings.map((warning) => `warning: ${warning}`),
     ...footnotes,
@@ -100,9 +104,9 @@ export interface ScanMeasurement {
 
 /** Wraps a scanner to record separate statistics for each scan. */
 class MeasuringScanner implements Scanner {
-  readonly measures: ScanMeasurement[] = [];
+  readonly measurements: ScanMeasurement[] = [];
   /** The time range that was scanned, if the query stopped the scan early. */
-  covered: Pick<ScanRequest, "from" | "through"> | undefined;
+  scannedRange: Pick<ScanRequest, "from" | "through"> | undefined;
   readonly sequences: Scanner["sequences"];
   /**
    * Finishes measuring a `sequences` scan, which reads local files in file order. Call it when the
@@ -131,13 +135,13 @@ class MeasuringScanner implements Scanner {
         const { times, rows } = next.block;
         const { from, through } = request;
         // Record how far the scan has come, in case the consumer stops at this block.
-        this.covered =
+        this.scannedRange =
           request.direction === "forward"
             ? { from, through: next.watermark ?? times[0]! }
             : { from: (next.watermark ?? times[rows - 1]!) + 1n, through };
         yield next;
       }
-      this.covered = undefined;
+      this.scannedRange = undefined;
     } finally {
       finish();
     }
@@ -158,7 +162,7 @@ class MeasuringScanner implements Scanner {
       const readMs = Math.min(ms, stats.chunksDownloadMs);
       addStats(total, stats);
       const { streams, blocksRead: blocks } = stats;
-      this.measures.push({ stats, streams, blocks, readMs, workMs: ms - readMs });
+      this.measurements.push({ stats, streams, blocks, readMs, workMs: ms - readMs });
     };
     return { stats, finish };
   }
@@ -195,7 +199,7 @@ async function countStages(
 ) {
   const pacer = new Pacer(context.clock, context.signal);
   const counters = pipelines.map(({ log, ...range }) => {
-    const { stages } = partialPipeline(log);
+    const { stages } = getDistributableStages(log);
     const prefix = (stageIndex: number) => ({ ...log, stages: stages.slice(0, stageIndex + 1) });
     return {
       from: maxBigInt(range.from, from),

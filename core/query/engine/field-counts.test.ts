@@ -11,7 +11,7 @@ import {
   createCloningWorkers,
   createLayoutQuerier,
   EPOCH,
-  MEMORY,
+  INDEXED_LAYOUT,
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
@@ -20,7 +20,7 @@ import type { Querier } from "./querier.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
 const LINES = 1200;
-const INDEXED_LAYOUT = { ...MEMORY, flushedTenths: 10, hasSegments: true };
+const TASK_BYTES = 1 << 20;
 
 /** Generates JSON and logfmt lines with IDs that are always set, sometimes empty, or missing. */
 function generateEntries(random: Random): TestEntry[] {
@@ -58,7 +58,7 @@ async function countFromLines(querier: Querier, query: string): Promise<Record<s
 test("field counts equal those of the lines, without reading any text", async () => {
   let textTasks = 0;
   const entries = generateEntries(new Random(1));
-  const querier = await createLayoutQuerier(entries, INDEXED_LAYOUT, 1 << 20, (clock) => {
+  const querier = await createLayoutQuerier(entries, INDEXED_LAYOUT, TASK_BYTES, (clock) => {
     const workers = createCloningWorkers(clock);
     return {
       ...workers,

@@ -1,6 +1,7 @@
 /**
- * Replays the queries recorded from Loki 2.9.1 and 3.7.6 over the same lines, in blocks of 500
- * rows. Requests that need no execution, such as labels, are omitted.
+ * Tests that the engine gives the responses that were recorded from Loki 2.9.1 and 3.7.6, for the
+ * same queries over the same lines. The lines are held in a plain list, so no storage is involved.
+ * Requests that need no execution, such as labels, are omitted.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +22,7 @@ import type { Limits } from "../../model/limits.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { MemoryScanner } from "./scan/memory-scanner.ts";
 import { createStoppedClock, evaluate } from "./testing/evaluate.ts";
-import { instantParams, rangeParams } from "./testing/http-params.ts";
+import { parseInstantParams, parseRangeParams } from "./testing/http-params.ts";
 
 const CLOCK = createStoppedClock(RECORDED_AT);
 
@@ -52,7 +53,7 @@ const scanners = new Map<boolean, MemoryScanner>();
 function getScanner(withMetadata: boolean): MemoryScanner {
   const cached = scanners.get(withMetadata);
   if (cached !== undefined) return cached;
-  const scanner = new MemoryScanner(readCorpus(withMetadata), 500);
+  const scanner = new MemoryScanner(readCorpus(withMetadata), { blockRows: 500 });
   scanners.set(withMetadata, scanner);
   return scanner;
 }
@@ -61,7 +62,11 @@ async function handleRequest(request: Recorded, scanner: MemoryScanner): Promise
   const limits: Limits = { ...DEFAULT_LIMITS, maxQueryLengthMs: 0 };
   try {
     const instant = request.path.endsWith("/query");
-    const params = (instant ? instantParams : rangeParams)(request.params, RECORDED_AT, limits);
+    const params = (instant ? parseInstantParams : parseRangeParams)(
+      request.params,
+      RECORDED_AT,
+      limits,
+    );
     // Loki's frontend checks the number of steps before it parses the query, so the check also
     // applies to log queries.
     if (!instant && (params.end - params.start) / params.step > 11_000n) {

@@ -9,16 +9,17 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   MEMORY,
   runRangeQuery,
   SECOND,
 } from "../../server/routes/testing/storage-layouts.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
+const SMALL_TASK_BYTES = 1 << 14;
 const STREAM_COUNT = 8;
 const LINES_PER_STREAM = 400;
-/** A storage layout in which all lines are flushed and have index segments. */
-const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushedTenths: 10, hasSegments: true };
+const SMALL_BLOCK_LAYOUT = { ...INDEXED_LAYOUT, blockSize: 4096 };
 
 /**
  * Each line has a unique `trace_id` in its metadata. The last stream also has a stream label of
@@ -70,8 +71,8 @@ const CASES: readonly [string, readonly number[]][] = [
 
 for (const [name, layout, taskBytes] of [
   ["in memory", MEMORY, undefined],
-  ["in memory in small tasks", { ...INDEXED_LAYOUT, flushedTenths: 0 }, 1 << 14],
-  ["stored", INDEXED_LAYOUT, 1 << 14],
+  ["in memory in small tasks", { ...SMALL_BLOCK_LAYOUT, flushedTenths: 0 }, SMALL_TASK_BYTES],
+  ["stored", SMALL_BLOCK_LAYOUT, SMALL_TASK_BYTES],
 ] as const) {
   test(`${name}: log and metric queries with a metadata filter select the expected lines`, async () => {
     const querier = await createLayoutQuerier(LINES, layout, taskBytes);
@@ -92,7 +93,7 @@ for (const [name, layout, taskBytes] of [
 }
 
 test("chunks that lack the trace ID are not fetched", async () => {
-  const querier = await createLayoutQuerier(LINES, INDEXED_LAYOUT, 1 << 14);
+  const querier = await createLayoutQuerier(LINES, SMALL_BLOCK_LAYOUT, SMALL_TASK_BYTES);
   const selected = '{app="x", pod!="7"} | trace_id="t42"';
   for (const query of [selected, `sum(count_over_time(${selected} [1m]))`]) {
     const times = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };

@@ -2,15 +2,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
-import { checkEnabled } from "./limits/admission.ts";
+import { checkQueryingEnabled } from "./limits/admission.ts";
 import { mergeTenantLimits } from "./multi-tenant.ts";
 
 test("a multi-tenant query is rejected if querying is disabled for one of its tenants", () => {
-  checkEnabled(mergeTenantLimits([DEFAULT_LIMITS, DEFAULT_LIMITS]));
+  checkQueryingEnabled(mergeTenantLimits([DEFAULT_LIMITS, DEFAULT_LIMITS]));
   for (const disabled of [{ maxQueryParallelism: 0 }, { tsdbMaxQueryParallelism: 0 }]) {
     const tenants = [DEFAULT_LIMITS, { ...DEFAULT_LIMITS, ...disabled }];
     for (const limits of [tenants, tenants.toReversed()])
-      assert.throws(() => checkEnabled(mergeTenantLimits(limits)), /querying is disabled/);
+      assert.throws(() => checkQueryingEnabled(mergeTenantLimits(limits)), /querying is disabled/);
   }
 });
 

@@ -17,9 +17,9 @@ const LABEL_SET = { labels: [["app", "x"]], metadata: [], parsed: [] } as const;
 const NEVER_ABORTED = new AbortController().signal;
 
 /**
- * A fake query service with a line at each timestamp. Every call reports `bytesEach` bytes read.
+ * A fake query service with a line at each timestamp. Every call reports `bytesPerCall` bytes read.
  */
-function createFakeService(times: readonly bigint[], bytesEach: number): QueryService {
+function createFakeService(times: readonly bigint[], bytesPerCall: number): QueryService {
   const lines = (_tenants: unknown, request: LinesRequest) => {
     const isForward = request.direction === "forward";
     const after = request.cursor ? parseCursor(request.cursor, request) : undefined;
@@ -30,7 +30,7 @@ function createFakeService(times: readonly bigint[], bytesEach: number): QuerySe
       .filter((time) => !after || (isForward ? time >= after.time : time <= after.time))
       .sort((a, b) => Number(isForward ? a - b : b - a))
       .filter((time) => !(time === after?.time && skip-- > 0));
-    const scan = { ...newScanStats(), decompressedBytes: bytesEach };
+    const scan = { ...newScanStats(), decompressedBytes: bytesPerCall };
     const returned = remaining.slice(0, request.limit);
     const last = returned.at(-1) ?? 0n;
     const count = returned.filter((time) => time === last).length;
@@ -55,27 +55,23 @@ function createFakeService(times: readonly bigint[], bytesEach: number): QuerySe
   } as unknown as QueryService;
 }
 
-/**
- * Follows cursors to the end, with a limit of 1000 bytes per page. Returns the lines (`found`) and
- * the number of pages (`count`).
- */
+/** Follows cursors to the end, with a limit of 1000 bytes per page. */
 async function readAllPages(
   times: readonly bigint[],
   direction: Direction,
-  limit: number,
-  bytesPerCall: number,
+  { limit, bytesPerCall }: { limit: number; bytesPerCall: number },
 ) {
   const prepare = limitPageBytes({
     query: createFakeService(times, bytesPerCall),
     clock: new SimClock(),
     maxBytes: 1000,
   });
-  const found: string[] = [];
+  const allLines: string[] = [];
   // An empty cursor requests the first page.
   let cursor = "" as string | undefined;
-  let count = 0;
+  let pageCount = 0;
   while (cursor !== undefined) {
-    assert.ok(++count < 200, "pagination must terminate");
+    assert.ok(++pageCount < 200, "pagination must terminate");
     const response = await prepare([SINGLE_TENANT], {
       kind: "range",
       query: '{app="x"}',
@@ -90,10 +86,10 @@ async function readAllPages(
     assert.equal(response.result.kind, "streams");
     const lines = response.result.streams.flatMap(({ entries }) => entries);
     assert.ok(lines.length <= limit);
-    found.push(...lines.map(({ line }) => line));
+    allLines.push(...lines.map(({ line }) => line));
     cursor = response.cursor;
   }
-  return { found, count };
+  return { allLines, pageCount };
 }
 
 test("every line is returned once for any line and byte limit", async () => {
@@ -103,17 +99,23 @@ test("every line is returned once for any line and byte limit", async () => {
   const forward = times.map(String);
   for (const limit of [1, 2, 3, 100]) {
     // The page's 1000 bytes are used up never, after three slices, or after one.
-    for (const bytes of [1, 400, 5000]) {
-      assert.deepEqual((await readAllPages(times, "forward", limit, bytes)).found, forward);
-      const backward = await readAllPages(times, "backward", limit, bytes);
-      assert.deepEqual(backward.found, forward.toReversed());
+    for (const bytesPerCall of [1, 400, 5000]) {
+      assert.deepEqual(
+        (await readAllPages(times, "forward", { limit, bytesPerCall })).allLines,
+        forward,
+      );
+      const backward = await readAllPages(times, "backward", { limit, bytesPerCall });
+      assert.deepEqual(backward.allLines, forward.toReversed());
     }
   }
 });
 
 test("a search without matches still ends its pages at the byte limit", async () => {
-  assert.equal((await readAllPages([], "backward", 10, 1)).count, 1);
-  const { found, count } = await readAllPages([], "backward", 10, 600);
-  assert.deepEqual(found, []);
-  assert.ok(count > 1);
+  assert.equal((await readAllPages([], "backward", { limit: 10, bytesPerCall: 1 })).pageCount, 1);
+  const { allLines, pageCount } = await readAllPages([], "backward", {
+    limit: 10,
+    bytesPerCall: 600,
+  });
+  assert.deepEqual(allLines, []);
+  assert.ok(pageCount > 1);
 });

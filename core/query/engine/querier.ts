@@ -37,32 +37,32 @@ import { parseCursor, printCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
 import { explainQuery } from "./explain.ts";
 import {
-  allowedRange,
-  checkEnabled,
+  applyRangeLimits,
   checkMatchers,
   checkQuery,
+  checkQueryingEnabled,
   checkQueryPolicy,
   classifyQuery,
   planWithinLimits,
 } from "./limits/admission.ts";
 import { checkBytesRead, listScans } from "./limits/estimate.ts";
 import { TimeLimit } from "./limits/time-limit.ts";
-import { type MetadataQueries, metadataQueries } from "./metadata/queries.ts";
+import { createMetadataQueries, type MetadataQueries } from "./metadata/queries.ts";
 import { scanCounts } from "./operators/counts/scan-counts.ts";
-import { lineContext } from "./operators/line-context.ts";
+import { readLineContext } from "./operators/line-context.ts";
 import { checkCursor, LogQuery } from "./operators/log-query.ts";
 import { checkContextSize } from "./operators/match-context.ts";
-import { linesMemory } from "./operators/ordered-rows.ts";
+import { estimateBatchMemory } from "./operators/ordered-rows.ts";
 import { planCount } from "./plan/counts.ts";
 import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
-import { createEmptyResult, type ValidatedQuery, validateQuery } from "./prepare-query.ts";
 import { collectPage, collectWithContext, runWithStats } from "./response.ts";
 import { restrictSource, restrictTail } from "./restricted-source.ts";
 import { Budget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import { createQueryScope, type Scope, type ScopeDeps } from "./scope.ts";
 import { type SubscribeToTail, tail } from "./tail.ts";
+import { createEmptyResult, type ValidatedQuery, validateQuery } from "./validate-query.ts";
 
 export interface QuerierDeps extends ScopeDeps {
   readonly search: ByteSearch;
@@ -84,7 +84,7 @@ export class Querier implements QueryService {
 
   constructor(deps: QuerierDeps) {
     this.#deps = deps;
-    this.#metadata = metadataQueries(deps);
+    this.#metadata = createMetadataQueries(deps);
   }
 
   restrict(policy: LabelPolicy): Querier {
@@ -103,24 +103,25 @@ export class Querier implements QueryService {
     const query = this.#validate(tenants, request);
     const { expr } = query;
     const kind = classifyQuery(expr);
-    // If the request is one time split of a larger query, `parentQuery` holds that query's range. The
-    // length and byte limits apply to the larger query.
+    // If the request is one time split of a larger query, `parentQuery` holds that query's range.
+    // The length and byte limits apply to the larger query.
     const parent = request.kind === "range" && request.parentQuery;
     const fullQuery = parent ? this.#validate(tenants, { ...request, ...parent }) : query;
     const isLog = request.kind === "range" && expr.kind === "log";
     const isPage = isLog && request.cursor !== undefined;
-    const hasNeighbors = isLog && request.around !== undefined;
-    if (isPage && hasNeighbors)
+    const hasContextLines = isLog && request.around !== undefined;
+    if (isPage && hasContextLines)
       throw new BadRequest("a cursor cannot be combined with before or after");
-    // Pages and context lines use a line reader. For all other queries, `open` is undefined.
-    const open =
-      isPage || hasNeighbors ? this.#createLineReader({ ...query, expr }, request) : undefined;
+    // Pages and context lines use a line reader. For all other queries, `startReading` is
+    // undefined.
+    const startReading =
+      isPage || hasContextLines ? this.#createLineReader({ ...query, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
-      if (open === undefined)
+      if (startReading === undefined)
         return await this.#run(query, signal, fullQuery, request.partialSeries);
       return await this.#withMemory(signal, (memory) => {
-        const lines = open(signal, memory);
+        const lines = startReading(signal, memory);
         const budget = new Budget(query.scope.limits.maxQueryMemoryBytes, memory);
         if (isPage) return collectPage(this.#deps.clock, lines, budget);
         return collectWithContext(this.#deps.clock, lines, request.direction, budget);
@@ -134,9 +135,9 @@ export class Querier implements QueryService {
     const { expr } = query;
     checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
-    const open = this.#createLineReader({ ...query, expr }, request);
+    const startReading = this.#createLineReader({ ...query, expr }, request);
     const memory = this.#deps.memory?.createReservation();
-    const response = open(signal, memory);
+    const response = startReading(signal, memory);
     return { ...response, batches: releaseMemoryAfter(response.batches, memory) };
   }
 
@@ -203,10 +204,14 @@ export class Querier implements QueryService {
     const expr = { kind: "log", matchers, stages: [] } as const;
     // A context request has no entry limit, so the 0 leaves only the label requirements to check.
     checkQuery(expr, { limit: 0 }, scope.limits);
-    checkEnabled(scope.limits);
+    checkQueryingEnabled(scope.limits);
     checkQueryPolicy(expr, text, scope.limits);
     return await this.#execute(scope, signal, (context) =>
-      runWithStats(context.clock, () => lineContext(request, scope.limits, context), context.stats),
+      runWithStats(
+        context.clock,
+        () => readLineContext(request, scope.limits, context),
+        context.stats,
+      ),
     );
   }
 
@@ -239,7 +244,7 @@ export class Querier implements QueryService {
     checkMatchers(expr, scope.limits);
     const history = async (from: bigint, end: bigint): Promise<QueryResult> => {
       // A range that is entirely beyond the lookback becomes empty.
-      const start = allowedRange({ start: from, end }, scope.limits, clock.now())?.start ?? end;
+      const start = applyRangeLimits({ start: from, end }, scope.limits, clock.now())?.start ?? end;
       const params: QueryParams = {
         start,
         end,
@@ -292,8 +297,8 @@ export class Querier implements QueryService {
   ): Promise<T> {
     const attempt = (allowsPushdown: boolean) =>
       this.#withMemory(signal, (memory) => {
-        const { limit, context } = this.#createContext(scope, signal, memory);
-        return limit.run(() => work({ ...context, allowsPushdown }));
+        const { timeLimit, context } = this.#createContext(scope, signal, memory);
+        return timeLimit.run(() => work({ ...context, allowsPushdown }));
       });
     try {
       return await attempt(true);
@@ -320,9 +325,16 @@ export class Querier implements QueryService {
     memory: MemoryReservation | undefined,
   ) {
     const { search, clock } = this.#deps;
-    const limit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
-    const context = { scanner, search, clock, stats: newScanStats(), signal: limit.signal, memory };
-    return { limit, context };
+    const timeLimit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
+    const context = {
+      scanner,
+      search,
+      clock,
+      stats: newScanStats(),
+      signal: timeLimit.signal,
+      memory,
+    };
+    return { timeLimit, context };
   }
 
   /** Validates the request now; the returned function starts reading. */
@@ -333,7 +345,7 @@ export class Querier implements QueryService {
     const after = cursor ? parseCursor(cursor, request) : undefined;
     const plan = logPlan(expr, params);
     return (signal: AbortSignal, memory?: MemoryReservation): LinesOutput => {
-      const { limit, context } = this.#createContext(scope, signal, memory);
+      const { timeLimit, context } = this.#createContext(scope, signal, memory);
       const query = new LogQuery(plan, params.limits, context, { after });
       async function* batches() {
         const scans = [{ ...plan, matchers: expr.matchers }];
@@ -342,7 +354,7 @@ export class Querier implements QueryService {
       }
       const next = () =>
         query.hasMore && !around ? printCursor(query.position!, request) : undefined;
-      return { batches: limit.iterate(batches()), scan: context.stats, cursor: next };
+      return { batches: timeLimit.iterate(batches()), scan: context.stats, cursor: next };
     };
   }
 
@@ -377,7 +389,7 @@ async function* coalesce(batches: LinesOutput["batches"]) {
   let bytes = 0;
   for await (const batch of batches) {
     for (const line of batch) lines.push(line);
-    bytes += linesMemory(batch);
+    bytes += estimateBatchMemory(batch);
     if (bytes < BATCH_BYTES) continue;
     yield lines.splice(0);
     bytes = 0;

@@ -10,6 +10,7 @@ import { printExpr } from "../../logql/syntax/print.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   MEMORY,
   runRangeQuery,
   SECOND,
@@ -33,9 +34,9 @@ const FILTERS: Readonly<Record<string, readonly number[]>> = {
 };
 
 test("a line filter matches part of a character, in memory and with the index", async () => {
-  for (const layout of [MEMORY, { ...MEMORY, flushedTenths: 10, hasSegments: true }]) {
-    // The last argument is the size of a scan task in bytes.
-    const querier = await createLayoutQuerier(ENTRIES, layout, 10);
+  for (const layout of [MEMORY, INDEXED_LAYOUT]) {
+    const taskBytes = 10;
+    const querier = await createLayoutQuerier(ENTRIES, layout, taskBytes);
     for (const [filter, indexes] of Object.entries(FILTERS)) {
       const result = await runRangeQuery(querier, `{app="x"} ${filter}`);
       assert.ok(result.kind === "streams");

@@ -1,4 +1,8 @@
-/** Replays the queries recorded from Loki with intact, corrupt and missing index segments. */
+/**
+ * Tests that index segments, the files with which queries avoid fetching chunks, never affect
+ * results. The queries recorded from Loki must give Loki's responses with intact, corrupt and
+ * missing segments.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -17,10 +21,10 @@ import { SEGMENTS_PREFIX } from "../../storage/store/segments/keys.ts";
 
 /** Counts how often chunks are fetched. */
 class CountingStore extends MemoryObjectStore {
-  chunks = 0;
+  chunkFetches = 0;
   override get(key: string, options?: GetOptions): Promise<Uint8Array | undefined> {
     // Every object outside these two prefixes is a chunk.
-    if (!/^(index|lokits)\//.test(key)) this.chunks++;
+    if (!/^(index|lokits)\//.test(key)) this.chunkFetches++;
     return super.get(key, options);
   }
 }
@@ -56,14 +60,14 @@ for (const [file, withMetadata] of [
 
     /** Returns the number of chunks fetched for all queries. */
     const replayAll = async (scenario: string) => {
-      objects.chunks = 0;
+      objects.chunkFetches = 0;
       const { source } = openCorpusBucket(objects);
       await assertRecordedResponses(
         requests,
         createCorpusQuerier(source, { inParts: true }),
         scenario,
       );
-      return objects.chunks;
+      return objects.chunkFetches;
     };
     const fetchedWhenIntact = await replayAll("intact");
 

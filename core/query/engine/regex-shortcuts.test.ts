@@ -18,6 +18,7 @@ import type { Block } from "../../model/block.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   MEMORY,
   runRangeQuery,
   SECOND,
@@ -241,7 +242,7 @@ test("the file prefilter accepts very long lines without searching them, and sti
 
 for (const [name, layout] of [
   ["in memory", MEMORY],
-  ["with segments", { ...MEMORY, blockSize: 4096, flushedTenths: 10, hasSegments: true }],
+  ["with segments", { ...INDEXED_LAYOUT, blockSize: 4096 }],
 ] as const) {
   test(`planned queries agree with re2js, ${name}`, async () => {
     const entries = TEXTS.map((line, row) => ({

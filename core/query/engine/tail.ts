@@ -54,8 +54,8 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
   // Subscribe before reading the history, so that no line falls between the two.
   const subscription = follow(tenant, expr.matchers);
   try {
-    const now = clock.now();
-    const historyEntries = toTailEntries(await deps.history(request.start, now));
+    const historyEnd = clock.now();
+    const historyEntries = toTailEntries(await deps.history(request.start, historyEnd));
     const emitted = new EmittedLines();
     for (const entry of historyEntries) emitted.add(getEntryKey(entry));
     if (historyEntries.length > 0) yield { entries: historyEntries };
@@ -66,12 +66,12 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
       const { rows, dropped, unlistedDropCount = 0 } = subscription.take();
       const entries = rows
         .flatMap((block) => runPipeline(pipeline, block))
-        // A line newer than `now` cannot be in the history. An older line is dropped if the history
-        // had it.
-        .filter((entry) => entry.time > now || !emitted.consume(getEntryKey(entry)))
+        // A line newer than `historyEnd` cannot be in the history. An older line is dropped if the
+        // history had it.
+        .filter((entry) => entry.time > historyEnd || !emitted.consume(getEntryKey(entry)))
         .sort((a, b) => compareBigInts(a.time, b.time));
       // After this window, no historical line can arrive again.
-      if (clock.now() > now + DEDUPLICATION_WINDOW_NS) emitted.clear();
+      if (clock.now() > historyEnd + DEDUPLICATION_WINDOW_NS) emitted.clear();
       if (entries.length === 0 && dropped.length === 0 && unlistedDropCount === 0) continue;
       yield {
         entries,

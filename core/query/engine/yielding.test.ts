@@ -18,7 +18,7 @@ const BASE = 1_700_002_800n * NS_PER_SECOND;
 const SERIES = 100;
 const STEPS = 4000;
 
-function generateEntries(count: number, streams: number): TestEntry[] {
+function generateEntries({ count, streams }: { count: number; streams: number }): TestEntry[] {
   return Array.from({ length: count }, (_, index) => ({
     labels: createLabels({ app: "a", pod: `${index % streams}` }),
     time: BASE + BigInt(Math.floor(index / streams)) * NS_PER_MS,
@@ -29,7 +29,11 @@ function generateEntries(count: number, streams: number): TestEntry[] {
 }
 
 /** Counts yields under a clock on which every time slice has already expired. */
-async function countYields(query: string, lines: TestEntry[], steps = STEPS): Promise<number> {
+async function countYields(
+  query: string,
+  lines: TestEntry[],
+  { steps = STEPS } = {},
+): Promise<number> {
   let ms = 0;
   let yields = 0;
   const clock: Clock = {
@@ -57,12 +61,15 @@ async function countYields(query: string, lines: TestEntry[], steps = STEPS): Pr
 }
 
 const COUNTS = 'count_over_time({app="a"}[1d])';
-const ONE_LINE_PER_SERIES = generateEntries(SERIES, SERIES);
+const ONE_LINE_PER_SERIES = generateEntries({ count: SERIES, streams: SERIES });
 
 test("range and vector operators yield on few series with many points", async () => {
   const baseline = await countYields(COUNTS, ONE_LINE_PER_SERIES);
   // The same query with only two steps must yield clearly less often.
-  assert.ok(baseline >= (await countYields(COUNTS, ONE_LINE_PER_SERIES, 2)) + 10, `${baseline}`);
+  assert.ok(
+    baseline >= (await countYields(COUNTS, ONE_LINE_PER_SERIES, { steps: 2 })) + 10,
+    `${baseline}`,
+  );
   for (const query of [`topk(${SERIES}, ${COUNTS})`, `max by (pod) (${COUNTS})`]) {
     const yields = await countYields(query, ONE_LINE_PER_SERIES);
     assert.ok(yields >= baseline + 10, `${query}: ${yields} after ${baseline}`);
@@ -70,12 +77,12 @@ test("range and vector operators yield on few series with many points", async ()
 });
 
 test("quantile_over_time and rate_counter yield while sorting a large series", async () => {
-  const lines = generateEntries(60_000, 2);
+  const lines = generateEntries({ count: 60_000, streams: 2 });
   const samples = '{app="a"} | logfmt | drop pod | unwrap n [1d]';
   // `max_over_time` reads the same samples but does not sort them.
-  const baseline = await countYields(`max_over_time(${samples})`, lines, 2);
+  const baseline = await countYields(`max_over_time(${samples})`, lines, { steps: 2 });
   for (const query of [`quantile_over_time(0.5, ${samples})`, `rate_counter(${samples})`]) {
-    const yields = await countYields(query, lines, 2);
+    const yields = await countYields(query, lines, { steps: 2 });
     assert.ok(yields >= baseline + 3, `${query}: ${yields} after ${baseline}`);
   }
 });

@@ -15,7 +15,7 @@ import {
 } from "../../model/result.ts";
 import { addStats, newScanStats } from "../../model/stats.ts";
 import type { LineEntry, QueryOutput, QueryStats } from "../../ports/query-service.ts";
-import { orderLines } from "../engine/operators/global-stages.ts";
+import { applyGlobalStages } from "../engine/operators/global-stages.ts";
 import type { SortedBatch } from "../engine/operators/merge.ts";
 import { mergeRuns } from "../engine/operators/merge.ts";
 import type { LogPlan } from "../engine/plan/plan.ts";
@@ -53,7 +53,7 @@ export async function mergeSortedLines(
 ): Promise<readonly LineEntry[]> {
   const sorts = plan.log.stages.filter((stage) => stage.kind === "sort");
   const order = { scanned: plan.direction, requested: plan.direction, pacer };
-  return await orderLines(await mergeLines(responses, plan), sorts, order);
+  return await applyGlobalStages(await mergeLines(responses, plan), sorts, order);
 }
 
 function sortedBatch({ labels, entries }: ResultStream): SortedBatch<LineEntry> {

@@ -20,7 +20,7 @@ import type {
   Warn,
 } from "../../ports/query-service.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
-import { allowedRange } from "../engine/limits/admission.ts";
+import { applyRangeLimits } from "../engine/limits/admission.ts";
 import { computeVolume } from "../engine/metadata/volume.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { createQueryScope } from "../engine/scope.ts";
@@ -165,7 +165,7 @@ export function metadataService(
     context: RequestContext,
   ): Promise<T[]> {
     const scope = tenantScope(context.tenants);
-    const window = allowedRange(range, scope.limits, clock.now());
+    const window = applyRangeLimits(range, scope.limits, clock.now());
     if (window === undefined) return [];
     const { start, end } = window;
     const size = msToNs(scope.limits.splitMetadataQueriesByIntervalMs);

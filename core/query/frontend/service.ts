@@ -22,8 +22,8 @@ import type {
 import { classifyQuery } from "../engine/limits/admission.ts";
 import { checkTotalBytes, listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
-import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/prepare-query.ts";
 import { createQueryScope } from "../engine/scope.ts";
+import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/validate-query.ts";
 import { buildMergedResponse, mergeLines, mergeSortedLines } from "./merge.ts";
 import { type MetadataOptions, metadataService } from "./metadata.ts";
 import { parseQuerierResponse } from "./parse-response.ts";

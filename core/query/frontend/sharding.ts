@@ -20,11 +20,11 @@ import { listScans } from "../engine/limits/estimate.ts";
 import { sortCooperatively } from "../engine/operators/cooperative-sort.ts";
 import { buildMetricResult } from "../engine/operators/vector/result.ts";
 import { inBatches } from "../engine/operators/vector/series.ts";
-import { ADD, type Combine, canSplitPlan, shardCombiner } from "../engine/plan/distribution.ts";
+import { ADD, type Combine, canSplitPlan, getShardCombiner } from "../engine/plan/distribution.ts";
 import { type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { lastStep, stepTimeMs } from "../engine/plan/steps.ts";
-import type { ValidatedQuery } from "../engine/prepare-query.ts";
 import { Budget } from "../engine/runtime/budget.ts";
+import type { ValidatedQuery } from "../engine/validate-query.ts";
 import { buildMergedResponse, mergeLines } from "./merge.ts";
 import { lookaheadFor, type RequestContext } from "./querier-api.ts";
 
@@ -86,7 +86,7 @@ export async function runSharded(
     const pacer = new Pacer(query.clock, context.signal);
     const budget = new Budget(params.limits.maxQueryMemoryBytes, context.memory);
     const leaves = plan.leaves.map(({ op }, leaf) => ({
-      series: () => combineShards(responses[leaf]!, shardCombiner(op)!, plan, pacer),
+      series: () => combineShards(responses[leaf]!, getShardCombiner(op)!, plan, pacer),
     }));
     const options = { context: { stats: newScanStats() }, budget, pacer };
     const result = await buildMetricResult(plan, leaves, options);
@@ -138,7 +138,7 @@ function losesEmptyLabels({ leaves, scans }: MetricPlan): boolean {
   return scans
     .flatMap((scan) => scan.reads)
     .filter((read) => read.aggregation.grouping?.without === true)
-    .some((read) => read.leaves.some((leaf) => shardCombiner(leaves[leaf]!.op) === ADD));
+    .some((read) => read.leaves.some((leaf) => getShardCombiner(leaves[leaf]!.op) === ADD));
 }
 
 export function readsBoltIndex(plan: Plan, schema: Schema): boolean {
@@ -154,7 +154,7 @@ function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
   const { aggregation } = reads.find((read) => read.leaves.includes(index))!;
   const leaf = { ...aggregation, op, range: { ...aggregation.range, range, offset } };
   const { grouping, ...inner } = leaf;
-  if (grouping === undefined || shardCombiner(op) !== ADD) return printExpr(leaf);
+  if (grouping === undefined || getShardCombiner(op) !== ADD) return printExpr(leaf);
   // The planner may have pushed a grouping into an aggregation such as `rate`. That is not valid
   // LogQL, so print it as an outer `sum`.
   return printExpr({ kind: "vector-aggregation", op: "sum", grouping, inner });

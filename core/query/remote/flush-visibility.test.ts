@@ -22,11 +22,13 @@ import { toPushedStream } from "../engine/scan/memory-scanner.ts";
 const START = 1_700_000_000_000_000_000n;
 const SECOND = 1_000_000_000n;
 const LINES = 40;
+/** Just over the idle period after which a chunk is flushed. */
+const PAST_IDLE_PERIOD_MS = 31 * 60_000;
 
 /**
  * Creates three ingesters and a querier over one store. An ingester keeps lines in memory for
- * `indexVisibilityDelayMs` after it uploads their index. If `isSingleProcess` is set, the querier shares the first
- * ingester's view of the store, as in a single process.
+ * `indexVisibilityDelayMs` after it uploads their index. If `isSingleProcess` is set, the querier
+ * shares the first ingester's view of the store, as in a single process.
  */
 async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false } = {}) {
   const objects = new MemoryObjectStore();
@@ -81,11 +83,10 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
     for (const flusher of flushers) await step(flusher);
   };
   // Store one line first to create the index folder, so that the querier can cache its listing.
-  // Here and in the tests, 31 minutes is just over the idle period after which a chunk is flushed.
   await push(0);
-  await clock.advance(31 * 60_000);
+  await clock.advance(PAST_IDLE_PERIOD_MS);
   await forEachFlusher((flusher) => flusher.sweep({ force: true }));
-  await clock.advance(31 * 60_000);
+  await clock.advance(PAST_IDLE_PERIOD_MS);
   for (let number = 1; number < LINES; number++) await push(number);
   return { clock, countLines, getIndexStats, forEachFlusher, members: cluster.members };
 }
@@ -97,7 +98,7 @@ for (const [variant, indexVisibilityDelayMs] of [
   test(`no line is missing during a flush: ${variant}`, async () => {
     const { clock, countLines, forEachFlusher, members } = await setup(indexVisibilityDelayMs);
     assert.equal(await countLines(), LINES, "in memory");
-    await clock.advance(31 * 60_000);
+    await clock.advance(PAST_IDLE_PERIOD_MS);
     await forEachFlusher((flusher) => flusher.sweep());
     assert.equal(await countLines(), LINES, "stored, no index yet");
     await forEachFlusher((flusher) => flusher.uploadIndex());
@@ -129,7 +130,7 @@ for (const isSingleProcess of [false, true]) {
     const assertCount = async (when: string) =>
       assert.equal((await getIndexStats()).entries, LINES, when);
     await assertCount("in memory");
-    await clock.advance(31 * 60_000);
+    await clock.advance(PAST_IDLE_PERIOD_MS);
     await forEachFlusher((flusher) => flusher.sweep());
     await assertCount("stored, no index yet");
     await forEachFlusher((flusher) => flusher.uploadIndex());

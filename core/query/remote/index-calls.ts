@@ -30,16 +30,16 @@ const MAX_STREAMS = 1_000_000;
  * Prints a selector with `__name__="logs"` added. Loki's legacy index gives every stream that
  * metric name.
  */
-export function indexSelector({ matchers }: Select): string {
+export function printIndexSelector({ matchers }: Select): string {
   return printMatchers([...matchers, { name: METRIC_NAME, op: "=", value: "logs" }]);
 }
 
 /** Builds the common fields of an index request, with times in Unix milliseconds. */
-export function indexRequest({ matchers, from, through }: Select) {
+export function buildIndexRequest({ matchers, from, through }: Select) {
   return { matchers: printMatchers(matchers), from: nsToMs(from), through: nsToMsCeil(through) };
 }
 
-export type IndexRequest = ReturnType<typeof indexRequest>;
+export type IndexRequest = ReturnType<typeof buildIndexRequest>;
 
 /** Converts an index RPC's request to a `Select`. An empty selector matches every stream. */
 export function parseIndexRequest(request: IndexRequest, call: ServerCallContext): Select {
@@ -53,13 +53,13 @@ export function parseIndexRequest(request: IndexRequest, call: ServerCallContext
  * labels that the selector mentions, so `names` must list all label names. Peers report only total
  * entry and chunk counts, which are apportioned to streams by bytes.
  */
-export function volumesCall(
+export function createVolumesCall(
   methods: SizeMethods,
   select: Select,
   names: readonly string[],
   streamCache: StreamCache,
 ): PeerCall<StreamVolume[]> {
-  const request = indexRequest(select);
+  const request = buildIndexRequest(select);
   const wildcardMatchers = names.map((name) => ({ name, op: "=~", value: ".*" }) as const);
   const matchers = printMatchers([...select.matchers, ...wildcardMatchers]);
   const byStream = { ...request, matchers, limit: MAX_STREAMS, aggregateBy: "series" };
@@ -76,6 +76,7 @@ export function volumesCall(
   };
 }
 
+/** Builds the response to a statistics RPC, by summing the volumes of all streams. */
 export function indexStats(volumes: readonly StreamVolume[]): IndexStats {
   const sum = (name: "chunks" | "bytes" | "entries") =>
     volumes.reduce((total, volume) => total + volume[name], 0);
@@ -87,7 +88,7 @@ export function indexStats(volumes: readonly StreamVolume[]): IndexStats {
  * Builds the response to a volume RPC. `volume_max_series` is left to the client, which merges
  * several responses.
  */
-export async function volumeResponse(
+export async function buildVolumeResponse(
   { limit, targetLabels, aggregateBy: by }: MessageOf<typeof VOLUME_REQUEST>,
   { matchers }: Select,
   volumes: readonly StreamVolume[],

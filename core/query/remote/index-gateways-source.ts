@@ -18,7 +18,7 @@ import { readStreamFromChunks, toUnsizedRef } from "../../storage/store/chunks/i
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IndexedSeries } from "../../storage/tsdb/series-cache.ts";
 import { listLabelNames } from "../engine/restricted-source.ts";
-import { indexRequest, indexSelector, volumesCall } from "./index-calls.ts";
+import { buildIndexRequest, createVolumesCall, printIndexSelector } from "./index-calls.ts";
 import { StreamCache } from "./stream-cache.ts";
 import { decodeStreamChunks } from "./stream-chunks.ts";
 
@@ -55,17 +55,18 @@ export class IndexGatewaysSource implements LogSource {
 
   async streams(select: Select): Promise<StreamSpans[]> {
     const { buckets } = this.#options;
-    const reply = await this.#chunkRefs(select, { totals: false });
-    if (reply === undefined) return await buckets.source.streams(select);
+    const response = await this.#requestChunkRefs(select, { totals: false });
+    if (response === undefined) return await buckets.source.streams(select);
     const withSpans = ({ stream, chunks }: IndexedSeries) => ({
       stream,
       spans: buckets.spans(select, stream, chunks),
     });
     // Only lokits gateways send `streams`. Loki's send fingerprints, whose labels are looked up
     // below.
-    if (reply.streams) return decodeStreamChunks(reply.streams, this.#streamCache).map(withSpans);
+    if (response.streams)
+      return decodeStreamChunks(response.streams, this.#streamCache).map(withSpans);
     const streams = new Map((await this.series(select)).map((item) => [item.fingerprint, item]));
-    const groups = groupBy(reply.refs, ({ fingerprint }) => fingerprint);
+    const groups = groupBy(response.refs, ({ fingerprint }) => fingerprint);
     const all = Array.from(groups, async ([fingerprint, chunkRefs]) => {
       const refs = chunkRefs.map((item) =>
         toUnsizedRef({ ...item, fromMs: item.from, throughMs: item.through }),
@@ -79,10 +80,10 @@ export class IndexGatewaysSource implements LogSource {
   }
 
   async series(select: Select): Promise<StreamId[]> {
-    const request = { ...indexRequest(select), matchers: indexSelector(select) };
-    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.series, request));
-    if (reply === undefined) return await this.#options.buckets.source.series(select);
-    return reply.series.map(({ labels }) =>
+    const request = { ...buildIndexRequest(select), matchers: printIndexSelector(select) };
+    const response = await this.#callAnyGateway(select, unaryCall(INDEX_GATEWAY.series, request));
+    if (response === undefined) return await this.#options.buckets.source.series(select);
+    return response.series.map(({ labels }) =>
       this.#streamCache.fromLabels(
         createLabels(labels.map(({ name, value }) => [name, value] as const)),
       ),
@@ -92,45 +93,62 @@ export class IndexGatewaysSource implements LogSource {
   async labelNames(select: Select): Promise<string[]> {
     // Gateways of Loki 2.9 ignore the matchers of this call.
     if (select.matchers.length > 0) return listLabelNames(await this.series(select));
-    const request = { ...indexRequest(select), metricName };
-    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.labelNames, request));
-    return reply ? [...reply.values] : this.#options.buckets.source.labelNames(select);
+    const request = { ...buildIndexRequest(select), metricName };
+    const response = await this.#callAnyGateway(
+      select,
+      unaryCall(INDEX_GATEWAY.labelNames, request),
+    );
+    return response ? [...response.values] : this.#options.buckets.source.labelNames(select);
   }
 
   async labelValues(select: Select, labelName: string): Promise<string[]> {
-    const request = { ...indexRequest(select), metricName, labelName };
-    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.labelValues, request));
-    return reply ? [...reply.values] : this.#options.buckets.source.labelValues(select, labelName);
+    const request = { ...buildIndexRequest(select), metricName, labelName };
+    const response = await this.#callAnyGateway(
+      select,
+      unaryCall(INDEX_GATEWAY.labelValues, request),
+    );
+    return response
+      ? [...response.values]
+      : this.#options.buckets.source.labelValues(select, labelName);
   }
 
   async volume(select: Select): Promise<StreamVolume[]> {
-    const sized = this.#hasExtension ? await this.#chunkRefs(select, { totals: true }) : undefined;
+    const sized = this.#hasExtension
+      ? await this.#requestChunkRefs(select, { totals: true })
+      : undefined;
     const totals = sized?.volumes?.streams;
     if (totals)
       return totals.map((item) => ({ ...item, stream: this.#streamCache.fromText(item.labels) }));
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const call = volumesCall(INDEX_GATEWAY, select, names, this.#streamCache);
-    const reply = await this.#call(select, call);
-    return reply ?? this.#options.buckets.source.volume(select);
+    const call = createVolumesCall(INDEX_GATEWAY, select, names, this.#streamCache);
+    const response = await this.#callAnyGateway(select, call);
+    return response ?? this.#options.buckets.source.volume(select);
   }
 
   /**
    * Calls GetChunkRef with the lokits extension. With `totals`, it requests each stream's volume
    * instead of its chunks.
    */
-  async #chunkRefs(select: Select, byStream: { readonly totals: boolean }) {
-    const request = { ...indexRequest(select), matchers: indexSelector(select), byStream };
-    const reply = await this.#call(select, unaryCall(INDEX_GATEWAY.chunkRefs, request));
-    this.#hasExtension = (reply?.streams ?? reply?.volumes) !== undefined;
-    return reply;
+  async #requestChunkRefs(select: Select, byStream: { readonly totals: boolean }) {
+    const request = {
+      ...buildIndexRequest(select),
+      matchers: printIndexSelector(select),
+      byStream,
+    };
+    const response = await this.#callAnyGateway(
+      select,
+      unaryCall(INDEX_GATEWAY.chunkRefs, request),
+    );
+    this.#hasExtension = (response?.streams ?? response?.volumes) !== undefined;
+    return response;
   }
 
   /**
    * Returns the first successful response from any gateway. Returns undefined if none responds, so
    * that the caller can read the index directly.
    */
-  async #call<T>({ tenant, signal }: Select, call: PeerCall<T>) {
+  async #callAnyGateway<T>({ tenant, signal }: Select, call: PeerCall<T>) {
     const { gateways, clock, logger } = this.#options;
     if (this.#retryAtMs !== undefined && clock.ticksMs() < this.#retryAtMs) return undefined;
     try {

@@ -55,11 +55,10 @@ function createMetadata({ length }: string) {
 }
 
 /**
- * Returns two queriers over the same lines: `cluster` reads three remote ingesters, and `process`
- * reads one local ingester. Each element of `copies` lists the ingesters that receive a line, and
- * successive lines cycle through the elements.
+ * Returns two queriers over the same lines: `cluster` reads three remote ingesters, and
+ * `singleProcess` reads one local ingester. Successive lines cycle through `replicaSets`.
  */
-async function setup(copies: readonly (readonly number[])[], options: SetupOptions = {}) {
+async function setup(replicaSets: readonly (readonly number[])[], options: SetupOptions = {}) {
   // Some lines are made empty, which protobuf encodes as a missing field.
   const lines = recordedCorpus().map((entry, index) =>
     index % 29 === 5 ? { ...entry, line: "" } : entry,
@@ -78,7 +77,8 @@ async function setup(copies: readonly (readonly number[])[], options: SetupOptio
     ]);
   };
   for (const [index, line] of lines.entries()) {
-    for (const member of copies[index % copies.length]!) await push(ingesters, member, line);
+    for (const member of replicaSets[index % replicaSets.length]!)
+      await push(ingesters, member, line);
     await push(singleIngester, 0, line);
   }
   const { limits, clock } = ingesters;
@@ -97,7 +97,7 @@ async function setup(copies: readonly (readonly number[])[], options: SetupOptio
   return {
     ingesters,
     cluster: querier(ingesters.source),
-    process: querier(new IngesterSource(singleIngester.members[0]!.ingester)),
+    singleProcess: querier(new IngesterSource(singleIngester.members[0]!.ingester)),
   };
 }
 
@@ -143,9 +143,9 @@ const VARIANTS: readonly SetupOptions[] = [
 
 for (const variant of VARIANTS) {
   test(`a cluster returns the same results as one process: ${JSON.stringify(variant)}`, async () => {
-    const { cluster, process } = await setup(REPLICA_SETS, variant);
+    const { cluster, singleProcess } = await setup(REPLICA_SETS, variant);
     for (const request of QUERIES) {
-      const [actual, expected] = [cluster, process].map((querier) =>
+      const [actual, expected] = [cluster, singleProcess].map((querier) =>
         querier.prepare(TENANTS, request).run(signal),
       );
       assert.deepEqual((await actual!).result, (await expected!).result, request.query);
@@ -185,7 +185,7 @@ test("a slice fetched after ingesters may have released it adds a warning", asyn
 });
 
 test("a cluster returns the same labels, series and sizes as one process", async () => {
-  const { cluster, process } = await setup([[0, 1, 2]]);
+  const { cluster, singleProcess } = await setup([[0, 1, 2]]);
   const request = {
     matchers: [{ name: "namespace", op: "=", value: "shop" }],
     start: START,
@@ -197,20 +197,20 @@ test("a cluster returns the same labels, series and sizes as one process", async
     values: await querier.labelValues(TENANTS, "pod", request, signal),
     series: (await querier.series(TENANTS, seriesRequest, signal)).map(printLabels).sort(),
   });
-  assert.deepEqual(await readMetadata(cluster), await readMetadata(process));
+  assert.deepEqual(await readMetadata(cluster), await readMetadata(singleProcess));
   // A single process rounds to KiB like the index.
   const sizes = async (querier: Querier) => {
     const { bytes, ...found } = await querier.indexStats(TENANTS, request, signal);
     return { ...found, kib: Math.floor(bytes / 1024) };
   };
-  assert.deepEqual(await sizes(cluster), await sizes(process));
+  assert.deepEqual(await sizes(cluster), await sizes(singleProcess));
 });
 
 test("a query tolerates one hung or dead ingester, but not two", async () => {
-  const { cluster, process, ingesters } = await setup(REPLICA_SETS);
+  const { cluster, singleProcess, ingesters } = await setup(REPLICA_SETS);
   const runQuery = async (querier: Querier) =>
     (await querier.prepare(TENANTS, createRequest('{cluster="myeks"}')).run(signal)).result;
-  const expected = await runQuery(process);
+  const expected = await runQuery(singleProcess);
   for (const state of ["silent", "refused"] as const) {
     for (const { name } of ingesters.members) {
       ingesters.links.clear();
@@ -257,7 +257,7 @@ test("old ranges skip the ingesters unless they still hold old lines", async () 
 
 test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, whole or in slices", async () => {
   for (const sliceBytes of [8 << 20, 50_000]) {
-    const { cluster, process } = await setup(REPLICA_SETS, {
+    const { cluster, singleProcess } = await setup(REPLICA_SETS, {
       asLoki: true,
       flushedToBolt: true,
       sliceBytes,
@@ -265,7 +265,7 @@ test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, wh
     for (const query of ['{app="auth"}', 'sum(count_over_time({app=~".+"}[5m]))']) {
       const runQuery = async (querier: Querier) =>
         (await querier.prepare(TENANTS, createRequest(query)).run(signal)).result;
-      assert.deepEqual(await runQuery(cluster), await runQuery(process));
+      assert.deepEqual(await runQuery(cluster), await runQuery(singleProcess));
     }
   }
 });

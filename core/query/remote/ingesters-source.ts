@@ -18,7 +18,7 @@ import { msToNs, nsToMs } from "../../model/time.ts";
 import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
-import { indexSelector, volumesCall } from "./index-calls.ts";
+import { createVolumesCall, printIndexSelector } from "./index-calls.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
 
@@ -48,7 +48,7 @@ export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
   readonly #streamCache = new StreamCache();
   readonly #permits = new Semaphore(CONCURRENT_SLICES);
-  readonly #probes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
+  readonly #oldLineProbes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
 
   constructor(options: IngestersOptions) {
     this.#options = options;
@@ -64,7 +64,7 @@ export class IngestersSource implements LogSource {
       streamCache: this.#streamCache,
       permits: this.#permits,
     };
-    return await readStreams({ ...shared, sliceBytes, select, quorum: this.#quorum(select) });
+    return await readStreams({ ...shared, sliceBytes, select, quorum: this.#createQuorum(select) });
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -77,20 +77,24 @@ export class IngestersSource implements LogSource {
     const { matchers, from: start, through: end } = select;
     const query = matchers.length === 0 ? "" : printMatchers(matchers);
     const request = { name: name ?? "", values: name !== undefined, start, end, query };
-    const responses = await this.#quorum(select).unary(QUERIER.label, request);
+    const responses = await this.#createQuorum(select).unary(QUERIER.label, request);
     return mergeSortedStrings(responses.map(({ values }) => [...values]));
   }
 
   async series(select: Select): Promise<StreamId[]> {
     if (await this.#canSkipIngesters(select)) return [];
-    return distinctStreams(await listSeries(this.#quorum(select), select, this.#streamCache));
+    return distinctStreams(await listSeries(this.#createQuorum(select), select, this.#streamCache));
   }
 
   /** Keys of stored chunks that may not be in a visible index yet. */
   async chunkNames(select: Select): Promise<string[]> {
     if (await this.#canSkipIngesters(select)) return [];
-    const request = { matchers: indexSelector(select), start: select.from, end: select.through };
-    const responses = await this.#quorum(select).unary(QUERIER.chunkIds, request);
+    const request = {
+      matchers: printIndexSelector(select),
+      start: select.from,
+      end: select.through,
+    };
+    const responses = await this.#createQuorum(select).unary(QUERIER.chunkIds, request);
     return responses.flatMap(({ chunkIDs }) => chunkIDs);
   }
 
@@ -98,14 +102,15 @@ export class IngestersSource implements LogSource {
   async volume(select: Select): Promise<StreamVolume[]> {
     const names = await this.labelNames(select);
     if (names.length === 0) return [];
-    const call = volumesCall(QUERIER, select, names, this.#streamCache);
-    const volumes = (await this.#quorum(select).call(call)).flat();
+    const call = createVolumesCall(QUERIER, select, names, this.#streamCache);
+    const volumes = (await this.#createQuorum(select).call(call)).flat();
     const largest: StreamVolume[] = [];
     // Streams with equal labels get the same `streamIndex`, which identifies the replicas of a
     // stream.
-    numbersByLabels([volumes.map(({ stream }) => stream)])[0]!.forEach((streamIndex, index) => {
-      if (volumes[index]!.bytes > (largest[streamIndex]?.bytes ?? -1))
-        largest[streamIndex] = volumes[index]!;
+    const streamIndexes = numbersByLabels([volumes.map(({ stream }) => stream)])[0]!;
+    volumes.forEach((volume, position) => {
+      const streamIndex = streamIndexes[position]!;
+      if (volume.bytes > (largest[streamIndex]?.bytes ?? -1)) largest[streamIndex] = volume;
     });
     return largest;
   }
@@ -119,10 +124,10 @@ export class IngestersSource implements LogSource {
     const cutoff = clock.now() - msToNs(withinMs);
     if (withinMs <= 0 || through > cutoff) return false;
     const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
-    return await this.#probes.get(key, async () => {
+    return await this.#oldLineProbes.get(key, async () => {
       try {
         const request = { matchers: "{}", from: 0, through: nsToMs(cutoff) };
-        const responses = await this.#quorum({ tenant }).unary(QUERIER.stats, request);
+        const responses = await this.#createQuorum({ tenant }).unary(QUERIER.stats, request);
         return responses.every(({ streams }) => streams === 0);
       } catch (error) {
         // Loki's ingesters reject the empty selector, so rely on `withinMs` alone for them. After
@@ -132,7 +137,7 @@ export class IngestersSource implements LogSource {
     });
   }
 
-  #quorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
+  #createQuorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
     const call = asTenant(tenant, { signal, metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
     return new Quorum(() => this.#options.ring.allReplicas("read"), this.#options, call);
   }

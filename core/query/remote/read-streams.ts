@@ -74,7 +74,7 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   const deadlineMs = clock.ticksMs() + RETAINED_MS;
   const fetchAll = async (maxBytes?: number) => {
     const lines = reserveLines(await fetchLines(read, select, maxBytes), select);
-    return Array.from(lines.values(), fetchedSpans);
+    return Array.from(lines.values(), wrapFetchedLines);
   };
   const fetchLater: FetchLines = (bounds) =>
     permits.run(() => {
@@ -99,8 +99,8 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
     if (error !== TOO_MANY_LINES) throw error;
   }
   const readsAhead = select.byStream || select.limitDirection !== undefined;
-  const windows = readsAhead ? await windowSpans(read, fetchLater) : undefined;
-  return windows ?? (await slicedSpans(read, bytes, fetchLater));
+  const windows = readsAhead ? await createWindowSpans(read, fetchLater) : undefined;
+  return windows ?? (await createSlicedSpans(read, bytes, fetchLater));
 }
 
 function reserveLines(lines: LinesByStream, { reserve }: Select): LinesByStream {
@@ -109,7 +109,7 @@ function reserveLines(lines: LinesByStream, { reserve }: Select): LinesByStream 
 }
 
 /** Returns one lazy span per window and replica, or undefined if snapshots are unavailable. */
-async function windowSpans(
+async function createWindowSpans(
   read: IngesterRead,
   fetch: FetchLines,
 ): Promise<StreamSpans[] | undefined> {
@@ -136,8 +136,8 @@ async function windowSpans(
 }
 
 /**
- * Makes a span fetch its lines from a new quorum if its ingester is lost. Restarting the query is no
- * option, because a part of the result may have been sent.
+ * Makes a span fetch its lines from a new quorum if its ingester is lost. Restarting the query is
+ * no option, because a part of the result may have been sent.
  */
 function withFailover(span: RemoteSpan, { labels }: StreamId, fetch: FetchLines): RemoteSpan {
   const failOver = async (error: unknown) => {
@@ -150,7 +150,7 @@ function withFailover(span: RemoteSpan, { labels }: StreamId, fetch: FetchLines)
   return { ...span, open: () => span.open().catch(failOver) };
 }
 
-function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
+function wrapFetchedLines({ stream, block }: StreamBlock): StreamSpans {
   const handle = toBlockHandle(block);
   const { minTime, maxTime, bytes } = handle;
   const open = async () => [handle];
@@ -160,7 +160,7 @@ function fetchedSpans({ stream, block }: StreamBlock): StreamSpans {
 /**
  * Returns one lazy span per stream and slice. Opening any span of a slice fetches the whole slice.
  */
-async function slicedSpans(
+async function createSlicedSpans(
   read: IngesterRead,
   bytes: number,
   fetch: FetchLines,

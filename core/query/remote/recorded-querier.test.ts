@@ -111,7 +111,7 @@ async function startQuerier(isDeleted = (_app: string, _line: string) => false) 
     await toResponseMessage(await fetch(toFetchRequest(request, signal)));
 }
 
-interface Json {
+interface ResponseBody {
   readonly data?: { readonly resultType?: string; readonly result?: unknown[] } | unknown[];
   readonly volumes?: readonly { readonly name: string }[];
   readonly detectedLabels?: readonly unknown[];
@@ -119,19 +119,21 @@ interface Json {
 }
 
 /** Removes what varies between runs and sorts unordered lists. */
-function normalize({ code, body }: HttpResponseMessage): unknown {
+function normalizeHttp({ code, body }: HttpResponseMessage): unknown {
   const text = fromUtf8(body);
   if (code !== 200) return [code, text.trim()];
-  const { data, volumes, detectedLabels, shards, ...json } = JSON.parse(text) as Json;
+  const { data, volumes, detectedLabels, shards, ...json } = JSON.parse(text) as ResponseBody;
   // Compare only names, because Loki counts every replica of a line and lokits does not.
   if (volumes !== undefined) return volumes.map(({ name }) => name);
-  if (detectedLabels !== undefined) return inOrder(detectedLabels);
+  if (detectedLabels !== undefined) return toSortedJson(detectedLabels);
   if (shards !== undefined) return shards.length > 1;
   if (data === undefined) return Object.keys(json).sort();
-  return Array.isArray(data) ? inOrder(data) : [data.resultType, inOrder(data.result ?? [])];
+  return Array.isArray(data)
+    ? toSortedJson(data)
+    : [data.resultType, toSortedJson(data.result ?? [])];
 }
 
-function inOrder(list: readonly unknown[]): string[] {
+function toSortedJson(list: readonly unknown[]): string[] {
   return list.map((item) => JSON.stringify(sortKeys(item))).sort();
 }
 
@@ -148,7 +150,7 @@ function sortKeys(value: unknown): unknown {
  * Matches label requests. Their recorded responses also include labels of lines that this test does
  * not push.
  */
-const LABELS = /^\/loki\/api\/v1\/label/;
+const LABEL_REQUEST_PATH = /^\/loki\/api\/v1\/label/;
 
 for (const version of RECORDED_VERSIONS) {
   test(`a querier matches the recorded responses to a Loki ${version} frontend`, async () => {
@@ -157,9 +159,9 @@ for (const version of RECORDED_VERSIONS) {
     assert.ok(all.length > 40, `${all.length}`);
     for (const { request, response } of all) {
       const url = decodeURIComponent(request.url);
-      const actual = normalize(await send(request));
-      const recorded = normalize(response);
-      if (LABELS.test(url)) {
+      const actual = normalizeHttp(await send(request));
+      const recorded = normalizeHttp(response);
+      if (LABEL_REQUEST_PATH.test(url)) {
         const knownLabels = recorded as string[];
         assert.ok((actual as string[]).length > 0, url);
         for (const text of actual as string[])
@@ -169,9 +171,17 @@ for (const version of RECORDED_VERSIONS) {
   });
 }
 
-type Typed = MessageOf<typeof TYPED_RESPONSE>;
+type ProtobufResponse = MessageOf<typeof TYPED_RESPONSE>;
 
-function normalizeTyped({ status, prom, streams, series, labels, stats, volume }: Typed): unknown {
+function normalizeProtobuf({
+  status,
+  prom,
+  streams,
+  series,
+  labels,
+  stats,
+  volume,
+}: ProtobufResponse): unknown {
   // Any series with a pipeline error may be reported first.
   if (status?.code !== 0) return [status?.code, status?.message.split("{")[0]];
   const lines = streams?.data?.result.map(({ hash: _, ...stream }) => stream);
@@ -215,7 +225,7 @@ test("a querier matches the recorded protobuf responses to a Loki 3.7.6 frontend
       /live/.test(request.url)
     )
       assert.equal(actual.status?.code, 0, request.url);
-    else assert.deepEqual(normalizeTyped(actual), normalizeTyped(recorded), request.url);
+    else assert.deepEqual(normalizeProtobuf(actual), normalizeProtobuf(recorded), request.url);
   }
   // The recording covers seven different API paths.
   assert.equal(paths.size, 7);

@@ -16,7 +16,7 @@ const EXTRACTED = "_extracted";
  * A trailing space on the label text marks a stream whose metadata was not merged into its labels.
  * Label parsers ignore the space.
  */
-export const AS_PUSHED = " ";
+export const UNMERGED_LABELS_MARKER = " ";
 
 /**
  * Decodes a response, whose streams have the same wire format as a push request. The returned
@@ -27,7 +27,7 @@ export function decodeResponseStreams(
   streamCache: StreamCache,
 ): StreamBlock[] {
   return decodeProto(message).map(({ labelText, rows: block }) => {
-    if (block.metadata === undefined || labelText.endsWith(AS_PUSHED))
+    if (block.metadata === undefined || labelText.endsWith(UNMERGED_LABELS_MARKER))
       return { stream: streamCache.fromText(labelText.trimEnd()), block };
     // All rows of a response stream have the same metadata, so the first row's names are enough.
     const metadataNames = new Set(

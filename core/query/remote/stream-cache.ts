@@ -1,5 +1,7 @@
 /**
- * Interns streams by their labels, because readers key their per-stream caches by object identity.
+ * Converts the labels in responses from ingesters and index gateways to stream objects. Equal
+ * labels give the same object, because the query engine keys its per-stream caches by object
+ * identity.
  */
 import { sharedLabelCache } from "../../ingest/codec/label-cache.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";

@@ -23,6 +23,12 @@ type StreamChunks = MessageOf<typeof STREAM_CHUNKS>;
  */
 const STREAM_BYTES = 12;
 const CHUNK_BYTES = 28;
+/** The offsets of the fields that follow the first one in each record. */
+const CHUNK_COUNT_OFFSET = 8;
+const THROUGH_MS_OFFSET = 8;
+const CHECKSUM_OFFSET = 16;
+const KB_OFFSET = 20;
+const ENTRIES_OFFSET = 24;
 
 export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChunks {
   const size = series.reduce(
@@ -34,14 +40,14 @@ export function encodeStreamChunks(series: readonly IndexedSeries[]): StreamChun
   let offset = 0;
   for (const { stream, chunks } of series) {
     view.setBigUint64(offset, stream.fingerprint);
-    view.setUint32(offset + 8, chunks.length);
+    view.setUint32(offset + CHUNK_COUNT_OFFSET, chunks.length);
     offset += STREAM_BYTES;
     for (const ref of chunks) {
       view.setFloat64(offset, ref.fromMs);
-      view.setFloat64(offset + 8, ref.throughMs);
-      view.setUint32(offset + 16, ref.checksum);
-      view.setUint32(offset + 20, ref.kb);
-      view.setUint32(offset + 24, ref.entries);
+      view.setFloat64(offset + THROUGH_MS_OFFSET, ref.throughMs);
+      view.setUint32(offset + CHECKSUM_OFFSET, ref.checksum);
+      view.setUint32(offset + KB_OFFSET, ref.kb);
+      view.setUint32(offset + ENTRIES_OFFSET, ref.entries);
       offset += CHUNK_BYTES;
     }
   }
@@ -64,14 +70,14 @@ export function decodeStreamChunks(
     const header = take(STREAM_BYTES);
     const fingerprint = view.getBigUint64(header);
     const chunks: ChunkRef[] = [];
-    const chunkCount = view.getUint32(header + 8);
+    const chunkCount = view.getUint32(header + CHUNK_COUNT_OFFSET);
     for (let offset = take(CHUNK_BYTES * chunkCount); offset < end; offset += CHUNK_BYTES) {
       chunks.push({
         fromMs: view.getFloat64(offset),
-        throughMs: view.getFloat64(offset + 8),
-        checksum: view.getUint32(offset + 16),
-        kb: view.getUint32(offset + 20),
-        entries: view.getUint32(offset + 24),
+        throughMs: view.getFloat64(offset + THROUGH_MS_OFFSET),
+        checksum: view.getUint32(offset + CHECKSUM_OFFSET),
+        kb: view.getUint32(offset + KB_OFFSET),
+        entries: view.getUint32(offset + ENTRIES_OFFSET),
       });
     }
     const stream = streamCache.fromText(text);

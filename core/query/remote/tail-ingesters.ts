@@ -48,17 +48,18 @@ export function tailIngesters({
         const messages = peers.getPeer(address).stream(QUERIER.tail.path, request, options);
         for await (const message of messages) {
           for (const received of decodeResponseStreams(message, streamCache)) {
-            const block = unseenRows(received, seen, clock.ticksMs());
+            const block = takeUnseenRows(received, seen, clock.ticksMs());
             if (block.rows > 0) lines.add({ ...received, block }, message.length);
           }
         }
       } catch {
-        // Ignore the failure: other replicas have the same lines, and `maintain` reconnects.
+        // Ignore the failure: other replicas have the same lines, and `maintainConnections`
+        // reconnects.
       }
       connected.delete(address);
     }
 
-    async function maintain(): Promise<void> {
+    async function maintainConnections(): Promise<void> {
       while (!signal.aborted) {
         for (const { address } of ring.healthy("read"))
           if (!connected.has(address)) void tailIngesterAt(address);
@@ -71,13 +72,13 @@ export function tailIngesters({
       }
     }
 
-    void maintain();
+    void maintainConnections();
     return Object.assign(lines, { close: () => closing.abort() });
   };
 }
 
 /** Returns the rows that are not in `seen`, and adds them to it. */
-function unseenRows({ stream, block }: StreamBlock, seen: Map<string, number>, nowMs: number) {
+function takeUnseenRows({ stream, block }: StreamBlock, seen: Map<string, number>, nowMs: number) {
   const rows = identityOrder(block.rows).filter((row) => {
     const line = fromUtf8(block.text, block.starts[row]!, block.ends[row]!);
     const metadata = pairsToStrings(getRowPairs(block.metadata, row)).toSorted();

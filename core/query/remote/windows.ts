@@ -1,7 +1,8 @@
 /**
- * Plans the windows in which a querier fetches lines from an ingester's snapshot. A window is a time
- * range of one stream, with about one block of lines. Reading ahead in one stream therefore fetches
- * nothing of the other streams.
+ * Plans the pieces in which a querier fetches a large amount of lines from an ingester. A piece,
+ * called a window, is a time range of one stream with about one block of lines, so that reading
+ * ahead in one stream fetches nothing of the others. The ingester lists its windows with
+ * `coverBlocks`, and the querier cuts them further with the other functions.
  */
 import { compareBigInts, maxBigInt, minBigInt } from "../../model/bigints.ts";
 

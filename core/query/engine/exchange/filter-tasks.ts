@@ -45,65 +45,80 @@ interface Batch {
   blocks?: Promise<Block[][]>;
 }
 
-/**
- * Returns a function that wraps spans so that opening one returns only its matching rows.
- * Consecutive spans share a task, which starts when any of them is opened.
- */
-export function filterInTasks(
-  filter: Filter,
-  workers: TaskWorkers,
-  taskBytes: number,
-  { stats, signal }: ScanContext,
-): (inputs: readonly StreamSpan[]) => Span[] {
-  let localBytes = 0;
-  let scannedRows = 0;
-  let passedRows = 0;
-  const run = async ({ inputs, lineBytes }: Batch) => {
-    const streams = await Promise.all(inputs.map(fetchSpan));
-    const task: FilterTask = { kind: "filter", ...filter, streams, lineBytes };
-    const result = (await workers.run(task, signal)) as FilterResult;
-    addStats(stats, result.stats);
-    scannedRows += result.rows;
-    for (const { rows } of result.blocks.flat()) passedRows += rows;
-    return result.blocks;
-  };
-  const addToBatch = (batch: Batch, { stream, span }: TaskInput) => {
-    const position = batch.inputs.push({ stream, span }) - 1;
-    const open = async () => {
-      const isSelective =
-        scannedRows <= SAMPLE_ROWS || passedRows <= MAX_MATCH_FRACTION * scannedRows;
-      if (batch.blocks === undefined && !isSelective) return await span.open();
-      batch.blocks ??= run(batch);
-      // Remove the blocks from the batch, which would otherwise keep them in memory until the scan
-      // ends.
-      return (await batch.blocks)[position]!.splice(0).map(toBlockHandle);
-    };
-    if (span.kind === "memory") return deriveMemorySpan(span, { open });
-    return deriveStoredSpan(span, { open });
-  };
-  return (inputs) => {
+/** Creates and runs the filter tasks of one scan. */
+export class FilterTaskBatcher {
+  readonly #filter: Filter;
+  readonly #workers: TaskWorkers;
+  readonly #taskBytes: number;
+  readonly #context: ScanContext;
+  /** The size of the spans that were left to the calling thread. */
+  #localBytes = 0;
+  #scannedRows = 0;
+  #matchedRows = 0;
+
+  constructor(filter: Filter, workers: TaskWorkers, taskBytes: number, context: ScanContext) {
+    this.#filter = filter;
+    this.#workers = workers;
+    this.#taskBytes = taskBytes;
+    this.#context = context;
+  }
+
+  /**
+   * Wraps spans so that opening one returns only its matching rows. Consecutive spans share a task,
+   * which starts when any of them is opened. A span that is better read locally is returned as it
+   * is.
+   */
+  wrapSpans(inputs: readonly StreamSpan[]): Span[] {
     let batch: Batch = { inputs: [], lineBytes: 0 };
     return inputs.map(({ stream, span }) => {
       // A task would decode all blocks of the span, whereas the merge stops at the query's limit.
       if (span.kind === "memory" && span.isSparse) return span;
       const lineBytes = estimateLineBytes(span);
-      if (
-        span.kind === "remote" ||
-        span.data === undefined ||
-        localBytes < LOCAL_FRACTION * taskBytes
-      ) {
-        localBytes += lineBytes;
+      const isAmongFirstSpans = this.#localBytes < LOCAL_FRACTION * this.#taskBytes;
+      if (span.kind === "remote" || span.data === undefined || isAmongFirstSpans) {
+        this.#localBytes += lineBytes;
         return span;
       }
-      if (
-        batch.lineBytes >= TASK_SIZE_FRACTION * taskBytes ||
-        batch.inputs.length >= MAX_TASK_SPANS
-      )
-        batch = { inputs: [], lineBytes: 0 };
+      if (this.#isFull(batch)) batch = { inputs: [], lineBytes: 0 };
       batch.lineBytes += lineBytes;
-      return addToBatch(batch, { stream, span });
+      return this.#addToBatch(batch, { stream, span });
     });
-  };
+  }
+
+  #isFull({ inputs, lineBytes }: Batch): boolean {
+    return lineBytes >= TASK_SIZE_FRACTION * this.#taskBytes || inputs.length >= MAX_TASK_SPANS;
+  }
+
+  #isFilterSelective(): boolean {
+    if (this.#scannedRows <= SAMPLE_ROWS) return true;
+    return this.#matchedRows <= MAX_MATCH_FRACTION * this.#scannedRows;
+  }
+
+  /** Returns a span that takes its rows from the result of the batch's task. */
+  #addToBatch(batch: Batch, { stream, span }: TaskInput): Span {
+    const position = batch.inputs.length;
+    batch.inputs.push({ stream, span });
+    const open = async () => {
+      if (batch.blocks === undefined && !this.#isFilterSelective()) return await span.open();
+      batch.blocks ??= this.#runTask(batch);
+      const spanBlocks = (await batch.blocks)[position]!;
+      // The blocks are removed, or the batch would keep them in memory until the scan ends.
+      return spanBlocks.splice(0).map(toBlockHandle);
+    };
+    if (span.kind === "memory") return deriveMemorySpan(span, { open });
+    return deriveStoredSpan(span, { open });
+  }
+
+  async #runTask({ inputs, lineBytes }: Batch): Promise<Block[][]> {
+    const { stats, signal } = this.#context;
+    const streams = await Promise.all(inputs.map(fetchSpan));
+    const task: FilterTask = { kind: "filter", ...this.#filter, streams, lineBytes };
+    const result = (await this.#workers.run(task, signal)) as FilterResult;
+    addStats(stats, result.stats);
+    this.#scannedRows += result.rows;
+    for (const { rows } of result.blocks.flat()) this.#matchedRows += rows;
+    return result.blocks;
+  }
 }
 
 /** A span whose data can be sent to another thread. */

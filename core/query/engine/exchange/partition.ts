@@ -3,9 +3,9 @@
  * input consists of spans: time ranges of one stream, such as chunks, with the inclusive bounds
  * `low` and `high`.
  *
- * Overlapping spans may hold duplicate entries, so `scanRanges` first groups them into ranges that
- * one task must read together. `partitionSpans` then packs the ranges into partitions of similar
- * size, and `createTaskFetcher` loads each partition's data.
+ * Overlapping spans may hold duplicate entries, so `groupIntoScanRanges` first groups them into
+ * ranges that one task must read together. `partitionSpans` then packs the ranges into partitions
+ * of similar size, and `createTaskFetcher` loads each partition's data.
  */
 
 import type { StreamId } from "../../../model/block.ts";
@@ -54,7 +54,7 @@ export interface ScanRange extends SpansInOrder {
  * all spans, so a group that exceeds the byte limit is split at a timestamp. A span that crosses
  * the split belongs to both ranges.
  */
-export function* scanRanges(
+export function* groupIntoScanRanges(
   streams: Iterable<SpansInOrder>,
   maxBytes: number,
 ): Generator<ScanRange> {
@@ -90,7 +90,7 @@ export function* scanRanges(
  * Returns the number of the slice (a fetch that several remote spans share) that these spans belong
  * to, or -1.
  */
-export function sliceNumber({ spans }: SpansInOrder): number {
+export function getSliceNumber({ spans }: SpansInOrder): number {
   for (const { span } of spans)
     if (span.kind === "remote" && span.slice !== undefined) return span.slice;
   return -1;
@@ -106,11 +106,11 @@ export function* partitionSpans(
   streams: readonly SpansInOrder[],
   { taskBytes, threadCount }: { taskBytes: number; threadCount: number },
 ): Generator<Partition> {
-  let allRanges: Iterable<ScanRange> = scanRanges(streams, taskBytes);
+  let allRanges: Iterable<ScanRange> = groupIntoScanRanges(streams, taskBytes);
   // A fetched slice stays in memory until all its ranges are read, so schedule those ranges
   // together.
-  if (streams.some((stream) => sliceNumber(stream) >= 0))
-    allRanges = [...allRanges].sort((a, b) => sliceNumber(a) - sliceNumber(b));
+  if (streams.some((stream) => getSliceNumber(stream) >= 0))
+    allRanges = [...allRanges].sort((a, b) => getSliceNumber(a) - getSliceNumber(b));
   let remainingBytes = 0;
   for (const { spans } of streams)
     for (const { span } of spans) remainingBytes += estimateLineBytes(span);

@@ -10,7 +10,7 @@ import { newScanStats } from "../../../model/stats.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
-import { openLeaves, packResult } from "../operators/partial-aggregate.ts";
+import { createLeafRuns, packResult } from "../operators/partial-aggregate.ts";
 import { decodeFragment, encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
 import { planMetricScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
@@ -62,7 +62,7 @@ export async function aggregateWindows(
     const stats = newScanStats();
     const controller = new AbortController();
     const signal = deriveSignal(options.signal, controller.signal);
-    const leaves = openLeaves(plan, new Budget(maxMemoryBytes, memory));
+    const leaves = createLeafRuns(plan, new Budget(maxMemoryBytes, memory));
     const context = { stats, signal, search, clock, memory };
     try {
       await aggregateSpans(streams, plan, leaves, context, { workers, maxMemoryBytes, cache });

@@ -3,8 +3,9 @@
  * stream, that ingester aggregates the window and returns a partial result. Where sources overlap,
  * the querier fetches the lines and deduplicates them itself.
  *
- * A span is one source's data for a stream between the inclusive timestamps `low` and `high`. A
- * `RemoteReader` is the query's handle to one ingester.
+ *     ingester        |------------------------|
+ *     stored chunk  |------|
+ *     aggregated by  querier|     ingester
  */
 import { ReaderLost } from "../../../model/errors.ts";
 import { getOrInsert } from "../../../model/maps.ts";
@@ -16,29 +17,33 @@ import type { MetricFragment } from "../plan/physical.ts";
 import {
   byLow,
   clipSpan,
-  inWholeMs,
   type OrderedSpan,
   type ScanBounds,
+  widenToWholeMs,
 } from "../scan/scan-order.ts";
 import type { SpansInOrder } from "./partition.ts";
 
 /** Collects the windows that each ingester will aggregate for one scan. */
 export class Pushdown {
+  /** Each reader is the connection to one ingester. */
   readonly #windows = new Map<RemoteReader, StreamWindow[]>();
 
-  /** Claims the windows that can be pushed down, and returns the spans to read locally. */
+  /**
+   * Takes the spans (time ranges in each source) of one stream. Claims the windows that can be
+   * pushed down, and returns the spans that the querier must read.
+   */
   claimWindows(input: SpansInOrder): SpansInOrder {
     const { stream, spans } = input;
     if (spans.every(({ span }) => pushdownTarget(span) === undefined)) return input;
-    const local = spans.filter(({ span }) => pushdownTarget(span) === undefined);
-    const remotes = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
-    const remoteByReader = new Map(remotes.map((target) => [target.reader, target]));
-    for (const remote of remoteByReader.values()) {
+    const localSpans = spans.filter(({ span }) => pushdownTarget(span) === undefined);
+    const targets = spans.flatMap(({ span }) => pushdownTarget(span) ?? []);
+    const targetByReader = new Map(targets.map((target) => [target.reader, target]));
+    for (const remote of targetByReader.values()) {
       const isFromReader = ({ span }: OrderedSpan) =>
         pushdownTarget(span)?.reader === remote.reader;
       const readerSpans = spans.filter(isFromReader);
       const otherIntervals = mergeIntervals(
-        spans.filter((span) => !isFromReader(span)).map(inWholeMs),
+        spans.filter((span) => !isFromReader(span)).map(widenToWholeMs),
       );
       for (const { low, high } of subtractIntervals(mergeIntervals(readerSpans), otherIntervals)) {
         const windows = getOrInsert(this.#windows, remote.reader, () => []);
@@ -46,9 +51,9 @@ export class Pushdown {
       }
       for (const span of readerSpans)
         for (const bounds of otherIntervals)
-          local.push(...clipSpan(span, bounds).map(fetchableSpan));
+          localSpans.push(...clipSpan(span, bounds).map(fetchableSpan));
     }
-    return { stream, spans: local.sort(byLow) };
+    return { stream, spans: localSpans.sort(byLow) };
   }
 
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */
@@ -60,7 +65,10 @@ export class Pushdown {
   }
 }
 
-/** Throws ReaderLost for an invalid result, so that the query starts over without pushdown. */
+/**
+ * Decodes an ingester's partial result. Throws ReaderLost if it is invalid, so that the query
+ * starts over without pushdown.
+ */
 export function decodeResult(bytes: Uint8Array, leafCount: number): MetricResult {
   let cause: unknown;
   try {

@@ -33,7 +33,7 @@ import {
   overlapsWindow,
   type ScanWindow,
 } from "../scan/scan-order.ts";
-import { createSymbolsTest } from "../scan/unused-metadata.ts";
+import { createMetadataNeedTest } from "../scan/unused-metadata.ts";
 import type {
   FilterResult,
   FilterTask,
@@ -76,7 +76,7 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Me
   const spans = createTaskSpans(streams, window, decoder, context);
   const reservation = claim && new MemoryReservation(claim);
   try {
-    const mayNeedMetadata = createSymbolsTest(plan.consumers, context.search);
+    const mayNeedMetadata = createMetadataNeedTest(plan.consumers, context.search);
     const blocks = readStreams(spans, window, decoder, mayNeedMetadata, context);
     return await aggregateBlocks(blocks, plan, new Budget(maxMemoryBytes, reservation), context);
   } finally {
@@ -162,7 +162,7 @@ function createTaskSpans(
 ): StreamSpans[] {
   const filters = new Map<readonly DeleteRequest[], DeleteFilter>();
   const select = { from, through, stats };
-  const makeSpan = (taskSpan: TaskSpan, { labels }: StreamId) => {
+  const createSpan = (taskSpan: TaskSpan, { labels }: StreamId) => {
     const { data, isCut, minTime, maxTime, isFilling } = taskSpan;
     const open = async () => {
       const handles = await openSpan(data, { codecs, blockCodecs, stats });
@@ -179,7 +179,7 @@ function createTaskSpans(
   };
   return streams.map(({ stream, spans }) => ({
     stream,
-    spans: spans.flatMap((span) => makeSpan(span, stream)),
+    spans: spans.flatMap((span) => createSpan(span, stream)),
   }));
 }
 

@@ -11,7 +11,7 @@ import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { FileStream } from "./file-reader.ts";
-import { fileScanner, type LineOptions } from "./file-scanner.ts";
+import { createFileScanner, type LineOptions } from "./file-scanner.ts";
 
 interface FileQuery extends LineOptions {
   readonly expr: LogExpr;
@@ -37,7 +37,10 @@ export function queryFiles(files: readonly FileStream[], query: FileQuery, conte
   const isSorted = expr.stages.some(({ kind }) => kind === "sort");
   const isTail = query.isLast && Number.isFinite(params.limit) && !isSorted;
   const plan = logPlan(expr, isTail ? { ...params, direction: "backward" } : params);
-  const run = new LogQuery(plan, params.limits, { ...context, scanner: fileScanner(files, query) });
+  const run = new LogQuery(plan, params.limits, {
+    ...context,
+    scanner: createFileScanner(files, query),
+  });
   const batches = around === undefined ? run.lines() : run.withContext(around);
   return { batches: isTail ? reverseLines(batches) : batches, hasMore: () => run.hasMore };
 }

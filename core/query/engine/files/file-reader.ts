@@ -37,13 +37,11 @@ export function selectFiles(files: readonly FileStream[], matchers: readonly Mat
   return files.filter(({ stream, isAny }) => isAny === true || matchesAll(compiled, stream.labels));
 }
 
-/**
- * A part of a file that consists of whole lines. `clock` assigns timestamps and per-line labels to
- * them.
- */
-export interface FileText {
+/** A part of a file that consists of whole lines. */
+export interface FilePart {
   readonly text: Uint8Array;
-  readonly clock: LineTimestamper;
+  /** Assigns timestamps and per-line labels to the lines. */
+  readonly timestamper: LineTimestamper;
   readonly isMultiline: boolean;
 }
 
@@ -51,11 +49,11 @@ export interface FileText {
  * Reads a file in parts. The buffer is reused, so each part is valid only until the next is
  * requested.
  */
-export async function* readTexts(file: FileStream): AsyncGenerator<FileText> {
+export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart> {
   const reader = await file.open();
   try {
     for (let text = await reader.next(); text !== undefined; text = await reader.next())
-      yield { text, clock: reader.timestamper, isMultiline: file.isMultiline === true };
+      yield { text, timestamper: reader.timestamper, isMultiline: file.isMultiline === true };
     file.done(reader);
   } finally {
     reader.close();
@@ -66,13 +64,13 @@ export async function* readTexts(file: FileStream): AsyncGenerator<FileText> {
  * Builds a block from the lines in `bounds`, in file order. In multiline mode a row can span
  * several lines, and `firstLines` holds the index of each row's first line.
  */
-export function parseBlock(input: FileText, bounds: LineBounds, hasLineLabels = true) {
-  const { text, clock, isMultiline } = input;
-  const firstLines = isMultiline ? joinEvents(text, bounds, clock) : undefined;
+export function parseBlock(input: FilePart, bounds: LineBounds, hasLineLabels = true) {
+  const { text, timestamper, isMultiline } = input;
+  const firstLines = isMultiline ? joinEvents(text, bounds, timestamper) : undefined;
   const { starts, ends, count: rows } = bounds;
   const times = new BigInt64Array(rows);
-  clock.fill(text, bounds, times);
-  const labels = hasLineLabels && { metadata: clock.labels.column(text, bounds) };
+  timestamper.fill(text, bounds, times);
+  const labels = hasLineLabels && { metadata: timestamper.labels.column(text, bounds) };
   const block: Block = { rows, times, text, starts, ends, ...labels };
   return { block, firstLines };
 }

@@ -23,7 +23,7 @@ import {
   type FileStream,
   hasColours,
   parseBlock,
-  readTexts,
+  readFileParts,
   selectFiles,
   sumBytes,
 } from "./file-reader.ts";
@@ -58,13 +58,16 @@ const WORKER_THRESHOLD_BYTES = 32 << 20;
 const MAX_QUEUED_RESULTS = 16;
 
 /**
- * The pipeline tests selected lines again. So if they fill more than half of a part, this many parts
- * go to the pipeline without a selection.
+ * The pipeline tests selected lines again. So if they fill more than half of a part, this many
+ * parts go to the pipeline without a selection.
  */
 const PARTS_WITHOUT_SELECTION = 32;
 
 /** Creates a Scanner in which each file is one stream. */
-export function fileScanner(files: readonly FileStream[], options: FileScannerOptions): Scanner {
+export function createFileScanner(
+  files: readonly FileStream[],
+  options: FileScannerOptions,
+): Scanner {
   const sequences = ({ matchers, consumer }: ScanRequest, context: ScanContext) => {
     const selected = selectFiles(files, matchers);
     const chooseFilter = createFilterChooser(consumer, sumBytes(selected), options, context);
@@ -133,7 +136,7 @@ async function* readBlocks(
   let lineCount = 0;
   let partsToSkip = 0;
   stats.streams++;
-  for await (const input of readTexts(file)) {
+  for await (const input of readFileParts(file)) {
     await pacer.step();
     const filter = chooseFilter(input.text);
     const selector = file.isMultiline || partsToSkip-- > 0 ? undefined : filter.selector;
@@ -151,8 +154,8 @@ async function* readBlocks(
       partsToSkip = PARTS_WITHOUT_SELECTION;
     if (bounds.count === 0) continue;
     const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
-    const lineNumber = (row: number) =>
-      firstNumber + ((firstLines ?? keptLineIndexes)?.[row] ?? row);
+    const lineIndexByRow = firstLines ?? keptLineIndexes;
+    const lineNumber = (row: number) => firstNumber + (lineIndexByRow?.[row] ?? row);
     yield {
       stream: file.stream,
       block,
@@ -185,8 +188,14 @@ async function* runTextTasks(
   const results: (TextResult | Promise<TextResult>)[] = [];
   for (const file of files) {
     const baseTask = { kind: "text", plan, stream: file.stream, maxMemoryBytes } as const;
-    for await (const { text, clock, isMultiline } of readTexts(file)) {
-      const task = { ...baseTask, text, clock: clock.state, isMultiline, lineBytes: text.length };
+    for await (const { text, timestamper, isMultiline } of readFileParts(file)) {
+      const task = {
+        ...baseTask,
+        text,
+        clock: timestamper.state,
+        isMultiline,
+        lineBytes: text.length,
+      };
       if (busyThreads < threads) {
         busyThreads++;
         // Copy the text, because the reader reuses its buffer.
@@ -213,10 +222,10 @@ export async function runTextTask(task: TextTask, context: PipelineContext): Pro
   const needsLineLabels = plan.consumers.some(({ usage }) =>
     LINE_LABELS.some((name) => hasName(usage.required, name)),
   );
-  const clock = new LineTimestamper(task.clock);
+  const timestamper = new LineTimestamper(task.clock);
   const bounds = new LineBounds();
   bounds.split(text);
-  const { block } = parseBlock({ text, clock, isMultiline }, bounds, needsLineLabels);
+  const { block } = parseBlock({ text, timestamper, isMultiline }, bounds, needsLineLabels);
   const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
   const sorted = sortedByTime(block);
   const blocks = [{ stream, block: sorted }];
@@ -225,7 +234,9 @@ export async function runTextTask(task: TextTask, context: PipelineContext): Pro
   return {
     ...result,
     lines: block.rows,
-    untimed: task.clock.hasFoundTimestamp ? clock.untimed : block.rows,
-    span: clock.isCertain ? { first: sorted.times[0]!, last: sorted.times.at(-1)! } : undefined,
+    untimed: task.clock.hasFoundTimestamp ? timestamper.untimed : block.rows,
+    span: timestamper.isCertain
+      ? { first: sorted.times[0]!, last: sorted.times.at(-1)! }
+      : undefined,
   };
 }

@@ -7,7 +7,7 @@ import { labelValue } from "../../../lib/labels/labels.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
 import { type FileStream, selectFiles } from "./file-reader.ts";
 
-export function fileSource(files: readonly FileStream[]): LogSource {
+export function createFileSource(files: readonly FileStream[]): LogSource {
   const matching = ({ matchers }: Select) => selectFiles(files, matchers);
   const labels = (select: Select) => matching(select).flatMap(({ stream }) => stream.labels);
   const distinct = (texts: string[]) => [...new Set(texts)].filter(Boolean).sort(compareText);

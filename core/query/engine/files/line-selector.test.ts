@@ -25,12 +25,12 @@ test("LineSelector keeps every line that the full pipeline matches, and its exac
   const random = new Random(3);
   const search = { ...portableSearch, latin1: (text: Uint8Array) => String.fromCharCode(...text) };
   const stream = streamOf({ app: "x" });
-  const clock = LineTimestamper.create({ zone: "UTC", referenceSeconds: 0 });
+  const timestamper = LineTimestamper.create({ zone: "UTC", referenceSeconds: 0 });
   const blocks = Array.from({ length: 3 }, () => {
     const text = joinLines(Array.from({ length: 300 }, () => generateJsonLine(random)));
     const bounds = new LineBounds();
     bounds.split(text);
-    return parseBlock({ text, clock, isMultiline: false }, bounds).block;
+    return parseBlock({ text, timestamper, isMultiline: false }, bounds).block;
   });
   let counted = 0;
   for (const query of JSON_PIPELINES) {

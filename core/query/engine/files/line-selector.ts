@@ -1,9 +1,9 @@
 /**
  * Filters the raw text of log files early, so that timestamps and labels are detected only for
- * lines that may match a log query. `findCandidates` searches a whole buffer for the line filters'
- * needles, literals or regex. `narrow` then runs the query's leading filters and parsers on those
- * candidates. In every method, `text` is a buffer of whole lines, and `bounds` holds the start and
- * end offsets of the selected lines and is updated in place.
+ * lines that may match a log query. `select` takes two steps. `findCandidates` searches a whole
+ * buffer for the strings (needles) or the regex that the line filters require, with a WebAssembly
+ * routine (the kernel) where possible. `narrow` then runs the query's leading filters and parsers
+ * on the candidates.
  */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
@@ -29,6 +29,10 @@ import { compilePrefilter, hasManyCandidates, type Prefilter } from "./prefilter
 const BUFFERS_TO_SKIP = 32;
 const NO_TIMES = new BigInt64Array(0);
 
+/**
+ * In every method, `text` is a buffer of whole lines, and `bounds` is updated in place to hold the
+ * start and end offsets of the selected lines.
+ */
 export class LineSelector {
   /** Whether the text alone decides which lines the query returns, so that `select` is exact. */
   readonly isExact: boolean;

@@ -62,6 +62,7 @@ function preferLiterals(byLiterals: Prefilter, byRegex: Prefilter): Prefilter {
   };
 }
 
+/** Whether testing the candidates would cost more than running a regex over the whole text. */
 export function hasManyCandidates(text: Uint8Array, bounds: LineBounds): boolean {
   return bounds.count * CANDIDATE_COST_BYTES > text.length;
 }

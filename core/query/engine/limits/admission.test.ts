@@ -226,17 +226,30 @@ test("context and explain requests obey the query limits", async () => {
     /missing required matchers \[zone\]/,
   );
 
-  const explain = async (analyze: boolean, query = '{app=~".+"}', bytes = 50_000) => {
-    const { querier } = await startServer({ maxQueryBytesRead: bytes });
+  const explain = async ({
+    analyze = false,
+    query = '{app=~".+"}',
+    maxQueryBytesRead = 50_000,
+  }) => {
+    const { querier } = await startServer({ maxQueryBytesRead });
     return await querier.explain([SINGLE_TENANT], createRangeRequest(query), { analyze, signal });
   };
-  assert.match((await explain(false)).text, /estimated: 8 streams/);
-  await assert.rejects(explain(true), /would read too many bytes/);
+  assert.match((await explain({ analyze: false })).text, /estimated: 8 streams/);
+  await assert.rejects(explain({ analyze: true }), /would read too many bytes/);
   const filters = (count: number) => `{app=~".+"} ${'|= "a" '.repeat(count)}`;
   // Only an analyzed query is limited to 100 stages. The 0 disables the byte limit.
-  await assert.rejects(explain(true, filters(101), 0), /explain_stages: 101, limit: 100/);
-  assert.match((await explain(true, filters(100), 0)).text, /estimated: 8 streams/);
-  assert.match((await explain(false, filters(101))).text, /estimated: 8 streams/);
+  await assert.rejects(
+    explain({ analyze: true, query: filters(101), maxQueryBytesRead: 0 }),
+    /explain_stages: 101, limit: 100/,
+  );
+  assert.match(
+    (await explain({ analyze: true, query: filters(100), maxQueryBytesRead: 0 })).text,
+    /estimated: 8 streams/,
+  );
+  assert.match(
+    (await explain({ analyze: false, query: filters(101) })).text,
+    /estimated: 8 streams/,
+  );
 });
 
 test("lines older than max_query_lookback have no context", async () => {

@@ -35,7 +35,7 @@ export function checkQuery(expr: Expr, request: { limit: number }, limits: Limit
 }
 
 /** Throws if querying is disabled for the tenant. */
-export function checkEnabled(limits: Limits): void {
+export function checkQueryingEnabled(limits: Limits): void {
   if (limits.maxQueryParallelism < 1 || limits.tsdbMaxQueryParallelism < 1) {
     throw new LimitExceeded(
       limits.maxQueryParallelism < 1 ? "max_query_parallelism" : "tsdb_max_query_parallelism",
@@ -49,7 +49,7 @@ export function checkEnabled(limits: Limits): void {
  * Clamps a range to the lookback and rejects one that is too long. Returns undefined if nothing is
  * left.
  */
-export function allowedRange(
+export function applyRangeLimits(
   { start, end }: QueryBounds,
   limits: Limits,
   now: bigint,
@@ -58,7 +58,7 @@ export function allowedRange(
   const isExpired = oldest !== undefined && end < oldest;
   const from = oldest !== undefined && start < oldest ? oldest : start;
   checkLength(end - from, limits, { atFrontend: true });
-  checkEnabled(limits);
+  checkQueryingEnabled(limits);
   return isExpired ? undefined : { start: from, end };
 }
 
@@ -139,6 +139,7 @@ function matchesText({ pattern, regex, hash }: BlockedQuery, text: string): bool
   return regex ? compileRegex(pattern).test(text) : pattern === text;
 }
 
+/** Throws if a selector exceeds `max_streams_matchers_per_query`. */
 export function checkMatchers(expr: Expr, { maxStreamsMatchersPerQuery: max }: Limits): void {
   for (const { length } of collectSelectors(expr)) {
     if (max > 0 && length > max) {

@@ -22,7 +22,7 @@ export function listScans(plan: Plan): readonly ScanSelection[] {
 type EstimateDeps = Pick<Select, "tenant" | "signal"> & { readonly source: LogSource };
 
 /** Returns the number of streams, chunks, entries and bytes that a scan would read. */
-export async function estimate(
+export async function estimateScanSize(
   { matchers, from, through }: ScanSelection,
   { source, tenant, signal }: EstimateDeps,
 ): Promise<IndexStats> {
@@ -50,7 +50,10 @@ export async function checkBytesRead(
 ): Promise<void> {
   const { maxQueryBytesRead, maxQuerierBytesRead, splitQueriesByIntervalMs: splitMs } = limits;
   if (maxQueryBytesRead <= 0 && maxQuerierBytesRead <= 0) return;
-  const measure = async (scan: ScanSelection) => ({ ...scan, ...(await estimate(scan, deps)) });
+  const measure = async (scan: ScanSelection) => ({
+    ...scan,
+    ...(await estimateScanSize(scan, deps)),
+  });
 
   /**
    * Applies `max_querier_bytes_read` to each time split, as Loki does. The range is bisected, so

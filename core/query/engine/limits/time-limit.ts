@@ -1,4 +1,7 @@
-/** Enforces `query_timeout`, with Loki's error text. */
+/**
+ * Enforces `query_timeout`. The querier creates one `TimeLimit` per query and runs all of the
+ * query's work through it. When the time is used up, the work is aborted with Loki's error text.
+ */
 
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";

@@ -8,7 +8,7 @@ import type { Tenant } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { QueryService, SeriesRequest } from "../../../ports/query-service.ts";
 import { resolveShards } from "../../../storage/store/index/shard.ts";
-import { allowedRange } from "../limits/admission.ts";
+import { applyRangeLimits } from "../limits/admission.ts";
 import { totalVolume } from "../limits/estimate.ts";
 import { runWithStats } from "../response.ts";
 import { createQueryScope, type ScopeDeps } from "../scope.ts";
@@ -25,7 +25,9 @@ type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: rea
  * Implements the metadata methods of `QueryService`. A request's `end` is inclusive, while the
  * index's `through` is exclusive.
  */
-export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): MetadataQueries {
+export function createMetadataQueries(
+  deps: ScopeDeps & { readonly clock: Clock },
+): MetadataQueries {
   const { clock, schema } = deps;
 
   /**
@@ -38,7 +40,7 @@ export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): Me
       deps,
       resolveShards(request.shards, schema, request.start),
     );
-    const window = allowedRange(request, scope.limits, clock.now());
+    const window = applyRangeLimits(request, scope.limits, clock.now());
     if (window === undefined) return undefined;
     const { source, tenant, limits } = scope;
     const stats = newScanStats();
@@ -52,27 +54,27 @@ export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): Me
       signal,
       stats,
     };
-    const volumes = async ({ start, end, wholeKb = false }: VolumeRange) => {
+    const readVolumes = async ({ start, end, wholeKb = false }: VolumeRange) => {
       await pacer.step();
       return await source.volume({ ...select, from: start, through: end + 1n, wholeKb });
     };
     /** Reports any warnings about unreadable objects, and returns the result unchanged. */
-    const finish = <T>(result: T) => {
+    const reportWarnings = <T>(result: T) => {
       for (const text of stats.warnings) request.warn?.(text);
       return result;
     };
-    return { source, limits, window, select, volumes, finish };
+    return { source, limits, window, select, readVolumes, reportWarnings };
   }
 
   return {
     async labelNames(tenants, request, signal) {
       const query = prepare(tenants, request, signal);
-      return query ? query.finish(await query.source.labelNames(query.select)) : [];
+      return query ? query.reportWarnings(await query.source.labelNames(query.select)) : [];
     },
 
     async labelValues(tenants, name, request, signal) {
       const query = prepare(tenants, request, signal);
-      return query ? query.finish(await query.source.labelValues(query.select, name)) : [];
+      return query ? query.reportWarnings(await query.source.labelValues(query.select, name)) : [];
     },
 
     async series(tenants, request, signal) {
@@ -85,7 +87,7 @@ export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): Me
       }
       // Fast path: the result of a single selector has no duplicates.
       const streams = lists.length === 1 ? lists[0]! : distinctStreams(lists);
-      return query.finish(streams.map(({ labels }) => labels));
+      return query.reportWarnings(streams.map(({ labels }) => labels));
     },
 
     async indexStats(tenants, request, signal) {
@@ -93,18 +95,19 @@ export function metadataQueries(deps: ScopeDeps & { readonly clock: Clock }): Me
       const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
       if (query === undefined) return sum;
       for (const day of splitRangeByDay(query.window)) {
-        const dayStats = totalVolume(await query.volumes(day));
+        const dayStats = totalVolume(await query.readVolumes(day));
         for (const key of ["streams", "chunks", "bytes", "entries"] as const)
           sum[key] += dayStats[key];
       }
-      return query.finish(sum);
+      return query.reportWarnings(sum);
     },
 
     async volume(tenants, request, signal) {
       const query = prepare(tenants, request, signal);
       if (query === undefined)
         return runWithStats(clock, async () => ({ kind: "vector", samples: [] }));
-      const run = () => computeVolume({ ...request, ...query.window }, query.limits, query.volumes);
+      const run = () =>
+        computeVolume({ ...request, ...query.window }, query.limits, query.readVolumes);
       return await runWithStats(clock, run, query.select.stats);
     },
   };

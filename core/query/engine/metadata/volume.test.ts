@@ -1,4 +1,7 @@
-/** Compares volume results with a naive implementation that sums, sorts and truncates. */
+/**
+ * Tests `computeVolume`, which ranks labels or label sets by their bytes of logs. Its results for
+ * random streams are compared with a naive implementation that sums, sorts and truncates.
+ */
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { test } from "node:test";
@@ -11,7 +14,7 @@ import type { StreamVolume } from "../../../ports/log-source.ts";
 import type { VolumeRequest } from "../../../ports/query-service.ts";
 import { computeVolume } from "./volume.ts";
 
-const RUNS = { seed: 20231202, numRuns: 500 };
+const PROPERTY_OPTIONS = { seed: 20231202, numRuns: 500 };
 
 const name = fc.constantFrom<string[]>("a", "b", "c");
 /**
@@ -36,62 +39,66 @@ const limit = fc.integer({ min: 1, max: 12 });
 
 test("volume by series sums bytes by the target labels", async () => {
   await fc.assert(
-    fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
+    fc.asyncProperty(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
       const sums = new Map<string, number>();
-      for (const { stream, bytes } of all.filter(({ stream }) => hasAll(stream, targetLabels))) {
+      for (const { stream, bytes } of streamVolumes.filter(({ stream }) =>
+        hasAllLabels(stream, targetLabels),
+      )) {
         const kept = stream.labels.filter(
           ([name]) => targetLabels.length === 0 || targetLabels.includes(name),
         );
         if (kept.length > 0) add(sums, printLabels(kept), bytes);
       }
-      const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "series" });
+      const got = await queryVolume(streamVolumes, { targetLabels, limit, aggregateBy: "series" });
       assert.deepEqual(got, rankSums(sums, limit));
     }),
-    RUNS,
+    PROPERTY_OPTIONS,
   );
 });
 
 test("volume by labels sums the bytes of all streams that have each name", async () => {
   await fc.assert(
-    fc.asyncProperty(volumes, names, limit, async (all, targetLabels, limit) => {
+    fc.asyncProperty(volumes, names, limit, async (streamVolumes, targetLabels, limit) => {
       const sums = new Map<string, number>();
-      for (const { stream, bytes } of all.filter(({ stream }) => hasAll(stream, targetLabels))) {
+      for (const { stream, bytes } of streamVolumes.filter(({ stream }) =>
+        hasAllLabels(stream, targetLabels),
+      )) {
         for (const [name] of stream.labels) {
           if (targetLabels.length === 0 || targetLabels.includes(name)) add(sums, name, bytes);
         }
       }
-      const got = await queryVolume(all, { targetLabels, limit, aggregateBy: "labels" });
+      const got = await queryVolume(streamVolumes, { targetLabels, limit, aggregateBy: "labels" });
       const expected = rankSums(sums, limit).map(([name, bytes]) => [`{${name}=""}`, bytes]);
       assert.deepEqual(got, expected);
     }),
-    RUNS,
+    PROPERTY_OPTIONS,
   );
 });
 
 test("a volume request is rejected only above volume_max_series", async () => {
-  const all = ["x", "y", "z"].map((value) => ({
+  const streamVolumes = ["x", "y", "z"].map((value) => ({
     stream: { labels: createLabels({ a: value }), fingerprint: 0n },
     chunks: 1,
     entries: 1,
     bytes: 1,
   }));
   const request = { targetLabels: ["a"], limit: 1, aggregateBy: "series" } as const;
-  assert.deepEqual(await queryVolume(all, request, 3), [['{a="x"}', 1]]);
-  await assert.rejects(queryVolume(all, request, 2), LimitExceeded);
+  assert.deepEqual(await queryVolume(streamVolumes, request, 3), [['{a="x"}', 1]]);
+  await assert.rejects(queryVolume(streamVolumes, request, 2), LimitExceeded);
 });
 
-function hasAll({ labels }: StreamId, names: readonly string[]): boolean {
+function hasAllLabels({ labels }: StreamId, names: readonly string[]): boolean {
   return names.every((name) => labels.some(([labelName]) => labelName === name));
 }
 
 async function queryVolume(
-  all: readonly StreamVolume[],
+  streamVolumes: readonly StreamVolume[],
   request: Pick<VolumeRequest, "targetLabels" | "limit" | "aggregateBy">,
   volumeMaxSeries = 0,
 ): Promise<[string, number][]> {
   const bounds = { start: 0n, end: 1_000_000n, matchers: [] };
   const limits = { ...DEFAULT_LIMITS, volumeMaxSeries };
-  const result = await computeVolume({ ...bounds, ...request }, limits, async () => all);
+  const result = await computeVolume({ ...bounds, ...request }, limits, async () => streamVolumes);
   assert.ok(result.kind === "vector");
   return result.samples.map(({ labels, value }) => [printLabels(labels), value]);
 }

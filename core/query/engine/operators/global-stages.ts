@@ -41,7 +41,7 @@ export function chooseScanOrder(stages: readonly ExtensionStage[], { direction, 
  * Returns a filter that passes only the first line with each combination of values of the named
  * labels. The estimated size of each remembered combination is charged to `budget`.
  */
-export function distinctFilter(names: readonly string[], budget?: Budget) {
+export function createDistinctFilter(names: readonly string[], budget?: Budget) {
   const seen = new Set<string>();
   return ({ labels }: Labelled): boolean => {
     const key = JSON.stringify(names.map((name) => labelValue(labels.labels, name)));
@@ -56,7 +56,7 @@ export function distinctFilter(names: readonly string[], budget?: Budget) {
  * Applies the stages to lines that were read in the direction `scanned`. The result is in the
  * direction `requested`, unless a stage sorts it.
  */
-export async function orderLines<T extends Labelled>(
+export async function applyGlobalStages<T extends Labelled>(
   lines: readonly T[],
   stages: readonly ExtensionStage[],
   { scanned, requested, pacer }: { scanned: Direction; requested: Direction; pacer: Pacer },
@@ -65,7 +65,7 @@ export async function orderLines<T extends Labelled>(
   let isAscending = requested === "forward";
   for (const stage of stages) {
     if (stage.kind === "distinct") {
-      result = result.filter(distinctFilter(stage.names));
+      result = result.filter(createDistinctFilter(stage.names));
     } else if (stage.kind === "sort") {
       result = await sortByLabels(result, stage.by, pacer);
       isAscending = true;

@@ -1,10 +1,10 @@
-/** A binary min-heap. `before(a, b)` returns true if `a` is less than `b`. */
+/** A binary min-heap, for merges and top-k selection. `peek` and `pop` return the least item. */
 export class Heap<T> {
   readonly #items: T[] = [];
-  readonly #before: (a: T, b: T) => boolean;
+  readonly #isLess: (a: T, b: T) => boolean;
 
-  constructor(before: (a: T, b: T) => boolean) {
-    this.#before = before;
+  constructor(isLess: (a: T, b: T) => boolean) {
+    this.#isLess = isLess;
   }
 
   get size(): number {
@@ -26,7 +26,7 @@ export class Heap<T> {
     items.push(item);
     while (index > 0) {
       const parent = (index - 1) >> 1;
-      if (!this.#before(item, items[parent]!)) break;
+      if (!this.#isLess(item, items[parent]!)) break;
       items[index] = items[parent]!;
       index = parent;
     }
@@ -42,8 +42,8 @@ export class Heap<T> {
     for (;;) {
       let child = 2 * index + 1;
       if (child >= items.length) break;
-      if (child + 1 < items.length && this.#before(items[child + 1]!, items[child]!)) child++;
-      if (!this.#before(items[child]!, item)) break;
+      if (child + 1 < items.length && this.#isLess(items[child + 1]!, items[child]!)) child++;
+      if (!this.#isLess(items[child]!, item)) break;
       items[index] = items[child]!;
       index = child;
     }

@@ -15,7 +15,7 @@ import type { ContextRequest } from "../../../ports/query-service.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { groupLines } from "./group-by-stream.ts";
-import { lineMemory, type OrderedLine, orderedLines } from "./ordered-rows.ts";
+import { estimateLineMemory, type OrderedLine, readOrderedLines } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** The search distance on each side of the line, unless `max_query_length` is shorter. */
@@ -28,7 +28,7 @@ const MAX_STREAMS = 20;
  * that contains it. `line` or `lineHash` selects among lines with the same timestamp. Rejects with
  * BadRequest 404 if there is no such line.
  */
-export async function lineContext(
+export async function readLineContext(
   { matchers, time, line, lineHash, before, after }: ContextRequest,
   limits: Limits,
   context: QueryContext,
@@ -40,13 +40,13 @@ export async function lineContext(
    * Reads up to `count` lines. A selector also matches streams with extra labels, so the last
    * argument can require an exact label set.
    */
-  const read = async (request: ScanRequest, count = Infinity, exactLabels?: Labels) => {
+  const readLines = async (request: ScanRequest, count = Infinity, exactLabels?: Labels) => {
     const lines: OrderedLine[] = [];
     if (count <= 0 || request.from >= request.through) return lines;
-    const batches = orderedLines({ pipeline, request, limit: Infinity, budget, context });
+    const batches = readOrderedLines({ pipeline, request, limit: Infinity, budget, context });
     for await (const batch of batches) {
       for (const entry of batch) {
-        budget.reserve(lineMemory(entry));
+        budget.reserve(estimateLineMemory(entry));
         if (exactLabels !== undefined && !labelsEqual(entry.stream.labels, exactLabels)) continue;
         if (lines.push(entry) === count) return lines;
       }
@@ -59,7 +59,7 @@ export async function lineContext(
 
   const instant = { matchers, from: time, through: time + 1n, direction: "forward" } as const;
   // `from` is later than `time` if the line is older than `max_query_lookback`.
-  const candidates = time < from ? [] : await read(instant);
+  const candidates = time < from ? [] : await readLines(instant);
   const streams = new Set(candidates.filter(isMatch).map(({ stream }) => stream));
   if (streams.size === 0) throw new BadRequest(`no such line at ${time}`, { status: 404 });
   if (streams.size > MAX_STREAMS) {
@@ -74,6 +74,8 @@ export async function lineContext(
     // These bounds may lie outside `sameTimeLines`. The excess is read from other timestamps.
     const first = sameTimeLines.findIndex(isMatch) - before;
     const end = sameTimeLines.findLastIndex(isMatch) + 1 + after;
+    const missingBefore = -first;
+    const missingAfter = end - sameTimeLines.length;
     const exactMatchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
     const earlier = {
       matchers: exactMatchers,
@@ -87,11 +89,9 @@ export async function lineContext(
       through,
       direction: "forward",
     } as const;
-    result.push((await read(earlier, -first, labels)).reverse());
-    result.push(
-      sameTimeLines.slice(Math.max(0, first), end),
-      await read(later, end - sameTimeLines.length, labels),
-    );
+    const earlierLines = (await readLines(earlier, missingBefore, labels)).reverse();
+    const laterLines = await readLines(later, missingAfter, labels);
+    result.push(earlierLines, sameTimeLines.slice(Math.max(0, first), end), laterLines);
   }
   return { kind: "streams", streams: groupLines(result.flat()) };
 }

@@ -23,7 +23,7 @@ import type { QueryContext } from "../runtime/context.ts";
 import { MemoryScanner, type TestEntry } from "../scan/memory-scanner.ts";
 import { LogQuery } from "./log-query.ts";
 
-const BASE = 1_700_000_000_000_000_000n;
+const BASE_TIME = 1_700_000_000_000_000_000n;
 const RUNS = 150;
 
 interface Case {
@@ -37,7 +37,7 @@ interface Case {
  * Generates entries in arrival order over `timestampCount` timestamps. With 0, all timestamps
  * differ.
  */
-function generateCase(seed: number, timestampCount: number): Case {
+function generateCase(seed: number, { timestampCount }: { timestampCount: number }): Case {
   const random = new Random(seed);
   const streams = Array.from({ length: random.int(1, 5) }, (_, app) =>
     createLabels({ app: `${app}` }),
@@ -47,13 +47,13 @@ function generateCase(seed: number, timestampCount: number): Case {
   );
   const entries = times.map((time, index) => ({
     labels: random.pick(streams),
-    time: BASE + BigInt(time) * 1_000_000n,
+    time: BASE_TIME + BigInt(time) * 1_000_000n,
     line: `${index} ${random.chance(0.15) ? "hit" : "miss"}`,
     metadata: [],
   }));
   const params: QueryParams = {
-    start: BASE + BigInt(random.int(-5, 20)) * 1_000_000n,
-    end: BASE + BigInt(random.int(20, 130)) * 1_000_000n,
+    start: BASE_TIME + BigInt(random.int(-5, 20)) * 1_000_000n,
+    end: BASE_TIME + BigInt(random.int(20, 130)) * 1_000_000n,
     step: 1n,
     interval: 0n,
     limit: Number.POSITIVE_INFINITY,
@@ -64,7 +64,7 @@ function generateCase(seed: number, timestampCount: number): Case {
   const clock = new SimClock();
   const context = () => ({
     // Each block has a random number of rows.
-    scanner: new MemoryScanner(entries, () => random.int(1, 12)),
+    scanner: new MemoryScanner(entries, { blockRows: () => random.int(1, 12) }),
     search: portableSearch,
     clock,
     stats: newScanStats(),
@@ -92,24 +92,28 @@ async function collect<T>(batches: AsyncIterable<readonly T[]>): Promise<T[]> {
   return items;
 }
 
-function logQuery(log: LogExpr, params: QueryParams, context: QueryContext, options = {}) {
+function createLogQuery(log: LogExpr, params: QueryParams, context: QueryContext, options = {}) {
   return new LogQuery(logPlan(log, params), params.limits, context, options);
 }
 
 const getTexts = (lines: readonly { readonly line: string }[]) => lines.map(({ line }) => line);
-const ALL = parseLogQuery('{app=~".+"}');
-const HITS = parseLogQuery('{app=~".+"} |= "hit"');
+const ALL_LINES_QUERY = parseLogQuery('{app=~".+"}');
+const HIT_LINES_QUERY = parseLogQuery('{app=~".+"} |= "hit"');
 
 test("lines are ordered by timestamp, fingerprint and arrival, up to the limit", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const testCase = generateCase(seed, 15);
+    const testCase = generateCase(seed, { timestampCount: 15 });
     const expected = getExpectedEntries(testCase);
-    const run = logQuery(ALL, testCase.params, testCase.context());
+    const run = createLogQuery(ALL_LINES_QUERY, testCase.params, testCase.context());
     assert.deepEqual(getTexts(await collect(run.lines())), getTexts(expected), `seed ${seed}`);
     assert.equal(run.hasMore, false);
     const limit = testCase.random.int(1, 40);
     const hits = expected.filter(({ line }) => line.endsWith("hit"));
-    const limited = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
+    const limited = createLogQuery(
+      HIT_LINES_QUERY,
+      { ...testCase.params, limit },
+      testCase.context(),
+    );
     assert.deepEqual(
       getTexts(await collect(limited.lines())),
       getTexts(hits.slice(0, limit)),
@@ -121,13 +125,13 @@ test("lines are ordered by timestamp, fingerprint and arrival, up to the limit",
 
 test("pagination returns every line once, however many share a timestamp", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const testCase = generateCase(seed, 6);
+    const testCase = generateCase(seed, { timestampCount: 6 });
     const limit = testCase.random.int(1, 9);
     const found: LineEntry[] = [];
     let after: Position | undefined;
     do {
-      const run = logQuery(
-        HITS,
+      const run = createLogQuery(
+        HIT_LINES_QUERY,
         { ...testCase.params, limit },
         testCase.context(),
         after === undefined ? {} : { after },
@@ -142,10 +146,10 @@ test("pagination returns every line once, however many share a timestamp", async
 
 test("the context lines of each stream match the output of `grep -C`", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const testCase = generateCase(seed, 15);
+    const testCase = generateCase(seed, { timestampCount: 15 });
     const contextSize = { before: testCase.random.int(0, 4), after: testCase.random.int(0, 4) };
     const found = await collect(
-      logQuery(HITS, testCase.params, testCase.context()).withContext(contextSize),
+      createLogQuery(HIT_LINES_QUERY, testCase.params, testCase.context()).withContext(contextSize),
     );
     const forward = testCase.params.direction === "forward";
     for (const app of ["0", "1", "2", "3", "4"]) {
@@ -167,10 +171,14 @@ test("the context lines of each stream match the output of `grep -C`", async () 
 
 test("with a limit, context is returned for the first matches in query order", async () => {
   for (let seed = 1; seed <= RUNS; seed++) {
-    const testCase = generateCase(seed, 0);
+    const testCase = generateCase(seed, { timestampCount: 0 });
     const hits = getExpectedEntries(testCase).filter(({ line }) => line.endsWith("hit"));
     const limit = testCase.random.int(1, 8);
-    const query = logQuery(HITS, { ...testCase.params, limit }, testCase.context());
+    const query = createLogQuery(
+      HIT_LINES_QUERY,
+      { ...testCase.params, limit },
+      testCase.context(),
+    );
     const found = await collect(query.withContext({ before: 2, after: 2 }));
     assert.deepEqual(
       getTexts(found.filter(({ match }) => match)).toSorted(),

@@ -15,17 +15,17 @@ import type { LogPlan } from "../plan/plan.ts";
 import { getSplitIndex } from "../plan/time-splits.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
-import { chooseScanOrder, distinctFilter, orderLines } from "./global-stages.ts";
+import { applyGlobalStages, chooseScanOrder, createDistinctFilter } from "./global-stages.ts";
 import { readMatchesWithContext } from "./match-context.ts";
 import {
   collectLines,
+  estimateBatchMemory,
   type LinesInput,
-  linesMemory,
   type OrderedLine,
-  orderedLines,
+  readOrderedLines,
 } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
-import { sequenceLines, sequenceLinesWithContext } from "./sequence-lines.ts";
+import { readSequenceLines, readSequenceLinesWithContext } from "./sequence-lines.ts";
 import { TopLines } from "./top-lines.ts";
 
 type LineBatches = AsyncIterable<readonly OrderedLine[]>;
@@ -35,7 +35,7 @@ interface LogQueryOptions {
   /** The query resumes after this position. */
   readonly after?: Position | undefined;
   /** Skips looking for one more line past the limit. `hasMore` is then meaningless. */
-  readonly ignoresRest?: boolean;
+  readonly skipsHasMoreCheck?: boolean;
 }
 
 const BATCH_LINES = 1024;
@@ -63,8 +63,8 @@ export class LogQuery {
 
   /** Streams the lines, unless a stage such as `sort` needs all of them first. */
   async *lines(): AsyncGenerator<readonly OrderedLine[]> {
-    const { log, matchers, direction, limit, interval } = this.#plan;
-    const { after, ignoresRest } = this.#options;
+    const { log, matchers, limit, interval } = this.#plan;
+    const { after, skipsHasMoreCheck } = this.#options;
     const { budget } = this;
     const context = this.#context;
     const consumer = planLogScan(log);
@@ -77,9 +77,9 @@ export class LogQuery {
     // Leading `distinct` stages run as streaming filters. The other stages need all lines first.
     const blockingStages = [...pipeline.globalStages];
     for (; blockingStages[0]?.kind === "distinct"; blockingStages.shift())
-      filters.push(distinctFilter(blockingStages[0].names, budget));
+      filters.push(createDistinctFilter(blockingStages[0].names, budget));
     // Also read the lines that the cursor skips, and one more that shows whether any are left.
-    const extraLines = (after?.count ?? 0) + (ignoresRest ? 0 : 1);
+    const extraLines = (after?.count ?? 0) + (skipsHasMoreCheck ? 0 : 1);
     const input: LinesInput = {
       pipeline,
       request: { matchers, from, through, direction: order.direction, consumer },
@@ -88,8 +88,23 @@ export class LogQuery {
       context,
     };
     if (blockingStages.length === 0)
-      return yield* this.#take(readLines(input), filters, { limit, detectsMore: !ignoresRest });
+      return yield* this.#take(readLines(input), filters, {
+        limit,
+        detectsMore: !skipsHasMoreCheck,
+      });
 
+    yield* this.#runBlockingStages(blockingStages, input, filters, neededLines);
+  }
+
+  /** Reads up to `neededLines` lines, and only then applies the stages and the query's limit. */
+  async *#runBlockingStages(
+    blockingStages: LinePipeline["globalStages"],
+    input: LinesInput,
+    filters: LineFilter[],
+    neededLines: number,
+  ): AsyncGenerator<readonly OrderedLine[]> {
+    const { direction, limit } = this.#plan;
+    const { request, budget, context } = input;
     const pacer = new Pacer(context.clock, context.signal);
     const readInOrder = () =>
       this.#take(readLines(input), filters, { limit: neededLines, detectsMore: false });
@@ -98,14 +113,14 @@ export class LogQuery {
       const top = new TopLines(blockingStages, limit, input);
       // The filters depend on the order of the lines, and files have an order of their own.
       const needsOrder = filters.length > 0 || context.scanner.sequences !== undefined;
-      await (needsOrder ? top.addOrdered(readInOrder()) : top.addUnordered(consumer.log));
+      await (needsOrder ? top.addOrdered(readInOrder()) : top.addUnordered(request.consumer!.log));
       all = await top.finish(pacer);
     } else {
       all = await collectLines(readInOrder(), budget);
     }
-    const directions = { scanned: order.direction, requested: direction, pacer };
-    const result = (await orderLines(all, blockingStages, directions)).slice(0, limit);
-    budget.release(linesMemory(all.splice(0)));
+    const directions = { scanned: request.direction, requested: direction, pacer };
+    const result = (await applyGlobalStages(all, blockingStages, directions)).slice(0, limit);
+    budget.release(estimateBatchMemory(all.splice(0)));
     for (let first = 0; first < result.length; first += BATCH_LINES)
       yield result.slice(first, first + BATCH_LINES);
   }
@@ -121,7 +136,7 @@ export class LogQuery {
     if (sequences !== undefined) {
       const pipeline = new LinePipeline(log, context);
       const input = { pipeline, request, limit, budget: this.budget, context };
-      this.hasMore = yield* sequenceLinesWithContext(sequences, input, contextSize);
+      this.hasMore = yield* readSequenceLinesWithContext(sequences, input, contextSize);
       return;
     }
     // Groups do not arrive in time order, so a limit needs a first scan to find the last match to
@@ -131,7 +146,7 @@ export class LogQuery {
       for await (const _ of this.lines());
       if (this.position === undefined) return;
     }
-    const options = { contextSize, last: this.position, budget: this.budget };
+    const options = { contextSize, lastMatch: this.position, budget: this.budget };
     yield* readMatchesWithContext(this.#plan, options, context);
   }
 
@@ -177,7 +192,7 @@ export class LogQuery {
  */
 function readLines(input: LinesInput): LineBatches {
   const sequences = input.context.scanner.sequences?.(input.request, input.context);
-  return sequences === undefined ? orderedLines(input) : sequenceLines(sequences, input);
+  return sequences === undefined ? readOrderedLines(input) : readSequenceLines(sequences, input);
 }
 
 function advancePosition(position: Position | undefined, lines: readonly OrderedLine[]): Position {

@@ -21,7 +21,7 @@ import type { Position } from "../cursor.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
-import { lineAt, linesMemory, type OrderedLine } from "./ordered-rows.ts";
+import { estimateBatchMemory, lineAt, type OrderedLine } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
 
 /** The maximum number of context lines on each side of a match. */
@@ -104,17 +104,37 @@ export class ContextWindow<Line extends LineEntry> {
   }
 }
 
-/**
- * Yields groups of lines, each from one stream and in the query's direction. Matches after the
- * position `last` are ignored.
- */
+interface ContextOptions {
+  readonly contextSize: ContextSize;
+  /** If set, the matches after this position are ignored. */
+  readonly lastMatch: Position | undefined;
+  readonly budget: Budget;
+}
+
+interface StreamState {
+  readonly window: ContextWindow<OrderedLine>;
+  /** The lines of the unfinished group. They wait, so that other streams do not interrupt it. */
+  readonly buffered: OrderedLine[];
+}
+
+function estimateRetainedBytes({ window, buffered }: StreamState): number {
+  return estimateBatchMemory(buffered) + estimateBatchMemory(window.preceding);
+}
+
+/** Buffers the lines, and yields each group that is finished or fills a batch. */
+function* bufferGroups({ window, buffered }: StreamState, lines: readonly OrderedLine[]) {
+  for (const line of lines) {
+    if (buffered.length > 0 && buffered[0]!.group !== line.group) yield buffered.splice(0);
+    buffered.push(line);
+    if (buffered.length === BATCH_LINES) yield buffered.splice(0);
+  }
+  if (buffered.length > 0 && window.group === undefined) yield buffered.splice(0);
+}
+
+/** Yields groups of lines, each from one stream and in the query's direction. */
 export async function* readMatchesWithContext(
   { log, from, through, direction }: LogPlan,
-  {
-    contextSize,
-    last,
-    budget,
-  }: { contextSize: ContextSize; last: Position | undefined; budget: Budget },
+  { contextSize, lastMatch, budget }: ContextOptions,
   context: QueryContext,
 ): AsyncGenerator<readonly OrderedLine[]> {
   const backward = direction === "backward";
@@ -125,19 +145,15 @@ export async function* readMatchesWithContext(
   const inScanOrder = backward
     ? { before: contextSize.after, after: contextSize.before }
     : contextSize;
-  // Returns how far `time` is past the last match in scan order. Without `last`, no time is past
-  // it.
+  // Returns how far `time` is past the last match in scan order.
   const distancePastLast = (time: bigint) => {
-    if (last === undefined) return -1n;
-    return backward ? last.time - time : time - last.time;
+    if (lastMatch === undefined) return -1n;
+    return backward ? lastMatch.time - time : time - lastMatch.time;
   };
-  // The number of matches still to return at exactly `last.time`.
-  let matchesLeftAtLast = last?.count ?? 0;
+  // The number of matches still to return at exactly `lastMatch.time`.
+  let matchesLeftAtLast = lastMatch?.count ?? 0;
   let groups = 0;
-  const streams = new Map<
-    StreamId,
-    { window: ContextWindow<OrderedLine>; buffered: OrderedLine[] }
-  >();
+  const streams = new Map<StreamId, StreamState>();
   const awaitingContext = new Set<StreamId>();
   const request = { matchers: log.matchers, from, through, direction };
   for await (const input of context.scanner.scan(request, context)) {
@@ -173,17 +189,11 @@ export async function* readMatchesWithContext(
 
     if (!streams.has(stream))
       streams.set(stream, { window: new ContextWindow(inScanOrder, () => ++groups), buffered: [] });
-    const { window, buffered } = streams.get(stream)!;
-    // Release the stream's retained lines here, and reserve what remains after this block below.
-    budget.release(linesMemory(buffered) + linesMemory(window.preceding));
-    // Buffer an unfinished group, so that groups of other streams are not interleaved with it.
-    for (const line of window.push(allRows.count, matches, read)) {
-      if (buffered.length > 0 && buffered[0]!.group !== line.group) yield buffered.splice(0);
-      if (buffered.push(line) === BATCH_LINES) yield buffered.splice(0);
-    }
-    if (buffered.length > 0 && window.group === undefined) yield buffered.splice(0);
-    budget.reserve(linesMemory(buffered) + linesMemory(window.preceding));
-    if (window.remainingAfter > 0) awaitingContext.add(stream);
+    const state = streams.get(stream)!;
+    budget.release(estimateRetainedBytes(state));
+    yield* bufferGroups(state, state.window.push(allRows.count, matches, read));
+    budget.reserve(estimateRetainedBytes(state));
+    if (state.window.remainingAfter > 0) awaitingContext.add(stream);
     else awaitingContext.delete(stream);
   }
   for (const { buffered } of streams.values()) if (buffered.length > 0) yield buffered;

@@ -1,4 +1,7 @@
-/** Compares the k-way merge with a stable sort on random inputs. */
+/**
+ * Tests `mergeRuns`, which merges sorted inputs (runs) by time and breaks ties by rank. Its output
+ * for random runs must equal a stable sort of all their items.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../sim/random.ts";
@@ -35,23 +38,28 @@ function makeRun(items: readonly Item[], bytes: number, random: Random): Run<Ite
   return { watermark: items[0]!.time, start: items[0]!.time, bytes, next };
 }
 
+/** Generates lists with many ties, ordered by their start. Times descend if `sign` is -1. */
+function generateSortedInputs(random: Random, sign: number): Item[][] {
+  let id = 0;
+  let start = 0;
+  return Array.from({ length: random.int(0, 40) }, () => {
+    const rank = BigInt(random.int(0, 4));
+    start += random.pick([0, 0, 0, 1]);
+    let time = start;
+    return Array.from({ length: random.int(1, 20) }, (_, index): Item => {
+      if (index > 0) time += random.int(0, 3);
+      return { time: BigInt(sign * time), rank, id: id++ };
+    });
+  });
+}
+
 test("mergeRuns() equals a stable sort, and under a limit holds few runs at a time", async () => {
   for (let seed = 1; seed <= 200; seed++) {
     const random = new Random(seed);
     const direction = random.pick(["forward", "backward"] as const);
     const sign = direction === "forward" ? 1 : -1;
     const limit = random.pick([1, 7, 50, Infinity]);
-    let id = 0;
-    let start = 0;
-    const inputs = Array.from({ length: random.int(0, 40) }, () => {
-      const rank = BigInt(random.int(0, 4));
-      start += random.pick([0, 0, 0, 1]);
-      let time = start;
-      return Array.from({ length: random.int(1, 20) }, (_, index): Item => {
-        if (index > 0) time += random.int(0, 3);
-        return { time: BigInt(sign * time), rank, id: id++ };
-      });
-    });
+    const inputs = generateSortedInputs(random, sign);
     const runs = inputs.map((items) => makeRun(items, RUN_BYTES, random));
     // A budget of 0 is unlimited.
     const budget = new Budget(limit === Infinity ? 0 : BUDGET_BYTES);

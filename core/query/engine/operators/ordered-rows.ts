@@ -38,6 +38,7 @@ export interface OrderedSample {
   readonly line: Uint8Array;
 }
 
+/** What an operator needs in order to read the lines of a log query. */
 export interface LinesInput {
   readonly pipeline: LinePipeline;
   readonly request: ScanRequest;
@@ -64,21 +65,22 @@ const LABEL_BYTES = 48;
 const SAMPLE_BYTES = 200;
 
 /** Estimates a line's heap size in bytes: its UTF-16 text, its labels and a fixed overhead. */
-export function lineMemory({ line, labels }: LineEntry): number {
+export function estimateLineMemory({ line, labels }: LineEntry): number {
   return LINE_OVERHEAD_BYTES + 2 * line.length + LABEL_BYTES * labels.labels.length;
 }
 
-export function linesMemory(lines: readonly LineEntry[]): number {
-  return lines.reduce((sum, line) => sum + lineMemory(line), 0);
+export function estimateBatchMemory(lines: readonly LineEntry[]): number {
+  return lines.reduce((sum, line) => sum + estimateLineMemory(line), 0);
 }
 
+/** Reads all batches into one array, and charges the lines to the budget. */
 export async function collectLines<Line extends LineEntry>(
   batches: AsyncIterable<readonly Line[]>,
   budget?: Budget,
 ): Promise<Line[]> {
   const lines: Line[] = [];
   for await (const batch of batches) {
-    budget?.reserve(linesMemory(batch));
+    budget?.reserve(estimateBatchMemory(batch));
     for (const line of batch) lines.push(line);
   }
   return lines;
@@ -92,7 +94,7 @@ export function lineAt(rows: MatchedRows, index: number, stream: StreamId): Orde
 /**
  * Yields batches of the lines that pass the pipeline, in the request's direction, up to the limit.
  */
-export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+export async function* readOrderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
   const lease = new BufferLease();
@@ -102,7 +104,7 @@ export async function* orderedLines(input: LinesInput): AsyncGenerator<readonly 
   );
   try {
     const { direction } = request;
-    yield* mergeRuns(runs, { direction, size: lineMemory, limit, cutoff, budget, pacer });
+    yield* mergeRuns(runs, { direction, size: estimateLineMemory, limit, cutoff, budget, pacer });
   } finally {
     lease.end();
   }
@@ -153,7 +155,7 @@ export function streamRank({ fingerprint, labels }: StreamId): bigint {
  * Yields samples in time order, in the form that Loki's queriers expect from an ingester: a
  * pipeline error is reported in the sample's labels instead of being thrown.
  */
-export async function* orderedSamples(
+export async function* readOrderedSamples(
   aggregation: RangeAggregation,
   { from, through }: Pick<ScanRequest, "from" | "through">,
   context: QueryContext,

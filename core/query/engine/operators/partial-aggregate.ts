@@ -35,7 +35,7 @@ export async function aggregateBlocks(
   context: ScanContext,
 ): Promise<MetricResult> {
   const pacer = new Pacer(context.clock, context.signal);
-  const allLeaves = openLeaves(plan, budget);
+  const allLeaves = createLeafRuns(plan, budget);
   const consumers = plan.consumers.map((consumer) => {
     const { aggregation, output, metadataNames, usedFields, from, through } = consumer;
     const leaves = consumer.leaves.map((leaf) => allLeaves[leaf]!);
@@ -62,7 +62,7 @@ export async function aggregateBlocks(
 }
 
 /** Creates the empty aggregation state of each leaf, and charges its growth to the budget. */
-export function openLeaves({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
+export function createLeafRuns({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
   return leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.reserve(bytes)));
 }
 

@@ -14,10 +14,10 @@ import type { Sequence, SequenceBlock } from "../runtime/context.ts";
 import { ContextWindow } from "./match-context.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import {
+  estimateBatchMemory,
+  estimateLineMemory,
   type LinesInput,
   lineAt,
-  lineMemory,
-  linesMemory,
   type OrderedLine,
 } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
@@ -27,7 +27,10 @@ type Batches = AsyncGenerator<readonly OrderedLine[]>;
 /**
  * Yields the matches in the requested direction. For a forward query, the caller applies the limit.
  */
-export async function* sequenceLines(sequences: readonly Sequence[], input: LinesInput): Batches {
+export async function* readSequenceLines(
+  sequences: readonly Sequence[],
+  input: LinesInput,
+): Batches {
   const batches = mergeSequences(sequences, (sequence) => readMatches(sequence, input));
   if (input.request.direction === "forward") yield* batches;
   else yield (await lastMatches(batches, input.limit, 0, input.budget)).lines.reverse();
@@ -37,7 +40,7 @@ export async function* sequenceLines(sequences: readonly Sequence[], input: Line
  * Yields the matches within the limit, with their context lines. Returns true if the limit dropped
  * the earlier matches of a backward query.
  */
-export async function* sequenceLinesWithContext(
+export async function* readSequenceLinesWithContext(
   sequences: readonly Sequence[],
   input: LinesInput,
   contextSize: ContextSize,
@@ -110,7 +113,7 @@ function mergeSequences(
     sequenceRun(read(sequence, index), sequence.first, BigInt(index)),
   );
   runs.sort((a, b) => Number(a.start - b.start));
-  return mergeRuns(runs, { direction: "forward", size: lineMemory });
+  return mergeRuns(runs, { direction: "forward", size: estimateLineMemory });
 }
 
 /**
@@ -187,11 +190,11 @@ async function lastMatches(batches: Batches, limit: number, before: number, budg
       lines[start - 1] = { ...lines[start - 1]!, match: false };
     }
     const dropped = lines.splice(0, start);
-    budget?.release(linesMemory(dropped));
+    budget?.release(estimateBatchMemory(dropped));
     isTruncated = true;
   };
   for await (const batch of batches) {
-    budget?.reserve(linesMemory(batch));
+    budget?.reserve(estimateBatchMemory(batch));
     for (const line of batch) {
       lines.push(line);
       if (line.match !== false) matches++;

@@ -1,6 +1,7 @@
 /**
- * Tests that running a block in batches yields the event loop and changes no result. The work
- * itself advances the clock, so nothing depends on the machine.
+ * Tests `TimeSlicer`, which runs a pipeline over a block in batches so that the event loop is not
+ * blocked. The batches must be short and must not change any result. The simulated work advances
+ * the clock, so nothing depends on the machine.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,14 +27,14 @@ const BASE = 1_700_002_800_000_000_000n;
 /** A manually advanced clock that records the time between yields. */
 class WorkClock implements Clock {
   ms = 0;
-  readonly waits: number[] = [];
+  readonly blockedDurationsMs: number[] = [];
   #lastYieldMs = 0;
 
   now = () => BASE;
   nowMs = () => this.ms;
   ticksMs = () => this.ms;
   async sleep(): Promise<void> {
-    this.waits.push(this.ms - this.#lastYieldMs);
+    this.blockedDurationsMs.push(this.ms - this.#lastYieldMs);
     this.#lastYieldMs = this.ms;
   }
 }
@@ -86,7 +87,7 @@ test("fast stages process a block in one batch", async () => {
   assert.deepEqual(stages.ranges.at(-1), { first: 0, end: 5000 });
   // The first blocks may take a few batches, while the batch size is still growing.
   assert.ok(stages.ranges.length < 20);
-  assert.deepEqual(clock.waits, []);
+  assert.deepEqual(clock.blockedDurationsMs, []);
 });
 
 test("once the batch size has adapted, the event loop is blocked for at most 50 ms", async () => {
@@ -106,7 +107,7 @@ test("once the batch size has adapted, the event loop is blocked for at most 50 
       assert.equal(found.count, 4900);
       assert.ok(found.rows.every((row, index) => row === 100 + index));
     }
-    const [first, ...others] = clock.waits;
+    const [first, ...others] = clock.blockedDurationsMs;
     assert.ok(first! <= maxFirstWaitMs, `${first} ms at first, ${msPerRow} ms a row`);
     assert.ok(Math.max(...others) <= 50, `${Math.max(...others)} ms, ${msPerRow} ms a row`);
   }
@@ -123,13 +124,17 @@ test("batches stay small for many stages, even after fast blocks", async () => {
   }
   const busy = new SlowStages(clock, { getRowMs: () => 0.2, steps: 1000 });
   await runner.runStages(busy, createBlock(5000, 200), { first: 0, end: 5000 });
-  assert.ok(Math.max(...clock.waits) <= 50, `${Math.max(...clock.waits)} ms`);
+  assert.ok(
+    Math.max(...clock.blockedDurationsMs) <= 50,
+    `${Math.max(...clock.blockedDurationsMs)} ms`,
+  );
 });
 
 test("a limit applies across batches", async () => {
   const clock = new WorkClock();
   const rows = { first: 0, end: 3000 };
-  const checkLimit = async (limit: number, backward: boolean, first: number) => {
+  const checkLimit = async ({ backward, firstRow }: { backward: boolean; firstRow: number }) => {
+    const limit = 100;
     const stages = new SlowStages(clock, { getRowMs: () => 1 });
     const runner = createRunner(clock);
     // This first run shrinks the batch size, so that the limit spans several batches.
@@ -137,11 +142,11 @@ test("a limit applies across batches", async () => {
     const before = stages.ranges.length;
     const found = await runner.runStages(stages, createBlock(3000), rows, { limit, backward });
     assert.equal(found.count, limit);
-    assert.deepEqual([found.rows[0], found.rows[limit - 1]], [first, first + limit - 1]);
+    assert.deepEqual([found.rows[0], found.rows[limit - 1]], [firstRow, firstRow + limit - 1]);
     assert.ok(stages.ranges.length - before < limit, "no batches run after the limit is reached");
   };
-  await checkLimit(100, false, 0);
-  await checkLimit(100, true, 2900);
+  await checkLimit({ backward: false, firstRow: 0 });
+  await checkLimit({ backward: true, firstRow: 2900 });
 });
 
 const PARAMS: QueryParams = {
@@ -193,7 +198,7 @@ test("a query returns the same result in batches as over whole blocks", async ()
             parseQuery(query),
             { ...PARAMS, direction, limit },
             {
-              scanner: new MemoryScanner(entries, 150),
+              scanner: new MemoryScanner(entries, { blockRows: 150 }),
               search: portableSearch,
               clock,
               stats: newScanStats(),
@@ -231,7 +236,7 @@ test("a query can be aborted in the middle of a block", async () => {
       },
     };
     const stats = newScanStats();
-    const scanner = new MemoryScanner(lines, 20_000);
+    const scanner = new MemoryScanner(lines, { blockRows: 20_000 });
     const context = { scanner, search: portableSearch, clock, stats, signal: controller.signal };
     const params = { ...PARAMS, limit: 100_000 };
     await assert.rejects(evaluate(parseQuery(query), params, context), /stopped/);

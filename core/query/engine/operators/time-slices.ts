@@ -12,12 +12,12 @@ import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { Block } from "../../../model/block.ts";
 import type { Clock } from "../../../ports/clock.ts";
 
-/** A batch's cost, or weight, is estimated as its bytes plus this amount per row. */
-const ROW_WEIGHT = 64;
-const INITIAL_BATCH_WEIGHT = 1 << 19;
+/** A batch's cost is estimated as its bytes plus this amount per row. */
+const ROW_COST = 64;
+const INITIAL_BATCH_COST = 1 << 19;
 
 /**
- * A hard cap on a batch's weight multiplied by the number of stages. Timing alone is not enough: a
+ * A hard cap on a batch's cost multiplied by the number of stages. Timing alone is not enough: a
  * batch is fast if an early filter drops its rows, but the next batch may reach every stage.
  */
 const MAX_BATCH_WORK = 1 << 22;
@@ -33,7 +33,7 @@ interface Stages<T> {
 export class TimeSlicer {
   readonly #clock: Clock;
   readonly #pacer: Pacer;
-  #batchWeight = INITIAL_BATCH_WEIGHT;
+  #batchCost = INITIAL_BATCH_COST;
 
   constructor(clock: Clock, signal?: AbortSignal) {
     this.#clock = clock;
@@ -49,12 +49,12 @@ export class TimeSlicer {
   ): Promise<T[]> {
     const results: T[] = [];
     for (;;) {
-      const maxWeight = Math.min(this.#batchWeight, MAX_BATCH_WORK / Math.max(1, stages.steps));
-      const { count, weight } = nextBatch(block, { first, end }, maxWeight, backward);
+      const maxCost = Math.min(this.#batchCost, MAX_BATCH_WORK / Math.max(1, stages.steps));
+      const { count, cost } = nextBatch(block, { first, end }, maxCost, backward);
       const rows = backward ? { first: end - count, end } : { first, end: first + count };
       const startMs = this.#clock.ticksMs();
       const result = stages.run(block, rows, { backward, limit });
-      this.#adaptBatchWeight(weight, this.#clock.ticksMs() - startMs);
+      this.#adaptBatchCost(cost, this.#clock.ticksMs() - startMs);
       results.push(result);
       limit -= result.count;
       if (backward) end -= count;
@@ -68,29 +68,29 @@ export class TimeSlicer {
    * Shrinks the batch size in proportion after a slow batch, and quadruples it after a fast one
    * that was over half full.
    */
-  #adaptBatchWeight(weight: number, ms: number): void {
+  #adaptBatchCost(cost: number, ms: number): void {
     if (ms > 2 * TIME_SLICE_MS) {
-      this.#batchWeight = Math.max(ROW_WEIGHT, Math.floor((weight * TIME_SLICE_MS) / ms));
-    } else if (ms < TIME_SLICE_MS / 2 && weight > this.#batchWeight / 2) {
-      this.#batchWeight = Math.min(MAX_BATCH_WORK, 4 * this.#batchWeight);
+      this.#batchCost = Math.max(ROW_COST, Math.floor((cost * TIME_SLICE_MS) / ms));
+    } else if (ms < TIME_SLICE_MS / 2 && cost > this.#batchCost / 2) {
+      this.#batchCost = Math.min(MAX_BATCH_WORK, 4 * this.#batchCost);
     }
   }
 }
 
-/** Takes rows from one end of the range until they have the allowed weight. */
-function nextBatch(block: Block, { first, end }: RowRange, maxWeight: number, backward: boolean) {
+/** Takes rows from one end of the range until they have the allowed cost. */
+function nextBatch(block: Block, { first, end }: RowRange, maxCost: number, backward: boolean) {
   const { starts, ends, scattered } = block;
   // Fast path: the lines are contiguous in the buffer (not `scattered`), and the whole range fits
   // in one batch.
   if (!scattered && end > first) {
-    const weight = ends[end - 1]! - starts[first]! + ROW_WEIGHT * (end - first);
-    if (weight <= maxWeight) return { count: end - first, weight };
+    const cost = ends[end - 1]! - starts[first]! + ROW_COST * (end - first);
+    if (cost <= maxCost) return { count: end - first, cost };
   }
-  let weight = 0;
+  let cost = 0;
   let count = 0;
-  for (; count < end - first && weight < maxWeight; count++) {
+  for (; count < end - first && cost < maxCost; count++) {
     const row = backward ? end - 1 - count : first + count;
-    weight += ends[row]! - starts[row]! + ROW_WEIGHT;
+    cost += ends[row]! - starts[row]! + ROW_COST;
   }
-  return { count, weight };
+  return { count, cost };
 }

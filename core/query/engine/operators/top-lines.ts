@@ -11,14 +11,14 @@ import { sortCooperatively } from "./cooperative-sort.ts";
 import { compareSortValues, type SortKey, type SortValue, sortValues } from "./global-stages.ts";
 import { Heap } from "./heap.ts";
 import {
+  estimateLineMemory,
   type LinesInput,
   lineAt,
-  lineMemory,
   type OrderedLine,
   streamRank,
 } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
-import { outputWithLabels, unorderedRows } from "./unordered-rows.ts";
+import { groupingForLabels, readUnorderedRows } from "./unordered-rows.ts";
 
 /** Where a line would come in a read by time. The sort is stable, so this breaks its ties. */
 interface ReadPosition {
@@ -40,8 +40,10 @@ interface Candidate {
   isEvicted: boolean;
 }
 
+/** The estimated heap size of a candidate, apart from its line. */
 const CANDIDATE_BYTES = 200;
 
+/** A bounded heap of the best lines so far. Call one of the `add` methods, and then `finish`. */
 export class TopLines {
   readonly #input: LinesInput;
   readonly #keys: SortKey[] = [];
@@ -78,11 +80,11 @@ export class TopLines {
    */
   async addUnordered(log: LogExpr): Promise<void> {
     const { pipeline, request, context } = this.#input;
-    const output = outputWithLabels(this.#keys.map(({ name }) => name));
+    const output = groupingForLabels(this.#keys.map(({ name }) => name));
     const keyPipeline = new LinePipeline(log, context, output);
     const isForward = request.direction === "forward";
     const pacer = new Pacer(context.clock, context.signal);
-    for await (const { input, matches } of unorderedRows(keyPipeline, request, context)) {
+    for await (const { input, matches } of readUnorderedRows(keyPipeline, request, context)) {
       const rank = streamRank(input.stream);
       const candidatesByRow = new Map<number, Candidate>();
       for (let step = 0; step < matches.count; step++) {
@@ -102,8 +104,8 @@ export class TopLines {
   }
 
   /**
-   * Returns the kept lines in sorted order. The caller must release their `lineMemory` from the
-   * budget.
+   * Returns the kept lines in sorted order. The caller must release their `estimateLineMemory` from
+   * the budget.
    */
   async finish(pacer: Pacer): Promise<OrderedLine[]> {
     const sorted = await sortCooperatively(this.#heap.items, (a, b) => this.#compare(a, b), pacer);
@@ -122,14 +124,14 @@ export class TopLines {
       if (worst === undefined || this.#isWorse(candidate, worst)) return undefined;
       this.#heap.pop();
       worst.isEvicted = true;
-      if (worst.line) this.#input.budget.release(CANDIDATE_BYTES + lineMemory(worst.line));
+      if (worst.line) this.#input.budget.release(CANDIDATE_BYTES + estimateLineMemory(worst.line));
     }
     this.#heap.push(candidate);
     return candidate;
   }
 
   #setLine(candidate: Candidate, line: OrderedLine): void {
-    this.#input.budget.reserve(CANDIDATE_BYTES + lineMemory(line));
+    this.#input.budget.reserve(CANDIDATE_BYTES + estimateLineMemory(line));
     candidate.line = line;
   }
 

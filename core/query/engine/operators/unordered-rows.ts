@@ -11,17 +11,15 @@ import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import type { LinePipeline } from "./pipeline.ts";
 
 /** Yields each block with its matching rows. They are valid until the iteration ends. */
-export async function* unorderedRows(
+export async function* readUnorderedRows(
   pipeline: LinePipeline,
   request: ScanRequest,
   context: QueryContext,
 ): AsyncGenerator<{ input: StreamBlock; matches: MatchedRows }> {
   const lease = new BufferLease();
   try {
-    for await (const input of context.scanner.scan(
-      { ...request, lease, byStream: true },
-      context,
-    )) {
+    const blocks = context.scanner.scan({ ...request, lease, byStream: true }, context);
+    for await (const input of blocks) {
       const range = rowsWithin(input.block, request.from, request.through);
       if (range.first === range.end) continue;
       const matches = await pipeline.run(input, range);
@@ -34,9 +32,10 @@ export async function* unorderedRows(
 }
 
 /**
- * Returns the output of a pipeline whose consumer reads only the named labels. Internal labels such
- * as `__error_details__` exist only in complete label sets, for which the output is undefined.
+ * Returns the grouping `by (names)`, with which a pipeline can skip all other labels. Returns
+ * undefined, which keeps every label, for internal names such as `__error_details__`, because those
+ * exist only in complete label sets.
  */
-export function outputWithLabels(names: readonly string[]): Grouping | undefined {
+export function groupingForLabels(names: readonly string[]): Grouping | undefined {
   return names.some((name) => name.startsWith("__")) ? undefined : { without: false, names };
 }

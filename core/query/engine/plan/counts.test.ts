@@ -27,13 +27,18 @@ test("a top-values count reads a single label and no line text", () => {
     const { aggregation } = planCount(parseLogQuery(query), request);
     assert.ok(aggregation?.kind === "top_values", query);
     const { expr, steps } = aggregation.query;
-    const set = new LeafSet(steps);
-    buildNode(expr, set);
-    assert.equal(set.leaves.length, 1, query);
-    const { consumers } = planMetricScan({ scan: set.scans()[0]!, leaves: set.leaves, steps });
+    const leafSet = new LeafSet(steps);
+    buildNode(expr, leafSet);
+    assert.equal(leafSet.leaves.length, 1, query);
+    const { consumers } = planMetricScan({
+      scan: leafSet.scans()[0]!,
+      leaves: leafSet.leaves,
+      steps,
+    });
     const { usage, textReason, usedFields } = consumers[0]!;
     const names = new Set(["user"]);
     assert.deepEqual(usage.required, names, query);
+    // A plan that needs the text of the lines would give a reason.
     assert.equal(textReason, undefined, query);
     if (stages !== "") assert.deepEqual(usedFields, { names, stopsEarly: true }, query);
   }

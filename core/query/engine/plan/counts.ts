@@ -18,7 +18,7 @@ import { DETECTED_LEVEL } from "../../../model/levels.ts";
 import { DETECT_LEVEL_TEMPLATE } from "../../../model/line-level.ts";
 import { msToNs, NS_PER_MS } from "../../../model/time.ts";
 import type { CountRequest } from "../../../ports/counts.ts";
-import { hasOpenTemplate, readsError } from "./label-usage.ts";
+import { readsError, templateMayReadAnything } from "./label-usage.ts";
 import { ceilTo, floorTo, type Steps } from "./steps.ts";
 
 export interface CountPlan {
@@ -142,8 +142,8 @@ function canGroupBy(name: string): boolean {
 function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
   const stages = countingStages(log);
   // Group with `keep` instead of `by`, because `by` changes which fields parsers extract and which
-  // lines they fail on. `splitProjection` makes `keep` equally fast. `without ()` stops an outer
-  // `sum` from pushing its grouping down to the parsers.
+  // lines they fail on. `convertKeepToGrouping` makes `keep` equally fast. `without ()` stops an
+  // outer `sum` from pushing its grouping down to the parsers.
   const hasParser = stages.some(({ kind }) => TRAITS[kind].isParser);
   if (hasParser) stages.push({ kind: "keep", names: names.map((name) => ({ name })) });
   return {
@@ -165,7 +165,8 @@ function countingStages(log: LogExpr): Stage[] {
 }
 
 function countOverTime(log: LogExpr, range: bigint): RangeAggregation {
-  // A range selector covers (start, end] and a log query [start, end). An offset of 1 ns aligns them.
+  // A range selector covers (start, end] and a log query [start, end). An offset of 1 ns aligns
+  // them.
   return { kind: "range", op: "count_over_time", range: { log, range, offset: 1n } };
 }
 
@@ -177,7 +178,9 @@ function needsSkippedFormat(stages: readonly Stage[]): boolean {
   const tail = stages.slice(stages.findLastIndex(({ kind }) => TRAITS[kind].readsLine) + 1);
   const skipped = tail.findIndex(({ kind }) => TRAITS[kind].replacesLine);
   if (skipped < 0) return false;
-  return tail.slice(skipped + 1).some((stage) => hasOpenTemplate(stage) || readsError(stage));
+  return tail
+    .slice(skipped + 1)
+    .some((stage) => templateMayReadAnything(stage) || readsError(stage));
 }
 
 /** Adds a filter that compares the final value of a label with "". */

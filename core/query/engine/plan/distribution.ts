@@ -38,6 +38,7 @@ const STAGE_SPLITTABILITY: Readonly<Record<Stage["kind"], Splittability>> = {
   last: GLOBAL,
 };
 
+/** Combines the values that two shards computed for the same series and step. */
 export type Combine = (a: number, b: number) => number;
 
 export const ADD: Combine = (a, b) => a + b;
@@ -48,7 +49,7 @@ export const ADD: Combine = (a, b) => a + b;
  * ingesters can split any aggregation, because they return their accumulators' state instead of
  * final values.
  */
-const RANGE_AGGREGATIONS: Readonly<Record<RangeOp, Combine | "partial state">> = {
+const SHARD_COMBINERS: Readonly<Record<RangeOp, Combine | "partial state">> = {
   rate: ADD,
   bytes_rate: ADD,
   count_over_time: ADD,
@@ -90,7 +91,9 @@ export function canSplitPlan(plan: Plan, by: Dimension): boolean {
   if (plan.kind === "log")
     return plan.log.stages.every(({ kind }) => STAGE_SPLITTABILITY[kind][by]);
   if (by === "time") return canSplitNode(plan.root, by);
-  return plan.leaves.length > 0 && plan.leaves.every(({ op }) => shardCombiner(op) !== undefined);
+  return (
+    plan.leaves.length > 0 && plan.leaves.every(({ op }) => getShardCombiner(op) !== undefined)
+  );
 }
 
 function canSplitNode(node: Node, by: Dimension): boolean {
@@ -101,7 +104,7 @@ function canSplitNode(node: Node, by: Dimension): boolean {
 }
 
 /** The leading stages that a thread or an ingester may run over its own part of the rows. */
-export function partialPipeline(log: LogExpr): LogExpr {
+export function getDistributableStages(log: LogExpr): LogExpr {
   const end = log.stages.findIndex(
     ({ kind }) => !STAGE_SPLITTABILITY[kind].time || !STAGE_SPLITTABILITY[kind].stream,
   );
@@ -109,8 +112,8 @@ export function partialPipeline(log: LogExpr): LogExpr {
 }
 
 /** Combines the finished values of two shards; undefined where that is not possible. */
-export function shardCombiner(op: RangeOp): Combine | undefined {
-  const combine = RANGE_AGGREGATIONS[op];
+export function getShardCombiner(op: RangeOp): Combine | undefined {
+  const combine = SHARD_COMBINERS[op];
   return combine === "partial state" ? undefined : combine;
 }
 

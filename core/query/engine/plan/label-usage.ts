@@ -92,7 +92,7 @@ const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
  * Whether a template in the stage may read the line, the time, or labels that it does not name.
  * False positives are possible.
  */
-export function hasOpenTemplate(stage: Stage): boolean {
+export function templateMayReadAnything(stage: Stage): boolean {
   return readsUnnamedLabels(stage) || templateTexts(stage).some((text) => LINE_OR_TIME.test(text));
 }
 

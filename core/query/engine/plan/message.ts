@@ -1,8 +1,7 @@
 /**
- * Encodes and validates the messages of aggregation pushdown, in which a querier sends a fragment
- * of its plan to an ingester and receives a partial result. A fragment consists of steps
- * (evaluation times), leaves (range aggregations) and a scan whose reads (pipelines) feed those
- * leaves.
+ * Encodes and validates the messages with which a querier has an ingester compute part of a metric
+ * query (aggregation pushdown). The querier sends a fragment of its plan, and the ingester returns
+ * a partial result. Each message carries a version, since the two may run different releases.
  */
 import { decodePlain, encodePlain } from "../../../lib/bytes/plain-data.ts";
 import { BadRequest } from "../../../model/errors.ts";
@@ -46,7 +45,11 @@ export function decodeMessage<Body>(bytes: Uint8Array): Body {
   return body;
 }
 
-/** Throws BadRequest unless every number that sizes an allocation or indexes an array is in range. */
+/**
+ * Decodes a plan fragment: its evaluation times (`steps`), its range aggregations (`leaves`) and
+ * the pipelines that feed them (`scan.reads`). Throws BadRequest unless every number that sizes an
+ * allocation or indexes an array is in range.
+ */
 export function decodeFragment(bytes: Uint8Array): MetricFragment {
   checkInteger("the size in bytes", bytes.length, 1, MAX_FRAGMENT_BYTES);
   const fragment = decodeMessage<MetricFragment | undefined>(bytes);

@@ -1,4 +1,11 @@
-/** The operator tree of a metric plan. Its leaves are range aggregations and constants. */
+/**
+ * Converts a parsed metric query to the tree of operators that the engine evaluates. A leaf node
+ * refers to a range aggregation by its index in the plan. `sum(rate({a="b"}[1m])) > 5` becomes:
+ *
+ *     scalar (> 5)
+ *       aggregate (sum)
+ *         leaf 0 (rate)
+ */
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../../logql/syntax/arithmetic.ts";
@@ -83,11 +90,11 @@ export interface LabelReplaceNode extends Omit<LabelReplaceExpr, "inner"> {
 export function buildNode(expr: MetricExpr, leaves: LeafSet): Node {
   switch (expr.kind) {
     case "range":
-      return rangeNode(expr, leaves);
+      return buildRangeNode(expr, leaves);
     case "vector-aggregation":
-      return aggregateNode(expr, leaves);
+      return buildAggregateNode(expr, leaves);
     case "binary":
-      return binaryNode(expr, leaves);
+      return buildBinaryNode(expr, leaves);
     case "literal":
       return { kind: "constant", value: expr.value };
     case "vector":
@@ -102,7 +109,7 @@ export function buildNode(expr: MetricExpr, leaves: LeafSet): Node {
   }
 }
 
-function rangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
+function buildRangeNode(expr: RangeAggregation, leaves: LeafSet): VectorNode {
   const leaf = leaves.add(expr);
   if (expr.op !== "absent_over_time") return { kind: "leaf", leaf };
   return { kind: "absent", leaf, labels: absentLabels(expr.range.log.matchers) };
@@ -119,7 +126,7 @@ function absentLabels(matchers: readonly Matcher[]): Labels {
   return createLabels(fixed.map(({ name, value }) => [name, value]));
 }
 
-function aggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
+function buildAggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
   const { op, parameter, grouping = ONE_GROUP } = expr;
   return {
     kind: "aggregate",
@@ -147,7 +154,7 @@ function pushDownMinMax(expr: VectorAggregation, leaves: LeafSet): VectorNode | 
   return { kind: "leaf", leaf: leaves.add(inner, { without: false, names }) };
 }
 
-function binaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {
+function buildBinaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {
   const left = buildNode(sides.left, leaves);
   const right = buildNode(sides.right, leaves);
   if (isSetOp(op)) {

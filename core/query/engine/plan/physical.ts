@@ -1,7 +1,8 @@
 /**
- * Builds the physical plan of a scan. A consumer is one pipeline that reads the scan's rows. For
- * each consumer, the plan holds the optimized pipeline, the predicates with which the index can
- * skip rows, and the labels that it needs. All pipeline analysis happens here, before execution.
+ * Works out, before a scan starts, how little data it can read. A scan feeds its rows to one or
+ * more pipelines, called its consumers. For each consumer, this physical plan holds the optimized
+ * stages, the predicates with which the index can skip rows, and the labels that must be loaded.
+ * plan.ts builds the logical plan that it refines.
  */
 
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
@@ -14,7 +15,7 @@ import {
   type RangeAggregation,
 } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
-import { hasOpenTemplate, type LabelUsage, labelUsage, usedFields } from "./label-usage.ts";
+import { type LabelUsage, labelUsage, templateMayReadAnything, usedFields } from "./label-usage.ts";
 import {
   type LabelPredicate,
   type LineSearch,
@@ -26,19 +27,19 @@ import {
   type Predicate,
   requiredLiterals,
 } from "./predicate.ts";
-import { rewriteStages, splitProjection } from "./rewrite.ts";
+import { convertKeepToGrouping, rewriteStages } from "./rewrite.ts";
 import type { Leaf, Scan, ScanPipeline } from "./scans.ts";
 import type { Steps } from "./steps.ts";
 
 /** What a scan needs to know in order to skip rows and labels for a consumer. */
-interface Pruning {
+interface PruningHints {
   readonly linePredicate: Predicate;
   readonly labelPredicates: readonly LabelPredicate[];
   readonly usage: LabelUsage;
 }
 
 /** A log query. It reads the text of every row that it returns. */
-export interface LogConsumer extends Pruning {
+export interface LogConsumer extends PruningHints {
   readonly kind: "log";
   readonly log: LogExpr;
   readonly literals: readonly LiteralSet[];
@@ -48,7 +49,7 @@ export interface LogConsumer extends Pruning {
 }
 
 /** A pipeline whose samples go to range aggregations. */
-export interface MetricConsumer extends Pruning {
+export interface MetricConsumer extends PruningHints {
   readonly kind: "metric";
   readonly aggregation: RangeAggregation;
   /** The labels that samples keep; undefined for all. */
@@ -129,14 +130,14 @@ export function needsText(stage: Stage): boolean {
     case "keep":
       return false;
     case "label-format":
-      return hasOpenTemplate(stage);
+      return templateMayReadAnything(stage);
     default:
       return true;
   }
 }
 
 /** Aggregations that depend on the exact time order of their samples. */
-export const ORDERED_OPS: ReadonlySet<Leaf["op"]> = new Set([
+export const ORDER_DEPENDENT_OPS: ReadonlySet<Leaf["op"]> = new Set([
   "first_over_time",
   "last_over_time",
   "rate_counter",
@@ -148,20 +149,21 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
   const allStages = sampleStages(read.aggregation);
   // A final `keep` cannot become a grouping if `unwrap` follows, because `unwrap` may still set an
   // error.
-  const projection = range.unwrap ? undefined : splitProjection(allStages, grouping);
+  const projection = range.unwrap ? undefined : convertKeepToGrouping(allStages, grouping);
   const output = projection?.output ?? grouping;
   const originalStages = projection?.stages ?? allStages;
   const { required } = labelUsage(originalStages, output, range.unwrap);
   const stages = rewriteStages(originalStages, { labels: required, line: countsBytes(op) });
   const orderedOp = read.leaves
     .map((leaf) => leaves[leaf]!.op)
-    .find((leafOp) => ORDERED_OPS.has(leafOp));
+    .find((leafOp) => ORDER_DEPENDENT_OPS.has(leafOp));
   const textStage = stages.find((stage) => stage.kind !== "line-filter" && needsText(stage));
   return {
     kind: "metric",
     aggregation: { ...read.aggregation, range: { ...range, log: { ...range.log, stages } } },
     output,
-    metadataNames: required === "all" || stages.some(hasOpenTemplate) ? undefined : required,
+    metadataNames:
+      required === "all" || stages.some(templateMayReadAnything) ? undefined : required,
     usedFields: projection && usedFields(stages, required),
     from: read.from,
     through: read.through,
@@ -170,12 +172,12 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
     labelPredicates: labelPredicates(stages),
     usage: labelUsage(stages, output, range.unwrap),
     textReason: textStage
-      ? stageReason(textStage)
+      ? describeTextNeed(textStage)
       : orderedOp && `${orderedOp} needs exact timestamps`,
   };
 }
 
 /** Returns the message that `explain` shows when a stage forces the scan to read line text. */
-export function stageReason({ kind }: Stage): string {
+export function describeTextNeed({ kind }: Stage): string {
   return `${kind.replace("-", "_")} reads the line`;
 }

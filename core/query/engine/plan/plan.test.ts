@@ -13,7 +13,7 @@ import { NS_PER_SECOND } from "../../../model/time.ts";
 import type { QueryParams } from "./params.ts";
 import { type MetricPlan, makePlan } from "./plan.ts";
 import { computeSteps, stepTimeMs } from "./steps.ts";
-import { getSplitIndex, spansSplits, stepsSpanSplits } from "./time-splits.ts";
+import { getSplitIndex, rangeCrossesSplits, stepsCrossSplits } from "./time-splits.ts";
 
 const HOUR = 3600n * NS_PER_SECOND;
 /** An arbitrary time on a whole hour. */
@@ -44,7 +44,10 @@ function formatMatchers(matchers: readonly Matcher[]): string {
 }
 
 test("computeSteps() aligns a range to multiples of its step", () => {
-  const check = (start: bigint, end: bigint, step: bigint, want: number[]) => {
+  const check = (
+    { start, end, step }: Pick<QueryParams, "start" | "end" | "step">,
+    want: number[],
+  ) => {
     const steps = computeSteps(
       createParams({
         start: start * NS_PER_SECOND,
@@ -57,12 +60,13 @@ test("computeSteps() aligns a range to multiples of its step", () => {
       want,
     );
   };
-  check(3n, 57n, 10n, [0, 10, 20, 30, 40, 50, 60]);
-  check(1n, 20n, 7n, [0, 7, 14, 21]);
-  check(0n, 10n, 10n, [0, 10]);
-  check(7n, 7n, 7n, [7]);
-  check(8n, 8n, 7n, [7, 14]);
-  check(-3n, 3n, 5n, [-5, 0, 5]);
+  // All times are in seconds.
+  check({ start: 3n, end: 57n, step: 10n }, [0, 10, 20, 30, 40, 50, 60]);
+  check({ start: 1n, end: 20n, step: 7n }, [0, 7, 14, 21]);
+  check({ start: 0n, end: 10n, step: 10n }, [0, 10]);
+  check({ start: 7n, end: 7n, step: 7n }, [7]);
+  check({ start: 8n, end: 8n, step: 7n }, [7, 14]);
+  check({ start: -3n, end: 3n, step: 5n }, [-5, 0, 5]);
 });
 
 test("computeSteps() does not align the range when splitting is disabled", () => {
@@ -229,18 +233,21 @@ test("time splits are aligned to multiples of the interval since the epoch", () 
   assert.equal(getSplitIndex(-1n, halfHourMs), -1n);
   assert.equal(getSplitIndex(START, 0), 0n);
   const log = { start: START, end: START + HOUR, direction: "forward" } as const;
-  assert.equal(spansSplits(log, halfHourMs), true);
-  assert.equal(spansSplits({ ...log, end: START + HOUR / 2n }, halfHourMs), false);
+  assert.equal(rangeCrossesSplits(log, halfHourMs), true);
+  assert.equal(rangeCrossesSplits({ ...log, end: START + HOUR / 2n }, halfHourMs), false);
   // This query reached its limit while still in the first split.
-  assert.equal(spansSplits(log, halfHourMs, START + 1n), false);
-  assert.equal(spansSplits({ ...log, end: START }, halfHourMs), false);
+  assert.equal(rangeCrossesSplits(log, halfHourMs, START + 1n), false);
+  assert.equal(rangeCrossesSplits({ ...log, end: START }, halfHourMs), false);
   const minute = 60n * NS_PER_SECOND;
   // The last argument is the longest range selector. If it exceeds the split interval, it replaces
   // it.
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 30 }, halfHourMs, 0n), false);
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, halfHourMs, 0n), true);
-  assert.equal(stepsSpanSplits({ first: START, step: minute, count: 32 }, halfHourMs, HOUR), false);
+  assert.equal(stepsCrossSplits({ first: START, step: minute, count: 30 }, halfHourMs, 0n), false);
+  assert.equal(stepsCrossSplits({ first: START, step: minute, count: 32 }, halfHourMs, 0n), true);
+  assert.equal(
+    stepsCrossSplits({ first: START, step: minute, count: 32 }, halfHourMs, HOUR),
+    false,
+  );
   // A split includes both of its ends, so two long steps still fit in one.
-  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 2 }, halfHourMs, 0n), false);
-  assert.equal(stepsSpanSplits({ first: START, step: HOUR, count: 3 }, halfHourMs, 0n), true);
+  assert.equal(stepsCrossSplits({ first: START, step: HOUR, count: 2 }, halfHourMs, 0n), false);
+  assert.equal(stepsCrossSplits({ first: START, step: HOUR, count: 3 }, halfHourMs, 0n), true);
 });

@@ -16,7 +16,7 @@ import { checkParams, type QueryParams } from "./params.ts";
 import { type Leaf, LeafSet, type Scan } from "./scans.ts";
 import { computeSteps, type Steps } from "./steps.ts";
 import { scanMatchers } from "./stream-matchers.ts";
-import { stepsSpanSplits } from "./time-splits.ts";
+import { stepsCrossSplits } from "./time-splits.ts";
 
 export type Plan = LogPlan | MetricPlan;
 
@@ -128,7 +128,7 @@ function chooseSeriesOrder(
 ): MetricPlan["order"] {
   if (instant) return [...walk(expr)].some(isSort) ? "evaluation" : "labels";
   const longest = longestRange(expr);
-  return stepsSpanSplits(steps, limits.splitQueriesByIntervalMs, longest) ? "text" : "labels";
+  return stepsCrossSplits(steps, limits.splitQueriesByIntervalMs, longest) ? "text" : "labels";
 }
 
 function isSort(part: Expr): boolean {

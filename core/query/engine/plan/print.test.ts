@@ -10,7 +10,7 @@ import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
 import type { QueryParams } from "./params.ts";
 import { makePlan } from "./plan.ts";
-import { explainPlan, planToJson } from "./print.ts";
+import { planToJson, planToText } from "./print.ts";
 
 const FOLDER = new URL("../../../../fixtures/logql-plan/", import.meta.url);
 const START = 1_700_002_800n * NS_PER_SECOND;
@@ -45,7 +45,7 @@ function regenerate(block: string): string {
   const head = block.split("\n----")[0]!.trimEnd();
   const [, form, query] = /^(range|instant) (.*)$/s.exec(head) ?? [];
   const params = form === "instant" ? { ...RANGE, start: RANGE.end, instant: true } : RANGE;
-  return `${head}\n----\n${explainPlan(makePlan(parseQuery(query ?? ""), params))}`;
+  return `${head}\n----\n${planToText(makePlan(parseQuery(query ?? ""), params))}`;
 }
 
 test("planToJson() formats times as RFC 3339 timestamps and Go durations", () => {

@@ -19,8 +19,8 @@ import { lastStep } from "./steps.ts";
 /** Extra lines to print below each scan, in plan order. */
 export type ScanNotes = readonly (readonly string[])[];
 
-export function explainPlan(plan: Plan, notes: ScanNotes = []): string {
-  return plan.kind === "log" ? explainLog(plan, notes) : explainMetric(plan, notes);
+export function planToText(plan: Plan, notes: ScanNotes = []): string {
+  return plan.kind === "log" ? printLogPlan(plan, notes) : printMetricPlan(plan, notes);
 }
 
 /** Converts a plan to JSON, with RFC 3339 timestamps and Go durations. */
@@ -34,7 +34,7 @@ export function planToJson(plan: Plan): unknown {
 
 const TIMESTAMP_KEYS: ReadonlySet<string> = new Set(["from", "through", "first"]);
 
-function explainLog(plan: LogPlan, [notes = []]: ScanNotes): string {
+function printLogPlan(plan: LogPlan, [notes = []]: ScanNotes): string {
   const { log, direction, limit, interval } = plan;
   const intervalText = interval > 0n ? `, ${printGoDuration(interval)} apart` : "";
   return [
@@ -45,18 +45,18 @@ function explainLog(plan: LogPlan, [notes = []]: ScanNotes): string {
   ].join("\n");
 }
 
-function explainMetric({ steps, instant, root, leaves, scans }: MetricPlan, notes: ScanNotes) {
+function printMetricPlan({ steps, instant, root, leaves, scans }: MetricPlan, notes: ScanNotes) {
   const head = instant
     ? `at ${printNanos(steps.first)}`
     : `${steps.count} steps of ${printGoDuration(steps.step)} from ${printNanos(steps.first)} to ${printNanos(lastStep(steps))}`;
   const inputs = scans.flatMap((scan, index) => [
     printScan(scan),
-    ...[...scan.reads.map(explainPipeline), ...(notes[index] ?? [])].map((line) => `  ${line}`),
+    ...[...scan.reads.map(printPipeline), ...(notes[index] ?? [])].map((line) => `  ${line}`),
   ]);
-  return [head, ...explainNode(root, leaves), ...inputs].join("\n");
+  return [head, ...printNode(root, leaves), ...inputs].join("\n");
 }
 
-function explainPipeline({ aggregation, leaves }: ScanPipeline): string {
+function printPipeline({ aggregation, leaves }: ScanPipeline): string {
   const { range, grouping } = aggregation;
   const parts = [
     ...range.log.stages.map(printStage),
@@ -67,11 +67,11 @@ function explainPipeline({ aggregation, leaves }: ScanPipeline): string {
 }
 
 /** Formats a node, with its children indented below it. */
-function explainNode(node: Node, leaves: readonly Leaf[]): string[] {
+function printNode(node: Node, leaves: readonly Leaf[]): string[] {
   const [text, ...children] = describeNode(node, leaves);
   return [
     text,
-    ...children.flatMap((child) => explainNode(child, leaves)).map((line) => `  ${line}`),
+    ...children.flatMap((child) => printNode(child, leaves)).map((line) => `  ${line}`),
   ];
 }
 

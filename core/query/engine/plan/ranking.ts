@@ -1,4 +1,9 @@
-/** Recognizes the metric queries that need only the most frequent values of one label. */
+/**
+ * Recognizes queries such as `topk(10, sum by (user) (count_over_time(…)))`, which need only the
+ * most frequent values of one label. The label and the limit, together called a ranking, are added
+ * to the plan. The scan can then count the values without creating a series for each (see
+ * ../operators/columns/top-values.ts).
+ */
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import { labelUsage } from "./label-usage.ts";
 import type { Node } from "./nodes.ts";
@@ -6,7 +11,7 @@ import type { MetricScan, Ranking } from "./physical.ts";
 import { ONE_GROUP } from "./scans.ts";
 
 /**
- * Gives the scan's consumer a ranking, if the query has one. This is valid only where the final
+ * Gives the scan's pipeline a ranking, if the query has one. This is valid only where the final
  * result is computed, since a value that is rare in one part of the data may be frequent overall.
  */
 export function withRanking(scan: MetricScan, root: Node): MetricScan {

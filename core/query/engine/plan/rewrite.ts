@@ -12,24 +12,24 @@ import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, LineFilterStage, Stage } from "../../../logql/syntax/ast-stages.ts";
 import { BadRequest } from "../../../model/errors.ts";
-import { hasName, hasOpenTemplate, type NameSet, sourceNames } from "./label-usage.ts";
+import { hasName, type NameSet, sourceNames, templateMayReadAnything } from "./label-usage.ts";
 
 /**
  * The parts of the pipeline's output that the query uses: which labels, and whether it uses the
  * line.
  */
-export interface Demand {
+export interface OutputUsage {
   readonly labels: NameSet;
   readonly line: boolean;
 }
 
 /** Returns the optimized stages. Line filters that test the original line come first. */
-export function rewriteStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
+export function rewriteStages(stages: readonly Stage[], usage: OutputUsage): readonly Stage[] {
   const { filters, rest } = splitLineFilters(stages);
   try {
     // The filters are compiled only to validate them.
     for (const filter of filters) compileLineFilter(filter, portableSearch);
-    const labelStages = dropUnusedStages(rest, demand).map(simplifyLabelStage);
+    const labelStages = dropUnusedStages(rest, usage).map(simplifyLabelStage);
     return [...filters.flatMap(simplifyLineFilter), ...hoistLabelFilters(labelStages)];
   } catch (error) {
     // Leave an invalid pipeline unchanged, so that the compiler's error quotes the original query.
@@ -42,7 +42,7 @@ export function rewriteStages(stages: readonly Stage[], demand: Demand): readonl
  * Turns a final `keep` into the grouping of the samples, so that no other label has to be produced.
  * The stage before it must drop the error labels, because a row with an error is not grouped.
  */
-export function splitProjection(
+export function convertKeepToGrouping(
   stages: readonly Stage[],
   grouping: Grouping | undefined,
 ): { stages: readonly Stage[]; output: Grouping } | undefined {
@@ -115,15 +115,15 @@ function simplifyLabelFilter(filter: LabelFilter): LabelFilter {
  * Drops stages whose output is unused. Stages that can fail are kept, because their errors affect
  * the result.
  */
-function dropUnusedStages(stages: readonly Stage[], demand: Demand): readonly Stage[] {
-  if (stages.some(hasOpenTemplate)) return stages;
+function dropUnusedStages(stages: readonly Stage[], usage: OutputUsage): readonly Stage[] {
+  if (stages.some(templateMayReadAnything)) return stages;
   // A `line_format` runs, and may fail, only if a later stage reads the line.
   const firstFormat = stages.findIndex(({ kind }) => kind === "line-format");
   const lastReader = stages.findLastIndex(({ kind }) => TRAITS[kind].readsLine);
   return stages.filter((stage, index) => {
     if (firstFormat >= 0 && index > firstFormat) return true;
-    if (stage.kind === "decolorize") return demand.line || index < lastReader;
-    return getCaptureNames(stage)?.some((name) => hasName(demand.labels, name)) ?? true;
+    if (stage.kind === "decolorize") return usage.line || index < lastReader;
+    return getCaptureNames(stage)?.some((name) => hasName(usage.labels, name)) ?? true;
   });
 }
 

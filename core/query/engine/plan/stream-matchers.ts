@@ -1,4 +1,7 @@
-/** Pushes label filters down into the stream selector. */
+/**
+ * Pushes label filters down into the stream selector, so that fewer streams are read. For example,
+ * `{app="a"} | pod!="x"` only needs to scan the streams that match `{app="a", pod!="x"}`.
+ */
 
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import { escapeRegex } from "../../../lib/text/escape-regex.ts";
@@ -14,12 +17,13 @@ import type { Matcher } from "../../../model/matcher.ts";
 export function scanMatchers(logs: readonly LogExpr[]): Matcher[] {
   const byText = (all: Matcher[]) =>
     new Map(all.map((matcher) => [printMatchers([matcher]), matcher]));
-  const implied = logs.map(({ matchers, stages }) =>
-    byText([...matchers, ...indexMatchers(stages)]),
+  const matchersByPipeline = logs.map(({ matchers, stages }) =>
+    byText([...matchers, ...deriveMatchers(stages)]),
   );
-  return [...implied[0]!].flatMap(([text, matcher]) =>
-    implied.every((set) => set.has(text)) ? matcher : [],
-  );
+  const isCommon = (text: string) => matchersByPipeline.every((matchers) => matchers.has(text));
+  return [...matchersByPipeline[0]!]
+    .filter(([text]) => isCommon(text))
+    .map(([, matcher]) => matcher);
 }
 
 /**
@@ -27,7 +31,7 @@ export function scanMatchers(logs: readonly LogExpr[]): Matcher[] {
  * The matchers also accept streams that lack the label, because structured metadata or a parser may
  * supply it.
  */
-function indexMatchers(stages: readonly Stage[]): Matcher[] {
+function deriveMatchers(stages: readonly Stage[]): Matcher[] {
   const matchers: Matcher[] = [];
   for (const stage of stages) {
     if (stage.kind === "label-filter") matchers.push(...toStreamMatchers(stage.filter));

@@ -18,26 +18,25 @@ export function getSplitIndex(time: bigint, splitMs: number): bigint {
 
 /**
  * Whether a log query over [start, end) touches more than one split. If the query stopped at its
- * limit, `reached` is the timestamp of its last line.
+ * limit, `lastLineTime` is the timestamp of its last line.
  */
-export function spansSplits(
+export function rangeCrossesSplits(
   { start, end, direction }: { start: bigint; end: bigint; direction: Direction },
   splitMs: number,
-  reached?: bigint,
+  lastLineTime?: bigint,
 ): boolean {
   if (end <= start) return false;
   const [from, to] = direction === "forward" ? [start, end - 1n] : [end - 1n, start];
-  return getSplitIndex(from, splitMs) !== getSplitIndex(reached ?? to, splitMs);
+  return getSplitIndex(from, splitMs) !== getSplitIndex(lastLineTime ?? to, splitMs);
 }
 
 /**
- * Whether Loki would divide a metric query's steps among several splits. `longest` is the duration
- * of the query's longest range selector.
+ * Whether Loki would divide a metric query's steps among several splits.
  */
-export function stepsSpanSplits(steps: Steps, splitMs: number, longest: bigint): boolean {
+export function stepsCrossSplits(steps: Steps, splitMs: number, longestRangeNs: bigint): boolean {
   if (splitMs <= 0) return false;
   const split = BigInt(Math.round(splitMs)) * NS_PER_MS;
-  const size = maxBigInt(longest, split);
+  const size = maxBigInt(longestRangeNs, split);
   const { first, step, count } = steps;
   // A split includes both ends, so two steps still fit in one.
   if (step >= size) return count > 2;

@@ -11,14 +11,13 @@ const MB = 1 << 20;
 const neverAborted = new AbortController().signal;
 
 /**
- * Creates a pool of 64 MB. `used` and `limit` describe the memory of the whole process, and
- * `collected` counts garbage collections.
+ * Creates a pool of 64 MB. `used` and `limit` describe the memory of the whole process.
  */
 function setUp({ used = 0, limit = 256 * MB, maxRunning = Infinity } = {}) {
   const clock = new SimClock(0n);
   const pool = new MemoryBudget(64 * MB).holder("queries");
-  let collected = 0;
-  const process = { limit, used: () => used, collect: () => void collected++ };
+  let collectionCount = 0;
+  const process = { limit, used: () => used, collect: () => void collectionCount++ };
   const memory = new QueryMemory({
     pool,
     process,
@@ -27,28 +26,28 @@ function setUp({ used = 0, limit = 256 * MB, maxRunning = Infinity } = {}) {
     waitMs: 1000,
     maxRunning,
   });
-  return { clock, pool, memory, collected: () => collected };
+  return { clock, pool, memory, collectionCount: () => collectionCount };
 }
 
-/** Returns a query that reserves `size` megabytes, one per millisecond. */
-function createGrowingQuery(clock: SimClock, size: number) {
+/** Returns a query that reserves `sizeMb` megabytes, one per millisecond. */
+function createGrowingQuery(clock: SimClock, sizeMb: number) {
   return async (reservation: MemoryReservation) => {
-    for (let held = 0; held < size; held++) {
+    for (let reservedMb = 0; reservedMb < sizeMb; reservedMb++) {
       reservation.reserve(MB);
       await clock.sleep(1);
     }
-    return size;
+    return sizeMb;
   };
 }
 
 test("queries that together exceed the pool all complete in turn", async () => {
   const { clock, pool, memory } = setUp();
-  const sizes = [40, 40, 40, 1];
+  const sizesMb = [40, 40, 40, 1];
   const results = Promise.all(
-    sizes.map((size) => memory.run(createGrowingQuery(clock, size), neverAborted)),
+    sizesMb.map((sizeMb) => memory.run(createGrowingQuery(clock, sizeMb), neverAborted)),
   );
   for (let ms = 0; ms < 900; ms++) await clock.advance(1);
-  assert.deepEqual(await results, sizes);
+  assert.deepEqual(await results, sizesMb);
   assert.equal(pool.usedBytes, 0);
 });
 
@@ -66,7 +65,7 @@ test("queries beyond the running limit wait for their turn, until a thousand are
 });
 
 test("a query larger than the pool is rejected with advice", async () => {
-  const { clock, pool, memory, collected } = setUp();
+  const { clock, pool, memory, collectionCount } = setUp();
   const rejection = assert.rejects(
     memory.run(createGrowingQuery(clock, 70), neverAborted),
     (error) => {
@@ -79,7 +78,7 @@ test("a query larger than the pool is rejected with advice", async () => {
   for (let ms = 0; ms < 100; ms++) await clock.advance(1);
   await rejection;
   assert.equal(pool.usedBytes, 0);
-  assert.ok(collected() > 0);
+  assert.ok(collectionCount() > 0);
 });
 
 test("a query that waits too long for memory gets a 429 with a retry delay", async () => {
@@ -133,9 +132,9 @@ test("a small query is retried when competing queries have since released their 
 
 test("garbage is collected only after a relatively large query or when memory is nearly full", async () => {
   const collections = async (process: { used: number; limit: number }) => {
-    const { memory, collected } = setUp(process);
+    const { memory, collectionCount } = setUp(process);
     await memory.run(async (reservation) => reservation.reserve(40 * MB), neverAborted);
-    return collected();
+    return collectionCount();
   };
   // The query's 40 MB are over a sixth of the used memory only in the first case. In the last, the
   // process is over three quarters full.

@@ -85,10 +85,9 @@ export class QueryMemory {
     signal: AbortSignal,
   ): Promise<T> {
     if (this.#admission.waiting >= MAX_QUEUED_QUERIES)
-      throw this.#reject(`${MAX_QUEUED_QUERIES} queries are waiting for memory`);
+      throw this.#recordRejection(`${MAX_QUEUED_QUERIES} queries are waiting for memory`);
     return await this.#admission.run(async () => {
-      // The first attempt runs without priority.
-      const result = await this.#attempt(work, false);
+      const result = await this.#attempt(work, { hasPriority: false });
       return result === RETRY ? await this.#restart(work, signal) : result;
     }, signal);
   }
@@ -103,20 +102,20 @@ export class QueryMemory {
         for (;;) {
           while (this.#isContended() && !waiting.aborted) await clock.sleep(POLL_MS, waiting);
           waiting.throwIfAborted();
-          const result = await this.#attempt(work, true);
+          const result = await this.#attempt(work, { hasPriority: true });
           if (result !== RETRY) return result;
         }
       }, waiting);
     } catch (error) {
       if (error !== WAIT_EXPIRED) throw error;
-      throw this.#reject("no memory became free within querier.memory_wait");
+      throw this.#recordRejection("no memory became free within querier.memory_wait");
     } finally {
       timeout.abort();
     }
   }
 
   /** Counts a rejection and returns its error, which starts with Loki's text for a full queue. */
-  #reject(reason: string): LimitExceeded {
+  #recordRejection(reason: string): LimitExceeded {
     this.#deps.meter.count("lokits_queries_refused_total", 1, { reason: "memory" });
     return new LimitExceeded(
       "max_inflight_query_bytes",
@@ -125,7 +124,10 @@ export class QueryMemory {
     );
   }
 
-  async #attempt<T>(work: (reservation: MemoryReservation) => Promise<T>, hasPriority: boolean) {
+  async #attempt<T>(
+    work: (reservation: MemoryReservation) => Promise<T>,
+    { hasPriority }: { hasPriority: boolean },
+  ) {
     const { pool } = this.#deps;
     const reservation = pool.createReservation({ hasPriority });
     let wasExhausted = false;

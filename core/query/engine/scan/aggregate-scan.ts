@@ -8,7 +8,7 @@
  * 4. Indexed rows are aggregated from the index's columns.
  * 5. Workers decode and aggregate the remaining lines.
  *
- * Direct runs (see direct-runs.ts) start at phase 4.
+ * Indexed rows that the local ingester passes without a span (see direct-runs.ts) start at phase 4.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -31,9 +31,9 @@ import type { ScanContext } from "../runtime/context.ts";
 import type { DirectRuns } from "./direct-runs.ts";
 import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
-import { dropDuplicates, likelyReplicas } from "./replicas.ts";
+import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
 import type { ScanTarget, SourceSpan } from "./scan-order.ts";
-import { areDisjoint, byLow, inWholeMs, type OrderedSpan } from "./scan-order.ts";
+import { areDisjoint, byLow, type OrderedSpan, widenToWholeMs } from "./scan-order.ts";
 
 export interface AggregateOptions {
   readonly workers: TaskWorkers;
@@ -71,16 +71,16 @@ export async function aggregateSources(
   options: AggregateOptions,
 ): Promise<void> {
   const index = new IndexScan(plan.consumers, leaves, context);
-  const { inputs, otherStreams } = direct.resolveOverlaps(spans);
+  const { inputs, streamsWithoutSpans } = direct.resolveOverlaps(spans);
   let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
   // If the query must read every line anyway, look up the index only when there are replicas to
   // deduplicate.
-  if (streams === undefined || streams.some(({ spans }) => likelyReplicas(spans).length > 0)) {
+  if (streams === undefined || streams.some(({ spans }) => findLikelyReplicas(spans).length > 0)) {
     await locateChunks(inputs, context);
     // Group after the lookup, because grouping uses the exact bounds that the lookup finds.
     streams = await groupByStream(inputs, plan, context);
   }
-  context.stats.streams += streams.length + otherStreams;
+  context.stats.streams += streams.length + streamsWithoutSpans;
   if (!direct.usesCache)
     return await scanSpans(streams, plan, leaves, context, options, index, direct);
   await aggregateSpans(streams, plan, leaves, context, options, index);
@@ -119,23 +119,23 @@ async function scanSpans(
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
   const targets: ScanTarget[] = [];
-  const local = await dropReplicas(streamSpans, context, pacer);
-  for (let position = 0; position < local.length; position++) {
-    const distinct = local[position]!;
+  const localStreams = await dropReplicas(streamSpans, context, pacer);
+  for (let position = 0; position < localStreams.length; position++) {
+    const distinct = localStreams[position]!;
     const unclaimed = pushdown.claimWindows(distinct);
-    local[position] = unclaimed;
+    localStreams[position] = unclaimed;
     addTargets(unclaimed, targets);
     // Also offer to yield after each stream in which ingesters have claimed some windows.
     if (unclaimed !== distinct || (position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
   }
-  const remote = pushdown.start(plan).map(deferRejection);
+  const remoteResults = pushdown.start(plan).map(deferRejection);
   await index.run(targets, undefined, direct);
-  const unreadStreams = listUnreadSpans(local, targets).concat(
+  const unreadStreams = listUnreadSpans(localStreams, targets).concat(
     await groupByStream(direct?.unreadSpans ?? [], plan, context),
   );
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
-  for (const result of remote) await mergeResult(await result, leaves, context);
+  for (const result of remoteResults) await mergeResult(await result, leaves, context);
   await index.finish();
 }
 
@@ -150,7 +150,7 @@ async function groupByStream(
 ): Promise<SpansInOrder[]> {
   if (inputs.length === 0) return [];
   const pacer = new Pacer(clock, signal);
-  const bounds = inWholeMs({ low: from, high: through - 1n });
+  const bounds = widenToWholeMs({ low: from, high: through - 1n });
   const streamNumbers = numbersByLabels([inputs.map(({ stream }) => stream)])[0]!;
   const streams: { stream: StreamId; spans: OrderedSpan[] }[] = [];
   const add = ({ stream, span, age, chunk }: SourceSpan, streamNumber: number) => {
@@ -199,7 +199,7 @@ async function dropReplicas(
     for (; next < streams.length && candidates.length < DIGEST_BATCH; next++) {
       const { spans } = streams[next]!;
       if (areDisjoint(spans)) continue;
-      const replicas = likelyReplicas(
+      const replicas = findLikelyReplicas(
         // Only indexed chunks and some remote spans have digests.
         spans.filter((orderedSpan) => orderedSpan.chunk ?? remoteDigests(orderedSpan)),
       );
@@ -302,8 +302,8 @@ async function* runTasks(
     const spans = partition.ranges.flatMap((range) => range.spans);
     const bytes = spans.reduce((sum, { span }) => sum + span.bytes, 0);
     const start = () => run(partition, bytes);
-    const bypasses = permits === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
-    running.push(deferRejection(bypasses ? start() : permits.run(start, signal)));
+    const needsNoPermit = permits === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
+    running.push(deferRejection(needsNoPermit ? start() : permits.run(start, signal)));
   }
   while (running.length > 0) yield await running.shift()!;
 }

@@ -1,10 +1,11 @@
 /**
- * Chooses the rows of a row group that the index scan evaluates, and finds those among them whose
- * text must be read.
+ * Helps index-scan.ts decide which log lines (rows) of one row group can be answered from the
+ * index, and which must be read as text. It has three steps. `selectRows` lists the rows that may
+ * match as a batch. `RowMarker` marks those for which the index is not exact, such as possible
+ * duplicates. `TextRows` combines the marks with the pipeline's results into the set of rows to
+ * read.
  *
- * A run is a range of consecutive rows from one chunk, and its target is the span of that chunk. A
- * batch lists the candidate rows of several runs. A "position" is an index into that list, whereas
- * a "row" is a row number in the group.
+ * Arrays that describe a batch are indexed by position in its list of rows, not by row number.
  */
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -21,7 +22,9 @@ import { hasRow, listRows } from "../../../storage/segment/row-set.ts";
 import type { BatchResult, ColumnBatch } from "../operators/columns/column-pipeline.ts";
 import type { OrderedSpan, ScanBounds, ScanTarget } from "./scan-order.ts";
 
-/** Runs of one row group. `runs[i]` belongs to `targets[i]`. */
+/**
+ * Runs of one row group. `runs[i]` is a range of consecutive rows from the chunk of `targets[i]`.
+ */
 export interface GroupRuns {
   readonly group: RowGroup;
   readonly targets: ScanTarget[];
@@ -81,9 +84,9 @@ export function selectRows(
     first: nsToMsCeil(timeRange.low),
     last: nsToMsCeil(timeRange.high),
   };
-  for (let index = 0; index < runs.length; index++) {
-    const run = runs[index]!;
-    const target = targets[index]!;
+  for (let runIndex = 0; runIndex < runs.length; runIndex++) {
+    const run = runs[runIndex]!;
+    const target = targets[runIndex]!;
     let first = run.firstRow;
     let end = first + run.rows;
     if (timestamps !== undefined && rangeMs !== undefined) {
@@ -94,7 +97,7 @@ export function selectRows(
       first = findRow(run, timestamps, nsToMsCeil(target.extent!.low));
     if (timestamps !== undefined && endsInside(target, run))
       end = findRow(run, timestamps, nsToMsCeil(target.extent!.high) + 1);
-    bounds.push(listRows(possible, first, end, rows, bounds[index]!));
+    bounds.push(listRows(possible, first, end, rows, bounds[runIndex]!));
   }
   const streams = targets.map(({ stream }) => stream);
   return { group, rows: rows.subarray(0, bounds.at(-1)), streams, bounds };
@@ -119,54 +122,54 @@ export class RowMarker {
    */
   async mark(edgesMs: Float64Array, access: IndexAccess, pacer: Pacer) {
     const { targets } = this.#candidates;
-    for (let index = 0; index < targets.length; index++) {
-      const { span, overlaps } = targets[index]!;
+    for (let runIndex = 0; runIndex < targets.length; runIndex++) {
+      const { span, overlaps } = targets[runIndex]!;
       if (span?.kind === "stored" && span.hasDeletes) {
-        this.#markRange(index, PENDING_DELETE, -Infinity, Infinity);
+        this.#markRange(runIndex, PENDING_DELETE, -Infinity, Infinity);
       } else if (overlaps === "many") {
-        this.#markRange(index, OVERLAP, -Infinity, Infinity);
+        this.#markRange(runIndex, OVERLAP, -Infinity, Infinity);
       } else {
-        this.#markCutEnds(index);
-        if (edgesMs.length > 0) this.#markWindowEdges(index, edgesMs);
-        if (overlaps !== undefined) await this.#markOverlaps(index, overlaps, access, pacer);
+        this.#markCutEnds(runIndex);
+        if (edgesMs.length > 0) this.#markWindowEdges(runIndex, edgesMs);
+        if (overlaps !== undefined) await this.#markOverlaps(runIndex, overlaps, access, pacer);
       }
     }
     return this.#marks;
   }
 
   /** Marks the first and last millisecond of the target's time range, if they are incomplete. */
-  #markCutEnds(index: number): void {
-    const target = this.#candidates.targets[index]!;
-    const run = this.#candidates.runs[index]!;
+  #markCutEnds(runIndex: number): void {
+    const target = this.#candidates.targets[runIndex]!;
+    const run = this.#candidates.runs[runIndex]!;
     if (target.extent === undefined) return;
     const { low, high } = target.extent;
     // The index rounds timestamps up, so one of its milliseconds begins 1 ns after a whole
     // millisecond and ends on the next.
     if (startsInside(target, run) && (low - 1n) % NS_PER_MS !== 0n)
-      this.#markRange(index, WINDOW_EDGE, -Infinity, nsToMsCeil(low));
+      this.#markRange(runIndex, WINDOW_EDGE, -Infinity, nsToMsCeil(low));
     if (endsInside(target, run) && high % NS_PER_MS !== 0n)
-      this.#markRange(index, WINDOW_EDGE, nsToMsCeil(high), Infinity);
+      this.#markRange(runIndex, WINDOW_EDGE, nsToMsCeil(high), Infinity);
   }
 
   /** Iterates over the run's rows or over the edges within it, whichever are fewer. */
-  #markWindowEdges(index: number, edgesMs: Float64Array): void {
-    const { firstRow, rows } = this.#candidates.runs[index]!;
+  #markWindowEdges(runIndex: number, edgesMs: Float64Array): void {
+    const { firstRow, rows } = this.#candidates.runs[runIndex]!;
     const { baseMs, offsets } = this.#timestamps;
     const first = lowerBound(edgesMs, baseMs + offsets[firstRow]!, 0, edgesMs.length);
     const lastMs = baseMs + offsets[firstRow + rows - 1]!;
     const end = lowerBound(edgesMs, lastMs + 1, first, edgesMs.length);
     if (end - first > rows) {
       const isEdge = (ms: number) => edgesMs[lowerBound(edgesMs, ms, first, end)] === ms;
-      this.#markRange(index, WINDOW_EDGE, -Infinity, Infinity, isEdge);
+      this.#markRange(runIndex, WINDOW_EDGE, -Infinity, Infinity, isEdge);
       return;
     }
     for (let edge = first; edge < end; edge++)
-      this.#markRange(index, WINDOW_EDGE, edgesMs[edge]!, edgesMs[edge]!);
+      this.#markRange(runIndex, WINDOW_EDGE, edgesMs[edge]!, edgesMs[edge]!);
   }
 
   /** Duplicates share a timestamp. Both copies are marked, and the text scan keeps one. */
   async #markOverlaps(
-    index: number,
+    runIndex: number,
     overlaps: readonly OrderedSpan[],
     access: IndexAccess,
     pacer: Pacer,
@@ -175,14 +178,14 @@ export class RowMarker {
       const times = await chunk?.group.timestamps(access);
       const mayHaveRowAt = (ms: number) =>
         times === undefined || findRow(chunk!, times, ms) < findRow(chunk!, times, ms + 1);
-      this.#markRange(index, OVERLAP, nsToMsCeil(low), nsToMsCeil(high), mayHaveRowAt);
+      this.#markRange(runIndex, OVERLAP, nsToMsCeil(low), nsToMsCeil(high), mayHaveRowAt);
       await pacer.step();
     }
   }
 
-  /** Marks the rows of run number `index` from one millisecond to another, both inclusive. */
+  /** Marks the rows of run number `runIndex` from one millisecond to another, both inclusive. */
   #markRange(
-    index: number,
+    runIndex: number,
     mark: number,
     fromMs: number,
     lastMs: number,
@@ -190,9 +193,9 @@ export class RowMarker {
   ): void {
     const { rows, bounds } = this.#batch;
     const { baseMs, offsets } = this.#timestamps;
-    const firstRow = findRow(this.#candidates.runs[index]!, this.#timestamps, fromMs);
-    const end = bounds[index + 1]!;
-    const first = lowerBound(rows, firstRow, bounds[index]!, end);
+    const firstRow = findRow(this.#candidates.runs[runIndex]!, this.#timestamps, fromMs);
+    const end = bounds[runIndex + 1]!;
+    const first = lowerBound(rows, firstRow, bounds[runIndex]!, end);
     for (let position = first; position < end; position++) {
       const ms = baseMs + offsets[rows[position]!]!;
       if (ms > lastMs) break;
@@ -239,11 +242,11 @@ export class TextRows {
     }
   }
 
-  /** Returns the flagged rows of run number `index`, counted from its `firstRow`. */
-  listRun(index: number, firstRow: number): number[] {
+  /** Returns the flagged rows of run number `runIndex`, counted from its `firstRow`. */
+  listRun(runIndex: number, firstRow: number): number[] {
     const { rows, bounds } = this.#batch;
     const found: number[] = [];
-    for (let position = bounds[index]!; position < bounds[index + 1]!; position++)
+    for (let position = bounds[runIndex]!; position < bounds[runIndex + 1]!; position++)
       if (this.flags[position] === 1) found.push(rows[position]! - firstRow);
     return found;
   }

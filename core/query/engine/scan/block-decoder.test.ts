@@ -1,4 +1,7 @@
-/** Tests that the decoder's prefilter keeps every matching row intact and drops most others. */
+/**
+ * Tests the prefilter of `BlockDecoder`, which drops the rows that lack a query's search strings
+ * (literals) before a block is parsed. It must keep every matching row intact and drop most others.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
@@ -19,8 +22,8 @@ import { BlockDecoder } from "./block-decoder.ts";
 const NOW = 1_700_000_000_000_000_000n;
 
 /**
- * Returns a function that encodes rows, removes the last `missingBytes` bytes, and decodes them as a task
- * does. It returns the original rows and those that passed the prefilter.
+ * Returns a function that encodes rows, removes the last `missingBytes` bytes, and decodes them as
+ * a task does. It returns the original rows and those that passed the prefilter.
  */
 function createReader(needles: readonly LiteralSet[], format: WrittenFormat = 4) {
   const { codecs } = new BlockDecoder({ codecs: portableCodecs, search }, needles);

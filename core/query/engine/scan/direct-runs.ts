@@ -1,7 +1,9 @@
 /**
- * Collects the "direct runs" of a metric query: indexed rows that the local ingester hands over
- * without a span (see `RunReceiver`). They go straight to the index scan, so that a query over very
- * many small streams creates no object for each. A span is made only for rows that need their text.
+ * A fast path for metric queries over very many small streams in the local ingester. Normally a
+ * source returns a handle (a span) for every chunk, and for tiny chunks those objects cost more
+ * than the query itself. The ingester can instead pass ranges of rows in its in-memory index
+ * directly to the index scan. This module collects those ranges, called direct runs, and creates a
+ * span only for the rows that must be read as text.
  */
 import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
 import { getOrInsert } from "../../../model/maps.ts";
@@ -45,8 +47,9 @@ export class DirectRuns {
    */
   resolveOverlaps(inputs: readonly SourceSpan[]) {
     const { runs } = this;
-    let otherStreams = this.#listing?.streamCount ?? 0;
-    if (inputs.length === 0 || runs.length === 0) return { inputs, otherStreams };
+    const streamsWithoutSpans = this.#listing?.streamCount ?? 0;
+    if (inputs.length === 0 || runs.length === 0) return { inputs, streamsWithoutSpans };
+    // Streams with equal labels get the same number in both lists.
     const [inputNumbers, runNumbers] = numbersByLabels([
       inputs.map(({ stream }) => stream),
       runs.map(({ stream }) => stream),
@@ -64,11 +67,11 @@ export class DirectRuns {
       added.push(this.#createSpan(run, "all"));
       return false;
     });
-    return { inputs: inputs.concat(added), otherStreams };
+    return { inputs: inputs.concat(added), streamsWithoutSpans };
   }
 
   /** Leaves rows to the text scan. They ascend, and are counted from the start of the run. */
-  keep(run: DirectRun, rows: readonly number[] | "all"): void {
+  keepForTextScan(run: DirectRun, rows: readonly number[] | "all"): void {
     this.unreadSpans.push(this.#createSpan(run, rows));
   }
 

@@ -15,7 +15,7 @@ import { matchRows } from "./match-rows.ts";
 const LONG_TOKENS = /[a-z\d]{12,}/gi;
 const MAX_SEARCHES = 8;
 
-/** Returns undefined unless every line that the consumer accepts must have an ID. */
+/** Builds the filter for a pipeline. Returns undefined unless every match must contain an ID. */
 export function createIdFilter(consumer: Consumer, access: IndexAccess): GroupFilter | undefined {
   const conditions = [
     { names: [], predicate: consumer.linePredicate },

@@ -1,4 +1,7 @@
-/** Tests that an index scan limits both its total and its concurrent searches. */
+/**
+ * Tests that a query with hundreds of search strings cannot flood the index. It runs over 64 fake
+ * chunks, each with its own part of the index (row group), which only counts the searches.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -9,6 +12,9 @@ import { SimClock } from "../../../sim/clock.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { createStoredSpan } from "../testing/stored-span.ts";
 import { IndexScan } from "./index-scan.ts";
+
+const MAX_SEARCHES_PER_GROUP = 256;
+const MAX_CONCURRENT_SEARCHES = 4096;
 
 test("a query with very many literals runs a bounded number of searches", async () => {
   const searches = { total: 0, running: 0, peak: 0 };
@@ -30,14 +36,17 @@ test("a query with very many literals runs a bounded number of searches", async 
     span: createStoredSpan(),
     extent: undefined,
   }));
-  // Twenty copies of this filter have 520 literals, which exceeds the limit of 256 searches per row
-  // group.
-  const filter = `|~ "${[..."abcdefghijklmnopqrstuvwxyz"].map((letter) => letter.repeat(3)).join("|")}"`;
+  const words = [..."abcdefghijklmnopqrstuvwxyz"].map((letter) => letter.repeat(3));
+  // Twenty copies of this filter have 520 literals, which exceeds the limit per row group.
+  const filter = `|~ "${words.join("|")}"`;
   const consumer = planLogScan(parseLogQuery(`{app="x"} ${filter.repeat(20)}`));
   const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
   await new IndexScan([consumer], [], context).run(targets);
-  assert.ok(searches.total <= 256 * targets.length, `${searches.total} searches`);
-  assert.ok(searches.peak <= 4096, `${searches.peak} at once`);
+  assert.ok(
+    searches.total <= MAX_SEARCHES_PER_GROUP * targets.length,
+    `${searches.total} searches`,
+  );
+  assert.ok(searches.peak <= MAX_CONCURRENT_SEARCHES, `${searches.peak} at once`);
   // Every search matched, so every span must remain to be read.
   assert.ok(targets.every(({ span }) => span !== undefined));
 });

@@ -1,14 +1,13 @@
 /**
- * Answers as much of a query as possible from index segments, before any text is read. A segment,
- * stored or in memory, has searchable columns about log lines (rows) in row groups. The input is a
- * list of targets, which are the spans (chunks) that the query selected. The indexed rows of a
- * target form runs of consecutive rows, and no other rows of a group are ever used.
+ * Answers as much of a query as possible from the index, so that few chunks have to be read. The
+ * index stores the words and fields of log lines (rows) as columns, in batches called row groups.
+ * `IndexScan.run` takes the chunks that the query selected (its targets), each of which owns runs
+ * of consecutive rows in some groups. Other rows of a group are never used.
  *
- * The scan works group by group. It first evaluates the query's predicates, which gives the rows
- * that possibly match and those that certainly match. It then runs each consumer (pipeline of the
- * query) over the columns of the possible rows. Each row is either dropped, aggregated from
- * columns, or left in its target's span for the text scan. If one consumer needs a row's text, all
- * consumers get that row from the text scan.
+ * For each group, the scan first searches for the rows that may pass the query's filters. It then
+ * runs each of the query's pipelines (consumers) over the columns of those rows. A row is dropped,
+ * aggregated from its columns, or left in its target to be read as text afterwards. If one pipeline
+ * needs a row's text, all pipelines get that row as text.
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
@@ -154,12 +153,12 @@ export class IndexScan {
     while (units.length > 0) {
       const searches = units
         .splice(0, this.#maxConcurrentGroups)
-        .map((unit) => this.#search(unit).catch((error) => fallBack(unit, error, narrower)));
+        .map((unit) => this.#search(unit).catch((error) => fallBackToText(unit, error, narrower)));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
         const evaluations = this.#takeBatch(found).map((unit) =>
           this.#evaluate(unit, narrower, timeRange).catch((error) =>
-            fallBack(unit, error, narrower),
+            fallBackToText(unit, error, narrower),
           ),
         );
         // Apply the results in a fixed order, so that floating-point sums are deterministic.
@@ -247,7 +246,7 @@ export class IndexScan {
       for (const [index, reason] of textRows.reasons) {
         const unread = textRows.listRun(index, runs[index]!.firstRow);
         context.stats.indexedLines -= unread.length;
-        narrower.keep(targets[index]!, runs[index]!, unread, reason);
+        narrower.keepForTextScan(targets[index]!, runs[index]!, unread, reason);
       }
     };
   }
@@ -286,10 +285,14 @@ function flagOtherRows(flags: Uint8Array, rows: Uint32Array, accepted: RowSet): 
 }
 
 /** Leaves all rows of the runs to the text scan if the index has failed. Rethrows other errors. */
-function fallBack({ targets, runs }: GroupRuns, error: unknown, narrower: SpanNarrower): undefined {
+function fallBackToText(
+  { targets, runs }: GroupRuns,
+  error: unknown,
+  narrower: SpanNarrower,
+): undefined {
   if (!isIndexFailure(error)) throw error;
   for (const [index, run] of runs.entries())
-    narrower.keep(targets[index]!, run, "all", "their index segment cannot be read");
+    narrower.keepForTextScan(targets[index]!, run, "all", "their index segment cannot be read");
 }
 
 /** The label predicates that are valid for some streams, and the search units of those streams. */

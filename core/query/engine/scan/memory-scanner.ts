@@ -1,6 +1,7 @@
 /**
- * Runs the production scanner over a list of entries. It splits each stream into
- * blocks of a chosen size, and counts the blocks that are read.
+ * Turns plain log entries into query input, mainly for tests. `MemoryScanner` runs the production
+ * scanner over a list of entries, in blocks of a chosen size, and counts the blocks that are read.
+ * The functions below it build a single block or push.
  */
 
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
@@ -30,7 +31,10 @@ export class MemoryScanner implements Scanner {
   blocksRead = 0;
 
   /** Entries may be given in any order. Entries with equal timestamps keep their relative order. */
-  constructor(entries: readonly TestEntry[], blockRows: number | (() => number) = 500) {
+  constructor(
+    entries: readonly TestEntry[],
+    { blockRows = 500 }: { blockRows?: number | (() => number) } = {},
+  ) {
     const streams = new Map<string, { stream: StreamId; rows: TestEntry[] }>();
     for (const entry of entries) {
       const key = printLabels(entry.labels);

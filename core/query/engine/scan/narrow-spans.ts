@@ -1,7 +1,10 @@
 /**
- * Collects the rows that the index scan leaves to the text scan, and then replaces each indexed
- * span with one that reads only those rows. A stored chunk is one run of rows in the index. An
- * in-memory chunk has several runs, and may have a tail of rows that are not indexed yet.
+ * Shrinks what a query reads after the index has answered part of it. index-scan.ts reports the
+ * rows whose text is still needed. `apply` then replaces the handle (span) of each chunk with one
+ * that reads only those rows, or removes it if there are none.
+ *
+ * In the index, a stored chunk is one run of consecutive rows. An in-memory chunk has several runs,
+ * and may have a tail of rows that are not indexed yet.
  */
 
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
@@ -41,11 +44,17 @@ export class SpanNarrower {
   }
 
   /** Leaves rows to the text scan. They ascend, and are counted from the start of the run. */
-  keep(target: ScanTarget, run: IndexedRows, rows: readonly number[] | "all", reason: string) {
+  keepForTextScan(
+    target: ScanTarget,
+    run: IndexedRows,
+    rows: readonly number[] | "all",
+    reason: string,
+  ) {
     const { span } = target;
     // An in-memory target can come here once per run, but its reason is counted only once.
     if (!this.#memoryRows.has(target)) addTextReason(this.#stats, reason);
-    if (span === undefined) return this.#direct!.keep(run as DirectRun, rows);
+    // Only a direct run (see direct-runs.ts) has no span.
+    if (span === undefined) return this.#direct!.keepForTextScan(run as DirectRun, rows);
     if (rows !== "all" && reason === REASON_RETURNS_LINES)
       target.selectedRows = (target.selectedRows ?? 0) + rows.length;
     if (span.kind !== "memory") {

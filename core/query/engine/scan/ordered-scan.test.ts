@@ -13,7 +13,7 @@ import type { Span, StreamSpans } from "../../../ports/log-source.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { Random } from "../../../sim/random.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
-import { orderedLines } from "../operators/ordered-rows.ts";
+import { readOrderedLines } from "../operators/ordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { Budget } from "../runtime/budget.ts";
@@ -22,17 +22,16 @@ import { FETCH_BOUNDS } from "./prefetch.ts";
 import { SourceScanner } from "./scanner.ts";
 
 const CHUNKS = 100;
+const CHUNK_BYTES = 1_500_000;
 
 /**
  * Scans streams of 1.5 MB chunks, one every ten nanoseconds. For each block, returns how many
- * chunks had been fetched when it arrived. `inMemory` is the number of newest chunks per stream
- * that need no fetch.
+ * chunks had been fetched when it arrived. Chunks in memory are the newest, and need no fetch.
  */
 async function countFetches(
   query: string,
   direction: "forward" | "backward",
-  streams = 1,
-  inMemory = 0,
+  { streams = 1, chunksInMemory = 0 } = {},
 ) {
   let count = 0;
   const createSpan = (_: unknown, index: number): Span => {
@@ -40,14 +39,14 @@ async function countFetches(
     const maxTime = BigInt(10 * index + 9);
     const lines = { text: new Uint8Array(0), starts: new Uint32Array(2), ends: new Uint32Array(2) };
     const open = async () => {
-      if (index < CHUNKS - inMemory) count++;
+      if (index < CHUNKS - chunksInMemory) count++;
       return [toBlockHandle({ rows: 2, times: BigInt64Array.of(minTime, maxTime), ...lines })];
     };
     return {
       kind: "memory",
       minTime,
       maxTime,
-      bytes: index < CHUNKS - inMemory ? 1_500_000 : 0,
+      bytes: index < CHUNKS - chunksInMemory ? CHUNK_BYTES : 0,
       open,
     };
   };
@@ -70,12 +69,12 @@ for (const direction of ["forward", "backward"] as const) {
     const counts = await countFetches('{app="x"}', direction);
     assert.ok(counts[0]! <= 4, `${counts[0]} chunks for the first block`);
     // Halfway through, the scan is a full prefetch window ahead.
-    assert.equal(counts[50], 50 + Math.floor(FETCH_BOUNDS.bytes / 1_500_000));
+    assert.equal(counts[50], 50 + Math.floor(FETCH_BOUNDS.bytes / CHUNK_BYTES));
     assert.equal(counts.length, CHUNKS);
   });
 
   test(`all chunks that cover the start of a ${direction} scan are fetched together`, async () => {
-    assert.ok((await countFetches('{app="x"}', direction, 20))[0]! >= 20);
+    assert.ok((await countFetches('{app="x"}', direction, { streams: 20 }))[0]! >= 20);
   });
 
   test(`a filtered query prefetches a full window from the start, ${direction}`, async () => {
@@ -85,7 +84,7 @@ for (const direction of ["forward", "backward"] as const) {
 }
 
 test("no chunk is fetched while a backward scan is still reading lines from memory", async () => {
-  const counts = await countFetches('{app="x"}', "backward", 1, 3);
+  const counts = await countFetches('{app="x"}', "backward", { chunksInMemory: 3 });
   assert.deepEqual(counts.slice(0, 3), [0, 0, 0]);
   assert.ok(counts[3]! > 1, "the first fetch must also prefetch further chunks");
 });
@@ -94,7 +93,7 @@ test("no chunk is fetched while a backward scan is still reading lines from memo
  * Creates a span with one line at each time, in blocks of three. It claims to be 2 GiB, so that the
  * scan needs several waves (batches of spans).
  */
-function largeSpan(name: string, times: readonly number[]): Span {
+function createLargeSpan(name: string, times: readonly number[]): Span {
   const entries = times.map((time) => ({
     time: BigInt(time),
     line: `${name}@${time}`,
@@ -124,7 +123,7 @@ async function readLines(streamSpans: StreamSpans[], direction: "forward" | "bac
     clock: new SimClock(0n),
     stats: newScanStats(),
   };
-  const batches = orderedLines({
+  const batches = readOrderedLines({
     pipeline: new LinePipeline(FILTERED.log, context),
     request: { matchers: [], from: 0n, through: 100n, direction, consumer: FILTERED },
     limit: Infinity,
@@ -146,7 +145,7 @@ test("spans that overlap across waves give each line once, in order", async () =
       spans: Array.from({ length: 12 }, () => {
         const spanTimes = times.slice(random.pick(times)).slice(0, random.int(1, 12));
         for (const time of spanTimes) written.add(`${name}@${time}`);
-        return largeSpan(name, spanTimes);
+        return createLargeSpan(name, spanTimes);
       }),
     }));
     const direction = seed % 2 ? "forward" : "backward";
@@ -163,7 +162,7 @@ test("equal timestamps from two tenants are ordered the same way regardless of b
   const readTiedLines = async (earlier: string) => {
     const streamSpans = ["a", "b"].map((name) => ({
       stream: { labels: createLabels({ __tenant_id__: name }), fingerprint: 1n },
-      spans: [largeSpan(name, name === earlier ? [1, 2] : [2])],
+      spans: [createLargeSpan(name, name === earlier ? [1, 2] : [2])],
     }));
     return (await readLines(streamSpans, "forward")).slice(1);
   };

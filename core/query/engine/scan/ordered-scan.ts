@@ -20,7 +20,7 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { Span } from "../../../ports/log-source.ts";
-import { scanRanges, sliceNumber } from "../exchange/partition.ts";
+import { getSliceNumber, groupIntoScanRanges } from "../exchange/partition.ts";
 import { Heap } from "../operators/heap.ts";
 import type { ScanContext, ScannedBlock, ScanRequest } from "../runtime/context.ts";
 import { FETCH_BOUNDS, type FetchBounds, Prefetcher } from "./prefetch.ts";
@@ -109,14 +109,14 @@ class OrderedScan {
   readonly #request: OrderedScanRequest;
   readonly #options: OrderedScanOptions;
   readonly #pacer: Pacer;
-  readonly #table = new StreamTable();
+  readonly #streamTable = new StreamTable();
   /** All queued spans, in the order in which they are prefetched. */
   readonly #fetchOrder: Span[] = [];
   readonly #prefetcher: Prefetcher;
   readonly #reader: StreamReader;
   readonly #maxOpenBytes: number;
   /** The position where the next wave begins. A block that reaches it must wait for that wave. */
-  #horizon: bigint | undefined;
+  #nextWaveStart: bigint | undefined;
 
   constructor(request: OrderedScanRequest, context: ScanContext, options: OrderedScanOptions) {
     const { clock, signal, memory } = context;
@@ -139,8 +139,8 @@ class OrderedScan {
       const spans = wave.map(({ ordered }) => ordered);
       const requiredBytes = endsSoon ? bytesAtStart(spans, request) : bytesUpToLimit(wave, request);
       if (requiredBytes !== undefined) this.#prefetcher.expectEarlyEnd(requiredBytes);
-      this.#horizon = queue[0] && scanBounds(queue[0].span!, request).low;
-      yield* this.#interleave(this.#table.streams);
+      this.#nextWaveStart = queue[0] && scanBounds(queue[0].span!, request).low;
+      yield* this.#interleave(this.#streamTable.streams);
       if (this.#isComplete()) return;
     }
   }
@@ -150,8 +150,8 @@ class OrderedScan {
     for (const { progress, ordered } of await this.#prepareWave(inputs))
       progress.spans.push(ordered);
     // Spans from ingesters are fetched in slices, and a slice stays in memory until it is all read.
-    const ranges = [...scanRanges(this.#table.streams, Infinity)];
-    ranges.sort((a, b) => sliceNumber(a) - sliceNumber(b));
+    const ranges = [...groupIntoScanRanges(this.#streamTable.streams, Infinity)];
+    ranges.sort((a, b) => getSliceNumber(a) - getSliceNumber(b));
     const groups = ranges.map(
       ({ stream }, index): StreamProgress => ({ stream, index, spans: [], next: 0, pending: [] }),
     );
@@ -177,7 +177,7 @@ class OrderedScan {
       const ordered = orderSpan(input, this.#request);
       if (ordered !== undefined)
         wave.push({
-          progress: this.#table.get(input.stream),
+          progress: this.#streamTable.get(input.stream),
           ordered,
           selectedRows: input.selectedRows,
         });
@@ -201,7 +201,7 @@ class OrderedScan {
     });
   }
 
-  /** Yields the streams' blocks in order, until one reaches the horizon or passes the cutoff. */
+  /** Yields the streams' blocks in order, until one reaches the next wave or passes the cutoff. */
   async *#interleave(streams: readonly StreamProgress[]): AsyncGenerator<ScannedBlock> {
     const heap = new Heap<{ low: bigint; progress: StreamProgress }>((a, b) =>
       a.low === b.low ? a.progress.index < b.progress.index : a.low < b.low,
@@ -277,13 +277,15 @@ class OrderedScan {
   /** Whether the stream's next block may overlap a span of the next wave. */
   #awaitsNextWave(progress: StreamProgress): boolean {
     const next = progress.pending[0];
-    if (this.#horizon === undefined || next === undefined) return false;
-    return progress.ready === undefined && !mustOpenNext(progress) && next.high >= this.#horizon;
+    if (this.#nextWaveStart === undefined || next === undefined) return false;
+    return (
+      progress.ready === undefined && !mustOpenNext(progress) && next.high >= this.#nextWaveStart
+    );
   }
 
   /** Whether all unread rows, including those of later waves, are past the cutoff. */
   #isComplete(): boolean {
-    const positions = [this.#horizon, ...this.#table.streams.map(nextPosition)];
+    const positions = [this.#nextWaveStart, ...this.#streamTable.streams.map(nextPosition)];
     return positions.every((position) => position === undefined || this.#isPastCutoff(position));
   }
 

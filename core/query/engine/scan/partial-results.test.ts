@@ -1,4 +1,7 @@
-/** Tests that a repeated metric query equals a first one, whatever happens to the data in between. */
+/**
+ * Tests the cache of partial results, with which a repeated metric query scans only what has
+ * changed. A querier with the cache must agree with one without it, whatever happens to the data.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../fixtures/rounds.ts";
@@ -38,9 +41,9 @@ import { createPartialResultRegion } from "./partial-results.ts";
 const PODS = ["a", "b", "c"];
 const WINDOW_SECONDS = 60;
 const STEP_SECONDS = 5;
-const COUNT = 'sum by (pod) (count_over_time({app="x"} [5s]))';
+const COUNT_QUERY = 'sum by (pod) (count_over_time({app="x"} [5s]))';
 const QUERIES = [
-  COUNT,
+  COUNT_QUERY,
   'sum by (n) (bytes_rate({app="x"} | logfmt [7s] offset 3s))',
   'sum by (n) (count_over_time({app="x"} | pattern "n=<n>" [2s]))',
   'sum(rate({app="x"} |= "n=1" [10s])) / sum(rate({app="x"} [10s]))',
@@ -122,7 +125,7 @@ class Testbed {
   }
 
   /** Asserts that both queriers agree, and returns the fraction of lines that was evaluated again. */
-  async compare(query: string, end: bigint): Promise<number> {
+  async compareAndMeasureRescan(query: string, end: bigint): Promise<number> {
     const request = {
       kind: "range",
       query,
@@ -163,10 +166,10 @@ test("a refresh evaluates only the new lines, whether the others are stored or i
   await testbed.push(random, 130, 160);
   await testbed.indexInMemory();
   // The first run evaluates every line, and an identical second run evaluates none.
-  assert.equal(await testbed.compare(COUNT, timeAt(160)), 1);
-  assert.equal(await testbed.compare(COUNT, timeAt(160)), 0);
+  assert.equal(await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(160)), 1);
+  assert.equal(await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(160)), 0);
   await testbed.push(random, 161, 165);
-  assert.ok((await testbed.compare(COUNT, timeAt(165))) < 0.3);
+  assert.ok((await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(165))) < 0.3);
 });
 
 test("sliding queries stay exact across late lines, flushes, deletes and hidden streams", async () => {
@@ -187,7 +190,7 @@ test("sliding queries stay exact across late lines, flushes, deletes and hidden 
       const deleted = random.pick(['{pod="a"}', '{app="x"} |= "1"']);
       testbed.deletes = random.chance(0.15) ? deleteFrom(earlier, deleted) : undefined;
       const end = timeAt(now - random.pick([0, 0, 0, 2, 20])) + phaseNs;
-      if ((await testbed.compare(query, end)) < 1) reused++;
+      if ((await testbed.compareAndMeasureRescan(query, end)) < 1) reused++;
     }
   }
   assert.ok(reused > 3 * rounds(QUERIES.length), `${reused} queries reused a result`);

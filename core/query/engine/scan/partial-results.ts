@@ -29,7 +29,7 @@ import {
 } from "../operators/range/packed-series.ts";
 import type { Panes } from "../operators/range/panes.ts";
 import { readsClock } from "../plan/label-usage.ts";
-import { type MetricScan, ORDERED_OPS } from "../plan/physical.ts";
+import { type MetricScan, ORDER_DEPENDENT_OPS } from "../plan/physical.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
@@ -122,7 +122,7 @@ function isCacheable(plan: MetricScan, leafIndexes: readonly number[], panes: Pa
   const leaves = leafIndexes.map((index) => plan.leaves[index]!);
   const { range, offset } = leaves[0]!;
   return leaves.every(
-    (leaf) => leaf.range === range && leaf.offset === offset && !ORDERED_OPS.has(leaf.op),
+    (leaf) => leaf.range === range && leaf.offset === offset && !ORDER_DEPENDENT_OPS.has(leaf.op),
   );
 }
 
@@ -178,8 +178,9 @@ class PaneInputs {
   readonly #lastTime: bigint;
   readonly #roundedBaseTime: number;
   /**
-   * A pane's digest is the sum of its inputs' hashes. An input that covers the panes 2 to 4 is added
-   * to pane 2 and subtracted from pane 5, and `from` turns these differences into sums at the end.
+   * A pane's digest is the sum of its inputs' hashes. An input that covers the panes 2 to 4 is
+   * added to pane 2 and subtracted from pane 5, and `from` turns these differences into sums at the
+   * end.
    */
   readonly #sums: Int32Array;
 

@@ -81,7 +81,7 @@ export async function dropDuplicates(
  * Returns the spans that overlap enough to make their digests worth reading. The input must be
  * sorted by start.
  */
-export function likelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
+export function findLikelyReplicas(spans: readonly OrderedSpan[]): readonly OrderedSpan[] {
   if (areDisjoint(spans)) return [];
   let latestEnd = spans[0]!.low;
   // A span is shared if others overlap more than half of it, with a margin of 1 ms at each end.
@@ -211,9 +211,8 @@ function addDigests(one: DigestSum, other: DigestSum): DigestSum {
 
 /** Returns the pieces of a span that are left after its duplicate intervals are cut out. */
 function remainingSpans({ span, dropped, fromMs, endMs }: ReplicaSpan): OrderedSpan[] {
-  const longest = new Set(
-    dropped.toSorted((a, b) => b.endMs - b.fromMs - (a.endMs - a.fromMs)).slice(0, MAX_GAPS),
-  );
+  const lengthMs = (gap: Interval) => gap.endMs - gap.fromMs;
+  const longest = new Set(dropped.toSorted((a, b) => lengthMs(b) - lengthMs(a)).slice(0, MAX_GAPS));
   const remaining: OrderedSpan[] = [];
   let { low } = span;
   for (const gap of dropped) {

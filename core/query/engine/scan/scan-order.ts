@@ -292,7 +292,7 @@ export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
  * Widens forward-scan bounds to whole milliseconds, the index's resolution. Finer bounds would
  * force a block to be decoded.
  */
-export function inWholeMs({ low, high }: ScanBounds): ScanBounds {
+export function widenToWholeMs({ low, high }: ScanBounds): ScanBounds {
   return { low: msToNs(nsToMs(low - 1n)) + 1n, high: msToNs(nsToMsCeil(high)) };
 }
 

@@ -10,11 +10,11 @@ import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
-import { filterInTasks } from "../exchange/filter-tasks.ts";
+import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
-import { partialPipeline } from "../plan/distribution.ts";
+import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
@@ -55,7 +55,7 @@ export class SourceScanner implements Scanner {
     const { consumer, ...range } = request;
     const select = { ...range, limitDirection: request.cutoff && request.direction };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
-    const { context, cancel } = cancellable(parentContext);
+    const { context, cancel } = createCancellableContext(parentContext);
     try {
       if (!consumer?.hasFilter) {
         const spans = await this.#findSpans(select, context);
@@ -63,17 +63,18 @@ export class SourceScanner implements Scanner {
         return yield* readInOrder(spans, request, context, { fetch, endsSoon: !!consumer });
       }
       const { literals } = consumer;
-      const log = partialPipeline(consumer.log);
+      const log = getDistributableStages(consumer.log);
       const groupFilter = createIdFilter(consumer, context);
       const hints = { literals, groupFilter, encodedPipeline: () => encodeMessage(log) };
       const spans = await this.#findSpans({ ...select, ...hints }, context);
       const { from, through } = request;
-      const filters =
-        workers && filterInTasks({ log, literals, from, through }, workers, taskBytes, context);
+      const batcher =
+        workers &&
+        new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
       yield* readInOrder(spans, request, context, {
         fetch,
         narrow: narrowByIndex(new IndexScan([consumer], [], context), request, context),
-        wrap: filters,
+        wrap: batcher && ((inputs) => batcher.wrapSpans(inputs)),
       });
     } finally {
       cancel();
@@ -86,7 +87,7 @@ export class SourceScanner implements Scanner {
     parentContext: ScanContext,
   ): Promise<void> {
     const { matchers, from, through } = plan.scan;
-    const { context, cancel } = cancellable(parentContext);
+    const { context, cancel } = createCancellableContext(parentContext);
     const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
     const { workers = inlineExchange(deps), maxMemoryBytes = 0 } = this.#options;
     // An instant query is never cached.
@@ -141,7 +142,7 @@ export class SourceScanner implements Scanner {
  * Derives a context with its own abort signal, so that a scan can cancel its prefetches and tasks
  * when it ends.
  */
-function cancellable(parentContext: ScanContext) {
+function createCancellableContext(parentContext: ScanContext) {
   const controller = new AbortController();
   const signal = parentContext.signal
     ? deriveSignal(parentContext.signal, controller.signal)

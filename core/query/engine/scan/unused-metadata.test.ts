@@ -1,4 +1,8 @@
-/** Tests that skipping the metadata of stored chunks changes no result. */
+/**
+ * Tests the optimization that skips decoding a stored chunk's structured metadata if a metric query
+ * uses none of its names. It must change no result, even if a name is stored in another spelling,
+ * such as `http.code` for `http_code`.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../../lib/labels/labels.ts";
@@ -35,7 +39,7 @@ const STAGES = [
   '|~ "=."',
 ];
 
-test("every spelling of a metadata name contains the name's invariant", () => {
+test("every spelling of a metadata name contains the text that is searched for", () => {
   const random = new Random(1);
   const pieces = ["_", "__", ".", "key", "U", "a", "code", "1", "é"];
   for (let round = 0; round < 5000; round++) {

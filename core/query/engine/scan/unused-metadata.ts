@@ -1,6 +1,6 @@
 /**
- * Lets a metric query that reads text skip the structured metadata of a chunk, if the chunk has none
- * of the names that the query uses. Decoding metadata can cost as much as parsing the lines.
+ * Lets a metric query that reads text skip the structured metadata of a chunk, if the chunk has
+ * none of the names that the query uses. Decoding metadata can cost as much as parsing the lines.
  */
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { findSpellingInvariant } from "../../../lib/labels/metadata-name.ts";
@@ -13,8 +13,11 @@ import type { MetricConsumer } from "../plan/physical.ts";
 /** Each name costs a search of the chunk's symbols. */
 const MAX_NAMES = 16;
 
-/** Returns undefined if the query may need any metadata. */
-export function createSymbolsTest(
+/**
+ * Returns a function that tells from a chunk's symbols (its encoded metadata names and values)
+ * whether the query's pipelines may need its metadata. Returns undefined if they may need any.
+ */
+export function createMetadataNeedTest(
   consumers: readonly MetricConsumer[],
   search: ByteSearch,
 ): SymbolsTest | undefined {
@@ -26,6 +29,7 @@ export function createSymbolsTest(
       return undefined;
     names.push(...metadataNames);
   }
+  // A name may be stored unnormalized, so search for a part that all its spellings contain.
   const texts = new Set(names.map(findSpellingInvariant));
   if (texts.has("") || texts.size > MAX_NAMES) return undefined;
   const needles = [...texts].map(utf8);

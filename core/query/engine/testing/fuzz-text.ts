@@ -1,13 +1,13 @@
 /**
- * Generates seeded fuzzer inputs: mostly valid queries from the grammar, mutated queries, token
- * sequences and random bytes.
+ * Generates the LogQL texts with which the fuzzer (fuzz.ts) tries to crash the parser and the
+ * engine: mostly valid queries from the grammar, mutated queries, token sequences and random bytes.
  */
 import { Random } from "../../../sim/random.ts";
 
 const LABELS = ["app", "a", "b", "c", "level", "msg", "dur", "size", "ip", "trace", "n"];
 
 /** Returns the input identified by `seed` and `index`. */
-export function fuzzText(seed: number, index: number): string {
+export function generateFuzzText(seed: number, index: number): string {
   const random = new Random(seed * 2 ** 32 + index);
   const kind = random.fraction();
   if (kind < 0.5) return new QueryGenerator(random).query();

@@ -20,7 +20,7 @@ import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { SourceScanner } from "../scan/scanner.ts";
 import { createStoppedClock, evaluate } from "./evaluate.ts";
-import { fuzzText } from "./fuzz-text.ts";
+import { generateFuzzText } from "./fuzz-text.ts";
 
 export interface FuzzOutcome {
   readonly text: string;
@@ -29,8 +29,8 @@ export interface FuzzOutcome {
 }
 
 /** Generates and runs the input identified by `seed` and `index`. */
-export async function fuzzOne(seed: number, index: number): Promise<FuzzOutcome> {
-  const text = fuzzText(seed, index);
+export async function runFuzzCase(seed: number, index: number): Promise<FuzzOutcome> {
+  const text = generateFuzzText(seed, index);
   let parsed = false;
   try {
     const expr = parseQuery(text, { approxTopk: true });

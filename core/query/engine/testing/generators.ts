@@ -1,6 +1,8 @@
 /**
- * Seeded generators of queries and malformed lines: truncation, repeated keys, broken escapes,
- * control characters and non-Latin text.
+ * Generates the random queries and log lines on which compare-with-reference.ts checks the engine
+ * against the reference implementation. Many lines are malformed: they have truncated text,
+ * repeated keys, broken escapes or control characters. An item that is repeated in a list is picked
+ * more often.
  */
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";

@@ -13,7 +13,7 @@ export type HttpParams = Readonly<Record<string, string | undefined>>;
 
 const HOUR = 3600n * NS_PER_SECOND;
 
-export function rangeParams(params: HttpParams, now: bigint, limits: Limits): QueryParams {
+export function parseRangeParams(params: HttpParams, now: bigint, limits: Limits): QueryParams {
   const end = params["end"] === undefined ? now : readTime(params["end"], "end");
   const start =
     params["start"] === undefined ? minBigInt(end, now) - HOUR : readTime(params["start"], "start");
@@ -35,7 +35,7 @@ export function rangeParams(params: HttpParams, now: bigint, limits: Limits): Qu
   return { start, end, step, interval, limit, direction, instant: false, limits };
 }
 
-export function instantParams(params: HttpParams, now: bigint, limits: Limits): QueryParams {
+export function parseInstantParams(params: HttpParams, now: bigint, limits: Limits): QueryParams {
   const time = params["time"] === undefined ? now : readTime(params["time"], "time");
   return {
     start: time,

@@ -16,7 +16,7 @@ import type {
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { Entry } from "../../../model/block.ts";
 import type { Labels } from "../../../model/labels.ts";
-import { naiveWindows } from "./reference-ranges.ts";
+import { evaluateWindowsNaively } from "./reference-ranges.ts";
 
 export interface ReferenceStream {
   readonly labels: Labels;
@@ -33,7 +33,11 @@ export interface Sample {
 export class EvaluationError extends Error {}
 
 /** Evaluates the query at one timestamp. Throws EvaluationError. */
-export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceStream[]): Sample[] {
+export function evaluateAt(
+  expr: Expr,
+  time: bigint,
+  streams: readonly ReferenceStream[],
+): Sample[] {
   switch (expr.kind) {
     case "range":
       return rangeAt(expr, time, streams);
@@ -43,7 +47,7 @@ export function vectorAt(expr: Expr, time: bigint, streams: readonly ReferenceSt
       // A sum pushes its grouping down into the range aggregation.
       const isPushed = expr.op === "sum" && inner.kind === "range" && inner.grouping === undefined;
       const input = isPushed && ADDITIVE_OPS.has(inner.op) ? { ...inner, grouping } : inner;
-      return aggregateVector(expr.op, grouping, vectorAt(input, time, streams));
+      return aggregateVector(expr.op, grouping, evaluateAt(input, time, streams));
     }
     case "binary":
       return evaluateBinary(expr, time, streams);
@@ -94,12 +98,12 @@ function rangeAt(
     ...(parameter === undefined ? {} : { parameter }),
   };
   return [...groups.values()].map(({ labels, samples }) => {
-    const [value] = naiveWindows(samples, leaf, { first: time, step: 1n, count: 1 });
+    const [value] = evaluateWindowsNaively(samples, leaf, { first: time, step: 1n, count: 1 });
     return { labels, value: value! };
   });
 }
 
-type NaiveRow = Parameters<typeof naiveWindows>[0][number];
+type NaiveRow = Parameters<typeof evaluateWindowsNaively>[0][number];
 type Row = NonNullable<ReturnType<typeof rowOf>>;
 
 function sampleValue(
@@ -230,12 +234,12 @@ function evaluateBinary(
     names: [],
   };
   if (right.kind === "literal") {
-    return vectorAt(left, time, streams).flatMap((sample) =>
+    return evaluateAt(left, time, streams).flatMap((sample) =>
       applyOperator(op, sample, right.value),
     );
   }
-  const leftSamples = vectorAt(left, time, streams);
-  const rightSamples = vectorAt(right, time, streams);
+  const leftSamples = evaluateAt(left, time, streams);
+  const rightSamples = evaluateAt(right, time, streams);
   const matchingLabels = ({ labels }: Sample) =>
     dropEmptyLabels(labels).filter(([name]) => names.includes(name) === on);
   const key = (sample: Sample) => printLabels(matchingLabels(sample));

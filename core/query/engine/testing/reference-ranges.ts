@@ -15,7 +15,7 @@ export interface NaiveSample {
  * Returns the value at each step, or undefined where the window has no samples. Each stream's
  * samples must be in arrival order.
  */
-export function naiveWindows(
+export function evaluateWindowsNaively(
   samples: readonly NaiveSample[],
   leaf: Leaf,
   steps: Steps,

@@ -16,9 +16,9 @@ import { storedChunks } from "../../../ports/log-source.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { IndexRequest } from "../../../query/remote/index-calls.ts";
 import {
+  buildVolumeResponse,
   indexStats,
   parseIndexRequest,
-  volumeResponse,
 } from "../../../query/remote/index-calls.ts";
 import { encodeStreamChunks } from "../../../query/remote/stream-chunks.ts";
 import { overlapFraction } from "../../../storage/store/index/estimate-volume.ts";
@@ -83,7 +83,7 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
       indexStats(await estimateStreamSizes(source, select, request)),
     ),
     ...handleIndexRequest(INDEX_GATEWAY.volume, async (source, select, request) =>
-      volumeResponse(request, select, await estimateStreamSizes(source, select, request)),
+      buildVolumeResponse(request, select, await estimateStreamSizes(source, select, request)),
     ),
     ...handleServerStream(INDEX_GATEWAY.shards, async function* (request, call) {
       const [matchers = []] = collectSelectors(parseQuery(request.query));

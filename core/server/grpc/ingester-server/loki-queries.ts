@@ -25,7 +25,10 @@ import { newScanStats, type ScanStats } from "../../../model/stats.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import { LogQuery } from "../../../query/engine/operators/log-query.ts";
-import { type OrderedLine, orderedSamples } from "../../../query/engine/operators/ordered-rows.ts";
+import {
+  type OrderedLine,
+  readOrderedSamples,
+} from "../../../query/engine/operators/ordered-rows.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { logPlan } from "../../../query/engine/plan/plan.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
@@ -66,7 +69,7 @@ export async function* serveLogQuery(
     stats: takeStats({ totalLinesSent: lines.length }),
     streams: toStreamMessages(lines),
   });
-  const query = new LogQuery(logPlan(expr, params), limits, context, { ignoresRest: true });
+  const query = new LogQuery(logPlan(expr, params), limits, context, { skipsHasMoreCheck: true });
 
   let batch: OrderedLine[] = [];
   let lineCount = 0;
@@ -105,7 +108,7 @@ export async function* serveSampleQuery(
   const includesLabels = deps.includesLabelsInHash?.(isFromLoki3) ?? isFromLoki3;
 
   let batch: Sample[] = [];
-  for await (const sample of orderedSamples(aggregation, { from, through }, context)) {
+  for await (const sample of readOrderedSamples(aggregation, { from, through }, context)) {
     const { stream, labels, time: timestamp, value, line } = sample;
     const hash = includesLabels ? hashWithLabels(labels.key, line) : xxhash64(line);
     batch.push({ stream, labels, timestamp, value, hash });

@@ -18,9 +18,9 @@ import { getOrInsert } from "../../../model/maps.ts";
 import type { LogSource, Select } from "../../../ports/log-source.ts";
 import type { RpcHandlers, ServerCallContext } from "../../../ports/rpc.ts";
 import {
+  buildVolumeResponse,
   indexStats,
   parseIndexRequest,
-  volumeResponse,
 } from "../../../query/remote/index-calls.ts";
 import { inShards, resolveShards } from "../../../storage/store/index/shard.ts";
 import { sumVolumes } from "../../../storage/store/merged-source.ts";
@@ -82,7 +82,7 @@ export function serveIngesterMetadata(
       const volumes = isLokitsQuerier(call)
         ? computeUnroundedVolume(ingester, select)
         : volumesIncludingUploaded(select);
-      return volumeResponse(request, select, volumes);
+      return buildVolumeResponse(request, select, volumes);
     }),
     ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
       chunkIDs: uploadedChunks?.names(toSelect(matchers, { start, end }, call)) ?? [],

@@ -27,7 +27,7 @@ import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import { IndexScan } from "../../../query/engine/scan/index-scan.ts";
 import { listSpans } from "../../../query/engine/scan/scan-order.ts";
-import { AS_PUSHED } from "../../../query/remote/response-streams.ts";
+import { UNMERGED_LABELS_MARKER } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
 import { createSourceRestrictor, type IngesterQueryDeps } from "./scope.ts";
@@ -66,7 +66,7 @@ export async function* serveRows(
           yield encodePush(batch.splice(0));
           batchBytes = 0;
         }
-        const labelText = printLabels(stream.labels) + AS_PUSHED;
+        const labelText = printLabels(stream.labels) + UNMERGED_LABELS_MARKER;
         batch.push({ labels: stream.labels, labelText, rows });
         batchBytes += labelText.length + bytes;
       }

@@ -41,7 +41,7 @@ import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { BlockDecoder } from "../../../query/engine/scan/block-decoder.ts";
 import type { PartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
-import { inWholeMs, type ScanBounds } from "../../../query/engine/scan/scan-order.ts";
+import { type ScanBounds, widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows } from "../../../storage/chunk/replicas.ts";
@@ -130,7 +130,7 @@ export async function* serveSnapshot(
   const parsed = parseLogQuery(opening.selector);
   const expr = log.length > 0 ? decodeMessage<LogExpr>(log) : parsed;
   const pipeline = new LinePipeline(expr, { ...deps, signal });
-  const bounds = inWholeMs({ low: opening.from, high: opening.through - 1n });
+  const bounds = widenToWholeMs({ low: opening.from, high: opening.through - 1n });
   const maxMemoryBytes = deps.limits.of(tenant).maxQueryMemoryBytes;
   const pacer = new Pacer(deps.clock, signal);
   const decoder = new BlockDecoder(deps, []);
@@ -279,7 +279,7 @@ async function groupBlocksIntoRuns(
     for (const block of data.blocks) {
       const digests = await getBlockDigests(block, snapshot);
       if (digests === undefined) continue;
-      const { low: minTime, high: maxTime } = inWholeMs({
+      const { low: minTime, high: maxTime } = widenToWholeMs({
         low: block.minTime,
         high: block.maxTime,
       });

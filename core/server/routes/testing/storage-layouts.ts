@@ -77,6 +77,9 @@ export const MEMORY: StorageLayout = {
   hasSegments: false,
 };
 
+/** All lines are flushed to the bucket and have index segments. */
+export const INDEXED_LAYOUT: StorageLayout = { ...MEMORY, flushedTenths: 10, hasSegments: true };
+
 /** Simulates three workers. They run tasks inline, but clone input and output as a thread would. */
 export function createCloningWorkers(clock: SimClock): TaskWorkers {
   const tools = { codecs: portableCodecs, search: portableSearch, clock };

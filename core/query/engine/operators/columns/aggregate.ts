@@ -1,13 +1,13 @@
 /**
- * Feeds range aggregations, such as `count_over_time`, with samples computed from index columns
- * instead of line text.
+ * Computes range aggregations, such as `count_over_time`, from the columns of the index, so that no
+ * line has to be read. The index scan passes each batch of rows to a `ColumnAggregator`, after
+ * column-pipeline.ts has worked out the series and value of every group of equivalent rows (a
+ * tuple).
  *
- * The pipeline has already run once per tuple, which is a group of rows with equivalent values.
- * `rows[i]` has the result `outcomes[tuples[i]]`, and only results that are objects are samples.
- *
- * The start and end times of all windows, called edges, divide time into panes. This module adds
- * each sample to its pane. Counts, minima and maxima are kept in one flat table of series by panes,
- * and reach the series' accumulators only at the end of the scan.
+ * The aggregator adds each row to the time bucket of its timestamp. These buckets, called panes,
+ * lie between the edges of the query's windows (see ../range/panes.ts). For speed, counts, minima
+ * and maxima are collected in one flat table of series by panes, and reach the series' accumulators
+ * only at the end of the scan.
  */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
@@ -20,8 +20,9 @@ import type { MetricConsumer } from "../../plan/physical.ts";
 import type { Accumulator } from "../range/accumulator.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { BatchResult, Sample } from "./column-pipeline.ts";
-import { type CountedBatch, TopValues } from "./top-values.ts";
+import { type CountedBatch, TopValueCounter } from "./top-values.ts";
 
+/** `rows[i]` has the result `outcomes[tuples[i]]`. Only results that are objects are samples. */
 export interface SampleBatch extends CountedBatch {
   readonly timestamps: Timestamps;
   /** The line lengths. Set for aggregations that count bytes. */
@@ -38,7 +39,7 @@ const UNASSIGNED = -2;
 /** Adds the samples of one pipeline to all range aggregations (leaves) that share it. */
 export class ColumnAggregator {
   readonly #writers: readonly LeafWriter[];
-  readonly #topValues: TopValues | undefined;
+  readonly #topValues: TopValueCounter | undefined;
 
   constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
     const isCount = consumer.aggregation.range.unwrap === undefined;
@@ -48,7 +49,7 @@ export class ColumnAggregator {
       const usesTable = isCount ? leaf.isAdditive : leaf.extremeSign !== 0;
       return new LeafWriter(leaf, usesTable ? MAX_TABLE_CELLS / leaves.length : 0);
     });
-    this.#topValues = consumer.ranking && new TopValues(leaves[0]!, consumer.ranking);
+    this.#topValues = consumer.ranking && new TopValueCounter(leaves[0]!, consumer.ranking);
   }
 
   /**
@@ -233,7 +234,7 @@ function createSlots(outcomes: BatchResult["outcomes"]): Int32Array {
   const slots = new Int32Array(outcomes.length);
   for (let tuple = 0; tuple < slots.length; tuple++) {
     const outcome = outcomes[tuple];
-    // A sample with a `labelColumn` is counted by `TopValues` instead.
+    // A sample with a `labelColumn` is counted by `TopValueCounter` instead.
     const hasSeries = typeof outcome === "object" && outcome.labelColumn === undefined;
     slots[tuple] = hasSeries ? UNASSIGNED : NO_SAMPLE;
   }

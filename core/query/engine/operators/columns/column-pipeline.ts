@@ -33,7 +33,7 @@ import {
   readCode,
 } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
-import { type Consumer, needsText, stageReason } from "../../plan/physical.ts";
+import { type Consumer, describeTextNeed, needsText } from "../../plan/physical.ts";
 import type { ScanContext } from "../../runtime/context.ts";
 import { compileForColumns } from "../pipeline.ts";
 import {
@@ -45,10 +45,10 @@ import {
 } from "./parsers.ts";
 import {
   type Dimension,
+  flagUsedCodes,
   makeDimension,
   pickRepresentatives,
   refineTuples,
-  usedCodes,
 } from "./tuples.ts";
 import { type ClassifiedColumn, classifyColumn, type LabelRequirements } from "./value-classes.ts";
 
@@ -232,7 +232,7 @@ export class ColumnPipeline implements FieldReader {
    */
   readonly #substitute: Substitute = (stage, { hints, names }) => {
     if (!this.#isReachable || needsText(stage)) {
-      const reason = stageReason(stage);
+      const reason = describeTextNeed(stage);
       this.#isReachable = false;
       return { labelsOnly: true, run: () => this.#deferToText(reason) };
     }
@@ -297,7 +297,7 @@ export class ColumnPipeline implements FieldReader {
     for (const { codes, size, plan } of await Promise.all(loading)) {
       await this.#pacer.step();
       const plans = new Array<ShapePlan | undefined>(size);
-      const used = usedCodes({ codes }, size, rows);
+      const used = flagUsedCodes({ codes }, size, rows);
       const keys = new Int32Array(size);
       const signatures = new Int32Array(size);
       const distinct = new Map<string, number>();

@@ -11,6 +11,7 @@ import { SINGLE_TENANT } from "../../../../model/tenant.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   isSameMatrix,
   MEMORY,
   runRangeQuery,
@@ -283,11 +284,7 @@ test("`date` of a non-time value falls back to the clock on index columns too", 
   // "2006" is Go's layout for a year, and the test clock is in 2023.
   const query = '{app="x"} | logfmt | label_format year=`{{ date "2006" .a }}` | year="2023"';
   const result = await runRangeQuery(
-    await createLayoutQuerier(SINGLE_WORD_ENTRIES, {
-      ...MEMORY,
-      flushedTenths: 10,
-      hasSegments: true,
-    }),
+    await createLayoutQuerier(SINGLE_WORD_ENTRIES, INDEXED_LAYOUT),
     query,
   );
   assert.equal(

@@ -38,8 +38,8 @@ type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
  * Special column numbers, for a JSON path that is missing from the line and for one whose value is
  * `null`.
  */
-const MISSING = -1;
-const NULL = -2;
+const MISSING_PATH = -1;
+const NULL_VALUE = -2;
 /** Replaces a column that need not be read, because it only matters that no value is empty. */
 export const NOT_EMPTY = -3;
 
@@ -147,11 +147,11 @@ function setLabelsFirstWins(
 /** Sets labels like a parser with explicit extractions: the last value of a repeated name wins. */
 function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldReader) {
   for (const { id, column } of plan.fields) {
-    if (column === MISSING) {
+    if (column === MISSING_PATH) {
       if (labels.get(id) === undefined) labels.set(id, "");
       continue;
     }
-    const value = column === NULL ? "" : row.readField(column);
+    const value = column === NULL_VALUE ? "" : row.readField(column);
     if (value === undefined) return undefined;
     const target = labels.resolveName(id);
     row.onAssigned(target, column);
@@ -203,8 +203,8 @@ function createJsonPathParser({ extractions }: JsonStage, context: ParserContext
 }
 
 /**
- * Returns the column of a JSON path, or MISSING or NULL. Returns undefined if the text is needed,
- * because the path enters an array or ends at an array or object.
+ * Returns the column of a JSON path, or MISSING_PATH or NULL_VALUE. Returns undefined if the text
+ * is needed, because the path enters an array or ends at an array or object.
  */
 function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): number | undefined {
   if (start === "array" && typeof steps[0] === "number") return undefined;
@@ -214,9 +214,9 @@ function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): num
     if (type === "array") return undefined;
     if (path.length < steps.length) continue;
     if (type === "object") return undefined;
-    return type === "null" ? NULL : column;
+    return type === "null" ? NULL_VALUE : column;
   }
-  return MISSING;
+  return MISSING_PATH;
 }
 
 /** Implements `| logfmt` without explicit extractions. */

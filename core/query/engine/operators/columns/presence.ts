@@ -1,7 +1,7 @@
 /**
- * Simplifies labels whose value a query does not inspect, as in `field_counts`. Such a label is
- * only absent, empty or not empty, so one placeholder stands for all its non-empty values. This lets
- * the index answer for unique IDs, whose values it does not store.
+ * Replaces the values of an index column with a placeholder, for queries such as `field_counts`
+ * that only need to know whether a label is absent, empty or set. All rows that have a value then
+ * look alike, and the index can even count unique IDs, whose values it does not store.
  */
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import { PLACEHOLDER_VALUE } from "../../../../logql/stages/stream-classes.ts";
@@ -13,11 +13,14 @@ import {
   UNKNOWN,
 } from "../../../../ports/chunk-index.ts";
 
-/** The dictionary of a presence column. Only the last of its four codes has any text. */
+/**
+ * A column stores each row's value as a code. A presence column has four codes: ABSENT, UNKNOWN and
+ * the two below. Only the last has any text in the column's dictionary.
+ */
 const EMPTY_CODE = FIRST_VALUE;
 const PLACEHOLDER_CODE = FIRST_VALUE + 1;
-const TEXT = utf8(PLACEHOLDER_VALUE);
-const OFFSETS = Uint32Array.of(0, 0, 0, 0, TEXT.length);
+const DICTIONARY_TEXT = utf8(PLACEHOLDER_VALUE);
+const DICTIONARY_OFFSETS = Uint32Array.of(0, 0, 0, 0, DICTIONARY_TEXT.length);
 
 /** Returns the column with the placeholder for each non-empty value. It is valid only for `rows`. */
 export function toPresenceColumn(column: Column, rows: Uint32Array): Column {
@@ -32,5 +35,5 @@ export function toPresenceColumn(column: Column, rows: Uint32Array): Column {
     const code = codeAt(codes, index);
     if (code !== ABSENT) newCodes[index] = newCodeByCode[code]!;
   }
-  return { codes: newCodes, firstRow, text: TEXT, offsets: OFFSETS };
+  return { codes: newCodes, firstRow, text: DICTIONARY_TEXT, offsets: DICTIONARY_OFFSETS };
 }

@@ -1,8 +1,8 @@
 /**
- * Counts the values of one label for a query such as `topk(10, sum by (user) (count_over_time(…)))`,
- * without creating a series for each value. Rows are counted by their dictionary codes, and the
- * counts of all row groups are combined by the values' bytes. Only the values that can affect the
- * ranking become series in the end.
+ * Counts the values of one label for a query such as `topk(10, sum by (user)
+ * (count_over_time(…)))`, without creating a series for each value. Rows are counted by their
+ * dictionary codes, and the counts of all row groups are combined by the values' bytes. Only the
+ * values that can affect the ranking become series in the end.
  */
 import { growArray, toDataView } from "../../../../lib/bytes/copy.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
@@ -18,7 +18,7 @@ import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { BatchResult } from "./column-pipeline.ts";
 
 /** A query with one step has one pane. */
-const PANE = 1;
+const ONLY_PANE = 1;
 /** The memory of a count and of the interner's tables, for each value that they have room for. */
 const BYTES_PER_VALUE = 24;
 /** The number of counts from which the threshold for candidates is estimated. */
@@ -31,7 +31,7 @@ export interface CountedBatch extends BatchResult {
   readonly excluded: Uint8Array;
 }
 
-export class TopValues {
+export class TopValueCounter {
   readonly #leaf: LeafRun;
   readonly #ranking: Ranking;
   readonly #values = new Interner();
@@ -148,7 +148,7 @@ export class TopValues {
     const labels: Labels = [
       [this.#ranking.label, decodeText(bytes, offsets[id]!, offsets[id + 1]!)],
     ];
-    this.#leaf.accumulator({ key: printLabels(labels), labels }).add(PANE, count, NO_ORIGIN);
+    this.#leaf.accumulator({ key: printLabels(labels), labels }).add(ONLY_PANE, count, NO_ORIGIN);
     this.#counts[id] = 0;
   }
 }

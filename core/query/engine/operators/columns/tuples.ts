@@ -3,8 +3,13 @@
  * distinct combination of values, called a tuple, gets a consecutive ID. The grouping is refined
  * one column at a time.
  *
- * Throughout this file, `rows` lists the selected row numbers, a code identifies a row's
- * value in one column, and `tuples[i]` is the tuple ID of `rows[i]`.
+ * Each row has an integer code for its value in each column. For example:
+ *
+ *     rows (the selected row numbers)     3  4  7  9
+ *     codes of `level`                    5  2  5  5
+ *     tuples after refining by `level`    0  1  0  0
+ *     codes of `status`                   8  8  6  8
+ *     tuples after refining by `status`   0  1  2  0
  */
 import { codeAt, type RowCodes } from "../../../../ports/chunk-index.ts";
 
@@ -22,7 +27,7 @@ export interface Dimension extends Required<RowCodes> {
 }
 
 /** Returns one flag per dictionary code, which is 1 if any of `rows` has that code. */
-export function usedCodes(
+export function flagUsedCodes(
   { codes, firstRow = 0 }: RowCodes,
   codeCount: number,
   rows: Uint32Array,

@@ -29,7 +29,7 @@ import {
   sourceNames,
 } from "../../plan/label-usage.ts";
 import { toPresenceColumn } from "./presence.ts";
-import { type Dimension, makeDimension, usedCodes } from "./tuples.ts";
+import { type Dimension, flagUsedCodes, makeDimension } from "./tuples.ts";
 
 export interface ClassifiedColumn extends Pick<Column, "text" | "offsets">, Dimension {
   /**
@@ -108,7 +108,7 @@ class ValueClassifier {
     this.#isUsed =
       rows.length >= MANY_ROWS_PER_VALUE * codeCount
         ? new Uint8Array(codeCount).fill(1)
-        : usedCodes(column, codeCount, rows);
+        : flagUsedCodes(column, codeCount, rows);
     this.#keys = new Int32Array(codeCount).fill(OWN_CLASS, 0, FIRST_VALUE);
   }
 

@@ -25,7 +25,7 @@ import { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { LogQuery } from "../log-query.ts";
 import { LinePipeline } from "../pipeline.ts";
-import { outputWithLabels, unorderedRows } from "../unordered-rows.ts";
+import { groupingForLabels, readUnorderedRows } from "../unordered-rows.ts";
 import { FieldTally, LevelTally, ValueTally } from "./tallies.ts";
 
 type RowBatch = Pick<MatchedRows, "count" | "labelsOf" | "time" | "line">;
@@ -36,6 +36,7 @@ type ReadRows = (output: Grouping | undefined) => AsyncIterable<RowBatch>;
 const VALUES_FRACTION = 1 / 2;
 const MAX_VALUES_BYTES = 256 << 20;
 
+/** Counts the lines of the log query by value, by level or by field, as the request specifies. */
 export function scanCounts(
   request: CountKind,
   plan: LogPlan,
@@ -66,11 +67,13 @@ async function* readRows(
   if (from >= through) return;
   if (pipeline.globalStages.length === 0) {
     const request = { matchers, from, through, direction, consumer };
-    for await (const { matches } of unorderedRows(pipeline, request, context)) yield matches;
+    for await (const { matches } of readUnorderedRows(pipeline, request, context)) yield matches;
     return;
   }
   // Stages such as `distinct` and `first` need the lines in order.
-  for await (const lines of new LogQuery(plan, limits, context, { ignoresRest: true }).lines()) {
+  for await (const lines of new LogQuery(plan, limits, context, {
+    skipsHasMoreCheck: true,
+  }).lines()) {
     yield {
       count: lines.length,
       labelsOf: (index) => lines[index]!.labels,
@@ -87,7 +90,7 @@ async function countValues(
 ): Promise<TopValues> {
   const maxBytes = Math.min(MAX_VALUES_BYTES, VALUES_FRACTION * budget.maxBytes);
   const tally = new ValueTally(budget, maxBytes);
-  for await (const rows of read(outputWithLabels([field]))) {
+  for await (const rows of read(groupingForLabels([field]))) {
     for (let index = 0; index < rows.count; index++) {
       const value = labelValue(rows.labelsOf(index).labels, field);
       if (value !== "") tally.add(value);
@@ -104,7 +107,7 @@ async function countLevels(
   const tally = new LevelTally(budget, stepMs);
   // This stays true only if every line has a `detected_level` label.
   let storedLevels = true;
-  for await (const rows of read(outputWithLabels([by || DETECTED_LEVEL, ...LEVEL_LABELS]))) {
+  for await (const rows of read(groupingForLabels([by || DETECTED_LEVEL, ...LEVEL_LABELS]))) {
     for (let index = 0; index < rows.count; index++) {
       const { labels } = rows.labelsOf(index);
       if (labelValue(labels, DETECTED_LEVEL) === "") storedLevels = false;

@@ -1,17 +1,7 @@
 /**
- * The per-series accumulator for range aggregations with fixed-size state, such as sums. It keeps
- * one state, of `stateSize` numbers, for each pane (time bucket) that has samples. The window of
- * each query step is a range of consecutive panes.
- *
- * Windows are computed with the two-stack sliding window algorithm, which combines each state about
- * three times regardless of the window's length. The window's states are at the indexes [front,
- * end), split at `middle`. For the older part, `suffix[i]` combines the states [i, middle), and for
- * the newer part, `back` combines the states [middle, end). The window's value is therefore
- * `suffix[front]` combined with `back`. When `front` passes `middle`, the suffixes are rebuilt and
- * `middle` moves to `end`. For a sum with front = 1, middle = 3 and end = 5:
- *
- *     states    4  [ 1   2 | 5   3 ]
- *     suffix    7    3   2              back = 8, so the window's value is 3 + 8
+ * The per-series accumulator for range aggregations with fixed-size state, such as sums (see
+ * fold.ts). It keeps one state for each pane (time bucket) that has samples, and finally combines
+ * the panes in the window of each query step.
  */
 
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
@@ -28,8 +18,8 @@ import { MAX_STATE_SIZE } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
 /** Scratch buffers. All instances can share them, because windows are evaluated synchronously. */
-let scratch = new Float64Array(0);
-const back = new Float64Array(MAX_STATE_SIZE);
+let suffixBuffer = new Float64Array(0);
+const newerState = new Float64Array(MAX_STATE_SIZE);
 const windowState = new Float64Array(MAX_STATE_SIZE);
 
 export class FoldAccumulator implements Accumulator {
@@ -66,20 +56,42 @@ export class FoldAccumulator implements Accumulator {
   }
 
   evaluateWindows(panes: Panes, points: Points): undefined {
+    if (panes.areDisjoint) this.#evaluateDisjoint(panes, points);
+    else this.#evaluateSliding(panes, points);
+  }
+
+  /** Evaluates windows that consist of one pane each. */
+  #evaluateDisjoint(panes: Panes, points: Points): void {
     const { stateSize } = this.#fold;
     const paneNumbers = this.#panes;
     const states = this.#states;
     const count = this.#count;
-    if (panes.areDisjoint) {
-      for (let index = 0; index < count; index++) {
-        const pane = paneNumbers[index]!;
-        if (panes.isInWindow[pane] !== 1) continue;
-        points.add(panes.firstStepByPane[pane]!, this.#fold.result(states, index * stateSize));
-      }
-      return;
+    for (let index = 0; index < count; index++) {
+      const pane = paneNumbers[index]!;
+      if (panes.isInWindow[pane] !== 1) continue;
+      points.add(panes.firstStepByPane[pane]!, this.#fold.result(states, index * stateSize));
     }
-    if (scratch.length < count * stateSize) scratch = new Float64Array(2 * count * stateSize);
-    const suffix = scratch;
+  }
+
+  /**
+   * Evaluates overlapping windows with the two-stack algorithm, which combines each state about
+   * three times regardless of the window's length. The window's states are [front, end), split at
+   * `middle`. `suffix[i]` combines the older states [i, middle), and `newerState` combines [middle,
+   * end). When `front` passes `middle`, the suffixes are rebuilt and `middle` moves to `end`.
+   *
+   * For a sum with front = 1, middle = 3 and end = 5:
+   *
+   *     states    4  [ 1   2 | 5   3 ]
+   *     suffix    7    3   2              newerState = 8, so the window's value is 3 + 8
+   */
+  #evaluateSliding(panes: Panes, points: Points): void {
+    const { stateSize } = this.#fold;
+    const paneNumbers = this.#panes;
+    const states = this.#states;
+    const count = this.#count;
+    if (suffixBuffer.length < count * stateSize)
+      suffixBuffer = new Float64Array(2 * count * stateSize);
+    const suffix = suffixBuffer;
     let front = 0;
     let middle = 0;
     let end = 0;
@@ -88,8 +100,8 @@ export class FoldAccumulator implements Accumulator {
       const firstPane = panes.first[step]!;
       const lastPane = panes.last[step]!;
       for (; end < count && paneNumbers[end]! <= lastPane; end++) {
-        if (end === middle) copyState(back, 0, states, end * stateSize, stateSize);
-        else this.#fold.join(back, 0, states, end * stateSize);
+        if (end === middle) copyState(newerState, 0, states, end * stateSize, stateSize);
+        else this.#fold.join(newerState, 0, states, end * stateSize);
       }
       while (front < end && paneNumbers[front]! < firstPane) front++;
       if (front === end) {
@@ -106,9 +118,9 @@ export class FoldAccumulator implements Accumulator {
       }
       if (front < middle) {
         copyState(windowState, 0, suffix, front * stateSize, stateSize);
-        if (middle < end) this.#fold.join(windowState, 0, back, 0);
+        if (middle < end) this.#fold.join(windowState, 0, newerState, 0);
       } else {
-        copyState(windowState, 0, back, 0, stateSize);
+        copyState(windowState, 0, newerState, 0, stateSize);
       }
       points.add(step, this.#fold.result(windowState, 0));
     }

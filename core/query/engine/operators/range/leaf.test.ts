@@ -17,7 +17,7 @@ import type { Steps } from "../../plan/steps.ts";
 import { blockOf } from "../../scan/memory-scanner.ts";
 import { createStoppedClock } from "../../testing/evaluate.ts";
 import { isClose } from "../../testing/float-equality.ts";
-import { type NaiveSample, naiveWindows } from "../../testing/reference-ranges.ts";
+import { evaluateWindowsNaively, type NaiveSample } from "../../testing/reference-ranges.ts";
 import { LeafRun } from "./leaf.ts";
 
 const SEED = 20231028;
@@ -158,7 +158,7 @@ function checkAgainstNaive(unit: bigint, value: fc.Arbitrary<number>): void | Pr
             return { time: BASE + BigInt(time) * unit, hash, value };
           }),
       );
-      const expected = naiveWindows(naive, leaf, steps);
+      const expected = evaluateWindowsNaively(naive, leaf, steps);
       const actual = await runAggregation(samples, leaf, steps, {
         unit,
         blockRows: params.blockRows,
@@ -185,23 +185,23 @@ test("LeafRun matches the naive aggregations over years", () =>
 
 test("a window is open at its start and closed at its end, to the nanosecond", async () => {
   const leaf: Leaf = { op: "count_over_time", range: 10n * NS_PER_MS, offset: 0n };
-  const assertCounts = (time: bigint, count: number, expected: (number | undefined)[]) =>
+  const assertCounts = (time: bigint, expected: (number | undefined)[]) =>
     runAggregation(
       [{ stream: 0, time: Number(time), value: 1 }],
       leaf,
-      { first: BASE, step: 10n * NS_PER_MS, count },
+      { first: BASE, step: 10n * NS_PER_MS, count: 2 },
       {
         unit: 1n,
         blockRows: 1,
       },
     ).then((actual) => assert.deepEqual(actual, expected, `${time}`));
   // The two steps have the windows (-10 ms, 0] and (0, 10 ms], relative to `BASE`.
-  await assertCounts(0n, 2, [1, undefined]);
-  await assertCounts(1n, 2, [undefined, 1]);
-  await assertCounts(-10n * NS_PER_MS, 2, [undefined, undefined]);
-  await assertCounts(-10n * NS_PER_MS + 1n, 2, [1, undefined]);
-  await assertCounts(10n * NS_PER_MS, 2, [undefined, 1]);
-  await assertCounts(10n * NS_PER_MS + 1n, 2, [undefined, undefined]);
+  await assertCounts(0n, [1, undefined]);
+  await assertCounts(1n, [undefined, 1]);
+  await assertCounts(-10n * NS_PER_MS, [undefined, undefined]);
+  await assertCounts(-10n * NS_PER_MS + 1n, [1, undefined]);
+  await assertCounts(10n * NS_PER_MS, [undefined, 1]);
+  await assertCounts(10n * NS_PER_MS + 1n, [undefined, undefined]);
 });
 
 test("window bounds stay exact for time ranges longer than 2^53 nanoseconds", async () => {

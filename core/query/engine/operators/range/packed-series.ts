@@ -133,6 +133,7 @@ export function unpackSeries({ text, names, series, labels }: PackedSeries, inde
   };
 }
 
+/** Estimates the memory that the packed series take. */
 export function packedBytes({ text, series, labels, states }: PackedSeries): number {
   const arrays = [series, labels, states.panes, states.numbers];
   return arrays.reduce((sum, array) => sum + array.byteLength, 2 * text.length);

@@ -109,14 +109,15 @@ export class QuantileAccumulator implements Accumulator {
       // partitioned.
       while (front < end && runs[front]!.pane < panes.first[step]!) window.remove(front++);
       while (end < runs.length && runs[end]!.pane <= panes.last[step]!) window.insert(end++);
-      // An empty window yields no point. The loop then skips to the first step that can contain the
-      // next run.
       if (front < end) {
         while (!window.seekQuantile()) await pacer.step();
         if (isLarge && points.count % STEPS_PER_CHECK === 0) await pacer.step();
         points.add(step, window.quantile());
-      } else if (end === runs.length) break;
-      else step = Math.max(step, panes.firstStepByPane[runs[end]!.pane]! - 1);
+      } else {
+        // The window is empty, so skip to the first step that can contain the next run.
+        if (end === runs.length) break;
+        step = Math.max(step, panes.firstStepByPane[runs[end]!.pane]! - 1);
+      }
     }
   }
 

@@ -1,4 +1,6 @@
 /**
+ * Supports `quantile_over_time`, which needs the value of a given rank in each sliding window.
+ *
  * Finds the k-th smallest value in a changing set of sorted arrays (runs) without merging them. A
  * cut partitions every run, so that no value before the cut exceeds any value after it:
  *
@@ -20,8 +22,8 @@ export class RankedRuns {
   /**
    * The values adjacent to the cut. Those before it are negated, so that both trees find a minimum.
    */
-  readonly #before: TournamentTree;
-  readonly #after: TournamentTree;
+  readonly #beforeCut: TournamentTree;
+  readonly #afterCut: TournamentTree;
   /**
    * The total number of values before the cut, which is the rank of the smallest value after it.
    */
@@ -32,8 +34,8 @@ export class RankedRuns {
   constructor(runs: readonly Float64Array[]) {
     this.#runs = runs;
     this.#cuts = new Int32Array(runs.length);
-    this.#before = new TournamentTree(runs.length);
-    this.#after = new TournamentTree(runs.length);
+    this.#beforeCut = new TournamentTree(runs.length);
+    this.#afterCut = new TournamentTree(runs.length);
   }
 
   /**
@@ -42,8 +44,10 @@ export class RankedRuns {
    */
   insert(run: number, fraction: number): void {
     const values = this.#runs[run]!;
-    const low = this.#before.run === NONE ? Number.NEGATIVE_INFINITY : -this.#before.minValue;
-    const high = this.#after.run === NONE ? Number.POSITIVE_INFINITY : this.#after.minValue;
+    const low =
+      this.#beforeCut.minRun === NONE ? Number.NEGATIVE_INFINITY : -this.#beforeCut.minValue;
+    const high =
+      this.#afterCut.minRun === NONE ? Number.POSITIVE_INFINITY : this.#afterCut.minValue;
     let cut = Math.round(fraction * values.length);
     // Keep the partition valid: values below `low` must lie before the cut, and values above `high`
     // after it.
@@ -56,8 +60,8 @@ export class RankedRuns {
   remove(run: number): void {
     this.size -= this.#runs[run]!.length;
     this.#rank -= this.#cuts[run]!;
-    this.#before.set(run, undefined);
-    this.#after.set(run, undefined);
+    this.#beforeCut.set(run, undefined);
+    this.#afterCut.set(run, undefined);
   }
 
   /**
@@ -67,7 +71,7 @@ export class RankedRuns {
   moveCutToward(rank: number, maxMoves: number): boolean {
     for (let moves = 0; moves < maxMoves && this.#rank !== rank; moves++) {
       const isUp = this.#rank < rank;
-      const { run } = isUp ? this.#after : this.#before;
+      const run = isUp ? this.#afterCut.minRun : this.#beforeCut.minRun;
       this.#setCut(run, this.#cuts[run]! + (isUp ? 1 : -1));
     }
     return this.#rank === rank;
@@ -76,15 +80,15 @@ export class RankedRuns {
   /** Returns the value with the given zero-based rank, which must be less than `size`. */
   valueAtRank(rank: number): number {
     this.moveCutToward(rank, Number.POSITIVE_INFINITY);
-    return this.#after.minValue;
+    return this.#afterCut.minValue;
   }
 
   #setCut(run: number, cut: number): void {
     const values = this.#runs[run]!;
     this.#rank += cut - this.#cuts[run]!;
     this.#cuts[run] = cut;
-    this.#before.set(run, cut > 0 ? -values[cut - 1]! : undefined);
-    this.#after.set(run, cut < values.length ? values[cut]! : undefined);
+    this.#beforeCut.set(run, cut > 0 ? -values[cut - 1]! : undefined);
+    this.#afterCut.set(run, cut < values.length ? values[cut]! : undefined);
   }
 }
 
@@ -101,12 +105,12 @@ class TournamentTree {
   }
 
   /** The index of the run with the smallest value, or NONE if the tree is empty. */
-  get run(): number {
+  get minRun(): number {
     return this.#winners[1]!;
   }
 
   get minValue(): number {
-    return this.#values[this.run]!;
+    return this.#values[this.minRun]!;
   }
 
   set(run: number, value: number | undefined): void {

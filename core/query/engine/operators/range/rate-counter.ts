@@ -85,10 +85,10 @@ export class CounterAccumulator implements Accumulator {
     let first = 0;
     let end = 0;
     for (let step = 0; step < panes.stepCount; step++) {
-      const after = panes.edges[panes.first[step]! - 1]!;
-      const through = panes.edges[panes.last[step]!]!;
-      while (end < times.length && times[end]! <= through) end++;
-      while (first < end && times[first]! <= after) first++;
+      const startTime = panes.edges[panes.first[step]! - 1]!;
+      const endTime = panes.edges[panes.last[step]!]!;
+      while (end < times.length && times[end]! <= endTime) end++;
+      while (first < end && times[first]! <= startTime) first++;
       if (first === end) {
         if (end === times.length) break;
         // Skip to the first step that can contain the next sample. Subtract 1 because the loop
@@ -97,10 +97,15 @@ export class CounterAccumulator implements Accumulator {
         continue;
       }
       const increase = values[end - 1]! - values[first]! + corrections.sumRange(first, end);
-      const start = times[first]!;
-      const last = times[end - 1]!;
-      const count = end - first;
-      const window = { after, through, start, last, count, value: values[first]!, increase };
+      const window = {
+        startTime,
+        endTime,
+        firstSampleTime: times[first]!,
+        lastSampleTime: times[end - 1]!,
+        sampleCount: end - first,
+        firstValue: values[first]!,
+        increase,
+      };
       points.add(step, extrapolateIncrease(window) / this.#rangeSeconds);
     }
   }
@@ -125,37 +130,29 @@ export class CounterAccumulator implements Accumulator {
 }
 
 interface Window {
-  /** The window covers the times in (after, through]. */
-  readonly after: number;
-  readonly through: number;
-  /** The times of the window's first and last sample. */
-  readonly start: number;
-  readonly last: number;
-  readonly count: number;
-  /** The value of the first sample. */
-  readonly value: number;
+  /** The window covers the times in (startTime, endTime]. */
+  readonly startTime: number;
+  readonly endTime: number;
+  readonly firstSampleTime: number;
+  readonly lastSampleTime: number;
+  readonly sampleCount: number;
+  readonly firstValue: number;
   /** The last value minus the first, corrected for resets. */
   readonly increase: number;
 }
 
-function extrapolateIncrease({
-  after,
-  through,
-  start,
-  last,
-  count,
-  value,
-  increase,
-}: Window): number {
-  const sampledDuration = last - start;
+function extrapolateIncrease(window: Window): number {
+  const { startTime, endTime, firstSampleTime, lastSampleTime, firstValue, increase } = window;
+  const sampledDuration = lastSampleTime - firstSampleTime;
   // A single timestamp has no rate.
   if (sampledDuration === 0) return 0;
-  const averageGap = sampledDuration / (count - 1);
+  const averageGap = sampledDuration / (window.sampleCount - 1);
   const limitExtrapolation = (distance: number) =>
     distance < MAX_EXTRAPOLATED_GAPS * averageGap ? distance : averageGap / 2;
-  let toStart = limitExtrapolation(start - after);
-  if (increase > 0 && value >= 0) toStart = Math.min(toStart, sampledDuration * (value / increase));
-  const toEnd = limitExtrapolation(through - last);
+  let toStart = limitExtrapolation(firstSampleTime - startTime);
+  if (increase > 0 && firstValue >= 0)
+    toStart = Math.min(toStart, sampledDuration * (firstValue / increase));
+  const toEnd = limitExtrapolation(endTime - lastSampleTime);
   return increase * ((toStart + sampledDuration + toEnd) / sampledDuration);
 }
 

@@ -8,9 +8,9 @@ import { LimitExceeded } from "../../../../model/errors.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import type { Leaf } from "../../plan/scans.ts";
-import { groupLabels, isFolding } from "../vector/aggregate.ts";
+import { groupLabels, isReducingOp } from "../vector/aggregate.ts";
 
-export function tooManySeries(allowed: number): LimitExceeded {
+export function createSeriesLimitError(allowed: number): LimitExceeded {
   return new LimitExceeded(
     "max_query_series",
     `maximum of series (${allowed}) reached for a single query`,
@@ -23,7 +23,7 @@ export function tooManySeries(allowed: number): LimitExceeded {
  * grouping that maps its series to those of the result.
  */
 export function attachSeriesLimit({ root, leaves, seriesMax }: MetricPlan): readonly Leaf[] {
-  const isGrouped = root.kind === "aggregate" && isFolding(root.op) && !root.grouping.without;
+  const isGrouped = root.kind === "aggregate" && isReducingOp(root.op) && !root.grouping.without;
   const node = isGrouped ? root.inner : root;
   const grouping = isGrouped ? root.grouping : undefined;
   // Grouping by no labels gives a single series, which cannot exceed the limit.
@@ -39,6 +39,6 @@ export function createSeriesCounter({
   const keys = new Set<string>();
   return (key, labels) => {
     keys.add(grouping === undefined ? key : printLabels(groupLabels(labels, grouping)));
-    if (keys.size > seriesMax) throw tooManySeries(seriesMax);
+    if (keys.size > seriesMax) throw createSeriesLimitError(seriesMax);
   };
 }

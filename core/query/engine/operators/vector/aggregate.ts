@@ -58,7 +58,7 @@ const REDUCERS = {
 } satisfies Record<string, Reducer>;
 
 /** Whether the operator reduces each group to a single value, unlike `topk` or `sort`. */
-export function isFolding(op: string): boolean {
+export function isReducingOp(op: string): boolean {
   return Object.hasOwn(REDUCERS, op);
 }
 

@@ -1,4 +1,7 @@
-/** Evaluates the operator tree of a metric plan. */
+/**
+ * Evaluates the operators of a metric query, such as `sum` and `/`, once the scan has computed the
+ * range aggregations below them. It walks the plan's tree and calls each node's implementation.
+ */
 import { byName, printLabels } from "../../../../lib/labels/labels.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import type { AggregateNode, Node } from "../../plan/nodes.ts";

@@ -9,7 +9,7 @@ import { stepTimeMs } from "../../plan/steps.ts";
 import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
-import { tooManySeries } from "../range/series-limit.ts";
+import { createSeriesLimitError } from "../range/series-limit.ts";
 import { type EvaluationContext, evaluateNode } from "./evaluate-node.ts";
 import { type Series, seriesBytes } from "./series.ts";
 
@@ -112,5 +112,5 @@ export function exceedsSeriesLimit(
     );
     return true;
   }
-  throw tooManySeries(maxSeries);
+  throw createSeriesLimitError(maxSeries);
 }

@@ -1,4 +1,7 @@
-/** Operators that rank samples by value. NaN ranks last in both directions. */
+/**
+ * Implements the metric operators that rank samples by value: `sort`, `sort_desc`, `topk` and
+ * `bottomk`. NaN ranks last in both directions.
+ */
 import { compareLabels, printLabels } from "../../../../lib/labels/labels.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
 import type { AggregateNode } from "../../plan/nodes.ts";

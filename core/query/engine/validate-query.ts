@@ -6,7 +6,7 @@ import type { Limits } from "../../model/limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
-import { allowedRange, checkQuery } from "./limits/admission.ts";
+import { applyRangeLimits, checkQuery } from "./limits/admission.ts";
 import type { QueryParams } from "./plan/params.ts";
 import type { Scope } from "./scope.ts";
 
@@ -20,23 +20,25 @@ export interface ValidatedQuery<E extends Expr = Expr> {
 
 const EMPTY_RANGE = { start: 0n, end: 0n };
 
-/**
- * Parses and validates a request. If given, `maxEntries` overrides `max_entries_limit_per_query`.
- */
+interface ValidationOptions {
+  /** Overrides `max_entries_limit_per_query`. */
+  readonly maxEntries?: number | undefined;
+  /** Unix nanoseconds. */
+  readonly now: bigint;
+}
+
+/** Throws for an invalid request, and clamps the time range of a valid one to the lookback. */
 export function validateQuery(
   scope: Scope,
   request: QueryRequest,
-  {
-    maxEntries = scope.limits.maxEntriesLimitPerQuery,
-    now,
-  }: { maxEntries?: number | undefined; now: bigint },
+  { maxEntries = scope.limits.maxEntriesLimitPerQuery, now }: ValidationOptions,
 ): ValidatedQuery {
   const { limits } = scope;
   const approxTopk = limits.shardAggregations.includes("approx_topk");
   const expr = parseQuery(request.query, { approxTopk });
   const params = toQueryParams(request, limits);
   checkQuery(expr, params, { ...limits, maxEntriesLimitPerQuery: maxEntries });
-  const window = allowedRange(params, scope.limits, now);
+  const window = applyRangeLimits(params, scope.limits, now);
   const isBeyondLookback = window === undefined;
   return { expr, params: { ...params, ...(window ?? EMPTY_RANGE) }, scope, isBeyondLookback };
 }

@@ -1,8 +1,7 @@
 /**
  * Tests that queries over `json` and `logfmt` fields return the same results from the index's
- * columns as from parsing the lines. Each test compares two queriers: `MEMORY` keeps the lines
- * unindexed, and the indexed layout flushes all of them and builds index
- * segments.
+ * columns as from parsing the lines. Each test compares a querier over indexed lines with one that
+ * has the same lines in memory.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,6 +12,7 @@ import type { QueryResult } from "../../model/result.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   isSameMatrix,
   MEMORY,
   runRangeQuery,
@@ -20,6 +20,7 @@ import {
 import type { Querier } from "./querier.ts";
 import type { TestEntry } from "./scan/memory-scanner.ts";
 
+const TASK_BYTES = 1 << 20;
 const SEED = 20261222;
 
 const fields = fc.record(
@@ -104,15 +105,12 @@ for (const [parser, formatLine] of [
         fc.constantFrom(...buildQueries(parser)),
         fc.integer({ min: 100, max: 3000 }),
         async (input, query, blockSize) => {
-          const layout = {
-            blockSize,
-            targetSize: 1 << 20,
-            flushedTenths: 10,
-            pushesFlushedAgain: false,
-            hasSegments: true,
-          };
+          const layout = { ...INDEXED_LAYOUT, blockSize };
           const want = await runOrGetError(await createLayoutQuerier(input, MEMORY), query);
-          const got = await runOrGetError(await createLayoutQuerier(input, layout, 1 << 20), query);
+          const got = await runOrGetError(
+            await createLayoutQuerier(input, layout, TASK_BYTES),
+            query,
+          );
           if (typeof want === "string") assert.equal(got, want);
           else assert.ok(typeof got === "object" && isSameMatrix(got, want), query);
         },
@@ -139,9 +137,8 @@ test("the first field in the line wins when two map to the same label", async ()
       time: EPOCH + BigInt(index + 1),
       line: formatLine(record),
     }));
-    const layout = { ...MEMORY, flushedTenths: 10, hasSegments: true };
     const plain = await createLayoutQuerier(input, MEMORY);
-    const indexed = await createLayoutQuerier(input, layout, 1 << 20);
+    const indexed = await createLayoutQuerier(input, INDEXED_LAYOUT, TASK_BYTES);
     for (const name of ["app_extracted", "level_extracted"]) {
       for (const query of [
         `sum by (${name}) (count_over_time({app="x"} | ${parser} [15s]))`,
@@ -165,9 +162,8 @@ test("grouping, filtering and errors see each stream's own labels when fields ar
     time: EPOCH + BigInt(index + 1),
     line: index === 11 ? '{"cut' : formatJson({ n: index % 2, took: index, ok: true }),
   }));
-  const layout = { ...MEMORY, flushedTenths: 10, hasSegments: true };
   const plain = await createLayoutQuerier(input, MEMORY);
-  const indexed = await createLayoutQuerier(input, layout, 1 << 20);
+  const indexed = await createLayoutQuerier(input, INDEXED_LAYOUT, TASK_BYTES);
   for (const query of [
     'sum by (n) (count_over_time({app="x"} | json | __error__="" [15s]))',
     'sum by (n_extracted) (count_over_time({app="x"} | json | __error__="" [15s]))',

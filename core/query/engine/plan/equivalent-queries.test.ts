@@ -9,6 +9,7 @@ import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   isSameMatrix,
   MEMORY,
   SECOND,
@@ -16,11 +17,12 @@ import {
 import { Random } from "../../../sim/random.ts";
 import type { ScanMeasurement } from "../explain.ts";
 
+const TASK_BYTES = 1e6;
 const ROWS = 1500;
 const random = new Random(7);
 const hex = () => random.int(2 ** 28, 2 ** 31).toString(16);
 const IDS = Array.from({ length: ROWS }, () => hex() + hex() + hex());
-const ID = IDS[700]!;
+const SEARCHED_ID = IDS[700]!;
 
 /**
  * Each row is written to three streams, one per format, and rows are 30 ms apart. The first 5 rows
@@ -47,9 +49,8 @@ const ENTRIES = IDS.flatMap((id, row) => {
 /** All lines are flushed and have index segments. */
 const indexedQuerier = await createLayoutQuerier(
   ENTRIES,
-  { ...MEMORY, blockSize: 16_384, flushedTenths: 10, hasSegments: true },
-  // The size of a scan task in bytes.
-  1e6,
+  { ...INDEXED_LAYOUT, blockSize: 16_384 },
+  TASK_BYTES,
 );
 const unindexedQuerier = await createLayoutQuerier(ENTRIES, MEMORY);
 
@@ -76,8 +77,8 @@ async function blocksRead(query: string): Promise<number> {
 }
 
 /**
- * Builds a query that counts the lines passing `stages`, grouped by the label `by`. `format` selects the
- * stream: "json", "logfmt" or "access".
+ * Builds a query that counts the lines passing `stages`, grouped by the label `by`. `format`
+ * selects the stream: "json", "logfmt" or "access".
  */
 const countQuery = (stages: string, by = "", format = "json") =>
   `sum by (${by}) (count_over_time({format="${format}"} ${stages} [15s]))`;
@@ -165,13 +166,13 @@ const CASES: Readonly<Record<string, { blocks: number; queries: string[] }>> = {
     blocks: 1,
     queries: [
       ...[
-        `|= "${ID}"`,
-        `|~ "(?i)${ID}"`,
-        `|> "<_>${ID}<_>"`,
-        `| json | id="${ID}"`,
-        `| trace="${ID}"`,
+        `|= "${SEARCHED_ID}"`,
+        `|~ "(?i)${SEARCHED_ID}"`,
+        `|> "<_>${SEARCHED_ID}<_>"`,
+        `| json | id="${SEARCHED_ID}"`,
+        `| trace="${SEARCHED_ID}"`,
       ].map((stage) => `{format="json"} ${stage}`),
-      `${countQuery(`|= "${ID}"`)} / ${countQuery("")}`,
+      `${countQuery(`|= "${SEARCHED_ID}"`)} / ${countQuery("")}`,
     ],
   },
 };

@@ -10,6 +10,7 @@ import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import {
   createLayoutQuerier,
   EPOCH,
+  INDEXED_LAYOUT,
   MEMORY,
   runRangeQuery,
   SECOND,
@@ -21,11 +22,8 @@ const NAMES = {
   normalized: ["http_method", "x_request_id", "key_2xx_bytes", "k8s_pod", "U_c11c_c6b8", "a_b"],
 };
 
-/**
- * Generates 300 entries. The first has `otherNames` unrelated metadata names, to use up the index's
- * columns.
- */
-function generateEntries(getNames: (row: number) => readonly string[], otherNames = 0) {
+/** Generates 300 entries. The first has only unrelated names, to use up the index's columns. */
+function generateEntries(getNames: (row: number) => readonly string[], unrelatedNameCount = 0) {
   return Array.from({ length: 300 }, (_, row) => {
     // The values correspond to `NAMES` by position. The last looks like a name, and must not be
     // normalized.
@@ -39,7 +37,7 @@ function generateEntries(getNames: (row: number) => readonly string[], otherName
     ];
     const pairs =
       row === 0
-        ? Array.from({ length: otherNames }, (_, index) => [`other${index}`, "x"])
+        ? Array.from({ length: unrelatedNameCount }, (_, index) => [`other${index}`, "x"])
         : getNames(row).map((name, index) => [name, values[index]!]);
     return {
       labels: createLabels({ app: "x", k8s_pod: "outer" }),
@@ -65,24 +63,26 @@ const QUERIES = [
   'sum(sum_over_time({app="x"} | unwrap key_2xx_bytes [1h]))',
 ];
 
-/** A storage layout in which all lines are flushed and have index segments. */
-const INDEXED_LAYOUT = { ...MEMORY, blockSize: 4096, flushedTenths: 10, hasSegments: true };
+const SMALL_BLOCK_LAYOUT = { ...INDEXED_LAYOUT, blockSize: 4096 };
 const getStoredNames = () => NAMES.stored;
 const getNormalizedNames = () => NAMES.normalized;
 const getMixedNames = (row: number) => (row % 2 ? NAMES.stored : NAMES.normalized);
 
-for (const [title, layout, getNames, otherNames] of [
+for (const [title, layout, getNames, unrelatedNameCount] of [
   ["in memory", MEMORY, getStoredNames, 0],
-  ["in a segment", INDEXED_LAYOUT, getStoredNames, 0],
-  ["in a segment with both spellings", INDEXED_LAYOUT, getMixedNames, 0],
-  ["in a segment with more names than columns", INDEXED_LAYOUT, getMixedNames, 600],
+  ["in a segment", SMALL_BLOCK_LAYOUT, getStoredNames, 0],
+  ["in a segment with both spellings", SMALL_BLOCK_LAYOUT, getMixedNames, 0],
+  ["in a segment with more names than columns", SMALL_BLOCK_LAYOUT, getMixedNames, 600],
   // The index has columns for 512 names, so 506 other names leave room for the six of one spelling.
-  ["in a segment with columns for one spelling only", INDEXED_LAYOUT, getMixedNames, 506],
+  ["in a segment with columns for one spelling only", SMALL_BLOCK_LAYOUT, getMixedNames, 506],
 ] as const) {
   test(`stored metadata names are normalized ${title}`, async () => {
-    const querier = await createLayoutQuerier(generateEntries(getNames, otherNames), layout);
+    const querier = await createLayoutQuerier(
+      generateEntries(getNames, unrelatedNameCount),
+      layout,
+    );
     const reference = await createLayoutQuerier(
-      generateEntries(getNormalizedNames, otherNames),
+      generateEntries(getNormalizedNames, unrelatedNameCount),
       MEMORY,
     );
     for (const query of QUERIES) {

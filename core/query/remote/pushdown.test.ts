@@ -82,7 +82,9 @@ test("identical replicas transfer few lines, even with different flush boundarie
 
 /** Returns a random delete request and the entries that survive it. */
 function randomDelete(all: readonly TestEntry[], random: Random) {
-  const [startMs, endMs] = [0, 1].map(() => nsToMs(random.pick(all).time)).sort((a, b) => a - b);
+  const timesMs = [nsToMs(random.pick(all).time), nsToMs(random.pick(all).time)];
+  const startMs = Math.min(...timesMs);
+  const endMs = Math.max(...timesMs);
   const text = random.pick(["", "warn"]);
   const request: DeleteRequest = {
     id: "a",
@@ -91,15 +93,15 @@ function randomDelete(all: readonly TestEntry[], random: Random) {
     status: "received",
     tenant: SINGLE_TENANT,
     query: `{pod="p1"}${text && ` |= "${text}"`}`,
-    startMs: startMs!,
-    endMs: endMs!,
+    startMs,
+    endMs,
   };
   const isDeleted = ({ labels, time, line }: TestEntry) =>
     // The second label is `pod`.
     labels[1]![1] === "p1" &&
     line.includes(text) &&
-    nsToMs(time) >= startMs! &&
-    nsToMs(time) <= endMs!;
+    nsToMs(time) >= startMs &&
+    nsToMs(time) <= endMs;
   return { deletes: [request], survivors: all.filter((entry) => !isDeleted(entry)) };
 }
 

@@ -18,7 +18,7 @@ import { MemoryScanner } from "../scan/memory-scanner.ts";
 import { createStoppedClock, evaluate } from "./evaluate.ts";
 import { isClose } from "./float-equality.ts";
 import { generateQuery, generateStreams } from "./generators.ts";
-import { EvaluationError, type ReferenceStream, vectorAt } from "./reference-metrics.ts";
+import { EvaluationError, evaluateAt, type ReferenceStream } from "./reference-metrics.ts";
 
 const EPOCH = 1_700_002_800_000_000_000n;
 const SECOND = 1_000_000_000n;
@@ -49,7 +49,7 @@ export async function compareOne(seed: number, index: number): Promise<Compariso
   const actual = await runEngine(
     expr,
     params,
-    new MemoryScanner(flattenEntries(streams), blockRows),
+    new MemoryScanner(flattenEntries(streams), { blockRows }),
   );
   if (isSame(expected, actual)) return { found: expected?.length, difference: undefined };
   const lines = flattenEntries(streams).map(
@@ -103,7 +103,7 @@ function runReference(
       { length: steps.count },
       (_, step) => steps.first + steps.step * BigInt(step),
     ).flatMap((time) =>
-      vectorAt(expr, time, streams).map(({ labels, value }) => toSampleRow(time, labels, value)),
+      evaluateAt(expr, time, streams).map(({ labels, value }) => toSampleRow(time, labels, value)),
     );
   } catch (error) {
     if (error instanceof EvaluationError) return undefined;
