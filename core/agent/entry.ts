@@ -82,7 +82,9 @@ export class Entry {
 
   /** Returns all extracted values as strings, omitting null ones. */
   extractedStrings(): Record<string, string> {
-    const out: Record<string, string> = Object.fromEntries(this.#initialLabels.labels);
+    // Without a prototype, `constructor` and `__proto__` are names like any other.
+    const out: Record<string, string> = Object.create(null);
+    for (const [name, value] of this.#initialLabels.labels) out[name] = value;
     const nodes: ExtractedNode[] = [];
     for (let node = this.#extracted; node; node = node.previous) nodes.push(node);
     for (const { name, value } of nodes.reverse()) {

@@ -51,6 +51,8 @@ interface RecordedCase {
   readonly refused?: string;
 }
 
+type CaseInput = Omit<RecordedCase, "id" | "group" | "name">;
+
 const DIR = "/tmp/promtail";
 const FILE = join(import.meta.dirname, "../../fixtures/promtail/stages.json");
 const RECORDED_CASES = JSON.parse(
@@ -102,6 +104,34 @@ for (const recorded of RECORDED_CASES) {
   });
 }
 
+// Every JavaScript object inherits these names, but they mean nothing special in a configuration.
+for (const name of ["constructor", "__proto__"]) {
+  test(`timestamp: the format ${name} is an ordinary layout`, async () => {
+    const stages = `{regex: {expression: "(?P<time>.+)"}},
+      {timestamp: {source: time, format: ${name}, fallback_formats: [UnixNs]}}`;
+    assert.deepEqual(await runStages(stages, "123"), ["123", "123"]);
+  });
+
+  test(`geoip: the database type ${name} is rejected`, async () => {
+    const stages = `{geoip: {db: city.mmdb, source: ip, db_type: ${name}}}`;
+    await assert.rejects(runStages(stages, "text"), /db type should be/);
+  });
+
+  test(`template: the source ${name} has a value only if it was extracted`, async () => {
+    const stages = `{regex: {expression: "value=(?P<${name}>.+)"}},
+      {template: {source: ${name}, template: '{{ dig "Value" "missing" . }}'}},
+      {output: {source: ${name}}}`;
+    assert.deepEqual(await runStages(stages, "value=found"), ["now", "found"]);
+    assert.deepEqual(await runStages(stages, "text"), ["now", "missing"]);
+  });
+}
+
+/** Passes one line through the stages, which are comma-separated YAML maps. */
+async function runStages(stages: string, line: string): Promise<Line | undefined> {
+  const { streams } = await run({ config: `pipeline_stages: [${stages}]`, lines: [line] });
+  return streams[0]?.values[0];
+}
+
 /** Extracts the bare error message from promtail's output. */
 function extractError(text: string): string {
   const [, quoted] = /error="((?:[^"\\]|\\.)*)"/.exec(text) ?? [];
@@ -117,7 +147,7 @@ function extractError(text: string): string {
   );
 }
 
-async function run(recorded: RecordedCase): Promise<{ streams: Stream[]; metrics: string }> {
+async function run(recorded: CaseInput): Promise<{ streams: Stream[]; metrics: string }> {
   const labels = { job: "t", __path__: `${DIR}/app.log`, ...recorded.labels };
   const indented = recorded.config.split("\n").map((line) => `  ${line}`);
   const config = readAgentConfig(
@@ -168,7 +198,7 @@ ${indented.join("\n")}
  * Returns a case's input lines. `{{x*3}}` expands to `xxx`; binary input loses any unterminated
  * last line.
  */
-function inputLines({ lines, input_base64: input }: RecordedCase): string[] {
+function inputLines({ lines, input_base64: input }: CaseInput): string[] {
   if (input !== undefined) return rawText(fromBase64(input)!).split("\n").slice(0, -1);
   const expand = (_: string, char: string, count: string) => char.repeat(Number(count));
   return lines!.map((line) => line.replace(/\{\{(.)\*(\d+)\}\}/g, expand));

@@ -79,7 +79,7 @@ function withDaemon(
     const daemon = new FakeDaemon();
     const socket = join(harness.folder, "daemon.sock");
     await once(daemon.server.listen(socket), "listening");
-    const source = `docker_sd_configs: [{host: "unix://${socket}", refresh_interval: 100ms, filters: [{name: label, values: [a=b]}]}]
+    const source = `docker_sd_configs: [{host: "unix://${socket}", refresh_interval: 100ms, filters: [{name: label, values: [a=b]}, {name: constructor, values: [c]}]}]
   relabel_configs: [{action: labelmap, regex: "__meta_docker_(?:container_)?(name|log_stream|label_.*|network_scope)"}]`;
     await use(daemon, harness, source).finally(() => daemon.server.close());
   });
@@ -107,7 +107,7 @@ test("each line is sent once across new containers, broken streams and restarts"
       '{label_com_example="x", log_stream="stderr", name="/web", network_scope="local"}';
     assert.deepEqual(
       [server.received(labels), daemon.lastListFilters],
-      [["l2"], '{"label":["a=b"]}'],
+      [["l2"], '{"label":["a=b"],"constructor":["c"]}'],
     );
     assert.equal(server.lines[0]!.time, 1767225600_000_000_001n);
   }));

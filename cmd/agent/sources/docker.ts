@@ -97,7 +97,8 @@ export class DockerSource implements Source {
   async #refresh(signal: AbortSignal): Promise<void> {
     const settings = this.#settings;
     const { scrape } = this.#deps;
-    const filters: Record<string, string[]> = {};
+    // Without a prototype, no configured name can match an inherited property.
+    const filters: Record<string, string[]> = Object.create(null);
     for (const { name, values } of asItems(settings["filters"]))
       (filters[asString(name)] ??= []).push(...asStrings(values));
     const query = new URLSearchParams({ all: "1", filters: JSON.stringify(filters) });

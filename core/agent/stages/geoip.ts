@@ -36,7 +36,7 @@ export function geoipStage(config: YamlValue, { openGeoIpDatabase }: StageDeps):
   const { db = "", source = "", db_type: type = "" } = decodeStage(config, GEOIP_SCHEMA);
   if (db === "") throw new GoError("db path cannot be empty");
   if (source === "") throw new GoError("source cannot be empty");
-  const fields = FIELDS[type];
+  const fields = Object.hasOwn(FIELDS, type) ? FIELDS[type] : undefined;
   if (fields === undefined) throw new GoError("db type should be either city or asn");
   let lookup: GeoLookup;
   try {

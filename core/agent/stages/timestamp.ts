@@ -87,11 +87,11 @@ const UNITS: Readonly<Record<string, bigint>> = { UnixMs: 1_000_000n, UnixUs: 1_
 /** `format` is a Go time layout, or a name such as `RFC3339` or `UnixMs`. */
 export function createTimeParser(format: string, zone: Zone, clock: Clock): TimeParser {
   if (format === "Unix") return parseUnixSeconds;
-  const unit = UNITS[format];
+  const unit = Object.hasOwn(UNITS, format) ? UNITS[format] : undefined;
   if (unit !== undefined) {
     return (text) => (/^[+-]?\d+$/.test(text) ? asInt64(BigInt(text) * unit) : undefined);
   }
-  const layout = LAYOUTS[format] ?? format;
+  const layout = Object.hasOwn(LAYOUTS, format) ? LAYOUTS[format]! : format;
   // Go layouts write the year as `2006` or `06`.
   const hasYear = /2006|06/.test(layout);
   if (hasYear) {
