@@ -81,6 +81,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   if (store !== undefined && !verify) return await storeIn(store);
   const output = new Output();
   const format = new LineFormat({ ...buildLineOptions(flags), repeatsCommonLabels: true });
+  if (!verify) for (const text of format.header()) await output.line(text);
   const lines = new WalLines(runtime.codecs);
   let count = 0;
   const report = await replay(

@@ -107,6 +107,13 @@ test("wal-replay gives exactly the lines of every recorded WAL", async () => {
   }
 });
 
+test("wal-replay --output csv starts with a header, but prints nothing with --verify", async () => {
+  const args = ["wal-replay", join(GOLDEN, "wal/37"), "--output", "csv"];
+  const { stdout } = await lokits(args);
+  assert.equal(stdout.split("\n")[0], "time,labels,line");
+  assert.equal((await lokits([...args, "--verify"])).stdout, "");
+});
+
 test("wal-replay --store puts a WAL into a bucket", async () => {
   await inFolder(async (folder) => {
     const dir = join(GOLDEN, "wal/37");

@@ -71,6 +71,8 @@ async function runScenario(cwd: string, started: RunningServer[]): Promise<void>
   // The only ingester has the default 128 tokens and owns the whole ring.
   assert.match(stdout, /^ingester-0 +ACTIVE +127\.0\.0\.1:\d+ +128 +100\.0% +\d+s$/m, stderr);
   assert.match(stdout, /^collectors\/distributor$/m);
+  const withoutJson = await runRing("--label", "test", "--no-json");
+  assert.match(withoutJson.stdout, /^collectors\/distributor$/m);
   const wrongLabel = await runRing("--label", "other");
   assert.deepEqual([wrongLabel.code, wrongLabel.stdout], [1, ""]);
   assert.match(wrongLabel.stderr, /its cluster has another label/);

@@ -76,7 +76,7 @@ async function ring(rawArgs: readonly string[]): Promise<number> {
   const rings = new GossipRingStore(store, codec, clock);
   const ringList = store.keys().map((key) => [key, [...rings.read(key).values()]] as const);
   await print(
-    flags.wasPassed("json")
+    flags.isEnabled("json")
       ? [formatJson(remoteState, ringList)]
       : formatText(remoteState, ringList),
   );
