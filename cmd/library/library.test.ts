@@ -6,7 +6,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { BUCKETS, corpusEntries, entryText, getCorpusOptions } from "../testing/corpus.ts";
-import { streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
+import { type RecordedRequest, streamsJson, withFakeLoki } from "../testing/fake-loki.ts";
 import { inFolder } from "../testing/process.ts";
 import * as library from "./library.ts";
 import type * as Api from "./types.d.ts";
@@ -87,6 +87,34 @@ test("openServer() sends its options and ignores the CLI's environment variables
   } finally {
     delete process.env["LOKI_BEARER_TOKEN"];
   }
+});
+
+test("openServer() returns each line once when the result takes several pages", async () => {
+  // Three lines share each timestamp, so a page of 1,000 lines ends within a timestamp.
+  const stored = Array.from({ length: 2400 }, (_, index) => {
+    return [1_797_588_000_000_000_000n + BigInt(Math.floor(index / 3)), `line ${index}`] as const;
+  });
+  const respondLikeLoki = ({ params }: RecordedRequest) => {
+    const limit = Number(params.get("limit"));
+    if (limit === 0) return new Response("limit must be positive", { status: 400 });
+    const start = BigInt(params.get("start")!);
+    const end = BigInt(params.get("end")!);
+    const entries = stored.filter(([time]) => time >= start && time < end);
+    if (params.get("direction") === "BACKWARD") entries.reverse();
+    return streamsJson([{ app: "shop" }, ...entries.slice(0, limit)]);
+  };
+  await withFakeLoki(respondLikeLoki, async ([, url = ""]) => {
+    const logs = library.openServer(url);
+    const readLines = (options: Api.LinesOptions) => {
+      const range = { from: "2026-12-18T00:00:00Z", to: "2026-12-19T00:00:00Z" };
+      const lines = logs.lines('{app="shop"}', { ...range, ...options });
+      return Array.fromAsync(lines, ({ line }) => line);
+    };
+    const allLines = stored.map(([, line]) => line);
+    assert.deepEqual(await readLines({ limit: 1500 }), allLines.slice(0, 1500));
+    assert.deepEqual(await readLines({}), allLines);
+    assert.deepEqual(await readLines({ direction: "backward" }), allLines.toReversed());
+  });
 });
 
 test("invalid queries and queries of the wrong kind are rejected with a clear message", async () => {

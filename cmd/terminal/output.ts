@@ -26,11 +26,6 @@ export interface OutputEntry {
   readonly match?: boolean;
   /** The 1-based line number in the file, if requested. */
   readonly number?: number;
-  /**
-   * Set if the previous page already printed this entry. It is not printed again, but still counts
-   * towards the common labels and the label width.
-   */
-  readonly isAlreadyPrinted?: true;
 }
 
 const STDOUT = 1;

@@ -302,7 +302,7 @@ async function queryRows(
   const response = await runQuery(query);
   const rows: string[] = [];
   for await (const entries of response.kind === "lines" ? response.lines : [])
-    rows.push(...entries.filter(({ isAlreadyPrinted }) => !isAlreadyPrinted).map(formatEntry));
+    rows.push(...entries.map(formatEntry));
   response.diagnostics.warnings.forEach(addNote);
   return response.kind === "metric"
     ? formatMetricJsonLines(response.result)

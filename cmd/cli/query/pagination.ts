@@ -5,7 +5,7 @@ import type { Client } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import type { QueryStatsJson } from "./statistics.ts";
-import type { Diagnostics, UserQuery } from "./user-query.ts";
+import type { Diagnostics, Page, QueryResponse, UserQuery } from "./user-query.ts";
 
 /** A query whose time range is resolved to [start, end), in Unix nanoseconds. */
 export type BoundedQuery = UserQuery & { readonly start: bigint; readonly end: bigint };
@@ -36,16 +36,29 @@ export class ServerDiagnostics implements Diagnostics {
   }
 }
 
+/** Returns a response that fetches its pages as it is read. Its `lines` have each entry once. */
+export function createPagedResponse(
+  client: Client,
+  userQuery: BoundedQuery,
+  options: PagingOptions,
+): Extract<QueryResponse, { kind: "lines" }> {
+  const pages = fetchPages(client, userQuery, options);
+  return { kind: "lines", lines: readNewEntries(pages), pages, diagnostics: options.diagnostics };
+}
+
+async function* readNewEntries(pages: AsyncIterable<Page>): AsyncGenerator<readonly OutputEntry[]> {
+  for await (const { newEntries } of pages) yield newEntries;
+}
+
 /**
  * Yields the result page by page. Each request starts at the timestamp of the previous page's last
- * line, because more lines may share that timestamp. Entries that repeat as a result are marked
- * `isAlreadyPrinted`.
+ * line, because more lines may share that timestamp.
  */
-export async function* fetchPages(
+async function* fetchPages(
   client: Client,
   userQuery: BoundedQuery,
   { diagnostics, quiet, firstPage }: PagingOptions,
-): AsyncGenerator<OutputEntry[]> {
+): AsyncGenerator<Page> {
   let prefetched = firstPage;
   const forward = userQuery.direction === "forward";
   let { start, end } = userQuery;
@@ -64,11 +77,10 @@ export async function* fetchPages(
     const newEntries: OutputEntry[] = [];
     const repeatedEntries: OutputEntry[] = [];
     for (const entry of pageEntries) {
-      if (boundaryLines.consume(entryKey(entry)))
-        repeatedEntries.push({ ...entry, isAlreadyPrinted: true });
+      if (boundaryLines.consume(entryKey(entry))) repeatedEntries.push(entry);
       else if (newEntries.length < remaining) newEntries.push(entry);
     }
-    if (newEntries.length > 0) yield [...repeatedEntries, ...newEntries];
+    if (newEntries.length > 0) yield { newEntries, repeatedEntries };
     remaining -= newEntries.length;
     if (pageEntries.length < size) return;
     if (newEntries.length === 0) throw overlapError(userQuery.batch, pageEntries.length);

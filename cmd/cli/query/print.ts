@@ -15,7 +15,7 @@ import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
 import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
 import { formatStats } from "./statistics.ts";
-import type { Diagnostics, QueryResponse } from "./user-query.ts";
+import type { Diagnostics, Page, QueryResponse } from "./user-query.ts";
 
 /** Writes to the pager if there is one, else to stdout. */
 export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {
@@ -55,7 +55,8 @@ export class Printer {
     switch (response.kind) {
       case "lines":
         await this.#writeLines(this.#format.header());
-        return await this.#printLines(response);
+        if (response.pages !== undefined) return await this.#printPages(response.pages);
+        return await this.#printLines(response.lines);
       case "explanation": {
         const { text, json } = response.explanation;
         await this.#output.line(mode === "jsonl" ? JSON.stringify(json) : text);
@@ -75,13 +76,22 @@ export class Printer {
     }
   }
 
+  /** Each page is already a batch, so it is printed at once. */
+  async #printPages(pages: AsyncIterable<Page>): Promise<number> {
+    let found = 0;
+    for await (const page of withIdleCallback(pages, () => this.#showOutput())) {
+      found += page.newEntries.length;
+      await this.#printBatch(page.newEntries, page.repeatedEntries);
+    }
+    return found;
+  }
+
   /**
    * The default mode buffers lines to find their common labels; other modes write immediately. The
    * buffer is flushed when the source is idle.
    */
-  async #printLines({ lines, paged }: Extract<QueryResponse, { kind: "lines" }>): Promise<number> {
-    // Each page of a paged response is already a batch, so it is printed at once.
-    const size = this.#options.mode === "default" && !paged ? this.#options.batch : 1;
+  async #printLines(lines: AsyncIterable<readonly OutputEntry[]>): Promise<number> {
+    const size = this.#options.mode === "default" ? this.#options.batch : 1;
     let found = 0;
     let buffered: OutputEntry[] = [];
     const flushBuffer = async () => {
@@ -90,13 +100,11 @@ export class Printer {
     };
     const onIdle = async () => {
       await flushBuffer();
-      await this.#output.flush();
-      await this.#options.pager?.release();
+      await this.#showOutput();
     };
     try {
       for await (const entries of withIdleCallback(lines, onIdle)) {
-        for (const { match, isAlreadyPrinted } of entries)
-          if (match !== false && !isAlreadyPrinted) found++;
+        for (const { match } of entries) if (match !== false) found++;
         buffered = buffered.length === 0 ? [...entries] : buffered.concat(entries);
         if (buffered.length >= size) await flushBuffer();
       }
@@ -107,14 +115,27 @@ export class Printer {
     return found;
   }
 
-  async #printBatch(entries: readonly OutputEntry[]): Promise<void> {
+  /** Makes everything that has been printed so far visible. */
+  async #showOutput(): Promise<void> {
+    await this.#output.flush();
+    await this.#options.pager?.release();
+  }
+
+  /**
+   * Repeated entries are not printed again. As in logcli, they still count towards the common
+   * labels and the label width.
+   */
+  async #printBatch(
+    newEntries: readonly OutputEntry[],
+    repeatedEntries: readonly OutputEntry[] = [],
+  ): Promise<void> {
+    const entries = repeatedEntries.concat(newEntries);
     const common = this.#format.findCommonLabels(entries);
     this.#logCommonLabels(printLabels(common));
     this.#logLabelFilters(entries);
     const texts = this.#format.formatEntries(entries, common);
-    for (let index = 0; index < entries.length; index++) {
-      const { group, isAlreadyPrinted } = entries[index]!;
-      if (isAlreadyPrinted) continue;
+    for (let index = repeatedEntries.length; index < entries.length; index++) {
+      const { group } = entries[index]!;
       if (group !== undefined) await this.#printGroupSeparator(group);
       await this.#output.text(`${texts[index]!}\n`);
     }

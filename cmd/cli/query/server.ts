@@ -14,9 +14,9 @@ import {
   type BoundedQuery,
   buildLogQueryParams,
   buildLogRequestInit,
+  createPagedResponse,
   durationParams,
   fetchPage,
-  fetchPages,
   getAndLogUrl,
   parseEntries,
   ServerDiagnostics,
@@ -45,8 +45,7 @@ export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<Q
   const firstPage = await fetchPage(client, query, { quiet });
   if (parseQueryResult(firstPage).kind !== "streams") return toQueryResponse(firstPage, query);
   const diagnostics = new ServerDiagnostics();
-  const lines = fetchPages(client, query, { diagnostics, quiet, firstPage });
-  return { kind: "lines", lines, paged: true, diagnostics };
+  return createPagedResponse(client, query, { diagnostics, quiet, firstPage });
 }
 
 /** Fills in missing time bounds. The default range is the last hour. */
@@ -65,8 +64,7 @@ export async function fetchLines(
   if (stream !== undefined) {
     return { kind: "lines", lines: readStreamedEntries(stream, diagnostics.warnings), diagnostics };
   }
-  const lines = fetchPages(client, userQuery, { diagnostics, quiet });
-  return { kind: "lines", lines, paged: true, diagnostics };
+  return createPagedResponse(client, userQuery, { diagnostics, quiet });
 }
 
 /**

@@ -50,13 +50,21 @@ export interface UserQuery {
   readonly explain: "plan" | "analyze" | undefined;
 }
 
+/** The log lines of one response from a server that is queried page by page. */
+export interface Page {
+  /** The entries that no earlier page had. */
+  readonly newEntries: readonly OutputEntry[];
+  /** The entries at the previous page's last timestamp, which the server sent again. */
+  readonly repeatedEntries: readonly OutputEntry[];
+}
+
 /** A stream of log lines, a metric result or a query plan. */
 export type QueryResponse =
   | {
       readonly kind: "lines";
       readonly lines: AsyncIterable<readonly OutputEntry[]>;
-      /** Lines come in pages, and those of a page are printed together. */
-      readonly paged?: true;
+      /** The same result by page, if it is paginated. Read either this or `lines`, not both. */
+      readonly pages?: AsyncIterable<Page>;
       readonly diagnostics: Diagnostics;
     }
   | {

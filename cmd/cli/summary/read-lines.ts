@@ -157,19 +157,16 @@ export async function* readQueryLines(
   if (response?.kind !== "lines")
     throw new UsageError("a summary needs a log query, not a metric query");
   for await (const entries of response.lines) {
-    const lines = entries
-      .filter(({ isAlreadyPrinted }) => !isAlreadyPrinted)
-      .map(({ labels, metadata = [], line, time }) => ({
-        source: printLabels(labels.filter(([name]) => labelValue(metadata, name) === "")).slice(
-          0,
-          MAX_SOURCE_LENGTH,
-        ),
-        line,
-        timeMs: nsToMs(time),
-        level:
-          levelByName(labelValue(labels, "level")) ??
-          levelByName(labelValue(labels, DETECTED_LEVEL)),
-      }));
+    const lines = entries.map(({ labels, metadata = [], line, time }) => ({
+      source: printLabels(labels.filter(([name]) => labelValue(metadata, name) === "")).slice(
+        0,
+        MAX_SOURCE_LENGTH,
+      ),
+      line,
+      timeMs: nsToMs(time),
+      level:
+        levelByName(labelValue(labels, "level")) ?? levelByName(labelValue(labels, DETECTED_LEVEL)),
+    }));
     progress?.add({
       bytes: lines.reduce((sum, { line }) => sum + line.length, 0),
       items: lines.length,

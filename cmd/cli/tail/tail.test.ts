@@ -6,6 +6,7 @@ import { test } from "node:test";
 import type { ServerWebSocket } from "bun";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
+import { streamsJson } from "../../testing/fake-loki.ts";
 import { inFolder, lokits, pushLines, startServer } from "../../testing/process.ts";
 
 const LINE_TIME_NS = 1_795_416_945_000_000_000n; // 2026-11-23T06:55:45Z
@@ -17,18 +18,19 @@ interface TailConnection {
 
 /**
  * Runs a WebSocket server that calls the first callback for each new connection, with its
- * zero-based index.
+ * zero-based index. `respondToQuery` handles plain HTTP requests.
  */
 async function withTailServer<T>(
   onConnect: (opened: TailConnection, index: number) => void,
   run: (addrFlags: string[], opened: TailConnection[]) => Promise<T>,
+  respondToQuery = (_params: URLSearchParams) => new Response("no", { status: 400 }),
 ): Promise<T> {
   const all: TailConnection[] = [];
   const server = Bun.serve<URL>({
     port: 0,
     fetch: (request, upgrading) => {
       const data = new URL(request.url);
-      return upgrading.upgrade(request, { data }) ? undefined : new Response("no", { status: 400 });
+      return upgrading.upgrade(request, { data }) ? undefined : respondToQuery(data.searchParams);
     },
     websocket: {
       open: (socket) => {
@@ -110,6 +112,30 @@ test("tail sends logcli's parameters, prints all labels and resumes at the last 
       assert.match(run.stderr, pattern);
     assert.equal(run.code, 1);
   });
+});
+
+test("tail prints each missed line once when catching up takes several pages", async () => {
+  const missed = Array.from({ length: 1500 }, (_, index) => {
+    return [LINE_TIME_NS + BigInt(index), `line ${index}`] as const;
+  });
+  const respondLikeLoki = (params: URLSearchParams) => {
+    const limit = Number(params.get("limit"));
+    if (limit === 0) return new Response("limit must be positive", { status: 400 });
+    const entries = missed.filter(([time]) => time >= BigInt(params.get("start")!));
+    return streamsJson([{ a: "b" }, ...entries.slice(0, limit)]);
+  };
+  // Close code 1001 (going away) causes a reconnect, and 1000 ends the command.
+  const { stdout } = await withTailServer(
+    ({ socket }, index) => socket.close(index === 0 ? 1001 : 1000),
+    (addrFlags) => lokits(["tail", '{a="b"}', ...addrFlags, `--from=${LINE_TIME_NS}`, "-o", "raw"]),
+    respondLikeLoki,
+  );
+  const printed = stdout.trimEnd().split("\n");
+  assert.equal(printed.length, missed.length);
+  assert.deepEqual(
+    printed,
+    missed.map(([, line]) => line),
+  );
 });
 
 for (const signal of ["SIGKILL", "SIGTERM"] as const) {
