@@ -17,7 +17,7 @@ import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import {
   expireCopies,
   keepCopy,
-  recallCopies,
+  restoreChunksFromCopies,
 } from "../../../core/storage/store/index/local-copies.ts";
 import {
   takeOverBoltIndex,
@@ -81,8 +81,10 @@ export class LocalIndexFiles {
   /** Adds the chunks listed in the local copies to `uploaded`. */
   async loadLocalCopies(uploaded: UploadedChunks): Promise<void> {
     try {
-      if (this.#tsdbFolder) await recallCopies(this.#tsdbFolder, uploaded, runtime.codecs);
-      if (this.#boltFolder) await recallCopies(this.#boltFolder, uploaded, runtime.codecs);
+      if (this.#tsdbFolder)
+        await restoreChunksFromCopies(this.#tsdbFolder, uploaded, runtime.codecs);
+      if (this.#boltFolder)
+        await restoreChunksFromCopies(this.#boltFolder, uploaded, runtime.codecs);
     } catch (err) {
       this.#logger.log("warn", "failed to read local copies of index files", { err });
     }

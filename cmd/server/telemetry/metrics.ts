@@ -7,7 +7,7 @@ import { arch, hostname, platform } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle, IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
-import { gaugeMemory } from "../../../core/ingest/ingester/metrics.ts";
+import { updateMemoryGauges } from "../../../core/ingest/ingester/metrics.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { Pusher } from "../../../core/ports/pusher.ts";
@@ -62,7 +62,7 @@ export function registerServerGauges(
 ): void {
   metrics.onPrint((meter) => {
     if (localIngester !== undefined) {
-      gaugeMemory(meter, localIngester.ingester.instances());
+      updateMemoryGauges(meter, localIngester.ingester.instances());
       if (!hasSharedRing) reportStandaloneRing(meter, localIngester.lifecycle);
     }
     meter.gauge("loki_tcp_connections", connections(), { protocol: "http" });

@@ -20,15 +20,16 @@ import {
 } from "../../storage/chunk/deduplicate.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import {
+  formatStreamRateExceeded,
+  formatTooFarBehind,
   OUT_OF_ORDER,
   type RejectedEntry,
   type RejectionReason,
-  streamRateExceeded,
-  tooFarBehind,
 } from "./rejections.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
+/** The limits and settings that apply to one push. */
 export interface AppendContext {
   readonly nowMs: number;
   /** An entry is late if it is more than this many nanoseconds older than the stream's newest. */
@@ -80,6 +81,10 @@ export function lateWindow({ maxChunkAgeMs }: IngesterSettings): bigint {
   return (BigInt(maxChunkAgeMs) * NS_PER_MS) / 2n;
 }
 
+/**
+ * Appends rows to the stream's chunks, starting new chunks as they fill, and reports which rows
+ * were accepted. It runs for every pushed line, which is why its steps share one loop.
+ */
 export function appendRows(stream: Stream, rows: Block, context: AppendContext): AppendResult {
   /** Allocated only once a row is skipped, which is rare. */
   let accepted: Uint32Array | undefined;
@@ -106,9 +111,9 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   // BigInt per row, which would cost more than the append.
   const lanes = toLanes(times);
   const lines = { lanes, text: rows.text, starts, ends };
-  SPLIT_TIME[0] = stream.highestTime ?? 0n;
-  let newestLow = SPLIT_HALVES[0]!;
-  let newestHigh = SPLIT_HALVES[1]! | 0;
+  SCRATCH_TIME[0] = stream.highestTime ?? 0n;
+  let newestLow = SCRATCH_TIME_HALVES[0]!;
+  let newestHigh = SCRATCH_TIME_HALVES[1]! | 0;
   const { window, pushRate } = context;
   let hasNewest = stream.highestTime !== undefined;
   let hasAppendedNewest = false;
@@ -134,7 +139,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     } else if (context.rate !== undefined) {
       const size = ends[row]! - starts[row]!;
       if (!takeRateTokens(stream, size, context)) {
-        const text = streamRateExceeded(context.rate.rate, stream.labelText, size);
+        const text = formatStreamRateExceeded(context.rate.rate, stream.labelText, size);
         reject(row, "per_stream_rate_limit", text);
         continue;
       }
@@ -143,11 +148,11 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
     let lateDay: number | undefined;
     // The newest entry cannot be too old, so it skips this check.
     if (!isNewest) {
-      const oldest = joinHalves(newestHigh, newestLow) - (context.ordered ? 0n : window);
-      if (times[row]! < oldest) {
+      const oldestAcceptable = joinHalves(newestHigh, newestLow) - (context.ordered ? 0n : window);
+      if (times[row]! < oldestAcceptable) {
         if (context.ordered) reject(row, "out_of_order", OUT_OF_ORDER);
         else if (context.acceptsLate) lateDay = Math.floor(nsToMs(times[row]!) / DAY_MS);
-        else reject(row, "too_far_behind", tooFarBehind(times[row]!, oldest));
+        else reject(row, "too_far_behind", formatTooFarBehind(times[row]!, oldestAcceptable));
         if (lateDay === undefined) continue;
       }
     }
@@ -236,13 +241,14 @@ function identityIndexes(count: number, size: number): Uint32Array {
 }
 
 /** Splitting a timestamp in memory avoids the allocations of BigInt arithmetic. */
-const SPLIT_TIME = new BigInt64Array(1);
-const SPLIT_HALVES = toLanes(SPLIT_TIME);
+const SCRATCH_TIME = new BigInt64Array(1);
+const SCRATCH_TIME_HALVES = toLanes(SCRATCH_TIME);
 
 function joinHalves(high: number, low: number): bigint {
   return (BigInt(high) << 32n) | BigInt(low);
 }
 
+/** Whether two rows of a block have the same timestamp, line and metadata. */
 export function isDuplicateRow(
   rows: Block,
   lines: TimedLines,
@@ -269,7 +275,7 @@ export function rateLimitWholePush(
   const size = lineBytes(rows);
   if (context.rate === undefined || takeRateTokens(stream, size, context))
     return { rejected: undefined };
-  return { rejected: streamRateExceeded(context.rate.rate, stream.labelText, size) };
+  return { rejected: formatStreamRateExceeded(context.rate.rate, stream.labelText, size) };
 }
 
 function takeRateTokens(stream: Stream, size: number, { rate, nowMs }: RateContext): boolean {

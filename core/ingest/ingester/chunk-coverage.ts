@@ -1,14 +1,15 @@
 /**
- * Tracks which entries of an in-memory chunk are indexed. A "live segment" is one in-memory row
- * group with rows of many chunks, and a "run" is one chunk's rows in one segment.
+ * Tracks which entries of an in-memory chunk are indexed, so that a query can search the index for
+ * those and scan only the rest.
  *
- * The runs of a chunk always hold exactly its distinct entries up to some millisecond, in time
- * order. The later entries are the "tail". An entry that arrives out of order shortens the runs so
- * that it falls into the tail, which is indexed again later. All milliseconds here are timestamps
- * rounded up, as in the index.
+ * The ingester indexes recent entries in batches. Each batch becomes a `LiveSegment`, with entries
+ * of many chunks. The entries of one chunk in one segment are a `Run`. A chunk's `ChunkCoverage`
+ * lists its runs, which together hold exactly its distinct entries up to some millisecond
+ * (timestamps are rounded up). The later, unindexed entries are the chunk's tail.
  *
- * For example, a chunk has the runs [1, 2, 5] and [6, 8], and the tail [9]. When an entry at 4
- * arrives, one run [1, 2] is left, and the tail is [4, 5, 6, 8, 9].
+ * An entry that arrives out of order shortens the runs. For example, a chunk has the runs [1, 2, 5]
+ * and [6, 8], and the tail [9]. When an entry at 4 arrives, one run [1, 2] is left, and the tail is
+ * [4, 5, 6, 8, 9], which is indexed again later.
  */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
@@ -35,6 +36,7 @@ interface BuiltRun extends IndexedRows {
   readonly segment: LiveSegment;
 }
 
+/** Consecutive entries of one chunk that are indexed in one segment. */
 export interface Run extends BuiltRun {
   readonly stream: NamedStream;
   readonly coverage: ChunkCoverage;
@@ -78,6 +80,7 @@ export function lastCoveredMs(runs: readonly Run[]): number {
   return lastRun === undefined ? Number.NEGATIVE_INFINITY : rowMs(lastRun, lastRun.rows - 1);
 }
 
+/** An in-memory index over entries of many chunks. It is freed when no chunk uses it. */
 export class LiveSegment {
   readonly group: MemoryGroup;
   readonly memoryBytes: number;
@@ -103,6 +106,7 @@ export class LiveSegment {
   }
 }
 
+/** The indexed runs of one chunk, and where its unindexed tail starts. */
 export class ChunkCoverage {
   /** The highest `version` of any chunk. */
   static latestVersion = 0;

@@ -1,10 +1,11 @@
 /**
- * A query's view of one in-memory chunk. It is a snapshot, so that entries which arrive during the
- * query cannot appear out of order. If the chunk is indexed, the query can read just the rows that
- * it selects from the runs, and the tail (see chunk-coverage.ts for these terms).
+ * A query's view of one chunk in the ingester's memory. `ChunkSpan` is a snapshot, so entries that
+ * arrive during the query do not appear in it.
  *
- * An entry's "position" is its number among the chunk's distinct entries in time order. The runs
- * hold the first positions, so a row of a run is found in the blocks by counting.
+ * A query can read all of the chunk's blocks (`open`), or use the in-memory index to read fewer
+ * (`select`). The index covers the chunk's older entries in stretches called runs, and the query
+ * picks the rows that it needs from each. The newer entries, called the tail, are not indexed yet
+ * and are always read.
  */
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { type Block, lineBytes, sumRows } from "../../model/block.ts";
@@ -19,7 +20,7 @@ import type {
   Select,
   SpanData,
 } from "../../ports/log-source.ts";
-import { mergeBlocks, overlappingRuns, rowsWithin } from "../../storage/chunk/merge.ts";
+import { groupOverlappingBlocks, mergeBlocks, rowsWithin } from "../../storage/chunk/merge.ts";
 import { compactBlock, sliceRows } from "../../storage/chunk/replicas.ts";
 import { SmallHead } from "../../storage/chunk/small-head.ts";
 import { copyRows, pickRows } from "../../storage/chunk/sort.ts";
@@ -31,7 +32,10 @@ import type { MemChunk } from "./stream.ts";
 const SPILLED_HANDLE_BYTES = 350;
 const NO_RUNS: readonly Run[] = [];
 
-/** The ascending positions of selected rows, and bounds of their timestamps. */
+/**
+ * The rows that a query picked, and bounds of their timestamps. A position is a row's number among
+ * the chunk's distinct entries in time order, so the row is found in the blocks by counting.
+ */
 interface SelectedRows {
   readonly positions: readonly number[];
   readonly minTime: bigint;
@@ -168,9 +172,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     const blocks: InMemoryBlock[] = [];
     let firstPosition = 0;
     let nextSelected = 0;
-    // Each item is a group of blocks that overlap in time, and is unrelated to the runs of the
-    // index.
-    for (const handles of overlappingRuns(this.#handles)) {
+    for (const handles of groupOverlappingBlocks(this.#handles)) {
       if (nextSelected === positions.length) break;
       // Overlapping blocks are merged to find a row in them, or to count their distinct entries.
       const mayHaveSelectedRow = positions[nextSelected]! < firstPosition + sumRows(handles);

@@ -19,11 +19,11 @@ const LINE_BYTES = 1000;
 
 test("full chunks are flushed early at the memory threshold, or at a lower one after a delay", async () => {
   const clock = new SimClock();
-  let stored = 0;
-  let uploads = 0;
+  let storedChunks = 0;
+  let indexUploads = 0;
   const sink = {
-    put: async () => void stored++,
-    uploadIndex: async () => void uploads++,
+    put: async () => void storedChunks++,
+    uploadIndex: async () => void indexUploads++,
   };
   const ingester = new Ingester({
     settings: {
@@ -44,9 +44,10 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
   const lifecycle = new IngesterLifecycle(ingester, sink, undefined);
   await lifecycle.start();
   const labels = createLabels({ app: "x" });
-  const chunks = () => [...ingester.instance(SINGLE_TENANT).streams()][0]!.chunks.length;
+  const countChunksInMemory = () =>
+    [...ingester.instance(SINGLE_TENANT).streams()][0]!.chunks.length;
   const push = async (offsetNs: number) => {
-    const text = new Uint8Array(LINE_BYTES).fill(65);
+    const text = new Uint8Array(LINE_BYTES).fill("A".charCodeAt(0));
     const times = BigInt64Array.of(clock.now() + BigInt(offsetNs));
     const rows = {
       rows: 1,
@@ -62,21 +63,21 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
   // below it, and 130 exceed it.
   for (let row = 0; row < 90; row++) await push(row);
   await clock.advance(1);
-  assert.deepEqual([stored, uploads], [0, 0]);
+  assert.deepEqual([storedChunks, indexUploads], [0, 0]);
   for (let row = 90; row < 130; row++) await push(row);
   // One millisecond lets a started flush finish, without reaching the periodic check.
   await clock.advance(1);
-  assert.ok(stored >= 5, `${stored} chunks are stored`);
-  assert.ok(uploads > 0);
-  assert.ok(chunks() <= 3, `${chunks()} chunks are in memory`);
-  const before = stored;
+  assert.ok(storedChunks >= 5, `${storedChunks} chunks are stored`);
+  assert.ok(indexUploads > 0);
+  assert.ok(countChunksInMemory() <= 3, `${countChunksInMemory()} chunks are in memory`);
+  const before = storedChunks;
   // Two more full chunks exceed the lower threshold, a quarter of the limit. It applies after two
   // seconds, and is checked by the next push.
   for (let row = 130; row < 170; row++) await push(row);
   await clock.advance(2000);
-  assert.equal(stored, before);
+  assert.equal(storedChunks, before);
   await push(170);
   await clock.advance(1);
-  assert.ok(stored > before);
+  assert.ok(storedChunks > before);
   await lifecycle.stop({ flush: true });
 });

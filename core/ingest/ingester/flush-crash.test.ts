@@ -45,14 +45,18 @@ test("a crash at any put of a flush loses and duplicates no line", async () => {
     // Each of the four batches uploads one index file.
     for (let nth = 1; nth <= (path === "fake/*" ? STREAMS : 4); nth++) {
       // The crash happens either before (0) or after (1) the object is stored.
-      for (const part of [0, 1]) {
+      for (const writtenFraction of [0, 1]) {
         const { machine, lines } = await setup();
-        machine.objects.faults.add({ op: "put", path, nth, writtenFraction: part, stop: true });
+        machine.objects.faults.add({ op: "put", path, nth, writtenFraction, stop: true });
         await flushUntilKilled(machine);
         machine.objects.faults.clear();
         machine.objects.restart();
         await machine.crash("power");
-        await assertLines(machine, lines, `put ${nth} of ${path}, part ${part}`);
+        await assertLines(
+          machine,
+          lines,
+          `put ${nth} of ${path}, writtenFraction ${writtenFraction}`,
+        );
       }
     }
   }
@@ -73,8 +77,8 @@ test("a crash at any checkpoint step keeps the lines acknowledged during the flu
       machine.disk.faults.clear();
       await machine.crash("process");
       const found = await machine.lines('{app="a"}');
-      const want = isAcknowledged || found.includes("late") ? [...lines, "late"].sort() : lines;
-      await assertLines(machine, want, `${op} ${nth}`);
+      const expected = isAcknowledged || found.includes("late") ? [...lines, "late"].sort() : lines;
+      await assertLines(machine, expected, `${op} ${nth}`);
     }
   }
 });

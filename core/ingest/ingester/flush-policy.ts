@@ -104,10 +104,6 @@ function unflushedChunkBytes({ builder, flushedMs }: MemChunk): number {
   return flushedMs === undefined ? builder.compressedSize : 0;
 }
 
-// Decides when to flush full chunks before the next periodic check. A burst is buffered up to a
-// memory limit. Sustained load is flushed in smaller batches, since queries must scan a batch until
-// it is indexed.
-
 /**
  * A flush also starts at this fraction of the limit, once the oldest full chunk has waited
  * `SUSTAINED_MS`.
@@ -115,6 +111,11 @@ function unflushedChunkBytes({ builder, flushedMs }: MemChunk): number {
 const SUSTAINED_SHARE = 1 / 4;
 const SUSTAINED_MS = 2000;
 
+/**
+ * Decides when to flush full chunks before the next periodic check. A burst is buffered up to a
+ * memory limit. Sustained load is flushed in smaller batches, since queries must scan a batch until
+ * it is indexed.
+ */
 export class EarlyFlushTrigger {
   readonly #maxBytes: number;
   readonly #clock: Clock;

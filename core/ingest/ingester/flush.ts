@@ -31,7 +31,7 @@ import {
   splitFlushBatches,
 } from "./flush-policy.ts";
 import type { InstanceMap } from "./instance.ts";
-import { gaugeFlushQueue, recordFlushMetrics } from "./metrics.ts";
+import { recordFlushMetrics, updateFlushQueueGauges } from "./metrics.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
@@ -192,7 +192,7 @@ export class Flusher {
       if (largestUnflushedChunkBytes(candidate) >= YIELD_BYTES) await pacer.yield();
       await this.#flushStream(candidate, force, signal).catch((error) => failures.push(error));
       this.#progress.stored++;
-      gaugeFlushQueue(meter, this.#progress.due - this.#progress.stored);
+      updateFlushQueueGauges(meter, this.#progress.due - this.#progress.stored);
       await pacer.step();
     };
     await forEachConcurrent(streams, flush, {
@@ -306,8 +306,6 @@ export class Flusher {
   }
 }
 
-// Encodes an in-memory chunk and uploads it, yielding between steps.
-
 interface StreamChunk extends DueStream {
   readonly chunk: MemChunk;
 }
@@ -318,6 +316,7 @@ export interface PutChunkResult {
   readonly encodeMs: number;
 }
 
+/** Encodes an in-memory chunk and uploads it, yielding between steps. */
 async function putChunk(
   { instance, stream, chunk }: StreamChunk,
   sink: ChunkSink,
@@ -358,9 +357,6 @@ async function putChunk(
   return { ref, bytes, encodeMs };
 }
 
-// Keeps indexed chunks in memory for `chunk_retain_period`, and until other processes can see their
-// index file.
-
 interface RetainedChunk extends StreamChunk {
   readonly indexedMs: number;
 }
@@ -371,6 +367,10 @@ export interface ReleaseOptions {
   onEmptyStream(stream: StreamChunk): void;
 }
 
+/**
+ * Keeps indexed chunks in memory for `chunk_retain_period`, and until other processes can see their
+ * index file.
+ */
 class RetainedChunks {
   readonly #deps: FlusherDeps;
   /** In flush order. */

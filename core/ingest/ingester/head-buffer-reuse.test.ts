@@ -56,16 +56,18 @@ async function queryDuringCut(query: string) {
   ingester.acceptPushes();
   const labels = createLabels({ app: "a" });
   const push = (numbers: number[]) => {
-    const rows = rowsToBlock(numbers.map((at) => [EPOCH + BigInt(at) * SECOND, makeLine(at)]));
+    const rows = rowsToBlock(
+      numbers.map((second) => [EPOCH + BigInt(second) * SECOND, makeLine(second)]),
+    );
     return ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
   };
   await push([1, 2, 3, 4, 5, 6]);
-  let leased: Uint8Array | undefined;
+  let headBuffer: Uint8Array | undefined;
   class RacingSource extends IngesterSource {
     override async streams(select: Select) {
       const found = await super.streams(select);
       const [head] = await found[0]!.spans[0]!.open();
-      leased = (await head!.read()).text;
+      headBuffer = (await head!.read()).text;
       await push([7, 8]);
       overwritePool();
       return found;
@@ -86,22 +88,24 @@ async function queryDuringCut(query: string) {
     .prepare([SINGLE_TENANT], { ...request, limit: 100, direction: "forward" })
     .run(new AbortController().signal);
   overwritePool();
-  return { result, isUsedAgain: leased!.every((byte) => byte === 0) };
+  return { result, wasBufferReused: headBuffer!.every((byte) => byte === 0) };
 }
 
 for (const query of ['{app="a"}', '{app="a"} |= "line"']) {
   test(`${query} returns the lines of a head that is cut during the query`, async () => {
-    const { result, isUsedAgain } = await queryDuringCut(query);
+    const { result, wasBufferReused } = await queryDuringCut(query);
     const lines = result.kind === "streams" && result.streams[0]!.entries.map(({ line }) => line);
     assert.deepEqual(lines, [1, 2, 3, 4, 5, 6].map(makeLine));
-    assert.ok(isUsedAgain);
+    assert.ok(wasBufferReused);
   });
 }
 
 test("count_over_time counts the lines of a head that is cut during the query", async () => {
-  const { result, isUsedAgain } = await queryDuringCut('count_over_time({app="a"} |= "line" [1m])');
+  const { result, wasBufferReused } = await queryDuringCut(
+    'count_over_time({app="a"} |= "line" [1m])',
+  );
   assert.deepEqual(result.kind === "matrix" && result.series[0]!.values, [6]);
-  assert.ok(isUsedAgain);
+  assert.ok(wasBufferReused);
 });
 
 test("a head that grows for a duplicate line stops using its old buffer", () => {

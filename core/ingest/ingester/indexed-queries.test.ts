@@ -1,4 +1,7 @@
-/** Compares queries on an ingester that indexes its lines with the same ones on plain text. */
+/**
+ * Tests that the ingester's in-memory index never changes a query's result. `Testbed` pushes the
+ * same lines to two ingesters, only one of which indexes them, and compares their results.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -32,19 +35,22 @@ const LONG_WAIT_MS = 61_000;
 const IDS = ["5f2c91d07be34a68", "0a1b2c3d4e5f6071", "99e8d7c6b5a43210", "7c7c01fe23dc45ba"];
 /** These put timestamps on, next to and between the boundaries of windows. */
 const OFFSETS_NS = [0n, 0n, 1n, -1n, 501n, SECOND / 2n];
-const COUNT = 'sum by (node) (count_over_time({app="x"} [5s]))';
+const COUNT_QUERY = 'sum by (node) (count_over_time({app="x"} [5s]))';
 const QUERIES = [
   `{app="x"} |= "${IDS[0]}"`,
   `{app="x"} | trace_id="${IDS[1]}"`,
   `{app="x"} | logfmt | id="${IDS[2]}"`,
   `{app="x"} | node="${IDS[3]}"`,
-  COUNT,
+  COUNT_QUERY,
   'sum by (pod, id) (bytes_over_time({app="x"} | logfmt [7s] offset 1s))',
   'sum by (id) (count_over_time({app="x"} | pattern "id=<id>" [5s]))',
   `count_over_time({app="x"} |= "${IDS[0]}" [30s])`,
 ];
 
-/** Each returns the sources that a querier sees: one, replicas, a shard, or under a policy. */
+/**
+ * The ways in which a querier may see an ingester: directly, as two replicas, as one shard of two,
+ * or under an access policy that allows only the pods 1 and 2.
+ */
 const VIEWS: readonly ((source: LogSource) => LogSource[])[] = [
   (source) => [source],
   (source) => [source, source],
@@ -152,8 +158,8 @@ test("a repeated count takes large chunks from the cache, and adds the many tiny
   );
   await testbed.push(times(tinyStreams, (pod) => createEntry(pod, EPOCH + 2n * SECOND, IDS[0]!)));
   await testbed.index();
-  const first = await testbed.compare(COUNT, EPOCH, EPOCH + 10n * SECOND);
-  const second = await testbed.compare(COUNT, EPOCH, EPOCH + 10n * SECOND);
+  const first = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 10n * SECOND);
+  const second = await testbed.compare(COUNT_QUERY, EPOCH, EPOCH + 10n * SECOND);
   assert.equal(first.streams, tinyStreams);
   assert.ok(second.indexedLines >= tinyStreams - 1);
   assert.ok(second.postFilterLines < first.postFilterLines);

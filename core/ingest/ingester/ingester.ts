@@ -35,7 +35,7 @@ import {
   PushWalWriter,
   splitPush,
 } from "./push.ts";
-import { type ObserveRows, observeAll } from "./row-observer.ts";
+import { type ObserveRows, observeAcceptedRows } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { StoreHealthDeps } from "./store-health.ts";
 import { StreamRates } from "./stream-rates.ts";
@@ -55,6 +55,7 @@ export interface IngesterDeps {
   /** The memory budget of the process. Without it, memory is unlimited. */
   readonly memoryBudget?: MemoryBudget;
   readonly probeStore?: NonNullable<StoreHealthDeps["probeStore"]>;
+  /** Receives the accepted rows of every push, for pattern detection. */
   readonly observe?: ObserveRows | undefined;
   /** Used to divide the global stream limit. Absent for a standalone ingester. */
   readonly ring?: () => RingSize;
@@ -197,7 +198,7 @@ export class Ingester implements Pusher {
     await Promise.all(writes);
     if (failure !== undefined) throw failure.error;
     if (observe !== undefined)
-      for (const batch of batches) await observeAll(observe, { tenant, ...batch }, clock);
+      for (const batch of batches) await observeAcceptedRows(observe, { tenant, ...batch }, clock);
     const rejection = appender.rejection();
     if (rejection !== undefined) throw rejection;
   }

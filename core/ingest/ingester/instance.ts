@@ -43,8 +43,8 @@ export class Instance {
     return this.#byLabelText.get(labelText);
   }
 
-  byFingerprint(fp: bigint): Stream | undefined {
-    return this.#byFingerprint.get(fp);
+  byFingerprint(streamFingerprint: bigint): Stream | undefined {
+    return this.#byFingerprint.get(streamFingerprint);
   }
 
   create(labels: Labels, labelText: string): Stream {

@@ -19,7 +19,7 @@ const MATCHER: fc.Arbitrary<Matcher> = fc.record({
   value: fc.constantFrom("", "a", "b", "a.*", ".+", ".*", "a|"),
 });
 
-function keys(items: Iterable<{ readonly labels: Labels }>): string[] {
+function sortedLabelKeys(items: Iterable<{ readonly labels: Labels }>): string[] {
   return Array.from(items, ({ labels }) => labelsKey(labels)).sort();
 }
 
@@ -29,9 +29,9 @@ test("select() matches a linear scan, also after deletions", () => {
       fc.array(LABEL_SET, { maxLength: 60 }),
       fc.array(MATCHER, { maxLength: 4 }),
       fc.nat(10),
-      (sets, matchers, deleteCount) => {
+      (labelSets, matchers, deleteCount) => {
         const index = new LabelIndex<{ labels: Labels }>();
-        const items = sets.map((set) => ({ labels: createLabels(set) }));
+        const items = labelSets.map((set) => ({ labels: createLabels(set) }));
         for (const item of items) {
           index.add(item);
           // Fills the cache between inserts, to test its invalidation.
@@ -41,15 +41,20 @@ test("select() matches a linear scan, also after deletions", () => {
         const remaining = items.slice(deleteCount);
         const compiled = matchers.map(compileMatcher);
         const expected = remaining.filter(({ labels }) => matchesAll(compiled, labels));
-        assert.deepEqual(keys(index.select(matchers)), keys(expected));
+        assert.deepEqual(sortedLabelKeys(index.select(matchers)), sortedLabelKeys(expected));
         for (const name of ["x", "w"]) {
-          const indexed = [...index.postings(name)].flatMap(([, entry]) => [...entry]);
+          const indexed = [...index.postings(name)].flatMap(([, postings]) => [...postings]);
           const scanned = remaining.filter(({ labels }) =>
-            labels.some(([entry]) => entry === name),
+            labels.some(([labelName]) => labelName === name),
           );
-          assert.deepEqual(keys(indexed), keys(scanned));
-          const ordered = index.sortedPostings(name).map(([value, entry]) => [value, keys(entry)]);
-          const byValue = [...index.postings(name)].map(([value, entry]) => [value, keys(entry)]);
+          assert.deepEqual(sortedLabelKeys(indexed), sortedLabelKeys(scanned));
+          const ordered = index
+            .sortedPostings(name)
+            .map(([value, postings]) => [value, sortedLabelKeys(postings)]);
+          const byValue = [...index.postings(name)].map(([value, postings]) => [
+            value,
+            sortedLabelKeys(postings),
+          ]);
           assert.deepEqual(
             ordered,
             byValue.sort(([a], [b]) => (a! < b! ? -1 : 1)),

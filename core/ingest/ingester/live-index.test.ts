@@ -1,6 +1,9 @@
 /**
- * Tests the in-memory index of recent lines against the plain text of the same chunks. See
- * chunk-coverage.ts for the terms "run" and "tail".
+ * Tests that the ingester's in-memory index of recent lines always agrees with the text of its
+ * chunks, and that it stays compact.
+ *
+ * The index consists of segments. A chunk's entries in one segment are a run, and its newest
+ * entries, which are not indexed yet, are its tail.
  */
 
 import assert from "node:assert/strict";
@@ -41,6 +44,7 @@ const START = 1_700_000_000_000_000_000n;
 const LONG_WAIT_MS = 61_000;
 const BUDGET_BYTES = 256 << 20;
 
+/** An ingester with an index, on a simulated clock and disk. Any logged warning fails the test. */
 class Testbed {
   readonly clock = new SimClock(START, 0);
   readonly budget = new MemoryBudget(BUDGET_BYTES);
@@ -77,7 +81,7 @@ class Testbed {
     await this.ingester.liveIndex!.update();
   }
 
-  flush(force: boolean): Promise<void> {
+  flush({ force }: { force: boolean }): Promise<void> {
     const sink: ChunkSink = {
       put: async ({ fingerprint, ref, object, parsed }) => {
         this.flushed.push({ fingerprint, ref, chunk: chunkInObject(object).slice(), parsed });
@@ -192,14 +196,14 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
       await settle(random.int(0, 60));
       await pushRandomEntries();
       if (random.chance(0.05)) testbed.squeezeMemory(random.int(0, 30_000));
-      if (random.chance(0.1)) await testbed.flush(random.chance(0.2));
+      if (random.chance(0.1)) await testbed.flush({ force: random.chance(0.2) });
       await indexing;
       await spilling;
       for (const span of spans) await checkSpan(span, random);
       coveredRows += await testbed.coveredRows();
     }
     assert.ok(coveredRows > 3000, `seed ${seed} covered ${coveredRows} rows`);
-    await testbed.flush(true);
+    await testbed.flush({ force: true });
     assert.equal(testbed.memory.usedBytes, 0);
     await checkFlushed(testbed.flushed);
   }
@@ -207,9 +211,9 @@ test("the index equals the text while pushes, spills, flushes and evictions inte
 
 test("many small cuts are merged into few segments", async () => {
   const testbed = new Testbed();
-  for (let cut = 0; cut < 100; cut++) {
+  for (let round = 0; round < 100; round++) {
     // Entries that are ten apart fall into different milliseconds.
-    await testbed.push("a", [entry(10 * cut)]);
+    await testbed.push("a", [entry(10 * round)]);
     await testbed.index();
   }
   assert.equal(await testbed.coveredRows(), 100);
@@ -228,7 +232,7 @@ test("a chunk that is larger than a segment continues in the next one", async ()
   assert.equal(span!.indexed!.runs.length, 2);
   assert.equal(span!.indexed!.hasTail, false);
   await checkSpan(span!, new Random(1));
-  await testbed.flush(true);
+  await testbed.flush({ force: true });
   await checkFlushed(testbed.flushed);
 });
 
@@ -268,7 +272,7 @@ test("a segment shrinks when most of its chunks have left memory", async () => {
   assert.equal((await testbed.runs())[0]!.group.rows, 110);
   // One more millisecond takes the "idle" stream past the idle period, so only it is flushed.
   await testbed.clock.advance(1);
-  await testbed.flush(false);
+  await testbed.flush({ force: false });
   await testbed.index();
   assert.equal((await testbed.runs())[0]!.group.rows, 10);
 });
@@ -285,8 +289,8 @@ test("the tail of a quiet stream starts at its first unindexed line", async () =
 
 test("a stream with very old timestamps does not keep segments from being merged", async () => {
   const testbed = new Testbed();
-  for (let cut = 0; cut < 100; cut++) {
-    const { time, line } = entry(10 * cut);
+  for (let round = 0; round < 100; round++) {
+    const { time, line } = entry(10 * round);
     await testbed.push("recent", [{ time, line }]);
     await testbed.push("old", [{ time: time - START / 2n, line }]);
     // Old lines are indexed only while their tenant is queried.
@@ -303,8 +307,8 @@ test("large segments with a few lines of every stream are regrouped by stream", 
   // Each cut fills 40/64 of a segment, which makes it large. Four runs per stream trigger a
   // regrouping.
   const line = "#".repeat(MAX_LINE_BYTES / 64);
-  for (let cut = 0; cut < 4; cut++) {
-    for (const app of apps) await testbed.push(app, [{ ...entry(10 * cut), line }]);
+  for (let round = 0; round < 4; round++) {
+    for (const app of apps) await testbed.push(app, [{ ...entry(10 * round), line }]);
     await testbed.index();
   }
   assert.equal((await testbed.runs()).length, 4 * apps.length);

@@ -1,9 +1,11 @@
 /**
- * Indexes an ingester's recent lines in the background, so that queries need not read them as text.
- * This file decides when; live-segments.ts does the work, and chunk-coverage.ts defines the terms.
+ * Decides when an ingester indexes its recent lines, which lets queries find and count them without
+ * scanning their text. Tenants that are being queried are indexed promptly, and quiet or
+ * bulk-loading ones less often. Each round of indexing (a cut) turns the new lines into in-memory
+ * index segments; live-segments.ts does that work.
  *
- * No result depends on the index. It is never written to the WAL: after a replay all lines are
- * simply in tails. When memory is short, segments are freed and their lines return to the tails.
+ * The index affects only speed, because queries scan whatever it does not cover. It is therefore
+ * never saved, and is freed when memory is short.
  */
 
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
@@ -26,10 +28,7 @@ export const LIVE_INDEX_PERIOD_MS = 1000;
 
 /** A tenant counts as queried for this long after a query has read its chunks. */
 const QUERIED_FOR_MS = 5 * 60_000;
-/**
- * The time between cuts, for a queried tenant and for any other. A "cut" builds segments from the
- * unindexed lines.
- */
+/** The time between cuts, for a queried tenant and for any other. */
 const QUERIED_CUT_INTERVAL_MS = 2000;
 const CUT_INTERVAL_MS = 15_000;
 /** This many new rows are cut without waiting for the interval. */
@@ -66,7 +65,7 @@ interface TenantState {
   rowsSinceCut: number;
   rowsSinceUpdate: number;
   isBulkLoading: boolean;
-  /** Whether chunks may have tails even if nothing was pushed since the last cut. */
+  /** Whether chunks may have unindexed lines even if nothing was pushed since the last cut. */
   hasBacklog: boolean;
   lastCutMs: number;
   lastQueryMs: number;
@@ -153,7 +152,7 @@ export class LiveIndex {
     tenant.hasBacklog = false;
     for (const stream of instance.streams()) {
       for (const chunk of stream.chunks) {
-        if (!hasTail(chunk)) continue;
+        if (!hasUnindexedLines(chunk)) continue;
         // The chunk may be skipped, or its cut may fail, so the next cut must look again.
         tenant.hasBacklog = true;
         if (this.#isLeftToFlush(chunk, tenant)) continue;
@@ -222,7 +221,7 @@ export class LiveIndex {
   }
 }
 
-function hasTail({ builder, coverage }: MemChunk): boolean {
+function hasUnindexedLines({ builder, coverage }: MemChunk): boolean {
   return coverage?.hasTail ?? builder.rows > 0;
 }
 

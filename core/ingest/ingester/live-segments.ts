@@ -1,9 +1,11 @@
 /**
- * Builds, merges and frees the live segments of one tenant and week (see chunk-coverage.ts for the
- * terms). To "cut" is to build segments from the tails of chunks.
+ * Maintains the in-memory index of one tenant's unflushed lines from one week. The index is a list
+ * of segments, each holding consecutive entries (a run) from many chunks. `cut` builds new segments
+ * from the entries that are not indexed yet (each chunk's tail), `merge` combines small segments,
+ * and `evictNewest` frees memory. live-index.ts decides when to call them.
  *
  * Cuts and merges must not overlap each other, but they yield to pushes, flushes and evictions.
- * Whatever those invalidate in the meantime is left out when a finished run is added to its chunk.
+ * Whatever those invalidate in the meantime is left out of the finished segment's runs.
  */
 
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
@@ -17,7 +19,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
-import { computeTimeBounds, overlappingRuns } from "../../storage/chunk/merge.ts";
+import { computeTimeBounds, groupOverlappingBlocks } from "../../storage/chunk/merge.ts";
 import { MAX_LINE_BYTES, MemoryGroupBuilder } from "../../storage/segment/memory-group-builder.ts";
 import {
   type ChunkCoverage,
@@ -30,7 +32,7 @@ import {
 import { readMerged } from "./chunk-span.ts";
 import { chooseMerge, chooseRegrouping, isLarge } from "./merge-policy.ts";
 
-/** A chunk that has a tail. */
+/** A chunk with entries that are not indexed yet, and the record of those that are. */
 export interface UncoveredChunk {
   readonly builder: ChunkBuilder;
   readonly coverage: ChunkCoverage;
@@ -198,7 +200,7 @@ class SegmentDraft {
     try {
       const handles = builder.handles(lease).filter((handle) => handle.maxTime >= from);
       coverage.beginIndexing(maxTime);
-      for (const overlapping of overlappingRuns(handles)) {
+      for (const overlapping of groupOverlappingBlocks(handles)) {
         const omittedTime = await this.#addBlocks(coverage, overlapping, from);
         if (omittedTime !== undefined) return nsToMsCeil(omittedTime > from ? omittedTime : from);
       }

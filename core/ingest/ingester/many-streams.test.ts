@@ -21,7 +21,7 @@ const STREAMS = 5000;
 
 const READS_PER_MS = 50;
 
-/** Each clock read advances time, and yields are counted. */
+/** Simulates CPU time: each reading advances the clock. It counts yields to the event loop. */
 class BusyClock extends SimClock {
   yields = 0;
   /** The longest time without a yield. */
@@ -35,8 +35,7 @@ class BusyClock extends SimClock {
     return this.#reads / READS_PER_MS;
   }
 
-  /** Resets the measurements. */
-  begin(): void {
+  resetMeasurements(): void {
     this.yields = 0;
     this.longestMs = 0;
     this.#readsAtYield = this.#reads;
@@ -79,11 +78,11 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
       }),
     );
   };
-  const count = () => ingester.find(SINGLE_TENANT)?.streamCount ?? 0;
-  return { lifecycle, push, count };
+  const countStreamsInMemory = () => ingester.find(SINGLE_TENANT)?.streamCount ?? 0;
+  return { lifecycle, push, countStreamsInMemory };
 }
 
-const numbers = (from: number, end: number) =>
+const numberRange = (from: number, end: number) =>
   Array.from({ length: end - from }, (_, index) => from + index);
 
 test("a flush runs in batches, uploading the index and freeing memory after each", async () => {
@@ -92,10 +91,11 @@ test("a flush runs in batches, uploading the index and freeing memory after each
   let stored = 0;
   const sink = {
     put: async () => void stored++,
-    uploadIndex: async () => void events.push(`${stored} stored, ${count()} in memory`),
+    uploadIndex: async () =>
+      void events.push(`${stored} stored, ${countStreamsInMemory()} in memory`),
   };
-  const { lifecycle, push, count } = await setup(clock, sink);
-  await push(numbers(0, STREAMS));
+  const { lifecycle, push, countStreamsInMemory } = await setup(clock, sink);
+  await push(numberRange(0, STREAMS));
   assert.equal(await lifecycle.flush(1), "done");
   // The default batch has 2000 streams, which leave memory only after their index upload.
   assert.deepEqual(events, [
@@ -103,7 +103,7 @@ test("a flush runs in batches, uploading the index and freeing memory after each
     "4000 stored, 3000 in memory",
     "5000 stored, 1000 in memory",
   ]);
-  assert.equal(count(), 0);
+  assert.equal(countStreamsInMemory(), 0);
 });
 
 test("the least recently updated stream is flushed first", async () => {
@@ -134,8 +134,8 @@ test("a slow flush reports its progress and continues", async () => {
     put: async () => (++puts > 60 ? await blocked : undefined),
     uploadIndex: async () => {},
   };
-  const { lifecycle, push, count } = await setup(clock, sink);
-  await push(numbers(0, 100));
+  const { lifecycle, push, countStreamsInMemory } = await setup(clock, sink);
+  await push(numberRange(0, 100));
   const progress = lifecycle.flush(10_000);
   await clock.advance(10_000);
   assert.deepEqual(await progress, { stored: 60, due: 100 });
@@ -143,7 +143,7 @@ test("a slow flush reports its progress and continues", async () => {
   const rest = lifecycle.flush(10_000);
   await clock.advance(1);
   assert.equal(await rest, "done");
-  assert.equal(count(), 0);
+  assert.equal(countStreamsInMemory(), 0);
 });
 
 test("checkpoints and flushes yield every few milliseconds", async () => {
@@ -155,8 +155,8 @@ test("checkpoints and flushes yield every few milliseconds", async () => {
       { put: async () => {}, uploadIndex: async () => {} },
       disk,
     );
-    await push(numbers(0, STREAMS));
-    clock.begin();
+    await push(numberRange(0, STREAMS));
+    clock.resetMeasurements();
     if (work === "flush") await lifecycle.flush(1);
     else await clock.advance(DEFAULT_INGESTER.wal.checkpointDurationMs);
     assert.ok(clock.yields >= 10, `${work}: ${clock.yields} turns`);

@@ -1,7 +1,8 @@
 /**
- * Chooses which of a tenant's live segments to merge (see chunk-coverage.ts for the terms). A query
- * pays for every segment and every run, and a merge pays for every row that it copies, so segments
- * are merged only when the result is several times better.
+ * Chooses which segments of the ingester's in-memory index to merge. New lines are indexed every
+ * few seconds, so small segments accumulate, each with a few consecutive rows (a run) from many
+ * chunks. A query pays for every segment and run, while a merge pays for every row that it copies.
+ * Segments are therefore merged only when they, or their runs, become several times as large.
  */
 import { MAX_LINE_BYTES, MAX_ROWS } from "../../storage/segment/memory-group-builder.ts";
 import type { ChunkCoverage, LiveSegment } from "./chunk-coverage.ts";

@@ -38,7 +38,7 @@ export function recordFlushMetrics(meter: Meter, chunk: FlushedChunk): void {
 }
 
 /** Updates the memory gauges. It visits all streams, so call it only on a scrape. */
-export function gaugeMemory(meter: Meter, instances: Iterable<Instance>): void {
+export function updateMemoryGauges(meter: Meter, instances: Iterable<Instance>): void {
   let chunks = 0;
   let labelBytes = 0;
   for (const instance of instances) {
@@ -53,7 +53,7 @@ export function gaugeMemory(meter: Meter, instances: Iterable<Instance>): void {
   meter.gauge("loki_ingester_memory_streams_labels_bytes", labelBytes);
 }
 
-export function gaugeFlushQueue(meter: Meter, streams: number): void {
+export function updateFlushQueueGauges(meter: Meter, streams: number): void {
   // Loki 3 renamed this metric, so both names are reported.
   meter.gauge("cortex_ingester_flush_queue_length", streams);
   meter.gauge("loki_ingester_flush_queue_length", streams);

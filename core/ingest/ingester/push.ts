@@ -1,9 +1,8 @@
 /**
- * The ingester's handling of one push. `splitPush` cuts the push into batches of slices, where a
- * slice is consecutive rows of one stream. `PushAppender` appends each batch to the tenant's
- * in-memory streams (its `Instance`), applies the limits and collects the rejections. Each batch is
- * then written to the write-ahead log (WAL): a series record declares the labels of new streams,
- * and an entries record holds one group of rows per slice.
+ * The three steps in which the ingester handles a push:
+ * 1. `splitPush` cuts it into batches, so that a large push does not block the event loop.
+ * 2. `PushAppender` appends a batch to the tenant's in-memory streams and applies the limits.
+ * 3. `PushWalWriter` writes the accepted rows to the write-ahead log (WAL).
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -31,9 +30,9 @@ import type { ChunkFactory } from "./chunk-factory.ts";
 import type { Instance } from "./instance.ts";
 import {
   createStreamError,
+  createStreamLimitError,
   mergeRejections,
   type RejectedEntry,
-  streamLimitExceeded,
 } from "./rejections.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { Stream } from "./stream.ts";
@@ -181,7 +180,7 @@ export class PushAppender {
     if (instance.streamCount >= streams) {
       this.#endStream();
       this.#discard("stream_limit", rows.rows, lineBytes(rows));
-      this.#errors.push(streamLimitExceeded(tenant, limit, rows.rows));
+      this.#errors.push(createStreamLimitError(tenant, limit, rows.rows));
       return undefined;
     }
     const stream = instance.create(pushed.labels, pushed.labelText);
@@ -198,10 +197,6 @@ export class PushAppender {
   }
 }
 
-// Splits a large push into batches so that the ingester can yield between them. Each is appended
-// and logged like a separate push, so checkpoints and flushes may interleave. After a crash, the
-// first batches of an unacknowledged push may survive; a retry is deduplicated.
-
 /** Consecutive rows of one pushed stream. */
 interface StreamSlice {
   readonly pushed: PushStream;
@@ -217,7 +212,11 @@ const BATCH_WEIGHT = 32_768;
 const LINE_BYTES_PER_WEIGHT = 128;
 const STREAM_WEIGHT = 32;
 
-/** Yields at least one batch and preserves row order. */
+/**
+ * Splits a push into one or more batches, preserving row order. Each is appended and logged like a
+ * separate push, so checkpoints and flushes may interleave. After a crash, the first batches of an
+ * unacknowledged push may survive; a retry is deduplicated.
+ */
 export function* splitPush(streams: readonly PushStream[]): Generator<StreamSlice[]> {
   let batch: StreamSlice[] = [];
   let remainingWeight = BATCH_WEIGHT;
@@ -276,14 +275,13 @@ function createSlice(rows: Block, first: number, end: number): Block {
   // Each pair uses at most two symbols, so a table of this size is not worth compacting.
   if (symbols.length <= 2 * (to - from)) return slice;
   const rebased = {
-    firsts: firsts.map((at) => at - from),
+    firsts: firsts.map((pairIndex) => pairIndex - from),
     pairs: pairs.subarray(2 * from, 2 * to),
   };
   return compactSymbols({ ...slice, metadata: { symbols, ...rebased } });
 }
 
-// The code below computes how many streams a tenant may have in one ingester.
-
+/** The size of the cluster, which determines one ingester's share of a global stream limit. */
 export interface RingSize {
   readonly ingesters: number;
   readonly replicationFactor: number;
@@ -306,11 +304,10 @@ function computeStreamLimit(
     : ({ limit: "max_global_streams_per_user", streams: share } as const);
 }
 
-// Writes a batch to the WAL: a series record for new streams, then an entries record.
-
 /** The number of record buffers pooled between pushes. */
 const MAX_POOLED_WRITERS = 8;
 
+/** Writes a batch to the WAL: a series record with the labels of new streams, then the entries. */
 export class PushWalWriter {
   readonly #writers: ByteWriter[] = [];
 

@@ -11,27 +11,31 @@ function setup(waitMs: number, initialPhase: IngesterPhase = { name: "running" }
   return {
     clock,
     lifecycle,
-    reason: createReadinessCheck({ phase: () => lifecycle.phase, clock, waitMs }),
+    getNotReadyReason: createReadinessCheck({ phase: () => lifecycle.phase, clock, waitMs }),
   };
 }
 
 const WAITING_MESSAGE = "Ingester not ready: waiting for 15s after being ready";
 
 test("without a minimum wait, an ingester is ready until it stops", () => {
-  const { lifecycle, reason } = setup(0);
-  assert.equal(reason(), undefined);
+  const { lifecycle, getNotReadyReason } = setup(0);
+  assert.equal(getNotReadyReason(), undefined);
   lifecycle.phase = { name: "stopping" };
-  assert.equal(reason(), "Ingester not ready: stopping");
+  assert.equal(getNotReadyReason(), "Ingester not ready: stopping");
 });
 
 test("the minimum wait starts at the first successful check", async () => {
-  const { clock, lifecycle, reason } = setup(15_000, { name: "replaying", done: 1, total: 3 });
-  assert.equal(reason(), "Ingester not ready: replaying the WAL, 33% of 3 bytes");
+  const { clock, lifecycle, getNotReadyReason } = setup(15_000, {
+    name: "replaying",
+    done: 1,
+    total: 3,
+  });
+  assert.equal(getNotReadyReason(), "Ingester not ready: replaying the WAL, 33% of 3 bytes");
   lifecycle.phase = { name: "running" };
   await clock.advance(60_000);
-  assert.equal(reason(), WAITING_MESSAGE);
+  assert.equal(getNotReadyReason(), WAITING_MESSAGE);
   await clock.advance(14_999);
-  assert.equal(reason(), WAITING_MESSAGE);
+  assert.equal(getNotReadyReason(), WAITING_MESSAGE);
   await clock.advance(1);
-  assert.equal(reason(), undefined);
+  assert.equal(getNotReadyReason(), undefined);
 });

@@ -14,12 +14,12 @@ export interface RejectedEntry {
 /** This error occurs only when `unordered_writes` is false. */
 export const OUT_OF_ORDER = "entry out of order";
 
-export function tooFarBehind(time: bigint, oldest: bigint): string {
+export function formatTooFarBehind(time: bigint, oldest: bigint): string {
   const hint = unitHint(time, oldest);
   return `entry too far behind, oldest acceptable timestamp is: ${printSeconds(oldest)}${hint}`;
 }
 
-export function streamRateExceeded(rate: number, labelText: string, bytes: number): string {
+export function formatStreamRateExceeded(rate: number, labelText: string, bytes: number): string {
   return (
     `Per stream rate limit exceeded (limit: ${printByteSize(rate)}/sec) while attempting to ingest for stream ` +
     `'${labelText}' totaling ${printByteSize(bytes)}, consider splitting a stream via additional labels or ` +
@@ -27,7 +27,7 @@ export function streamRateExceeded(rate: number, labelText: string, bytes: numbe
   );
 }
 
-export function streamLimitExceeded(
+export function createStreamLimitError(
   tenant: Tenant,
   limit: "max_streams_per_user" | "max_global_streams_per_user",
   entries: number,

@@ -1,4 +1,8 @@
-/** Tests that the buffers of released chunks are not reused while a query still reads them. */
+/**
+ * Once a chunk is flushed, the buffers of its blocks return to a pool for reuse. These tests check
+ * that this waits for queries that still read the chunk. They flush during a query and then
+ * overwrite every free buffer, which would corrupt the query's result.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -29,10 +33,13 @@ import { IngesterSource } from "./source.ts";
 
 const random = new Random(14);
 /** Twelve poorly compressible lines, which fill four blocks. */
-const LINES = Array.from({ length: 12 }, (_, at) =>
-  Array.from({ length: 1000 }, () => random.int(1e9, 2e9)).reduce((a, b) => a + b, `line ${at} `),
+const LINES = Array.from({ length: 12 }, (_, index) =>
+  Array.from({ length: 1000 }, () => random.int(1e9, 2e9)).reduce(
+    (a, b) => a + b,
+    `line ${index} `,
+  ),
 );
-const COUNT = 'sum(count_over_time({app="a"}[1m]))';
+const COUNT_QUERY = 'sum(count_over_time({app="a"}[1m]))';
 const START = EPOCH;
 const END = EPOCH + 60n * SECOND;
 const IDLE_MS = 1000;
@@ -68,7 +75,7 @@ async function setup() {
     uploader: "a",
   });
   const labels = createLabels({ app: "a" });
-  const rows = rowsToBlock(LINES.map((line, at) => [EPOCH + BigInt(at + 1) * SECOND, line]));
+  const rows = rowsToBlock(LINES.map((line, index) => [EPOCH + BigInt(index + 1) * SECOND, line]));
   await ingester.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
   const chunks = () => [...ingester.find(tenant)!.streams()].flatMap((stream) => stream.chunks);
   await chunks()[0]!.builder.settle();
@@ -98,7 +105,7 @@ async function setup() {
     return result.kind === "streams" && result.streams[0]!.entries.map(({ line }) => line);
   };
   /** Returns the number of chunks left in memory. */
-  const sweep = async (force = false) => {
+  const sweep = async ({ force }: { force: boolean }) => {
     await clock.advance(2 * IDLE_MS);
     await flusher.sweep({ force });
     return chunks().length;
@@ -109,14 +116,14 @@ async function setup() {
 for (const [query, expected] of [
   ['{app="a"}', LINES],
   ['{app="a"} |= "line"', LINES],
-  [COUNT, [LINES.length]],
+  [COUNT_QUERY, [LINES.length]],
 ] as const) {
   test(`${query} returns the lines of a chunk that is released during the query`, async () => {
     const { ingester, overwritePool, runQuery, sweep } = await setup();
     class RacingSource extends IngesterSource {
       override async streams(select: Select) {
         const found = await super.streams(select);
-        assert.equal(await sweep(true), 0);
+        assert.equal(await sweep({ force: true }), 0);
         // The query reads the last block in uncompressed form, so only that block's compressed
         // buffer is reused.
         assert.equal(overwritePool(), 1);
@@ -132,7 +139,7 @@ test("blocks read without a lease are never reused", async () => {
   const { ingester, overwritePool, sweep } = await setup();
   const select = { tenant, matchers: [], from: START, through: END };
   const [found] = await new IngesterSource(ingester).streams(select);
-  await sweep(true);
+  await sweep({ force: true });
   // As above, only the last block's compressed buffer is free, because the query has that block
   // uncompressed.
   assert.equal(overwritePool(), 1);

@@ -4,16 +4,16 @@ import { test } from "node:test";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { observeAll } from "./row-observer.ts";
+import { observeAcceptedRows } from "./row-observer.ts";
 
-test("observeAll() passes each accepted row once, in slices", async () => {
+test("observeAcceptedRows() passes each accepted row once, in slices", async () => {
   const all = Array.from({ length: 10_000 }, (_, row) => row);
   const rows = blockOf(all.map((row) => ({ time: BigInt(row), line: "x", metadata: [] })));
   const odd = all.filter((row) => row % 2 === 1);
   const stream = { labels: [], fingerprint: 1n };
   const groups = [{ rows }, { rows, selection: Uint32Array.from(odd) }];
   const observed: number[][] = [];
-  await observeAll(
+  await observeAcceptedRows(
     (_tenant, _stream, { times }, accepted) =>
       void observed.push(Array.from(accepted ?? times.keys(), (row) => Number(times[row]))),
     { tenant: SINGLE_TENANT, logged: [stream, stream], groups },

@@ -31,7 +31,7 @@ interface ObservedBatch {
 /** The number of rows passed to the observer before checking whether to yield to the event loop. */
 const ROWS_PER_SLICE = 4096;
 
-export async function observeAll(
+export async function observeAcceptedRows(
   observe: ObserveRows,
   { tenant, logged, groups }: ObservedBatch,
   clock: Clock,

@@ -1,7 +1,11 @@
 /**
- * Hands the runs of small chunks directly to a metric query (see `RunReceiver`, and
- * chunk-coverage.ts for the terms). Unlike a span, a run is no snapshot of the chunk's text. If the
- * query needs that text after the chunk has changed, it fails and is retried with spans.
+ * Speeds up metric queries over very many small streams. Normally a query gets a snapshot (a span)
+ * of every chunk, which costs more than counting the chunk's few lines. Here it instead gets one
+ * flat list of the row ranges (runs) that those chunks have in the in-memory index. Only a chunk's
+ * unindexed newest entries (its tail) still need a span.
+ *
+ * If the query later needs the text of a chunk that has changed in the meantime, it fails and is
+ * retried with spans.
  */
 import { ReaderLost } from "../../model/errors.ts";
 import { nsToMsCeil } from "../../model/time.ts";
@@ -72,6 +76,9 @@ export class IngesterRunListing implements RunListing {
     return tail;
   }
 
+  /**
+   * Returns a span for reading some rows of a listed run. Throws ReaderLost if the chunk changed.
+   */
   selectRows(run: Run, rows: readonly number[]): MemorySpan {
     const { coverage, stream, minTime, maxTime } = run;
     if (coverage.version > this.#listedVersion)

@@ -1,6 +1,10 @@
 /**
- * Applies a query's `groupFilter` to the live segments before any chunk is listed, so that a search
- * for an ID opens only the chunks that may have it. See chunk-coverage.ts for the terms.
+ * Lets a query skip in-memory chunks that cannot match its filters, so that a search for an ID
+ * opens only the chunks that may contain it.
+ *
+ * The ingester's index consists of segments, each a group of rows from many chunks. `search`
+ * applies the filters once to each segment. `rulesOut` then checks whether any match falls into the
+ * row ranges (runs) of a given chunk.
  */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { RowGroup, RowSet } from "../../ports/chunk-index.ts";
@@ -33,7 +37,9 @@ export class SegmentMatches {
     }
   }
 
-  /** Whether the chunk need not be listed. That is never so if it has unsearched rows in range. */
+  /**
+   * Whether the query can skip the chunk: all its rows in range were searched, and none matched.
+   */
   rulesOut({ coverage, storedAs }: MemChunk): boolean {
     // Listing a flushed chunk keeps the query from fetching its copy in the store.
     if (coverage === undefined || coverage.runs.length === 0 || storedAs !== undefined)

@@ -27,14 +27,14 @@ interface Line {
   readonly second: number;
 }
 
-const line = fc.record<Line>({
+const arbitraryLine = fc.record<Line>({
   app: fc.constantFrom("a", "b"),
   // The last two values sort differently in UTF-16 and in UTF-8.
   pod: fc.constantFrom("p1", "p2", "p10", "\uff5e", "\u{1f600}"),
   second: fc.nat(5),
 });
 /** A query range, in seconds after `START`. */
-const window = fc.record({ from: fc.nat(5), size: fc.integer({ min: 1, max: 6 }) });
+const arbitraryRange = fc.record({ from: fc.nat(5), size: fc.integer({ min: 1, max: 6 }) });
 
 async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
   const ingester = new Ingester({
@@ -59,8 +59,8 @@ async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
 
 test("series, labels and volumes cover exactly the streams that overlap the range", async () => {
   const property = fc.asyncProperty(
-    fc.array(line, { maxLength: 12 }),
-    window,
+    fc.array(arbitraryLine, { maxLength: 12 }),
+    arbitraryRange,
     async (lines, range) => {
       const source = await createSource(lines);
       const through = range.from + range.size;

@@ -1,9 +1,8 @@
 /**
- * Lets queries read the ingester's in-memory chunks through the `LogSource` interface. A `Select`
- * gives the tenant, label matchers and time range. Line queries get one `Span` per overlapping
- * chunk, which is a handle for reading its blocks. Label, series and volume queries first compare a
- * stream's cached time bounds with the "inner range" (the query range rounded inward to
- * milliseconds), and inspect its chunks only if the stream is not entirely inside.
+ * Lets queries read the ingester's in-memory chunks through `LogSource`, the interface that the
+ * object store also offers them. Each method takes a `Select`, which names the tenant, the label
+ * matchers and the time range. `streams` returns handles for reading lines. The other methods serve
+ * the label, series and volume endpoints without reading any lines.
  */
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -20,7 +19,12 @@ import type { Ingester } from "./ingester.ts";
 import { IngesterRunListing } from "./run-listing.ts";
 import { SegmentMatches } from "./segment-matches.ts";
 import type { MemChunk, Stream } from "./stream.ts";
-import { type InnerRange, indexedSize, summaryIfWithin, toInnerRange } from "./stream-summary.ts";
+import {
+  type InnerRange,
+  roundSizeLikeIndex,
+  summaryIfWithin,
+  toInnerRange,
+} from "./stream-summary.ts";
 
 /**
  * Above this many streams per label value, probing each value is cheaper than scanning all streams.
@@ -44,7 +48,7 @@ export class IngesterSource implements LogSource {
     const streams = [...instance.index.select(select.matchers)];
     const searchGroup = select.groupFilter?.(new Set(instance.index.names()));
     const matches = searchGroup && new SegmentMatches(searchGroup, select);
-    const direct = IngesterRunListing.open(select, streams.length, codecs);
+    const runListing = IngesterRunListing.open(select, streams.length, codecs);
     const found: StreamSpans[] = [];
     // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
     // in the store, which is queried afterwards.
@@ -52,9 +56,9 @@ export class IngesterSource implements LogSource {
       await pacer.step();
       const batch = streams.slice(first, first + STREAMS_PER_STEP);
       await matches?.search(batch, pacer);
-      addSpans(found, batch, { select, codecs, matches, direct });
+      addSpans(found, batch, { select, codecs, matches, runListing });
     }
-    const hasLinesInRange = found.length > 0 || matches?.hasSearched || direct?.streamCount;
+    const hasLinesInRange = found.length > 0 || matches?.hasSearched || runListing?.streamCount;
     if (hasLinesInRange) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
   }
@@ -68,13 +72,13 @@ export class IngesterSource implements LogSource {
         .filter((name) => anyValueOverlaps(index.postings(name), select, innerRange));
     }
     const names = new Set<string>();
-    let last: Labels = [];
+    let lastLabels: Labels = [];
     for (const stream of this.#findMatchingStreams(select)) {
       // Consecutive streams usually have the same names, which makes further checks unnecessary.
-      if (haveSameNames(last, stream.labels) || !streamOverlaps(stream, select, innerRange))
+      if (haveSameNames(lastLabels, stream.labels) || !streamOverlaps(stream, select, innerRange))
         continue;
-      last = stream.labels;
-      for (const [name] of last) names.add(name);
+      lastLabels = stream.labels;
+      for (const [name] of lastLabels) names.add(name);
     }
     return sortByBytes([...names]);
   }
@@ -136,7 +140,7 @@ export class IngesterSource implements LogSource {
         const size = builder.uncompressedSize;
         // A chunk that lies entirely within the range needs no estimate.
         const share = isWhole
-          ? { entries: builder.rows, bytes: indexedSize(size) }
+          ? { entries: builder.rows, bytes: roundSizeLikeIndex(size) }
           : estimateVolume([toIndexEntry(chunk)], bounds);
         chunks++;
         entries += share.entries;
@@ -156,16 +160,16 @@ interface Listing {
   readonly select: Select;
   readonly codecs: Codecs;
   readonly matches: SegmentMatches | undefined;
-  readonly direct: IngesterRunListing | undefined;
+  readonly runListing: IngesterRunListing | undefined;
 }
 
 /** Appends to `found` the streams that have spans in the query's range. */
 function addSpans(
   found: StreamSpans[],
   streams: readonly Stream[],
-  { select, codecs, matches, direct }: Listing,
+  { select, codecs, matches, runListing }: Listing,
 ): void {
-  const directChunks = direct?.chooseChunks(streams);
+  const directChunks = runListing?.chooseChunks(streams);
   for (let index = 0; index < streams.length; index++) {
     const stream = streams[index]!;
     if (select.wants?.(stream) === false) continue;
@@ -174,7 +178,7 @@ function addSpans(
       if (matches?.rulesOut(chunk)) continue;
       const span =
         chunk === directChunks?.[index]
-          ? direct!.add(chunk)
+          ? runListing!.add(chunk)
           : ChunkSpan.create(chunk, select, codecs);
       if (span === undefined) continue;
       // Most streams have one span, and an array literal allocates no spare room.
@@ -242,6 +246,6 @@ function chunkOverlapsInMs({ builder }: MemChunk, { from, through }: Select): bo
 /** Returns the chunk's index entry, without rounding the size of a small chunk. */
 function toIndexEntry({ builder }: MemChunk) {
   const { minTime, maxTime } = builder.bounds();
-  const kb = indexedSize(builder.uncompressedSize) / 1024;
+  const kb = roundSizeLikeIndex(builder.uncompressedSize) / 1024;
   return { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime), kb, entries: builder.rows };
 }

@@ -1,3 +1,4 @@
+/** Tests that periodic probes detect an unwritable object store even when no chunk is uploaded. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { NOOP_LOGGER } from "../../ports/logger.ts";

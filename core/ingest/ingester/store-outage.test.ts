@@ -1,4 +1,8 @@
-/** Tests an ingester with little memory, mostly while its object store is unavailable. */
+/**
+ * Tests that an ingester with little memory loses no lines while its object store is down: it moves
+ * (spills) waiting chunks to its disk, and rejects pushes when that is no longer possible.
+ * `Machine` is a server with a simulated clock, disk and store.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";

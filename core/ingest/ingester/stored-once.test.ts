@@ -60,9 +60,7 @@ async function push({ ingester }: Server, second: number): Promise<void> {
   await ingester.push(SINGLE_TENANT, [{ labels, labelText: printLabels(labels), rows }]);
 }
 
-async function countVolume({
-  sources,
-}: Server): Promise<readonly [entries: number, chunks: number]> {
+async function countVolume({ sources }: Server): Promise<{ entries: number; chunks: number }> {
   let entries = 0;
   let chunks = 0;
   const select = { tenant: SINGLE_TENANT, matchers: [], from: START, through: START + 10n ** 13n };
@@ -72,7 +70,7 @@ async function countVolume({
       chunks += volume.chunks;
     }
   }
-  return [entries, chunks];
+  return { entries, chunks };
 }
 
 async function assertStableAcrossCrash(run: (deps: Deps) => Promise<Server>): Promise<void> {
@@ -97,7 +95,7 @@ test("entries count once after a manual flush and a crash", async () => {
     const server = await boot(deps);
     await push(server, 1);
     await server.lifecycle.flusher.sweep({ force: true });
-    assert.deepEqual(await countVolume(server), [1, 1]);
+    assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
     return server;
   });
 });
@@ -109,7 +107,7 @@ test("entries count once after a manual flush, more pushes and a crash", async (
     await server.lifecycle.flusher.sweep({ force: true });
     await push(server, 2);
     await push(server, 3);
-    assert.deepEqual(await countVolume(server), [3, 2]);
+    assert.deepEqual(await countVolume(server), { entries: 3, chunks: 2 });
     return server;
   });
 });
@@ -123,7 +121,7 @@ test("entries count once after an idle flush, an index upload and a crash", asyn
     await server.lifecycle.flusher.sweep();
     const index = await Array.fromAsync(deps.objects.list("index/"));
     assert.equal(index.length, 1);
-    assert.deepEqual(await countVolume(server), [1, 1]);
+    assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
     return server;
   });
 });
@@ -136,7 +134,7 @@ test("entries count once after a shutdown that uploaded the index", async () => 
     await server.lifecycle.flusher.sweep();
     await push(server, 2_000);
     await server.lifecycle.stop({ flush: false });
-    assert.deepEqual(await countVolume(server), [2, 2]);
+    assert.deepEqual(await countVolume(server), { entries: 2, chunks: 2 });
     return server;
   });
 });
@@ -164,5 +162,5 @@ test("a replayed chunk is stored again if the compactor deletes it before it is 
   await server.lifecycle.flusher.sweep({ force: true });
   assert.equal(sweptKeys.length, 1);
   assert.deepEqual(await listKeys(objects, `${SINGLE_TENANT}/`), sweptKeys);
-  assert.deepEqual(await countVolume(server), [1, 1]);
+  assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
 });

@@ -101,13 +101,15 @@ async function queryMetadata({ source }: Server, from: bigint, through: bigint) 
 test("a warm cache matches a fresh ingester after each push, flush and release", async () => {
   const property = fc.asyncProperty(
     fc.array(step, { minLength: 1, maxLength: 6 }),
-    ...[time, time],
+    time,
+    time,
     async (steps, from, through) => {
       const warm = await boot();
-      for (const [at, item] of steps.entries()) {
+      for (const [stepIndex, item] of steps.entries()) {
         await applyStep(warm, item);
         const fresh = await boot();
-        for (const earlierStep of steps.slice(0, at + 1)) await applyStep(fresh, earlierStep);
+        for (const earlierStep of steps.slice(0, stepIndex + 1))
+          await applyStep(fresh, earlierStep);
         for (const [start, end] of [[from, through] as const, FULL_RANGE]) {
           assert.deepEqual(
             await queryMetadata(warm, start, end),
@@ -123,7 +125,8 @@ test("a warm cache matches a fresh ingester after each push, flush and release",
 test("volume queries apply the range in nanoseconds, and label queries in milliseconds", async () => {
   const property = fc.asyncProperty(
     fc.array(line, { minLength: 1, maxLength: 4 }),
-    ...[time, time],
+    time,
+    time,
     async (lines, from, through) => {
       const server = await boot();
       for (const item of lines) await applyStep(server, item);

@@ -32,7 +32,7 @@ export function summaryIfWithin(
 }
 
 /** Rounds to whole KiB like the index, except for small chunks, where the error would be large. */
-export function indexedSize(bytes: number): number {
+export function roundSizeLikeIndex(bytes: number): number {
   return bytes < SMALL_BYTES ? bytes : roundToKb(bytes) * 1024;
 }
 
@@ -55,7 +55,7 @@ function summarize(stream: Stream): StreamSummary {
     if (flushedMs !== undefined) continue;
     chunks++;
     entries += builder.rows;
-    bytes += indexedSize(builder.uncompressedSize);
+    bytes += roundSizeLikeIndex(builder.uncompressedSize);
   }
   const fromMs = first === undefined ? -Infinity : nsToMs(first);
   const throughMs = last === undefined ? Infinity : nsToMsCeil(last);

@@ -135,7 +135,7 @@ export interface MemChunk {
    * When the chunk was uploaded, or undefined until then. Its index entry may be uploaded later.
    */
   flushedMs: number | undefined;
-  // The chunk's reference in the store, set when it is uploaded.
+  /** The chunk's reference in the store, set when it is uploaded. */
   storedAs?: ChunkRef;
   /** Whether an uploaded index file lists the chunk. Only then may it leave memory and the WAL. */
   indexed: boolean;

@@ -17,7 +17,7 @@ test("a tailer delivers every line, lists it as dropped, or counts it", () => {
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const offer = (count: number, line: string) => {
-    const rows = rowsToBlock(Array.from({ length: count }, (_, at) => [BigInt(at), line]));
+    const rows = rowsToBlock(Array.from({ length: count }, (_, row) => [BigInt(row), line]));
     tailers.offer(SINGLE_TENANT, stream, rows, undefined);
   };
   // These nine lines nearly fill the 8 MiB buffer, so the next 70,000 are dropped. At most 50,000
@@ -39,7 +39,7 @@ test("a slow tailer's buffer is bounded even if lines are empty", () => {
     for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
     return tailer.take().rows.length;
   };
-  const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, at) => [BigInt(at), ""]));
+  const empty = rowsToBlock(Array.from({ length: 100_000 }, (_, row) => [BigInt(row), ""]));
   // At 16 bytes per row, five of these pushes fit into the 8 MiB buffer.
   assert.equal(countBufferedPushes(empty, 7), 5);
   // Each push takes slightly more than 1 MiB, so seven fit.

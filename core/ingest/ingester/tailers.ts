@@ -11,6 +11,7 @@ import { SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { copyRows } from "../../storage/chunk/sort.ts";
 
+/** The subscribers of all tenants. */
 export class Tailers {
   readonly #byTenant = new Map<Tenant, Set<Tailer>>();
 
@@ -18,6 +19,7 @@ export class Tailers {
     return this.#byTenant.get(tenant)?.size ?? 0;
   }
 
+  /** Subscribes to the matching streams until the returned subscriber is closed. */
   follow(tenant: Tenant, matchers: readonly Matcher[]): Tailer {
     let tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) this.#byTenant.set(tenant, (tailers = new Set()));

@@ -8,14 +8,17 @@ import { measureWalSize } from "../../storage/wal/disk-usage.ts";
 import { DEFAULT_INGESTER } from "./settings.ts";
 import { DISK_CHECK_MS } from "./wal-disk-monitor.ts";
 
-const CAPACITY = 120_000;
+const DISK_CAPACITY_BYTES = 120_000;
 const LINES_PER_PUSH = 50;
 const TIME_STEPS = 8;
 
-/** With a threshold of 0, only a failed push triggers the recovery. */
+/**
+ * Starts a simulated server with a small disk. With a threshold of 0, only a failed push triggers
+ * the recovery.
+ */
 function boot(diskFullThreshold: number): Promise<Machine> {
   const wal = { ...DEFAULT_INGESTER.wal, diskFullThreshold };
-  return new Machine({}, 1, { wal, chunkTargetSize: 1 << 20 }, CAPACITY).boot();
+  return new Machine({}, 1, { wal, chunkTargetSize: 1 << 20 }, DISK_CAPACITY_BYTES).boot();
 }
 
 /** Advances simulated time in steps, and yields to the event loop after each. */
@@ -49,7 +52,10 @@ test("a full disk triggers a flush that empties the WAL, and pushes succeed agai
   const { lines, next } = await fillDisk(machine);
   // The recovery needs no further push.
   await advance(machine, 1000);
-  assert.ok((await measureWalSize(machine.disk)) < CAPACITY / 4, "the WAL was not emptied");
+  assert.ok(
+    (await measureWalSize(machine.disk)) < DISK_CAPACITY_BYTES / 4,
+    "the WAL was not emptied",
+  );
   const retried = createNumberedLines(next, next + LINES_PER_PUSH);
   await machine.push({ app: "a" }, retried);
   const all = getSortedLines([...lines, ...retried]);
@@ -61,8 +67,8 @@ test("a full disk triggers a flush that empties the WAL, and pushes succeed agai
 test("space is freed at the threshold before any push fails", async () => {
   const machine = await boot(0.5);
   const lines = createNumberedLines(0, 8000);
-  for (let at = 0; at < lines.length; at += 200) {
-    await machine.push({ app: "a" }, lines.slice(at, at + 200));
+  for (let first = 0; first < lines.length; first += 200) {
+    await machine.push({ app: "a" }, lines.slice(first, first + 200));
     await advance(machine, DISK_CHECK_MS);
   }
   assert.deepEqual(await machine.lines('{app="a"}'), getSortedLines(lines));
@@ -71,7 +77,7 @@ test("space is freed at the threshold before any push fails", async () => {
 test("a disk filled by other files does not trigger a flush of a small WAL", async () => {
   const machine = await boot(0.5);
   const other = await machine.disk.append("other");
-  await other.write(new Uint8Array(CAPACITY * 0.6));
+  await other.write(new Uint8Array(DISK_CAPACITY_BYTES * 0.6));
   await machine.push({ app: "a" }, createNumberedLines(0, 10));
   await advance(machine, DISK_CHECK_MS);
   // A flush would have removed the stream from "fake", the default tenant.

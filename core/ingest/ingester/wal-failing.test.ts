@@ -71,50 +71,50 @@ async function readLines(ingester: Ingester): Promise<string[]> {
 async function setup() {
   const faults = new Faults();
   const disk = new SimDisk({ seed: 1, faults });
-  const afterCrash = async () => {
+  const crashAndReadLines = async () => {
     disk.crash("process");
     faults.clear();
     return await readLines((await startIngester(disk)).ingester);
   };
-  return { disk, faults, afterCrash, ...(await startIngester(disk)) };
+  return { disk, faults, crashAndReadLines, ...(await startIngester(disk)) };
 }
 
 test("a retried line of a new stream survives a crash", async () => {
-  const { push, faults, afterCrash } = await setup();
+  const { push, faults, crashAndReadLines } = await setup();
   faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
   await push("x", 1, "one");
-  assert.deepEqual(await afterCrash(), ['{app="x"} one']);
+  assert.deepEqual(await crashAndReadLines(), ['{app="x"} one']);
 });
 
 test("a retried line of an existing stream survives a crash", async () => {
-  const { push, faults, afterCrash } = await setup();
+  const { push, faults, crashAndReadLines } = await setup();
   await push("x", 1, "one");
   faults.add(DISK_FULL);
   await assert.rejects(push("x", 2, "two"), Unavailable);
   faults.clear();
   await push("x", 2, "two");
-  assert.deepEqual(await afterCrash(), ['{app="x"} one', '{app="x"} two']);
+  assert.deepEqual(await crashAndReadLines(), ['{app="x"} one', '{app="x"} two']);
 });
 
 test("a later line of a stream created by a failed push survives a crash", async () => {
-  const { push, faults, afterCrash } = await setup();
+  const { push, faults, crashAndReadLines } = await setup();
   faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
   faults.clear();
   await push("x", 2, "two");
-  assert.ok((await afterCrash()).includes('{app="x"} two'));
+  assert.ok((await crashAndReadLines()).includes('{app="x"} two'));
 });
 
 for (let ticks = 0; ticks < 12; ticks++) {
   test(`lines pushed ${ticks} microtasks after a failing push are durable if they are acknowledged`, async () => {
-    const { push, faults, afterCrash } = await setup();
+    const { push, faults, crashAndReadLines } = await setup();
     faults.add({ ...DISK_FULL, nth: 1 });
     const first = push("x", 1, "one");
     for (let tick = 0; tick < ticks; tick++) await Promise.resolve();
     const results = await Promise.allSettled([first, push("x", 1, "one"), push("x", 2, "two")]);
-    const lines = await afterCrash();
+    const lines = await crashAndReadLines();
     const [firstAcked, duplicateAcked, secondAcked] = results.map(
       ({ status }) => status === "fulfilled",
     );
@@ -126,15 +126,15 @@ for (let ticks = 0; ticks < 12; ticks++) {
 test("a tail gets a line exactly once, after the WAL write", async () => {
   const { ingester, push, faults } = await setup();
   const tailer = ingester.tailers.follow(SINGLE_TENANT, []);
-  const seen = () => tailer.take().rows.map(({ block }) => fromUtf8(block.text));
+  const takeTailedLines = () => tailer.take().rows.map(({ block }) => fromUtf8(block.text));
   faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);
-  assert.deepEqual(seen(), []);
+  assert.deepEqual(takeTailedLines(), []);
   faults.clear();
   const pushed = push("x", 1, "one");
-  assert.deepEqual(seen(), []);
+  assert.deepEqual(takeTailedLines(), []);
   await pushed;
-  assert.deepEqual(seen(), ["one"]);
+  assert.deepEqual(takeTailedLines(), ["one"]);
 });
 
 test("rejected pushes use no memory while the WAL is failing", async () => {
@@ -148,7 +148,7 @@ test("rejected pushes use no memory while the WAL is failing", async () => {
 });
 
 test("probing a failing WAL leaves no files behind", async () => {
-  const { disk, push, faults, afterCrash } = await setup();
+  const { disk, push, faults, crashAndReadLines } = await setup();
   await push("x", 1, "one");
   faults.add(IO_ERROR);
   for (let time = 2; time < 20; time++) await assert.rejects(push("x", time, "no"), Unavailable);
@@ -156,5 +156,5 @@ test("probing a failing WAL leaves no files behind", async () => {
   faults.clear();
   await push("x", 20, "yes");
   assert.deepEqual((await disk.list("")).sort(), ["00000000", "00000001"]);
-  assert.ok((await afterCrash()).includes('{app="x"} yes'));
+  assert.ok((await crashAndReadLines()).includes('{app="x"} yes'));
 });

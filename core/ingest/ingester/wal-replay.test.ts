@@ -45,6 +45,10 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
   return { ingester, lifecycle: new IngesterLifecycle(ingester, sink, disk) };
 }
 
+/**
+ * Pushes ten large lines, crashes, and replays the WAL under the given memory ceiling. Returns the
+ * gauge updates of the replay in order, as `[name, value]`.
+ */
 async function replayGauges(ceiling: number): Promise<(readonly [string, number])[]> {
   const disk = new SimDisk({ seed: 1 });
   const { ingester, lifecycle } = boot(disk, 0, NOOP_METER);

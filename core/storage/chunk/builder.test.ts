@@ -40,7 +40,7 @@ test("append() cuts a block when the head reaches the block size", async () => {
 });
 
 test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row", () => {
-  const testCase = (
+  const assertHasSpace = (
     options: Partial<ChunkOptions>,
     rows: TestRow[],
     row: TestRow,
@@ -48,23 +48,38 @@ test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row"
   ) => assert.equal(createBuilder(rows, options).hasSpaceFor(rowsToBlock([row]), 0), expected);
   const halfFullChunk: TestRow[] = [[1n, "x".repeat(50)]];
   const rowOfSize = (size: number): TestRow => [2n, "y".repeat(size)];
-  testCase({ format: 3, targetSize: 100, blockSize: 100 }, halfFullChunk, rowOfSize(49), true);
-  testCase({ format: 3, targetSize: 100, blockSize: 100 }, halfFullChunk, rowOfSize(50), false);
+  assertHasSpace(
+    { format: 3, targetSize: 100, blockSize: 100 },
+    halfFullChunk,
+    rowOfSize(49),
+    true,
+  );
+  assertHasSpace(
+    { format: 3, targetSize: 100, blockSize: 100 },
+    halfFullChunk,
+    rowOfSize(50),
+    false,
+  );
   // In a cut block, the row takes two more bytes, for its timestamp and its length.
-  testCase({ format: 3, targetSize: 100, blockSize: 50 }, halfFullChunk, rowOfSize(47), true);
-  testCase({ format: 3, targetSize: 100, blockSize: 50 }, halfFullChunk, rowOfSize(48), false);
+  assertHasSpace({ format: 3, targetSize: 100, blockSize: 50 }, halfFullChunk, rowOfSize(47), true);
+  assertHasSpace(
+    { format: 3, targetSize: 100, blockSize: 50 },
+    halfFullChunk,
+    rowOfSize(48),
+    false,
+  );
   // Format 4 counts the existing symbols and also the new row's metadata, even if they are the same
   // strings.
   const withMetadata: TestRow[] = [[1n, "x".repeat(50), [["kö", "v"]]]];
   // The chunk holds 62 bytes: 50 of the line, 8 for the pair and 4 of symbols. The new metadata
   // adds 4, so a line of 34 bytes reaches the target.
-  testCase(
+  assertHasSpace(
     { targetSize: 100, blockSize: 100 },
     withMetadata,
     [2n, "y".repeat(33), [["kö", "v"]]],
     true,
   );
-  testCase(
+  assertHasSpace(
     { targetSize: 100, blockSize: 100 },
     withMetadata,
     [2n, "y".repeat(34), [["kö", "v"]]],
@@ -73,8 +88,8 @@ test("hasSpaceFor() counts compressed blocks, the head, symbols and the new row"
   // Without a target size, a chunk is full at ten blocks.
   const blocks = (count: number) =>
     Array.from({ length: count }, (_, index): TestRow => [BigInt(index), "x".repeat(10)]);
-  testCase({}, blocks(9), rowOfSize(1), true);
-  testCase({}, blocks(10), rowOfSize(1), false);
+  assertHasSpace({}, blocks(9), rowOfSize(1), true);
+  assertHasSpace({}, blocks(10), rowOfSize(1), false);
 });
 
 test("the reported sizes include lines, metadata pairs and symbols", async () => {
@@ -189,13 +204,15 @@ test("rows round-trip in any order, encoding and size", async () => {
     targetSize: fc.constantFrom(0, 10),
   });
   await fc.assert(
-    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, testCase) => {
-      const builder = createBuilder(rows, testCase);
+    fc.asyncProperty(fc.array(row, { maxLength: 40 }), options, async (rows, chunkOptions) => {
+      const builder = createBuilder(rows, chunkOptions);
       const inMemoryRows = await readHandles(builder);
       const chunk = await builder.close();
       const blocks = await readRows(chunk);
       const stored = blocks.flat();
-      assert.ok(stored.every(([time], at) => at === 0 || stored[at - 1]![0] <= time));
+      assert.ok(
+        stored.every(([time], position) => position === 0 || stored[position - 1]![0] <= time),
+      );
       // Only duplicates may be dropped.
       assert.deepEqual(new Set(stored.map(formatRow)), new Set(rows.map(formatRow)));
       assert.deepEqual(new Set(inMemoryRows.map(formatRow)), new Set(rows.map(formatRow)));

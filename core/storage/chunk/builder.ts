@@ -19,10 +19,10 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { type ChunkCheckpoint, encodeHead, readCheckpoint } from "./checkpoint.ts";
 import type { BlockFormat, CutBlock, SpilledBytes } from "./cut-block.ts";
-import { CutBlocks, groupParts, joinBlocks } from "./cut-block.ts";
+import { CutBlocks, groupBlocksBySize, joinBlocks } from "./cut-block.ts";
 import { HeadBlock, isSlowlyFilled } from "./head.ts";
-import { BLOCKS_WITHOUT_TARGET, MAX_BLOCK_ROWS } from "./layout.ts";
-import { computeTimeBounds, mergeBlocks, overlappingRuns } from "./merge.ts";
+import { MAX_BLOCK_ROWS, MAX_BLOCKS_WITHOUT_TARGET_SIZE } from "./layout.ts";
+import { computeTimeBounds, groupOverlappingBlocks, mergeBlocks } from "./merge.ts";
 import { metadataBytes } from "./metadata-bytes.ts";
 import { SmallHead } from "./small-head.ts";
 import { decodeSymbols, SymbolTable } from "./symbols.ts";
@@ -149,7 +149,7 @@ export class ChunkBuilder {
   get utilization(): number {
     const { targetSize, blockSize } = this.#options;
     if (targetSize > 0) return this.compressedSize / targetSize;
-    return this.uncompressedSize / (BLOCKS_WITHOUT_TARGET * blockSize);
+    return this.uncompressedSize / (MAX_BLOCKS_WITHOUT_TARGET_SIZE * blockSize);
   }
 
   /** Bytes of memory held. */
@@ -184,7 +184,7 @@ export class ChunkBuilder {
   hasSpaceFor(rows: Block, row: number): boolean {
     const { format, targetSize } = this.#options;
     if (this.#isHeadFull) this.#cutBefore(rows, row);
-    if (targetSize <= 0) return this.#blocks.list.length < BLOCKS_WITHOUT_TARGET;
+    if (targetSize <= 0) return this.#blocks.list.length < MAX_BLOCKS_WITHOUT_TARGET_SIZE;
     let size = this.#blocks.compressedSize + this.#head.size + rows.ends[row]! - rows.starts[row]!;
     if (format >= 4)
       size += this.#symbols.size + (rows.metadata ? metadataBytes(rows.metadata, row) : 0);
@@ -392,7 +392,7 @@ export class ChunkBuilder {
     if (!this.#isOrdered()) await this.#rebuild(maybeYield);
     if (!this.#hasBlocksToJoin) return;
     const joined = new CutBlocks();
-    for (const parts of groupParts(this.blocks, this.#options.blockSize)) {
+    for (const parts of groupBlocksBySize(this.blocks, this.#options.blockSize)) {
       joined.add(parts.length === 1 ? parts[0]! : await joinBlocks(parts, this.#options));
       await maybeYield?.();
     }
@@ -412,7 +412,7 @@ export class ChunkBuilder {
     const isLarge = targetSize > 0 && 2 * this.#blocks.compressedSize > targetSize;
     // The blocks that are kept refer to symbols by index, so the table must be kept too.
     if (isLarge) rebuilt.#symbols = this.#symbols;
-    for (const run of overlappingRuns(this.#blocks.list)) {
+    for (const run of groupOverlappingBlocks(this.#blocks.list)) {
       if (isLarge && run.length === 1) {
         rebuilt.cut();
         rebuilt.#blocks.add(run[0]!);

@@ -15,9 +15,9 @@ import { blockBytes, readSymbols, readTable } from "./decode.ts";
 import { splitRows } from "./decode-rows.ts";
 import type { HeadBlock } from "./head.ts";
 import {
-  HEAD_ORDERED_LAST,
   HEAD_UNORDERED,
   HEAD_WITH_METADATA,
+  LAST_ORDERED_HEAD_FORMAT,
   type WrittenFormat,
 } from "./layout.ts";
 import type { SmallHead } from "./small-head.ts";
@@ -73,7 +73,7 @@ export function decodeHead(bytes: Uint8Array, symbols: readonly string[]): Block
   const format = cursor.u8();
   if (format === 0 || format > HEAD_WITH_METADATA) throw new Corrupt(`head format is ${format}`);
   const rowCount = cursor.uvarint();
-  if (format <= HEAD_ORDERED_LAST) {
+  if (format <= LAST_ORDERED_HEAD_FORMAT) {
     cursor.uvarint(); // Skip the size and time bounds, which can be recomputed.
     cursor.varint64();
     cursor.varint64();

@@ -51,6 +51,7 @@ interface PendingCompression {
   inFlight?: Promise<void> | undefined;
 }
 
+/** One finished block. It can be read before, during and after its compression. */
 export class CutBlock {
   readonly rows: number;
   readonly minTime: bigint;
@@ -198,7 +199,7 @@ export class CutBlock {
 }
 
 /** Groups consecutive blocks, ending each group once it has `blockSize` uncompressed bytes. */
-export function groupParts(blocks: readonly CutBlock[], blockSize: number): CutBlock[][] {
+export function groupBlocksBySize(blocks: readonly CutBlock[], blockSize: number): CutBlock[][] {
   const groups: CutBlock[][] = [];
   for (const block of blocks) {
     const group = groups.at(-1);
@@ -240,8 +241,7 @@ function sumSizes(blocks: readonly CutBlock[]): number {
   return blocks.reduce((sum, { uncompressedSize }) => sum + uncompressedSize, 0);
 }
 
-// The cut blocks of an in-memory chunk: tracks their size and order, and encodes them as a chunk.
-
+/** The finished blocks of one chunk. Tracks their size and order, and encodes them for storage. */
 export class CutBlocks {
   /** Append-only. */
   readonly list: CutBlock[] = [];

@@ -25,7 +25,7 @@ export function withoutDuplicates(
   let kept: Uint32Array | undefined;
   let duplicateOf: Int32Array | undefined;
   let count = 0;
-  let index: RowIndex | undefined;
+  let index: RowHashTable | undefined;
   /** The position in `kept` of the first row with the current timestamp. */
   let tieStart = 0;
   let previousRow = -1;
@@ -41,7 +41,7 @@ export function withoutDuplicates(
       index = undefined;
     } else {
       if (index === undefined && count - tieStart > MAX_PAIRWISE_ROWS) {
-        index = new RowIndex();
+        index = new RowHashTable();
         for (let other = tieStart; other < count; other++) {
           const keptRow = rowAt(kept ?? order, other);
           index.add(comparer.hash(keptRow), keptRow);
@@ -76,7 +76,7 @@ function findByScan(
   return NO_ROW;
 }
 
-function findByHash(comparer: EntryComparer, row: number, index: RowIndex): number {
+function findByHash(comparer: EntryComparer, row: number, index: RowHashTable): number {
   return index.find(comparer.hash(row), (other) => comparer.isSameEntry(row, other));
 }
 
@@ -97,9 +97,9 @@ class EntryComparer {
     this.#metadata = metadata;
   }
 
-  isSameEntry(a: number, b: number): boolean {
-    if (!sameTimeAndLine(this.#columns, a, b)) return false;
-    return samePairs(getRowPairs(this.#metadata, a), getRowPairs(this.#metadata, b));
+  isSameEntry(leftRow: number, rightRow: number): boolean {
+    if (!sameTimeAndLine(this.#columns, leftRow, rightRow)) return false;
+    return samePairs(getRowPairs(this.#metadata, leftRow), getRowPairs(this.#metadata, rightRow));
   }
 
   hash(row: number): number {
@@ -129,6 +129,7 @@ function rowAt(order: Uint32Array | undefined, position: number): number {
 // Entry equality for all deduplication: the same timestamp, line and structured metadata, in any
 // pair order.
 
+/** Log lines in one buffer. Line i is the bytes of `text` from `starts[i]` to `ends[i]`. */
 export interface Lines {
   readonly text: Uint8Array;
   readonly starts: Uint32Array;
@@ -152,19 +153,23 @@ export interface Pairs {
 }
 
 /** Whether two rows have the same timestamp and line. Metadata is not compared. */
-export function sameTimeAndLine(rows: TimedLines, a: number, b: number): boolean {
-  return compareTimes(rows.lanes, a, rows.lanes, b) === 0 && sameLine(rows, a, rows, b);
+export function sameTimeAndLine(rows: TimedLines, leftRow: number, rightRow: number): boolean {
+  return (
+    compareTimes(rows.lanes, leftRow, rows.lanes, rightRow) === 0 &&
+    sameLine(rows, leftRow, rows, rightRow)
+  );
 }
 
-export function sameLine(left: Lines, a: number, right: Lines, b: number): boolean {
-  const end = left.ends[a]!;
-  let position = left.starts[a]!;
-  let other = right.starts[b]!;
-  if (end - position !== right.ends[b]! - other) return false;
+export function sameLine(left: Lines, leftRow: number, right: Lines, rightRow: number): boolean {
+  const end = left.ends[leftRow]!;
+  let position = left.starts[leftRow]!;
+  let other = right.starts[rightRow]!;
+  if (end - position !== right.ends[rightRow]! - other) return false;
   while (position < end) if (left.text[position++] !== right.text[other++]) return false;
   return true;
 }
 
+/** Whether two entries have the same structured metadata, in any order. */
 export function samePairs(left: Pairs, right: Pairs): boolean {
   const size = left.end - left.start;
   if (right.end - right.start !== size) return false;
@@ -210,10 +215,7 @@ function hashPairs(pairs: Uint32Array, start: number, end: number): number {
   return hash;
 }
 
-/**
- * Returns the name or value at position `position` of an entry's metadata, or "" if its symbol index is
- * out of range.
- */
+/** Returns one name or value of the metadata, or "" if its symbol index is out of range. */
 function textAt({ symbols, pairs, start }: Pairs, position: number): string {
   return symbols[pairs[start + position]!] ?? "";
 }
@@ -236,18 +238,19 @@ function isSubset(subset: Pairs, superset: Pairs): boolean {
   return true;
 }
 
-// Detects duplicate entries in a head block. Rows that arrived in time order are searched by
-// timestamp. Once a row arrives out of order, it and all later rows go into a hash table. The
-// earlier rows are hashed too only if many of them share a timestamp.
-
 interface HeadRows {
   readonly columns: TimedLines;
   getPairs(row: number): Pairs;
 }
 
+/**
+ * Detects duplicates as rows are appended to a chunk's open block. Rows that arrived in time order
+ * are searched by timestamp. Once a row arrives out of order, it and all later rows go into a hash
+ * table. The earlier rows are hashed too only if many of them share a timestamp.
+ */
 export class DuplicateDetector {
   /** The hash table. As long as it is undefined, all rows are in time order. */
-  #index: RowIndex | undefined;
+  #index: RowHashTable | undefined;
   /** The number of leading rows that are in time order and are not in `#index`. */
   #sortedPrefixLength = 0;
 
@@ -282,7 +285,7 @@ export class DuplicateDetector {
     }
     const hasFewTies = after - other <= MAX_PAIRWISE_ROWS;
     if (hasFewTies && isAtEnd) return false;
-    this.#index ??= new RowIndex();
+    this.#index ??= new RowHashTable();
     // If there were too many ties to scan, the sorted rows move into the hash table too.
     this.#sortedPrefixLength = hasFewTies ? sortedCount : 0;
     for (let earlier = this.#sortedPrefixLength; earlier < sortedCount; earlier++)
@@ -291,14 +294,13 @@ export class DuplicateDetector {
   }
 }
 
-// A hash table from entries to row numbers, for deduplication. It is built only when rows arrive
-// late or many share a timestamp.
-
+/** Stands in for a row number when there is no such row. */
 export const NO_ROW = -1;
 
 const MIN_SLOTS = 64;
 
-class RowIndex {
+/** A hash table from entries to row numbers. */
+class RowHashTable {
   /**
    * Open addressing with linear probing. A slot holds the row number plus one, or 0 if it is free.
    */

@@ -21,7 +21,7 @@ export function chunkKey(
   fingerprint: bigint,
   { fromMs, throughMs, checksum }: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">,
 ): string {
-  const separator = hasFolders(schema) ? "/" : ":";
+  const separator = hasStreamFolders(schema) ? "/" : ":";
   const rest = `${fromMs.toString(16)}:${throughMs.toString(16)}:${checksum.toString(16)}`;
   return `${tenant}/${fingerprint.toString(16)}${separator}${rest}`;
 }
@@ -69,6 +69,6 @@ export function fromFilesystemKey(name: string): string {
 }
 
 /** Whether the keys of a schema have a folder for each stream. */
-export function hasFolders(schema: SchemaVersion): boolean {
+export function hasStreamFolders(schema: SchemaVersion): boolean {
   return schema === "v12" || schema === "v13";
 }

@@ -27,7 +27,7 @@ export const LINE_SIZE_LIMIT = 2 ** 30;
 export const MIN_ROW_SIZE = 2;
 
 /** A chunk without a target size is full at this many blocks. */
-export const BLOCKS_WITHOUT_TARGET = 10;
+export const MAX_BLOCKS_WITHOUT_TARGET_SIZE = 10;
 
 /** The bytes that each structured metadata pair adds to a block's accounted size. */
 export const PAIR_SIZE = 8;
@@ -49,6 +49,6 @@ export const MAX_BLOCK_BYTES_LIMIT = 256 * 1024 * 1024;
 export const MAX_SYMBOL_BYTES = 64 * 1024 * 1024;
 
 /** Format bytes of a checkpointed head block. Values up to 3 denote Loki's legacy ordered head. */
-export const HEAD_ORDERED_LAST = 3;
+export const LAST_ORDERED_HEAD_FORMAT = 3;
 export const HEAD_UNORDERED = 4;
 export const HEAD_WITH_METADATA = 5;

@@ -6,7 +6,8 @@ import { blockToRows, rowsToBlock, type TestRow } from "../../../fixtures/chunk/
 import { mergeBlocks, rowsWithin } from "./merge.ts";
 import { sortedByTime } from "./sort.ts";
 
-const row = fc.tuple(
+/** A `[timestamp, line, metadata]` row, from so few values that duplicates are common. */
+const arbitraryRow = fc.tuple(
   fc.bigInt({ min: 1_700_000_000_000_000_000n, max: 1_700_000_000_000_000_012n }),
   fc.constantFrom("", "a", "b", "cc"),
   fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 1 }),
@@ -15,16 +16,16 @@ const row = fc.tuple(
 test("mergeBlocks() sorts rows stably by time and drops duplicates", () => {
   fc.assert(
     fc.property(
-      fc.array(fc.array(row, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
-      (testCase) => {
-        const blocks = testCase.map((rows) => sortedByTime(rowsToBlock(rows)));
+      fc.array(fc.array(arbitraryRow, { maxLength: 30 }), { minLength: 2, maxLength: 4 }),
+      (rowsByBlock) => {
+        const blocks = rowsByBlock.map((rows) => sortedByTime(rowsToBlock(rows)));
         const { block, duplicates } = mergeBlocks(blocks);
         const all = blocks.flatMap(blockToRows);
         const expected = unique(all).sort((a, b) => Number(a[0] > b[0]) - Number(a[0] < b[0]));
         assert.deepEqual(blockToRows(block), expected);
         assert.equal(duplicates, all.length - expected.length);
         const ascending = expected.every(
-          (_, at) => at === 0 || block.starts[at]! >= block.ends[at - 1]!,
+          (_, index) => index === 0 || block.starts[index]! >= block.ends[index - 1]!,
         );
         if (block.scattered !== true)
           assert.ok(ascending, "line offsets ascend unless the block is scattered");
@@ -100,15 +101,15 @@ test("rowsWithin() includes the start and excludes the end", () => {
     [20n, "c"],
     [30n, "d"],
   ]);
-  const testCase = (from: bigint, through: bigint, first: number, end: number) =>
+  const assertRowRange = (from: bigint, through: bigint, first: number, end: number) =>
     assert.deepEqual(rowsWithin(block, from, through), { first, end }, `${from} to ${through}`);
-  testCase(0n, 100n, 0, 4);
-  testCase(10n, 30n, 0, 3);
-  testCase(20n, 21n, 1, 3);
-  testCase(11n, 20n, 1, 1);
-  testCase(31n, 100n, 4, 4);
-  testCase(30n, 10n, 3, 3);
-  testCase(-(2n ** 70n), 2n ** 70n, 0, 4);
+  assertRowRange(0n, 100n, 0, 4);
+  assertRowRange(10n, 30n, 0, 3);
+  assertRowRange(20n, 21n, 1, 3);
+  assertRowRange(11n, 20n, 1, 1);
+  assertRowRange(31n, 100n, 4, 4);
+  assertRowRange(30n, 10n, 3, 3);
+  assertRowRange(-(2n ** 70n), 2n ** 70n, 0, 4);
 });
 
 function unique(rows: readonly TestRow[]): TestRow[] {
@@ -124,7 +125,9 @@ test("mergeBlocks() ignores the order of metadata pairs but not their values", (
   const original = row(["pid", "1"], ["host", "h"]);
   const reordered = row(["host", "h"], ["pid", "1"]);
   // Forty more rows with the same timestamp make deduplication use its hash table.
-  const others = Array.from({ length: 40 }, (_, at) => row(["pid", `${at + 2}`], ["host", "h"]));
+  const others = Array.from({ length: 40 }, (_, index) =>
+    row(["pid", `${index + 2}`], ["host", "h"]),
+  );
   const { block, duplicates } = mergeBlocks([
     rowsToBlock([original, ...others]),
     rowsToBlock([...others.toReversed(), reordered]),

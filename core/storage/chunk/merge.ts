@@ -1,10 +1,7 @@
 /**
- * Merges and deduplicates the decoded blocks of one stream. The blocks are concatenated, their rows
- * are stably sorted by time, and repeated entries are dropped.
- *
- * A block is columnar: row i has the timestamp `times[i]`, the line `text[starts[i], ends[i])` and
- * the metadata pairs from `firsts[i]` up to `firsts[i + 1]`. `lanes` is a view of the timestamps as
- * two 32-bit words each.
+ * Merges decoded blocks of one stream into one block in time order, without duplicates. Blocks
+ * overlap when entries arrive late, are replicated or are flushed twice. The file also has the
+ * helpers that compare the time ranges of blocks. See core/model/block.ts for a block's columns.
  */
 
 import { compareTimes, firstRowAt, timeOrder, toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -49,7 +46,7 @@ export function mergeBlocks(
  * Groups consecutive blocks that overlap in time. Each group ends before all later blocks begin, so
  * it can be merged independently.
  */
-export function overlappingRuns<T extends TimeBounds>(blocks: readonly T[]): T[][] {
+export function groupOverlappingBlocks<T extends TimeBounds>(blocks: readonly T[]): T[][] {
   const runs: { first: number; maxTime: bigint }[] = [];
   blocks.forEach(({ minTime, maxTime }, index) => {
     const run = { first: index, maxTime };
@@ -146,12 +143,9 @@ function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataCo
   for (const { rows: blockRows, metadata } of blocks) {
     const offset = metadata === undefined ? 0 : offsets.get(metadata.symbols)!;
     for (let from = 0; from < blockRows; from++) {
+      const start = metadata === undefined ? 0 : 2 * metadata.firsts[from]!;
       const end = metadata === undefined ? 0 : 2 * metadata.firsts[from + 1]!;
-      for (
-        let position = metadata === undefined ? 0 : 2 * metadata.firsts[from]!;
-        position < end;
-        position++
-      ) {
+      for (let position = start; position < end; position++) {
         const index = metadata!.pairs[position]!;
         // An index past its own table must not reach into the next one.
         pairs[count++] = index < metadata!.symbols.length ? offset + index : symbolCount;
@@ -162,13 +156,9 @@ function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataCo
   return { symbols, firsts, pairs: pairs.subarray(0, count) };
 }
 
-// Orders entries with equal timestamps when replicas differ. Entries that precede a shared entry in
-// one replica stay before it, whichever replica is read first: [v2] and [v1, v2] merge to [v1, v2].
-//
-// Entries already placed keep their order, even if a third replica has them reversed.
-
 /** The concatenated rows of several replicas. */
 export interface ReplicaRows {
+  /** The timestamps, each as two 32-bit words. */
   readonly lanes: Uint32Array;
   /** Row numbers sorted by time, then replica. Undefined if the rows are already in that order. */
   readonly order: Uint32Array | undefined;
@@ -179,8 +169,12 @@ export interface ReplicaRows {
 }
 
 /**
- * Overwrites `kept` with the unique rows in their final order. The rows are held in a linked list
- * (`previous`), so that a run of rows can be moved in front of a shared entry in constant time.
+ * Orders entries with equal timestamps when replicas differ, and writes the result to `kept`.
+ * Entries that precede a shared entry in one replica stay before it, whichever replica is read
+ * first: [b] and [a, b] merge to [a, b]. Entries already placed keep their order, even if a third
+ * replica has them reversed.
+ *
+ * The rows form a linked list (`previous`), so that several can be moved in constant time.
  */
 function orderByReplicas(
   { lanes, order, duplicateOf, replicaByRow }: ReplicaRows,

@@ -1,8 +1,7 @@
 /**
- * Measures the UTF-8 size of a log entry's structured metadata. In a metadata column, a row owns
- * the pairs from `firsts[row]` up to `firsts[row + 1]`, and each pair is two indexes into the
- * string table `symbols`. If the column does not supply the sizes of its symbols, they are cached
- * here, since rows share symbols and one may be 64 kB long.
+ * Measures the UTF-8 size of a log entry's structured metadata. Entries refer to their metadata
+ * names and values by index into a shared list of strings (symbols). One symbol may be 64 kB long
+ * and be used by many entries, so each is measured only once.
  */
 import { utf8Size } from "../../lib/bytes/text.ts";
 import type { MetadataColumn } from "../../model/block.ts";

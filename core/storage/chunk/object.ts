@@ -31,12 +31,12 @@ export interface DecodedObject extends ChunkObject {
 }
 
 /** The value of the `__name__` label in every stored object. */
-const METRIC = "logs";
+const METRIC_NAME_VALUE = "logs";
 
 /** Loki's value of the `encoding` metadata field for log chunks. */
-const LOG_CHUNK = 129;
+const LOG_CHUNK_ENCODING = 129;
 /** A legacy encoding number for the same format. */
-const OLD_LOG_CHUNK = 128;
+const LEGACY_LOG_CHUNK_ENCODING = 128;
 
 const UINT32_SIZE = 4;
 /** The decompression limit for the metadata, which normally holds at most a few dozen labels. */
@@ -84,14 +84,16 @@ export function chunkInObject(bytes: Uint8Array): Uint8Array {
 
 /**
  * Locates the chunk, given only the first bytes of its object. Like `splitObject`, it tries both
- * meanings of the metadata length. Returns undefined if `head` is too short, and throws Corrupt if
+ * meanings of the metadata length. Returns undefined if `objectPrefix` is too short, and throws Corrupt if
  * neither leads to a chunk.
  */
-export function locateChunk(head: Uint8Array): { offset: number; size: number } | undefined {
-  const size = new ByteCursor(head).u32();
+export function locateChunk(
+  objectPrefix: Uint8Array,
+): { offset: number; size: number } | undefined {
+  const size = new ByteCursor(objectPrefix).u32();
   for (const end of [size, size + UINT32_SIZE]) {
-    if (end + 2 * UINT32_SIZE > head.length) return undefined;
-    const cursor = new ByteCursor(head, end);
+    if (end + 2 * UINT32_SIZE > objectPrefix.length) return undefined;
+    const cursor = new ByteCursor(objectPrefix, end);
     const chunkSize = cursor.u32();
     if (cursor.u32() === MAGIC) return { offset: end + UINT32_SIZE, size: chunkSize };
   }
@@ -121,14 +123,14 @@ function formatMetadataJson({
   throughMs,
   labels,
 }: ChunkObject): string {
-  const metric = createLabels([...labels, [METRIC_NAME, METRIC]])
+  const metric = createLabels([...labels, [METRIC_NAME, METRIC_NAME_VALUE]])
     .map(([name, value]) => `${quoteChunkJson(name)}:${quoteChunkJson(value)}`)
     .join(",");
-  return `{"fingerprint":${fingerprint},"userID":${quoteChunkJson(tenant)},"from":${seconds(fromMs)},"through":${seconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK}}`;
+  return `{"fingerprint":${fingerprint},"userID":${quoteChunkJson(tenant)},"from":${formatSeconds(fromMs)},"through":${formatSeconds(throughMs)},"metric":{${metric}},"encoding":${LOG_CHUNK_ENCODING}}`;
 }
 
 /** Formats milliseconds as seconds: 1500 becomes "1.500", and 2000 becomes "2". */
-function seconds(ms: number): string {
+function formatSeconds(ms: number): string {
   const magnitude = Math.abs(ms);
   const fraction = magnitude % 1000;
   const whole = `${ms < 0 ? "-" : ""}${Math.floor(magnitude / 1000)}`;
@@ -138,7 +140,7 @@ function seconds(ms: number): string {
 function parseMetadata(text: string): Omit<ChunkObject, "chunk"> {
   const json = parseJson(text);
   const { userID, from, through, metric, encoding } = json;
-  if (encoding !== LOG_CHUNK && encoding !== OLD_LOG_CHUNK) {
+  if (encoding !== LOG_CHUNK_ENCODING && encoding !== LEGACY_LOG_CHUNK_ENCODING) {
     throw new Corrupt(`object encoding is ${encoding}`);
   }
   if (typeof userID !== "string") throw new Corrupt(`object userID is ${userID}`);
@@ -147,8 +149,8 @@ function parseMetadata(text: string): Omit<ChunkObject, "chunk"> {
   return {
     tenant: userID,
     fingerprint: parseFingerprint(text),
-    fromMs: toMilliseconds(from),
-    throughMs: toMilliseconds(through),
+    fromMs: toMilliformatSeconds(from),
+    throughMs: toMilliformatSeconds(through),
     labels: createLabels(Object.entries(metric).filter(isStreamLabel)),
   };
 }
@@ -174,7 +176,7 @@ function parseFingerprint(text: string): bigint {
   return BigInt(digits);
 }
 
-function toMilliseconds(seconds: unknown): number {
+function toMilliformatSeconds(seconds: unknown): number {
   if (typeof seconds !== "number") throw new Corrupt(`object time is ${seconds}`);
   return Math.round(seconds * 1000);
 }

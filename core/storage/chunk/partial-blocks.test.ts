@@ -1,4 +1,8 @@
-/** Compares chunks that cut the blocks of slow streams early with chunks that do not. */
+/**
+ * To save memory, a chunk with `cutsEarly` compresses the open block of a slow stream before it is
+ * full, and joins these partial blocks when it is closed. These tests compare such a chunk with an
+ * ordinary one that receives the same lines.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { blockToRows, rowsToBlock } from "../../../fixtures/chunk/rows.ts";
@@ -28,33 +32,33 @@ test("partial blocks leave the stored chunk unchanged, also with late lines and 
     const encoding = random.pick([ENCODINGS.snappy, ENCODINGS.none]);
     const options = { ...OPTIONS, encoding, format: random.pick([3, 4] as const) };
     const earlyOptions = { ...options, cutsEarly: true };
-    const plain = new ChunkBuilder(options);
-    let early = new ChunkBuilder(earlyOptions);
+    const ordinaryChunk = new ChunkBuilder(options);
+    let earlyCutChunk = new ChunkBuilder(earlyOptions);
     const maxGapSeconds = random.pick([5, 15, 100]);
-    const lateShare = random.pick([0, 0, 0.05]);
+    const lateProbability = random.pick([0, 0, 0.05]);
     let second = 1000;
     for (let line = random.int(1, 150); line > 0; line--) {
       second += random.int(0, maxGapSeconds);
-      const delaySeconds = random.chance(lateShare) ? random.int(1, 200) : 0;
+      const delaySeconds = random.chance(lateProbability) ? random.int(1, 200) : 0;
       const time = BigInt(second - delaySeconds) * NS_PER_SECOND;
       const rows = rowsToBlock([
         [time, `line ${line} ${"x".repeat(random.int(0, 30))}`, [["k", "v"]]],
       ]);
-      plain.append(rows, 0);
-      early.append(rows, 0);
+      ordinaryChunk.append(rows, 0);
+      earlyCutChunk.append(rows, 0);
       if (random.chance(0.02))
-        early = ChunkBuilder.fromCheckpoint(early.toCheckpoint(), earlyOptions);
+        earlyCutChunk = ChunkBuilder.fromCheckpoint(earlyCutChunk.toCheckpoint(), earlyOptions);
     }
-    extraBlocks += early.blocks.length - plain.blocks.length;
-    const handles = early.handles();
+    extraBlocks += earlyCutChunk.blocks.length - ordinaryChunk.blocks.length;
+    const handles = earlyCutChunk.handles();
     const rowsBefore = await readRows(handles);
-    const stored = await early.close();
-    const expected = await plain.close();
+    const stored = await earlyCutChunk.close();
+    const expected = await ordinaryChunk.close();
     // Late lines may make only one of the two chunks rebuild its blocks.
-    if (lateShare === 0) assert.deepEqual(stored, expected, `seed ${seed}`);
+    if (lateProbability === 0) assert.deepEqual(stored, expected, `seed ${seed}`);
     assert.deepEqual(
-      (await readRows(early.handles())).flat(),
-      (await readRows(plain.handles())).flat(),
+      (await readRows(earlyCutChunk.handles())).flat(),
+      (await readRows(ordinaryChunk.handles())).flat(),
     );
     assert.deepEqual(await readRows(handles), rowsBefore);
   }
@@ -64,6 +68,7 @@ test("partial blocks leave the stored chunk unchanged, also with late lines and 
 test("a fast stream has no partial blocks", () => {
   const builder = new ChunkBuilder({ ...OPTIONS, cutsEarly: true });
   for (let time = 0n; time < 13n; time++) builder.append(rowsToBlock([[time, "x".repeat(100)]]), 0);
+  // Six lines of 100 bytes fill a block. The thirteenth is still in the open block.
   assert.deepEqual(
     builder.blocks.map(({ rows }) => rows),
     [6, 6],

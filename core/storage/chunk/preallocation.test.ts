@@ -22,9 +22,9 @@ function createBuilder(): ChunkBuilder {
  * Appends rows and returns the distinct values that `headMemoryBytes` took. A single value means that
  * no buffer had to grow.
  */
-function fill(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
-  const rowAt = (at: number): TestRow => [BigInt(1000 + at), line, [["level", "info"]]];
-  const rows = rowsToBlock(Array.from({ length: count }, (_, at) => rowAt(at)));
+function appendAndTrackMemory(builder: ChunkBuilder, count: number, line = LINE): Set<number> {
+  const rowAt = (index: number): TestRow => [BigInt(1000 + index), line, [["level", "info"]]];
+  const rows = rowsToBlock(Array.from({ length: count }, (_, index) => rowAt(index)));
   const sizes = new Set<number>();
   for (let row = 0; row < count; row++) {
     builder.append(rows, row);
@@ -37,21 +37,21 @@ test("the successor of a full chunk preallocates a block and encodes the same by
   const full = createBuilder();
   const next = createBuilder();
   const notPreallocated = createBuilder();
-  fill(full, BLOCK_ROWS + 10);
+  appendAndTrackMemory(full, BLOCK_ROWS + 10);
   next.preallocateFrom(full);
   // The memory is allocated only with the first row.
   assert.equal(next.memoryBytes, 0);
-  assert.equal(fill(next, BLOCK_ROWS).size, 1);
-  assert.ok(fill(notPreallocated, BLOCK_ROWS).size > 5);
+  assert.equal(appendAndTrackMemory(next, BLOCK_ROWS).size, 1);
+  assert.ok(appendAndTrackMemory(notPreallocated, BLOCK_ROWS).size > 5);
   assert.deepEqual(await next.close(), await notPreallocated.close());
 });
 
 test("the successor of a small chunk stays small, and preallocation keeps existing rows", () => {
   const small = createBuilder();
   const next = createBuilder();
-  fill(small, 20);
+  appendAndTrackMemory(small, 20);
   next.preallocateFrom(small);
-  assert.ok(Math.max(...fill(next, 5, "short")) < 1000);
+  assert.ok(Math.max(...appendAndTrackMemory(next, 5, "short")) < 1000);
   next.preallocateFrom(small);
   assert.equal(next.rows, 5);
 });

@@ -23,7 +23,8 @@ function randomRow(random: Random, tail: RowTail): Uint8Array {
   const pairs = new ByteWriter();
   const count = random.pick([0, 0, 1, 5, 200]);
   pairs.uvarint(count);
-  for (let at = 0; at < 2 * count; at++) pairs.uvarint(random.pick([0, 127, 128, 2 ** 40]));
+  for (let index = 0; index < 2 * count; index++)
+    pairs.uvarint(random.pick([0, 127, 128, 2 ** 40]));
   if (tail === "sized-pairs") row.uvarint(pairs.size);
   if (tail !== "none") row.raw(pairs.view());
   return row.view();
@@ -43,7 +44,7 @@ test("takeRows() returns exactly the selected rows, and rejects a truncated row"
     const text = concat(rows);
     const positions = [...rows.keys()].filter(() => random.chance(0.4));
     const taken = takeRows(text, positions, tail);
-    assert.deepEqual(taken.text, concat(positions.map((at) => rows[at]!)));
+    assert.deepEqual(taken.text, concat(positions.map((index) => rows[index]!)));
     assert.equal(splitRows(taken.text, { maxRows: 8, tail, symbols: [] }).rows, positions.length);
     // Cuts off part or all of the last row.
     const truncated = text.subarray(0, -random.int(1, rows[7]!.length + 1));

@@ -1,7 +1,12 @@
 /**
- * Slices and merges the decoded blocks that several ingesters hold for one stream. These replicas
- * have mostly the same entries, but their block boundaries differ. A block is `scattered` if its
- * lines are not in row order within its text.
+ * With replication, a query receives the same log entries from several ingesters, each of which has
+ * divided them into blocks differently. This file has the steps that reduce them to one copy:
+ * - `sliceRows` cuts a block down to some of its rows;
+ * - `trimBlockText` and `compactBlock` drop the data that such a slice no longer uses;
+ * - `mergeReplicas` combines the blocks and removes the duplicates.
+ *
+ * A `Block` keeps all its lines in one buffer, `text`. Row i is the entry with the timestamp
+ * `times[i]` and the line from `starts[i]` to `ends[i]`.
  */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
@@ -27,11 +32,12 @@ export function sliceRows(block: Block, first: number, end: number): Block {
 }
 
 /**
- * Narrows the text to the range that the rows occupy, so less is searched and copied. The new view
- * is never released to the pool.
+ * Returns the block with its text narrowed to the bytes from its first line to its last, without
+ * copying them. The narrowed text is a new view, which is never returned to the buffer pool.
  */
 export function trimBlockText(block: Block): Block {
   const { rows, text } = block;
+  // The lines of a scattered block may lie anywhere in the text, so all of it is kept.
   if (block.scattered || rows === 0) return { ...block, text: text.subarray() };
   const first = block.starts[0]!;
   const starts = new Uint32Array(rows);
@@ -44,22 +50,26 @@ export function trimBlockText(block: Block): Block {
 }
 
 /**
- * Like `mergeBlocks`, for non-empty blocks. Consecutive blocks with the same replica ID belong to
- * one replica. Nothing is copied if one block has every entry.
+ * Merges non-empty blocks of one stream in time order, and counts the duplicates removed. Usually
+ * one block has every entry, and it is returned without copying.
+ *
+ * `replicaIds[i]` identifies the ingester that `blocks[i]` came from, which matters for the order
+ * of entries with equal timestamps. The blocks of one ingester must be adjacent.
  */
 export function mergeReplicas(
   blocks: readonly Block[],
   replicaIds: readonly number[] = blocks.map((_, index) => index),
 ): { block: Block; duplicates: number } {
-  const block = blocks.reduce((largest, other) => (other.rows > largest.rows ? other : largest));
-  if (!blocks.every((other) => other === block || isSliceOf(other, block)))
-    return mergeBlocks(blocks.map(compactBlock), replicaIds);
-  return { block, duplicates: blocks.reduce((sum, { rows }) => sum + rows, 0) - block.rows };
+  const largest = blocks.reduce((best, block) => (block.rows > best.rows ? block : best));
+  const largestHasAll = blocks.every((block) => block === largest || isSliceOf(block, largest));
+  if (!largestHasAll) return mergeBlocks(blocks.map(compactBlock), replicaIds);
+  const totalRows = blocks.reduce((sum, { rows }) => sum + rows, 0);
+  return { block: largest, duplicates: totalRows - largest.rows };
 }
 
 /**
- * Drops unused text and symbols, which a merge or a worker task would otherwise copy. The symbols
- * may belong to a whole chunk.
+ * Returns a block with the same rows that is cheap to copy or send to a worker. A slice still
+ * refers to the whole text of its block and to all metadata strings (symbols) of its chunk.
  */
 export function compactBlock(block: Block): Block {
   const { scattered, metadata, rows } = block;
@@ -76,25 +86,37 @@ function isSliceOf(part: Block, whole: Block): boolean {
   if (end - first !== part.rows) return false;
   const partTimeWords = toLanes(part.times);
   const wholeTimeWords = toLanes(whole.times);
-  const text = toDataView(part.text);
+  const partText = toDataView(part.text);
   const wholeText = toDataView(whole.text);
-  const hasPairs = part.metadata !== undefined || whole.metadata !== undefined;
-  for (let row = 0, other = first; other < end; row++, other++) {
+  const hasMetadata = part.metadata !== undefined || whole.metadata !== undefined;
+  for (let row = 0, wholeRow = first; wholeRow < end; row++, wholeRow++) {
     const size = part.ends[row]! - part.starts[row]!;
     const isSame =
-      compareTimes(partTimeWords, row, wholeTimeWords, other) === 0 &&
-      whole.ends[other]! - whole.starts[other]! === size &&
-      sameBytes(text, part.starts[row]!, wholeText, whole.starts[other]!, size) &&
-      (!hasPairs || samePairs(getRowPairs(part.metadata, row), getRowPairs(whole.metadata, other)));
+      compareTimes(partTimeWords, row, wholeTimeWords, wholeRow) === 0 &&
+      whole.ends[wholeRow]! - whole.starts[wholeRow]! === size &&
+      sameBytes(partText, part.starts[row]!, wholeText, whole.starts[wholeRow]!, size) &&
+      (!hasMetadata ||
+        samePairs(getRowPairs(part.metadata, row), getRowPairs(whole.metadata, wholeRow)));
     if (!isSame) return false;
   }
   return true;
 }
 
-function sameBytes(left: DataView, a: number, right: DataView, b: number, size: number): boolean {
+/** Compares four bytes at a time, and then the remainder. */
+function sameBytes(
+  left: DataView,
+  leftStart: number,
+  right: DataView,
+  rightStart: number,
+  size: number,
+): boolean {
   let offset = 0;
-  while (offset + 4 <= size && left.getInt32(a + offset, true) === right.getInt32(b + offset, true))
+  while (
+    offset + 4 <= size &&
+    left.getInt32(leftStart + offset, true) === right.getInt32(rightStart + offset, true)
+  )
     offset += 4;
-  while (offset < size && left.getUint8(a + offset) === right.getUint8(b + offset)) offset++;
+  while (offset < size && left.getUint8(leftStart + offset) === right.getUint8(rightStart + offset))
+    offset++;
   return offset === size;
 }

@@ -18,7 +18,7 @@ export function shareSymbols(symbols: readonly string[]): SharedSymbols {
   const previous = encodedCache.get(symbols) ?? { count: 0, bytes: new Uint8Array(0) };
   if (previous.count === symbols.length) return previous;
   const added = new ByteWriter();
-  for (let at = previous.count; at < symbols.length; at++) added.string(symbols[at]!);
+  for (let index = previous.count; index < symbols.length; index++) added.string(symbols[index]!);
   const size = previous.bytes.length + added.size;
   const fits = size <= previous.bytes.buffer.byteLength;
   // A new buffer has 25% spare room for later symbols.

@@ -37,30 +37,30 @@ export class SmallHead {
   readonly #symbols: SymbolTable;
 
   /**
-   * Returns a new head with the rows of `before` and the given row. Returns undefined unless the
+   * Returns a new head with the rows of `previousHead` and the given row. Returns undefined unless the
    * row is the newest, has no metadata and fits the limits. This avoids a temporary HeadBlock,
    * which would dominate the cost of a burst of new streams.
    */
   static tryAppend(
-    before: SmallHead,
+    previousHead: SmallHead,
     { times, text, starts, ends, metadata }: Block,
     row: number,
     headFormat: HeadFormat,
   ): SmallHead | undefined {
     const lineSize = ends[row]! - starts[row]!;
-    const size = before.size + lineSize;
-    const rows = before.rows + 1;
+    const size = previousHead.size + lineSize;
+    const rows = previousHead.rows + 1;
     if (rows > MAX_ROWS || size > MAX_SIZE) return undefined;
     if (metadata !== undefined && headFormat.format >= 4) return undefined;
     const maxTime = times[row]!;
-    if (rows > 1 && maxTime <= before.maxTime) return undefined;
+    if (rows > 1 && maxTime <= previousHead.maxTime) return undefined;
     scratch.reset();
-    scratch.raw(before.#payload);
+    scratch.raw(previousHead.#payload);
     scratch.varint64From(toLanes(times), row);
     scratch.uvarint(lineSize);
     scratch.slice(text, starts[row]!, ends[row]!);
     if (headFormat.format >= 4) scratch.u16(EMPTY_TAIL);
-    const minTime = rows > 1 ? before.minTime : maxTime;
+    const minTime = rows > 1 ? previousHead.minTime : maxTime;
     return new SmallHead({ rows, size, minTime, maxTime }, scratch.take(), headFormat);
   }
 

@@ -1,4 +1,7 @@
-/** Compares spilled chunks with the same chunks in memory, on generated entries. */
+/**
+ * A chunk that waits for the object store can be moved from memory to disk (spilled). This tests,
+ * on random entries, that it reads and encodes the same afterwards.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8 } from "../../lib/bytes/text.ts";

@@ -22,7 +22,7 @@ export function decodeSymbols(bytes: Uint8Array, count: number): readonly string
 }
 
 /** Decodes symbols on demand, for readers of few rows. An out-of-range index reads as "". */
-export function symbolLookup(bytes: Uint8Array, count: number): (index: number) => string {
+export function createSymbolLookup(bytes: Uint8Array, count: number): (index: number) => string {
   if (count > bytes.length) throw new Corrupt(`${count} symbols claimed in ${bytes.length} bytes`);
   const cursor = new ByteCursor(bytes);
   const offsets = new Uint32Array(count);

@@ -23,7 +23,7 @@ import type {
   ObjectStore,
   PutOptions,
 } from "../../ports/object-store.ts";
-import { RECENT_MS } from "../store/index/listings.ts";
+import { MAX_LISTING_LAG_MS } from "../store/index/listings.ts";
 import { isListed, objectExists } from "../store/objects/visibility.ts";
 import { isIndexKey } from "../tsdb/table.ts";
 import { DELETE_PROGRESS_PREFIX, MARKS_PREFIX } from "./keys.ts";
@@ -130,12 +130,12 @@ export class ConsistentListingStore implements ObjectStore {
 
   async #waitUntilListed(key: string): Promise<void> {
     const { clock, logger, signal } = this.#options;
-    const deadlineMs = clock.ticksMs() + RECENT_MS;
+    const deadlineMs = clock.ticksMs() + MAX_LISTING_LAG_MS;
     for (let attempt = 1; ; attempt++) {
       if (this.#deleted.has(key) || (await isListed(this.#store, key))) return;
       if (clock.ticksMs() >= deadlineMs) {
         throw new Unavailable(
-          `the store does not list ${key} ${RECENT_MS / 60_000} minutes after its upload`,
+          `the store does not list ${key} ${MAX_LISTING_LAG_MS / 60_000} minutes after its upload`,
         );
       }
       if (attempt === 1)

@@ -5,7 +5,7 @@
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
-import { type ChunkName, hasFolders } from "../chunk/keys.ts";
+import { type ChunkName, hasStreamFolders } from "../chunk/keys.ts";
 import { readChunkName } from "../repair/chunk-name.ts";
 import { type Table, tablesFor } from "../tsdb/table.ts";
 import { ChunkSet } from "./chunk-set.ts";
@@ -55,7 +55,7 @@ const WHOLE_STORE = "";
 
 function prefixesToList({ schema, deleteRun }: OrphanSearchOptions): string[] {
   // Older schemas have no tenant folders on a filesystem.
-  const hasTenantFolders = schema.every((period) => hasFolders(period.schema));
+  const hasTenantFolders = schema.every((period) => hasStreamFolders(period.schema));
   if (deleteRun === undefined || !hasTenantFolders) return [WHOLE_STORE];
   return Array.from(deleteRun.tenants, (tenant) => `${tenant}/`);
 }

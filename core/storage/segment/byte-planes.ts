@@ -23,13 +23,13 @@ export function splitPlanes(values: Int32Array): Uint8Array[] {
 /** Returns the bitwise OR of all values. */
 export function usedBits(values: Int32Array): number {
   let used = 0;
-  for (let at = 0; at < values.length; at++) used |= values[at]!;
+  for (let index = 0; index < values.length; index++) used |= values[index]!;
   return used;
 }
 
 function extractPlane(values: Int32Array, shift: number): Uint8Array {
   const plane = new Uint8Array(values.length);
-  for (let at = 0; at < values.length; at++) plane[at] = values[at]! >> shift;
+  for (let index = 0; index < values.length; index++) plane[index] = values[index]! >> shift;
   return plane;
 }
 
@@ -77,23 +77,41 @@ function fullPlanes(parts: readonly Uint8Array[], first: number, count: number):
 
 function joinTwo(low: Uint8Array, high: Uint8Array): Uint16Array {
   const values = new Uint16Array(low.length);
-  for (let at = 0; at < low.length; at++) values[at] = low[at]! | (high[at]! << 8);
+  for (let index = 0; index < low.length; index++)
+    values[index] = low[index]! | (high[index]! << 8);
   return values;
 }
 
-function joinFour(a: Uint8Array, b: Uint8Array, c: Uint8Array, d: Uint8Array): Uint32Array {
-  const values = new Uint32Array(a.length);
-  for (let at = 0; at < a.length; at++) {
-    values[at] = a[at]! | (b[at]! << 8) | (c[at]! << 16) | (d[at]! << 24);
+function joinFour(
+  plane0: Uint8Array,
+  plane1: Uint8Array,
+  plane2: Uint8Array,
+  plane3: Uint8Array,
+): Uint32Array {
+  const values = new Uint32Array(plane0.length);
+  for (let index = 0; index < plane0.length; index++) {
+    values[index] =
+      plane0[index]! | (plane1[index]! << 8) | (plane2[index]! << 16) | (plane3[index]! << 24);
   }
   return values;
 }
 
-function sumFour(a: Uint8Array, b: Uint8Array, c: Uint8Array, d: Uint8Array): Uint32Array {
-  const sums = new Uint32Array(a.length);
-  for (let at = 0, sum = 0; at < a.length; at++) {
-    sum = (sum + (a[at]! | (b[at]! << 8) | (c[at]! << 16) | (d[at]! << 24))) | 0;
-    sums[at] = sum;
+function sumFour(
+  plane0: Uint8Array,
+  plane1: Uint8Array,
+  plane2: Uint8Array,
+  plane3: Uint8Array,
+): Uint32Array {
+  const sums = new Uint32Array(plane0.length);
+  for (let index = 0, sum = 0; index < plane0.length; index++) {
+    sum =
+      (sum +
+        (plane0[index]! |
+          (plane1[index]! << 8) |
+          (plane2[index]! << 16) |
+          (plane3[index]! << 24))) |
+      0;
+    sums[index] = sum;
   }
   return sums;
 }

@@ -35,6 +35,10 @@ export interface ChunkEntry {
 const ENTRY_BYTES = 68;
 const LOCATION_COLUMNS = ["group", "ordinal", "firstRow", "rows", "firstBlock", "blocks"] as const;
 
+/**
+ * Each typed array is one column, with an element per chunk, and is a view into `bytes`. The
+ * columns are named after the fields of `ChunkEntry` and `ChunkLocation`.
+ */
 export class ChunkTable {
   readonly bytes: Uint8Array;
   readonly count: number;

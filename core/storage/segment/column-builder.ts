@@ -129,16 +129,16 @@ export class ColumnBuilder {
     const counts = countIds(ids, this.values.count);
     const costs = valueCosts(this.values);
     const rows = this.rows.values;
-    const expensive: [from: number, end: number][] = [];
-    let expensiveBytes = 0;
-    let at = 0;
+    const overBudgetRanges: [from: number, end: number][] = [];
+    let overBudgetBytes = 0;
+    let position = 0;
     for (const chunkEnd of chunkEnds) {
-      const from = at;
+      const from = position;
       let bytes = 0;
       let distinct = 0;
       let valueCount = 0;
-      for (; at < ids.length && rows[at]! < chunkEnd; at++) {
-        const id = ids[at]!;
+      for (; position < ids.length && rows[position]! < chunkEnd; position++) {
+        const id = ids[position]!;
         if (id === NO_VALUE) continue;
         // The cost of a value is divided among the rows that have it.
         const share = 1 / counts[id]!;
@@ -149,11 +149,11 @@ export class ColumnBuilder {
       const areShort = bytes <= MAX_AVERAGE_VALUE_BYTES * valueCount;
       const areRepeated = MIN_REPEATS * distinct <= valueCount;
       if (areShort || areRepeated) continue;
-      expensive.push([from, at]);
-      expensiveBytes += bytes;
+      overBudgetRanges.push([from, position]);
+      overBudgetBytes += bytes;
     }
-    if (expensiveBytes > ALLOWANCE_BYTES)
-      for (const [from, end] of expensive) this.#dropNonEmpty(ids.subarray(from, end));
+    if (overBudgetBytes > ALLOWANCE_BYTES)
+      for (const [from, end] of overBudgetRanges) this.#dropNonEmpty(ids.subarray(from, end));
     return ids;
   }
 
@@ -275,23 +275,24 @@ export class ValueCopier {
 
 function countIds(ids: Int32Array, distinct: number): Int32Array {
   const counts = new Int32Array(distinct);
-  for (let at = 0; at < ids.length; at++) if (ids[at] !== NO_VALUE) counts[ids[at]!]!++;
+  for (let position = 0; position < ids.length; position++)
+    if (ids[position] !== NO_VALUE) counts[ids[position]!]!++;
   return counts;
 }
 
 /** Returns the IDs that occur exactly once, in row order. */
 function findSingleUseIds(ids: Int32Array, counts: Int32Array): number[] {
   const singles: number[] = [];
-  for (let at = 0; at < ids.length; at++) {
-    if (ids[at] !== NO_VALUE && counts[ids[at]!] === 1) singles.push(ids[at]!);
+  for (let position = 0; position < ids.length; position++) {
+    if (ids[position] !== NO_VALUE && counts[ids[position]!] === 1) singles.push(ids[position]!);
   }
   return singles;
 }
 
 function idsToCodes(ids: Int32Array, codeById: Int32Array): Int32Array {
   const codes = new Int32Array(ids.length);
-  for (let at = 0; at < ids.length; at++)
-    codes[at] = ids[at] === NO_VALUE ? UNKNOWN : codeById[ids[at]!]!;
+  for (let position = 0; position < ids.length; position++)
+    codes[position] = ids[position] === NO_VALUE ? UNKNOWN : codeById[ids[position]!]!;
   return codes;
 }
 
@@ -309,9 +310,9 @@ function valueCost({ bytes, offsets }: Interner, id: number): number {
   const start = offsets[id]!;
   const end = offsets[id + 1]!;
   // The first byte is not examined, which allows for a sign.
-  let at = start + 1;
-  while (at < end && isDigitOrDot(bytes[at]!)) at++;
-  return end - at <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
+  let position = start + 1;
+  while (position < end && isDigitOrDot(bytes[position]!)) position++;
+  return end - position <= MAX_UNIT_BYTES ? (end - start) >> 1 : end - start;
 }
 
 function isDigitOrDot(byte: number): boolean {
@@ -332,6 +333,6 @@ function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: n
 }
 
 export function isAscii(bytes: Uint8Array, start: number, end: number): boolean {
-  for (let at = start; at < end; at++) if (bytes[at]! >= 0x80) return false;
+  for (let position = start; position < end; position++) if (bytes[position]! >= 0x80) return false;
   return true;
 }

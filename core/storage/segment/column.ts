@@ -1,11 +1,11 @@
 /**
- * Encodes and decodes a dictionary column of an index segment, which holds one field's value for
- * each log line ("row"). Each row has a code: ABSENT (no value), UNKNOWN (value not stored), or,
- * from FIRST_VALUE on, the dictionary entry `text[offsets[code], offsets[code + 1])`.
+ * Encodes and decodes a column of an index segment. A column holds one field's value for each log
+ * line (row), so that a query can filter or group by the field without parsing lines.
  *
- * An encoded column is a list of byte arrays ("parts"): a header, the dictionary text, the value
- * sizes, the codes and, if the column is sparse, the gaps between its rows. Each integer array
- * takes four parts ("planes"), one per byte position.
+ * Each distinct value is stored once, in a dictionary, and rows hold small integer codes. For
+ * example, the rows "info", "warn", "info" become the dictionary "info", "warn" and the codes
+ * FIRST_VALUE, FIRST_VALUE + 1, FIRST_VALUE. The code ABSENT marks a row without the field, and
+ * UNKNOWN one whose value was not worth storing.
  */
 import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import { findRowsWithCode } from "../../lib/bytes/scan-kernel.ts";
@@ -22,6 +22,7 @@ import {
 import { joinPlanes, PLANES, splitPlanes, sumPlanes } from "./byte-planes.ts";
 import { newBitmap } from "./row-set.ts";
 
+/** A column that is ready to be encoded. */
 export interface ColumnData {
   /** The rows that are not ABSENT, ascending, and their codes. */
   readonly rows: Int32Array;
@@ -34,6 +35,7 @@ export interface ColumnData {
    * It is 0 if the column does not use the marker.
    */
   readonly firstSingle: number;
+  /** The dictionary's values, concatenated. */
   readonly text: Uint8Array;
   /**
    * The value with code c takes `sizes[c + 1]` bytes of `text`, so the running sums of this array
@@ -63,6 +65,11 @@ const SIZES_PART = 2;
 const CODES_PART = SIZES_PART + PLANES;
 const ROW_GAPS_PART = CODES_PART + PLANES;
 
+/**
+ * Returns the column as a list of byte arrays (parts): a header, the dictionary text, the value
+ * sizes, the codes and, if the column is sparse, the gaps between its rows. Each integer array
+ * takes four parts, one per byte position (see byte-planes.ts).
+ */
 export function encodeColumn(column: ColumnData): Uint8Array[] {
   const { rows, codes, firstSingle, text, sizes, hasExactPresence } = column;
   const firstRow = rows[0]!;
@@ -73,7 +80,7 @@ export function encodeColumn(column: ColumnData): Uint8Array[] {
   header.uvarint(hasExactPresence ? 1 : 0);
   const parts = [header.take(), text, ...splitPlanes(sizes)];
   if (rows.length < SPARSE_SHARE * rowRangeSize) {
-    const gaps = rows.map((row, at) => (at === 0 ? 0 : row - rows[at - 1]!));
+    const gaps = rows.map((row, index) => (index === 0 ? 0 : row - rows[index - 1]!));
     return [...parts, ...splitPlanes(codes), ...splitPlanes(gaps)];
   }
   return [...parts, ...splitPlanes(toDenseCodes(rows, codes, rowRangeSize))];
@@ -81,7 +88,7 @@ export function encodeColumn(column: ColumnData): Uint8Array[] {
 
 function toDenseCodes(rows: Int32Array, codes: Int32Array, rowRangeSize: number): Int32Array {
   const dense = new Int32Array(rowRangeSize);
-  for (let at = 0; at < rows.length; at++) dense[rows[at]! - rows[0]!] = codes[at]!;
+  for (let index = 0; index < rows.length; index++) dense[rows[index]! - rows[0]!] = codes[index]!;
   return dense;
 }
 

@@ -39,7 +39,7 @@ export function computeDigests(
   const offsetMs = startMs - firstCell * widthMs;
   const sums = new Int32Array(2 * (Math.floor((offsetMs + times.at(-1)!) / widthMs) + 2));
   const pairs = new PairHashes();
-  let at = 0;
+  let position = 0;
   for (const { rows, times: blockTimes, text, starts, ends, metadata } of blocks) {
     const timeWords = new Int32Array(blockTimes.buffer, blockTimes.byteOffset, 2 * rows);
     const view = toDataView(text);
@@ -48,12 +48,12 @@ export function computeDigests(
       hash[1] = timeWords[2 * row + 1]!;
       if (metadata !== undefined) pairs.add(metadata, row);
       mixIn(view, starts[row]!, ends[row]!);
-      const cell = Math.floor((offsetMs + times[at++]!) / widthMs);
+      const cell = Math.floor((offsetMs + times[position++]!) / widthMs);
       sums[2 * cell + 2] = (sums[2 * cell + 2]! + hash[0]!) | 0;
       sums[2 * cell + 3] = (sums[2 * cell + 3]! + hash[1]!) | 0;
     }
   }
-  for (let at = 2; at < sums.length; at++) sums[at]! += sums[at - 2]!;
+  for (let position = 2; position < sums.length; position++) sums[position]! += sums[position - 2]!;
   return { widthMs, firstCell, sums };
 }
 
@@ -61,7 +61,8 @@ export function encodeDigests({ widthMs, firstCell, sums }: Digests): Uint8Array
   const out = new ByteWriter(16 + 4 * sums.length);
   out.u8(Math.round(Math.log2(widthMs)));
   out.varint64(BigInt(firstCell));
-  for (let at = 2; at < sums.length; at++) out.u32((sums[at]! - sums[at - 2]!) >>> 0);
+  for (let position = 2; position < sums.length; position++)
+    out.u32((sums[position]! - sums[position - 2]!) >>> 0);
   return out.view();
 }
 
@@ -73,7 +74,8 @@ export function decodeDigests(encoded: Uint8Array): Digests {
   if (shift > MAX_CELL_SHIFT || cursor.remaining % 8 !== 0)
     throw new Corrupt(`digests of ${cursor.remaining} bytes claim cells of 2^${shift} ms`);
   const sums = new Int32Array(cursor.remaining / 4 + 2);
-  for (let at = 2; at < sums.length; at++) sums[at] = sums[at - 2]! + cursor.u32();
+  for (let position = 2; position < sums.length; position++)
+    sums[position] = sums[position - 2]! + cursor.u32();
   return { widthMs: 2 ** shift, firstCell, sums };
 }
 
@@ -85,33 +87,34 @@ const hash = new Int32Array(2);
  * collide.
  */
 function mixIn(text: DataView, start: number, end: number): void {
-  let a = Math.imul(hash[0]!, 0x85ebca77);
-  let b = hash[1]!;
-  let at = start;
-  // The length is mixed in first, and then each four-byte word. `left` counts the words still to
+  let firstHalf = Math.imul(hash[0]!, 0x85ebca77);
+  let secondHalf = hash[1]!;
+  let position = start;
+  // The length is mixed in first, and then each four-byte word. `wordsLeft` counts the words still to
   // load.
-  for (let word = end - start, left = (word + 3) >> 2; ; left--) {
-    a = Math.imul(a ^ word, 0x9e3779b1);
-    a ^= a >>> 15;
-    b = Math.imul(b ^ a, 0x85ebca77);
-    b ^= b >>> 13;
-    if (left === 0) break;
-    word = at + 4 <= end ? text.getInt32(at, true) : lastWord(text, at, end);
-    at += 4;
+  for (let word = end - start, wordsLeft = (word + 3) >> 2; ; wordsLeft--) {
+    firstHalf = Math.imul(firstHalf ^ word, 0x9e3779b1);
+    firstHalf ^= firstHalf >>> 15;
+    secondHalf = Math.imul(secondHalf ^ firstHalf, 0x85ebca77);
+    secondHalf ^= secondHalf >>> 13;
+    if (wordsLeft === 0) break;
+    word = position + 4 <= end ? text.getInt32(position, true) : lastWord(text, position, end);
+    position += 4;
   }
   for (let round = 0; round < 2; round++) {
-    a = Math.imul(a ^ b, 0xc2b2ae3d);
-    a ^= a >>> 16;
-    b = Math.imul(b ^ a, 0x27d4eb2f);
-    b ^= b >>> 15;
+    firstHalf = Math.imul(firstHalf ^ secondHalf, 0xc2b2ae3d);
+    firstHalf ^= firstHalf >>> 16;
+    secondHalf = Math.imul(secondHalf ^ firstHalf, 0x27d4eb2f);
+    secondHalf ^= secondHalf >>> 15;
   }
-  hash[0] = a;
-  hash[1] = b;
+  hash[0] = firstHalf;
+  hash[1] = secondHalf;
 }
 
 function lastWord(text: DataView, start: number, end: number): number {
   let word = 0;
-  for (let at = start; at < end; at++) word |= text.getUint8(at) << (8 * (at - start));
+  for (let position = start; position < end; position++)
+    word |= text.getUint8(position) << (8 * (position - start));
   return word;
 }
 
@@ -131,8 +134,8 @@ class PairHashes {
       this.#cache = new Int32Array(3 * (symbols.length + 1));
     }
     const cache = this.#cache;
-    let a = hash[0]!;
-    let b = hash[1]!;
+    let firstHalf = hash[0]!;
+    let secondHalf = hash[1]!;
     for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
       // Out-of-range symbols share one extra slot and hash as empty strings.
       const name = Math.min(pairs[2 * pair]!, symbols.length);
@@ -146,11 +149,11 @@ class PairHashes {
         cache[3 * value + 1] = hash[0];
         cache[3 * value + 2] = hash[1];
       }
-      a = (a + cache[3 * value + 1]!) | 0;
-      b = (b + cache[3 * value + 2]!) | 0;
+      firstHalf = (firstHalf + cache[3 * value + 1]!) | 0;
+      secondHalf = (secondHalf + cache[3 * value + 2]!) | 0;
     }
-    hash[0] = a;
-    hash[1] = b;
+    hash[0] = firstHalf;
+    hash[1] = secondHalf;
   }
 
   #mixText(text: string): void {

@@ -1,7 +1,8 @@
 /**
- * Takes the parsed lines of a flushed chunk out of the in-memory row groups that hold them, so that
- * its stored segment can be built without parsing them again. The result refers to nothing of those
- * groups, which may be freed before the build starts on another thread.
+ * Saves parsing a chunk's lines twice. The ingester has already parsed them for its in-memory
+ * index, mixed with the lines of other chunks. When the chunk is flushed, `extractLines` copies out
+ * its share, from which the stored index is then built. The copy is self-contained, so it can go to
+ * another thread and outlive the in-memory index.
  */
 import { sumRows } from "../../model/block.ts";
 import { LineParser, type ParsedLines, type Pause } from "./line-parser.ts";
@@ -10,9 +11,9 @@ import { MAX_ROWS } from "./memory-group-builder.ts";
 
 /** Preparing to copy from a group costs as much as parsing about this many lines. */
 const MIN_AVERAGE_RUN_ROWS = 32;
-const STEP_ROWS = 2048;
+const ROWS_BETWEEN_PAUSES = 2048;
 
-/** Consecutive rows of a group. */
+/** Consecutive rows of the in-memory index that belong to the chunk. */
 interface Run {
   readonly group: MemoryGroup;
   readonly firstRow: number;
@@ -39,8 +40,8 @@ async function copyRuns(runs: readonly Run[], pause: Pause): Promise<ParsedLines
   const parser = new LineParser();
   for (const { group, firstRow, rows } of runs) {
     const end = firstRow + rows;
-    for (let row = firstRow; row < end; row += STEP_ROWS) {
-      parser.copyRows(group.data.lines, row, Math.min(end, row + STEP_ROWS));
+    for (let row = firstRow; row < end; row += ROWS_BETWEEN_PAUSES) {
+      parser.copyRows(group.data.lines, row, Math.min(end, row + ROWS_BETWEEN_PAUSES));
       await pause();
     }
   }

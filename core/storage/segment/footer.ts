@@ -21,24 +21,26 @@ const TRAILER_BYTES = 8;
 export const MAX_GROUP_ROWS = 1 << 21;
 
 /**
- * Describes one row group. `S` is a reference to a section: an object while building, and a section
+ * Describes one row group. `SectionRef` is a reference to a section: an object while building, and a section
  * number once stored.
  */
-export interface GroupEntry<S = number> {
+export interface GroupEntry<SectionRef = number> {
   readonly rows: number;
   /** The earliest timestamp, in Unix milliseconds. Row timestamps are relative to it. */
   readonly baseMs: number;
   readonly firstBlock: number;
   /** A bit set of the kinds of ID that are fully indexed in every block of the group. */
   readonly coverage: number;
-  readonly timestamps: S;
-  readonly lengths: S;
-  readonly digests: S;
-  readonly json: S;
-  readonly logfmt: S;
+  /** The sections with each row's timestamp and line length, and each chunk's content hashes. */
+  readonly timestamps: SectionRef;
+  readonly lengths: SectionRef;
+  readonly digests: SectionRef;
+  /** The sections that list the fields which each parser finds in each row. */
+  readonly json: SectionRef;
+  readonly logfmt: SectionRef;
   /** The section of each field column, or null if the column stores no values. */
-  readonly fields: readonly (S | null)[];
-  readonly metadata: readonly MetadataEntry<S>[];
+  readonly fields: readonly (SectionRef | null)[];
+  readonly metadata: readonly MetadataEntry<SectionRef>[];
   /** Whether `metadata` lists every name that occurs in the group. */
   readonly hasAllMetadata: boolean;
   /**
@@ -46,30 +48,31 @@ export interface GroupEntry<S = number> {
    * `http_method`, not `http.method`.
    */
   readonly hasNormalizedOverflow?: true;
-  readonly terms: S;
-  readonly postings: readonly S[];
+  /** The dictionary of searchable words, and the pages that list the rows of each word. */
+  readonly terms: SectionRef;
+  readonly postings: readonly SectionRef[];
   /** The Bloom filter of the rare words that were left out of `terms`, if there is one. */
-  readonly gramFilter: S | null;
+  readonly gramFilter: SectionRef | null;
   /** Bit m is set if any row has marker term m (see `MARKERS` in terms.ts). */
   readonly markers: number;
 }
 
-export interface MetadataEntry<S = number> {
+export interface MetadataEntry<SectionRef = number> {
   readonly name: string;
-  readonly column: S;
+  readonly column: SectionRef;
   /** Whether any of this name's values are stored in its column. */
   readonly hasValues: boolean;
   /** Whether any values were left out of the column. Those are hashed into the ID index instead. */
   readonly hasKeys: boolean;
 }
 
-export interface Footer<S = number> {
+export interface Footer<SectionRef = number> {
   /**
    * The part that is stored as JSON. `ids` locates the ID index, which maps hashes of identifiers
    * such as UUIDs to blocks.
    */
   readonly directory: {
-    readonly groups: readonly GroupEntry<S>[];
+    readonly groups: readonly GroupEntry<SectionRef>[];
     readonly ids: {
       readonly firstPage: number;
       readonly pages: number;

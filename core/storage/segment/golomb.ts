@@ -1,7 +1,10 @@
 /**
- * Exponential-Golomb coding of integers below 2^30, most significant bit first. With order k, a
- * value is written as the binary number `value + 2^k`. If that takes n bits, n - k - 1 zeros
- * precede it. For example, with order 1, 0 is `10`, 1 is `11` and 2 is `0100`.
+ * Exponential-Golomb coding: a variable-length bit code in which small integers take few bits.
+ * Index segments use it for the gaps in sorted lists of numbers. Values must be below 2^30.
+ *
+ * The parameter k, called the order, adapts the code to the typical size of the values. A value is
+ * written as the binary number `value + 2^k`, most significant bit first. If that takes n bits, n -
+ * k - 1 zeros precede it. For example, with order 1, 0 is `10`, 1 is `11` and 2 is `0100`.
  */
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -16,15 +19,16 @@ export function chooseOrder(values: Int32Array, count: number): { order: number;
   const step = Math.ceil(count / SAMPLES) | 0;
   let samples = 0;
   let totalBits = 0;
-  for (let at = 0; at < count; at += step, samples++) totalBits += 32 - Math.clz32(values[at]!);
+  for (let index = 0; index < count; index += step, samples++)
+    totalBits += 32 - Math.clz32(values[index]!);
   const best = { order: 0, bits: 0 };
   if (count === 0) return best;
   // The best order is close to the average bit length of the values.
   const lowest = Math.max(0, ((totalBits / samples) | 0) - 1);
   for (let order = lowest; order <= Math.min(lowest + 2, MAX_ORDER); order++) {
     let bits = 0;
-    for (let at = 0; at < count; at += step) {
-      bits += encodedBits(values[at]! + (1 << order), order);
+    for (let index = 0; index < count; index += step) {
+      bits += encodedBits(values[index]! + (1 << order), order);
     }
     if (order === lowest || bits * step < best.bits) {
       best.order = order;
@@ -100,9 +104,12 @@ export class GolombReader {
   /** Returns the 32 bits that start at this bit position. */
   #peek(bit: number): number {
     const bytes = this.#bytes;
-    const at = bit >> 3;
+    const index = bit >> 3;
     const word =
-      (bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!;
-    return (word << (bit & 7)) | (bytes[at + 4]! >> (8 - (bit & 7)));
+      (bytes[index]! << 24) |
+      (bytes[index + 1]! << 16) |
+      (bytes[index + 2]! << 8) |
+      bytes[index + 3]!;
+    return (word << (bit & 7)) | (bytes[index + 4]! >> (8 - (bit & 7)));
   }
 }

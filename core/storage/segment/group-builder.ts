@@ -156,7 +156,8 @@ export class GroupBuilder {
     let previousMs = this.#minMs;
     for (const { baseMs, offsets } of this.#timestamps) {
       deltas[row++] = baseMs - previousMs;
-      for (let at = 1; at < offsets.length; at++) deltas[row++] = offsets[at]! - offsets[at - 1]!;
+      for (let index = 1; index < offsets.length; index++)
+        deltas[row++] = offsets[index]! - offsets[index - 1]!;
       previousMs = baseMs + offsets.at(-1)!;
     }
     return deltas;
@@ -195,6 +196,6 @@ export class GroupBuilder {
 }
 
 function hasValues(ids: Int32Array): boolean {
-  for (let at = 0; at < ids.length; at++) if (ids[at] !== NO_VALUE) return true;
+  for (let index = 0; index < ids.length; index++) if (ids[index] !== NO_VALUE) return true;
   return false;
 }

@@ -17,9 +17,10 @@ export function mix(hash: number, word: number): number {
 export function hashBytes(text: DataView, start: number, end: number): number {
   let hash = Math.imul(end - start, 0x85ebca77);
   if (end - start < 4) {
-    for (let at = start; at < end; at++) hash = mix(hash, text.getUint8(at));
+    for (let offset = start; offset < end; offset++) hash = mix(hash, text.getUint8(offset));
   } else {
-    for (let at = start; at < end - 4; at += 4) hash = mix(hash, text.getInt32(at, true));
+    for (let offset = start; offset < end - 4; offset += 4)
+      hash = mix(hash, text.getInt32(offset, true));
     // The last four bytes may overlap the previous word, which avoids a loop over the remainder.
     hash = mix(hash, text.getInt32(end - 4, true));
   }

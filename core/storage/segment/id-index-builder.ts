@@ -50,13 +50,18 @@ export class IdIndexBuilder {
     return this.#keys.length;
   }
 
+  /** Records that a block contains a key. */
   add(key: number, block: number): void {
     const slot = 2 * (key >>> (32 - RECENT_CACHE_BITS));
     if (this.#recentKeys[slot] === key) {
       // Verify the cached position, because `addBlock` discards the keys of a block that is over
       // budget.
-      const at = this.#recentKeys[slot + 1]!;
-      if (at < this.entries && this.#keys.values[at] === key && this.#blocks.values[at] === block)
+      const index = this.#recentKeys[slot + 1]!;
+      if (
+        index < this.entries &&
+        this.#keys.values[index] === key &&
+        this.#blocks.values[index] === block
+      )
         return;
     }
     this.#recentKeys[slot] = key;
@@ -69,12 +74,12 @@ export class IdIndexBuilder {
   addBlock(block: Block, lineBytes: number): number {
     let coverage = 0;
     for (const scheme of SCHEMES) {
-      const before = this.entries;
+      const entriesBefore = this.entries;
       const budget = lineBytes / scheme.bytesPerKey;
       if (this.#tryAddLines(scheme, block, budget)) coverage |= scheme.flag;
       else {
-        this.#keys.length = before;
-        this.#blocks.length = before;
+        this.#keys.length = entriesBefore;
+        this.#blocks.length = entriesBefore;
       }
     }
     this.coverage.push(coverage);
@@ -95,6 +100,7 @@ export class IdIndexBuilder {
         Math.min(block.rows, row + BATCH_ROWS),
       );
       const batchEnd = row + rows;
+      // `words` has a list of keys for each row. A list starts with the index at which it ends.
       for (let list = firstList; row < batchEnd; row++, list = words[list]!) {
         for (let position = list + LIST_ITEMS; position < words[list]!; position++)
           this.add(words[position]!, blockNumber);
@@ -106,6 +112,7 @@ export class IdIndexBuilder {
     return true;
   }
 
+  /** Encodes the pages. `rows` is the number of lines in the segment. */
   async finish(rows: number, pause: Pause): Promise<{ slotsPerPage: number; pages: Uint8Array[] }> {
     if (this.entries === 0) return { slotsPerPage: 0, pages: [] };
     const blocks = this.blockRows.length;
@@ -125,11 +132,11 @@ export class IdIndexBuilder {
   }
 
   #distributeToPages(pages: readonly IntList[], slotsPerPage: number): void {
-    for (let at = 0; at < this.entries; at++) {
-      const slot = keySlot(this.#keys.values[at]!, pages.length * slotsPerPage);
+    for (let index = 0; index < this.entries; index++) {
+      const slot = keySlot(this.#keys.values[index]!, pages.length * slotsPerPage);
       const page = (slot / slotsPerPage) | 0;
       pages[page]!.push(
-        (slot - page * slotsPerPage) * this.blockRows.length + this.#blocks.values[at]!,
+        (slot - page * slotsPerPage) * this.blockRows.length + this.#blocks.values[index]!,
       );
     }
   }
@@ -138,8 +145,8 @@ export class IdIndexBuilder {
 /** Encodes a page as Golomb-coded gaps between the sorted entries. The input is overwritten. */
 function encodePage(entries: Int32Array): Uint8Array {
   let count = 0;
-  for (let at = 0, previous = -1; at < entries.length; at++) {
-    const entry = entries[at]!;
+  for (let index = 0, previous = -1; index < entries.length; index++) {
+    const entry = entries[index]!;
     // Duplicate entries are skipped.
     if (entry > previous) entries[count++] = entry - previous - 1;
     previous = entry;
@@ -149,7 +156,7 @@ function encodePage(entries: Int32Array): Uint8Array {
   out.uvarint(count);
   out.u8(order);
   const codes = new GolombWriter(out);
-  for (let at = 0; at < count; at++) codes.write(entries[at]!, order);
+  for (let index = 0; index < count; index++) codes.write(entries[index]!, order);
   codes.finish();
   return out.view();
 }

@@ -121,7 +121,7 @@ function findBlocks(page: Uint8Array, slot: number, blockCount: number): number[
   const blocks: number[] = [];
   // `block` is the entry minus the slot's first possible entry, so it is negative for earlier
   // slots.
-  for (let at = 0, block = -1 - slot * blockCount; at < count; at++) {
+  for (let entryIndex = 0, block = -1 - slot * blockCount; entryIndex < count; entryIndex++) {
     block += codes.read(order) + 1;
     if (block >= blockCount) break;
     if (block >= 0) blocks.push(block);

@@ -1,6 +1,10 @@
 /**
- * Derives the keys of a segment's ID index from log lines, metadata pairs and search strings. A key
- * is the hash of a metadata pair, or of a fixed-length substring (a "gram") of an identifier.
+ * Decides what an index segment records about identifiers, such as trace IDs and IP addresses. They
+ * are too numerous to store, so the segment keeps only hashes (keys) of a few fixed-length
+ * substrings (grams) of each.
+ *
+ * `findRowKeys` derives the keys of log lines when the index is built. `literalKeys` derives those
+ * of a search string, in such a way that a line which contains the string is always found.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { Block } from "../../model/block.ts";
@@ -37,6 +41,7 @@ export const SCHEMES: readonly Scheme[] = [
   { flag: 2, alphabet: ALPHANUMERIC | CONNECTOR, gram: 6, stride: 3, bytesPerKey: 96 },
 ];
 
+/** Returns the key of a structured metadata pair. */
 export function pairKey(nameHash: number, valueHash: number): number {
   return mix(mix(nameHash, valueHash), 0);
 }
@@ -105,20 +110,25 @@ function findTokens(
   const minSize = gram + stride - 1;
   for (let from = start; from + minSize <= end; ) {
     // Scanning backwards from where the shortest token would end skips most bytes.
-    let at = from + minSize - 1;
-    let seen = 0;
-    for (; at >= from && (CLASSES[text[at]!]! & alphabet) !== 0; at--) seen |= CLASSES[text[at]!]!;
+    let position = from + minSize - 1;
+    let seenClasses = 0;
+    for (; position >= from && (CLASSES[text[position]!]! & alphabet) !== 0; position--)
+      seenClasses |= CLASSES[text[position]!]!;
     // The whole window is in the alphabet, so a token starts at `from`. Find its end.
-    if (at < from) {
-      for (at = from + minSize; at < end && (CLASSES[text[at]!]! & alphabet) !== 0; at++) {
-        seen |= CLASSES[text[at]!]!;
+    if (position < from) {
+      for (
+        position = from + minSize;
+        position < end && (CLASSES[text[position]!]! & alphabet) !== 0;
+        position++
+      ) {
+        seenClasses |= CLASSES[text[position]!]!;
       }
-      if ((seen & DIGIT) !== 0) {
+      if ((seenClasses & DIGIT) !== 0) {
         out.push(from);
-        out.push(at);
+        out.push(position);
       }
     }
-    from = at + 1;
+    from = position + 1;
   }
 }
 
@@ -126,7 +136,10 @@ function findTokens(
 const MAX_TOKENS = 3;
 const MAX_KEYS_PER_ALIGNMENT = 3;
 
-/** Returns the `searchKeys` of each identifier in a search string. */
+/**
+ * Returns the keys to look up for a search string, as `keys[identifier][alternative]`. A block can
+ * match only if, for every identifier, it has all keys of at least one alternative.
+ */
 export function literalKeys(scheme: Scheme, literal: Uint8Array): number[][][] {
   const tokens = new IntList();
   findTokens(scheme, literal, 0, literal.length, tokens);

@@ -59,13 +59,13 @@ export class Interner {
     const size = end - start;
     if (this.offsets[id + 1]! - from !== size) return false;
     if (size < 4) {
-      for (let at = 0; at < size; at++) {
-        if (view.getUint8(from + at) !== text.getUint8(start + at)) return false;
+      for (let offset = 0; offset < size; offset++) {
+        if (view.getUint8(from + offset) !== text.getUint8(start + offset)) return false;
       }
       return true;
     }
-    for (let at = 0; at < size - 4; at += 4) {
-      if (view.getInt32(from + at, true) !== text.getInt32(start + at, true)) return false;
+    for (let offset = 0; offset < size - 4; offset += 4) {
+      if (view.getInt32(from + offset, true) !== text.getInt32(start + offset, true)) return false;
     }
     // The last four bytes may overlap the previous word.
     return view.getInt32(from + size - 4, true) === text.getInt32(end - 4, true);

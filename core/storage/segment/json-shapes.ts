@@ -75,6 +75,10 @@ interface Path {
   lastRow: number;
 }
 
+/**
+ * Parses the lines of one row group. For example, `{"a":{"b":1}}` has the shape "object `a`, scalar
+ * `a.b`", and its value 1 goes into the column `a_b`.
+ */
 export class JsonShapes {
   readonly shapes: ShapesBuilder<JsonShape>;
   readonly #columns: FieldColumns;
@@ -116,26 +120,26 @@ export class JsonShapes {
     if (first === OPEN_ARRAY) return ARRAY_LINE;
     if (first === QUOTE) return STRING_LINE;
     // An object after leading whitespace is left for the query to parse.
-    const at = skipSpace(text, start, end);
-    return at < end && text[at] === OPEN_OBJECT ? NO_SHAPE : OTHER_LINE;
+    const position = skipSpace(text, start, end);
+    return position < end && text[position] === OPEN_OBJECT ? NO_SHAPE : OTHER_LINE;
   }
 
   #scanObject(keys: KeyTable, text: Uint8Array, start: number, end: number): number {
     keys.restart();
-    let at = skipSpace(text, start, end);
-    if (at >= end) return MALFORMED;
-    while (text[at] !== CLOSE_OBJECT) {
-      const outcome = this.#scanMember(keys, text, at, end);
+    let position = skipSpace(text, start, end);
+    if (position >= end) return MALFORMED;
+    while (text[position] !== CLOSE_OBJECT) {
+      const outcome = this.#scanMember(keys, text, position, end);
       if (outcome !== VALID) return outcome;
-      at = skipSpace(text, this.#valueEnd, end);
+      position = skipSpace(text, this.#valueEnd, end);
       // The `json` stage reports its array error here, although this is an object.
-      if (at >= end) return ARRAY_ERROR;
-      if (text[at] === CLOSE_OBJECT) break;
-      if (text[at] !== COMMA) return OBJECT_ERROR;
-      at = skipSpace(text, at + 1, end);
-      if (at >= end) return ARRAY_ERROR;
+      if (position >= end) return ARRAY_ERROR;
+      if (text[position] === CLOSE_OBJECT) break;
+      if (text[position] !== COMMA) return OBJECT_ERROR;
+      position = skipSpace(text, position + 1, end);
+      if (position >= end) return ARRAY_ERROR;
     }
-    this.#valueEnd = at + 1;
+    this.#valueEnd = position + 1;
     return VALID;
   }
 
@@ -157,10 +161,10 @@ export class JsonShapes {
     if (path.lastRow === this.shapes.row) return NO_SHAPE;
     path.lastRow = this.shapes.row;
     // Skip the key and its two quotes.
-    let at = skipSpace(text, quoteOffset + key.bytes.length + 2, end);
-    if (at >= end || text[at] !== COLON) return MALFORMED;
-    at = skipSpace(text, at + 1, end);
-    return at < end ? this.#scanValue(path, text, at, end) : MALFORMED;
+    let position = skipSpace(text, quoteOffset + key.bytes.length + 2, end);
+    if (position >= end || text[position] !== COLON) return MALFORMED;
+    position = skipSpace(text, position + 1, end);
+    return position < end ? this.#scanValue(path, text, position, end) : MALFORMED;
   }
 
   #scanValue(path: Path, text: Uint8Array, start: number, end: number): number {
@@ -183,8 +187,8 @@ export class JsonShapes {
     if (kind === TOKEN_UNKNOWN) return TOKEN_ERROR;
     // A token that only starts like a number, such as `1x`, is left for the query to parse.
     if (NUMBER_BYTES[first] === 1) {
-      for (let at = start + 1; at < valueEnd; at++)
-        if (NUMBER_BYTES[text[at]!] === 0) return NO_SHAPE;
+      for (let position = start + 1; position < valueEnd; position++)
+        if (NUMBER_BYTES[text[position]!] === 0) return NO_SHAPE;
     }
     return this.#addField(path, kind === TOKEN_NULL ? NULL : SCALAR, start, valueEnd, UNESCAPED);
   }

@@ -1,4 +1,8 @@
-/** Compares the tokenizing kernels with the TypeScript code, which must give identical results. */
+/**
+ * The index builders tokenize lines with WebAssembly functions (kernels) where possible, and with
+ * TypeScript otherwise. These tests check that both give identical results. Passing `null` as the
+ * kernel selects the TypeScript code.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
@@ -13,7 +17,7 @@ import { LineParser } from "./line-parser.ts";
 import { BASE62, HEX, LOWER, randomText, randomUuid, times } from "./testing/random-text.ts";
 import { toEntries } from "./testing/segments.ts";
 
-/** There are few keys, so that valid and damaged lines often have the same skeleton. */
+/** Few keys, so that many lines have the same skeleton: the same text apart from their values. */
 const KEYS = ["a", "a", "msg", "msg", "a.b", "a_b", "", "é", "\\u0061", "a_key_of_over_16_bytes"];
 const FRAGMENTS = [...'xyabf019 =-._:"{}[],\n\téſK', "\\n", '\\"', "\\\\", "\\u0041", "\\q", " k="];
 const LITERALS = ["1", "-2.5E+3", "1x", "null", "true", "false", "falsy", "[}]", "[{]", '[{},"]"]'];

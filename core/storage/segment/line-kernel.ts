@@ -1,14 +1,11 @@
 /**
- * Tokenizes log lines for the segment builders with WebAssembly SIMD functions (kernels), whose
- * source is scripts/generate/wasm/tokenize.as. The builders produce the same bytes without them.
+ * Speeds up indexing by tokenizing log lines with WebAssembly SIMD functions (kernels), whose
+ * source is scripts/generate/wasm/tokenize.as. The index builders produce the same bytes without
+ * them.
  *
- * Rows are copied into the kernels' fixed memory, one window at a time. The output is a sequence of
- * lists in `words`. A list consists of the index at which it ends, a tag, and its items.
- *
- * Strings that repeat are reported as entries of a cache. An entry is the index of a word that is
- * UNRESOLVED at first, and in which a builder stores its own ID for the string. The cached strings
- * are terms and skeletons. A "skeleton" is a JSON or logfmt line without its values. Lines with the
- * same skeleton have the same shape, so only the first of them needs the TypeScript parser.
+ * A builder copies a batch of lines (a window) into the kernels' memory with `loadRows`, calls
+ * `tokenize` or `hashIds`, and reads the result from `words`, a view of that memory as 32-bit
+ * integers. The exported constants describe the layout of the result.
  */
 import { TOKENIZE_WASM } from "../../lib/bytes/kernels.gen.ts";
 import { startKernel } from "../../lib/bytes/wasm-kernel.ts";
@@ -16,15 +13,26 @@ import type { Block } from "../../model/block.ts";
 import { CLASSES, DIGIT, EQUALS, LETTER, NON_HEX, SPECIAL, TERM } from "./byte-classes.ts";
 import { MARKERS } from "./terms.ts";
 
-/** Offsets within a list, in words. */
+/**
+ * A result is a sequence of lists, each `[end index, tag, ...items]`. These are offsets in a list.
+ */
 export const LIST_TAG = 1;
 export const LIST_ITEMS = 2;
-/** The offsets within an entry, in words, of its string's size in bytes and of the string. */
+/**
+ * The kernels cache strings that repeat, and report each as the index of its cache entry. The first
+ * word of an entry is for the builder's own ID of the string. These are the offsets, in words, of
+ * the string's size in bytes and of its text.
+ */
 export const ENTRY_SIZE = 1;
 export const ENTRY_TEXT = 3;
 
+/** The first word of a cache entry, until the builder has stored its ID there. */
 export const UNRESOLVED = -1;
-/** Takes the place of a skeleton's entry if the line is left to the TypeScript parser. */
+/**
+ * A JSON or logfmt line is reported by the cache entry of its skeleton, which is the line without
+ * its values, so that each skeleton is parsed only once. This value replaces the entry if the
+ * kernel leaves the line to the TypeScript parser.
+ */
 export const UNDECIDED = 0;
 
 /** A window ends at a larger gap between two lines, so that little other text is copied. */

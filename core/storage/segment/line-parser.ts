@@ -1,7 +1,8 @@
 /**
- * Parses the lines of one row group into search terms and JSON and logfmt fields. Rows that an
- * earlier parser has seen are copied from its result instead, so that a line is parsed only once on
- * its way through in-memory row groups into a stored one.
+ * Parses log lines for indexing: it finds each line's search terms and its JSON and logfmt fields.
+ * One `LineParser` handles one batch of lines (a row group). Add lines with `parseRows`, or with
+ * `copyRows` if an earlier parser has seen them. Copying lets the index be merged and stored
+ * without parsing any line twice.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import type { Block } from "../../model/block.ts";
@@ -27,6 +28,7 @@ export interface ParsedLines {
   readonly isComplete: boolean;
 }
 
+/** Estimates the memory that the result takes. */
 export function parsedLinesBytes({ terms, json, logfmt }: ParsedLines): number {
   // A search that ignores case adds a lower-case copy of the terms.
   const termBytes = 2 * terms.text.length + terms.ends.byteLength + rowListsBytes(terms.rowTerms);

@@ -91,8 +91,8 @@ export class LogfmtShapes {
         if (!this.#addBareWord(text, scanner.keyStart, scanner.keyEnd)) return NO_SHAPE;
       } else if (!this.#tryAddPair(text, row)) return NO_SHAPE;
     }
-    for (let at = 0; at < this.#bareWordHashes.length; at++) {
-      const field = this.#fieldsByHash.get(this.#bareWordHashes.values[at]!);
+    for (let index = 0; index < this.#bareWordHashes.length; index++) {
+      const field = this.#fieldsByHash.get(this.#bareWordHashes.values[index]!);
       if (field !== undefined && this.#lastRows[field] === row) return NO_SHAPE;
     }
     return variant;
@@ -150,6 +150,6 @@ function hasEqualsSign(text: Uint8Array, start: number, end: number): boolean {
 /** Hashes an ASCII key as the label name that it becomes: `a.b` as `a_b`, and `1a` as `_1a`. */
 function hashName(text: Uint8Array, start: number, end: number): number {
   let hash = text[start]! >= 0x30 && text[start]! <= 0x39 ? mix(0, UNDERSCORE) : 0;
-  for (let at = start; at < end; at++) hash = mix(hash, SANITIZED[text[at]!]!);
+  for (let index = start; index < end; index++) hash = mix(hash, SANITIZED[text[index]!]!);
   return hash;
 }

@@ -1,6 +1,7 @@
 /**
- * Builds an in-memory row group (see memory-group.ts), either from the text of log lines or by
- * copying rows of other such groups.
+ * Builds a `MemoryGroup`: the ingester's in-memory index over a batch of recent log lines (rows).
+ * Lines are either parsed from text with `addBlock`, or taken from existing groups with `copyRows`,
+ * which is how groups are merged. `finish` returns the result.
  */
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -20,15 +21,18 @@ import { TextBuffer } from "./text-buffer.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
 /**
- * Every column code must fit in 16 bits. The limit is lower still, because a builder takes several
- * times the memory of its result.
+ * The most rows in a group. The numbers of a field's distinct values must fit in 16 bits, and the
+ * limit is lower still because a builder takes several times the memory of its result.
  */
 export const MAX_ROWS = 40_000;
 /** Bounds the builder's memory when lines are long. */
 export const MAX_LINE_BYTES = 16 << 20;
 /** Rows may be this far (24 days) from the first one, so that their distances fit in 32 bits. */
 const MAX_DISTANCE_MS = 2 ** 31 - 1;
-/** The number of ID keys that a line may have on top of its size-based budget. */
+/**
+ * Identifiers such as UUIDs are indexed as hashes (keys). A line may have this many keys on top of
+ * the number that its size allows.
+ */
 const KEY_ALLOWANCE = 24;
 /** The line bytes that are parsed, and the rows that are copied, between two pauses. */
 const PARSE_STEP_BYTES = 32 << 10;

@@ -1,8 +1,10 @@
 /**
- * A row group that lives in an ingester's memory and describes recent log lines ("rows"). It
- * answers the same questions as a stored one, but is laid out for cheap merging: nothing is
- * compressed, and each row lists its own terms, values and ID keys. A search is one pass over such
- * a list, and a column is gathered when a query asks for it.
+ * The ingester's in-memory index over a batch of recent log lines (rows). Through `RowGroup`, the
+ * interface that stored indexes also have, a query can search the lines and read their fields
+ * without decompressing chunks.
+ *
+ * These groups are merged often, so nothing is compressed, and each row lists its own words, field
+ * values and identifier hashes. A search is one pass over such lists.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -43,9 +45,15 @@ import {
 import type { ParsedTerms } from "./term-index-builder.ts";
 import { MARKERS } from "./terms.ts";
 
-/** Only long identifiers have keys. Those of the other scheme would be too many for single rows. */
+/**
+ * The rule that recognizes long identifiers such as UUIDs. Short ones are not indexed in memory,
+ * because a row would have too many.
+ */
 export const ID_SCHEME = SCHEMES[0]!;
-/** The key that replaces those of a line with too many. Every search for an ID returns such lines. */
+/**
+ * Stored instead of a line's identifier hashes if it has too many. Every search for an identifier
+ * returns such lines.
+ */
 export const TOO_MANY_IDS = 0;
 
 /** An estimate of the memory that a group's objects take besides their arrays. */

@@ -68,10 +68,10 @@ export class MetadataBuilder {
   indexDroppedValues(name: string, keptIds: Int32Array): void {
     const { rows, ids, values } = this.columns.get(name)!;
     const nameHash = hashString(name);
-    for (let at = 0; at < keptIds.length; at++) {
-      const id = ids.values[at]!;
-      if (id === keptIds[at]) continue;
-      this.#addToIdIndex(nameHash, values.hashes[id]!, rows.values[at]!);
+    for (let index = 0; index < keptIds.length; index++) {
+      const id = ids.values[index]!;
+      if (id === keptIds[index]) continue;
+      this.#addToIdIndex(nameHash, values.hashes[id]!, rows.values[index]!);
     }
   }
 

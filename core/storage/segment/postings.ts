@@ -48,7 +48,7 @@ export class PostingsEncoder {
     if (gaps.bits <= runBits) {
       out.uvarint(4 * count + GAPS);
       if (count > 0) out.u8(gaps.order);
-      for (let at = 0; at < count; at++) codes.write(this.#gaps[at]!, gaps.order);
+      for (let index = 0; index < count; index++) codes.write(this.#gaps[index]!, gaps.order);
     } else {
       out.uvarint(4 * runs + RUNS);
       out.u8(runGaps.order);
@@ -69,9 +69,9 @@ export class PostingsEncoder {
   #computeGapsAndRuns(rows: Int32Array, from: number, end: number): number {
     let run = 0;
     let length = 0;
-    for (let at = from + 1; at < end; at++) {
-      const gap = rows[at]! - rows[at - 1]! - 1;
-      this.#gaps[at - from - 1] = gap;
+    for (let index = from + 1; index < end; index++) {
+      const gap = rows[index]! - rows[index - 1]! - 1;
+      this.#gaps[index - from - 1] = gap;
       if (gap === 0) length++;
       else {
         this.#runGaps[run] = gap - 1;
@@ -88,10 +88,10 @@ function writeBitmap(out: ByteWriter, rows: Int32Array, from: number, end: numbe
   const first = rows[from]! >> 5;
   const last = rows[end - 1]! >> 5;
   out.uvarint(4 * (last - first + 1) + BITMAP);
-  for (let word = first, at = from; word <= last; word++) {
+  for (let word = first, index = from; word <= last; word++) {
     let bits = 0;
     // The shift count wraps modulo 32, which selects the row's bit within its word.
-    while (at < end && rows[at]! >> 5 === word) bits |= 1 << rows[at++]!;
+    while (index < end && rows[index]! >> 5 === word) bits |= 1 << rows[index++]!;
     out.u32le(bits);
   }
 }
@@ -112,7 +112,7 @@ export function addPostings(bitmap: Int32Array, page: Uint8Array, offset: number
   const gapOrder = cursor.u8();
   if (mode === GAPS) {
     const codes = new GolombReader(page, cursor.offset);
-    for (let at = 0; at < count; at++) {
+    for (let index = 0; index < count; index++) {
       row += codes.read(gapOrder) + 1;
       bitmap[row >> 5]! |= 1 << row;
     }

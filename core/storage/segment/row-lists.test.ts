@@ -1,4 +1,7 @@
-/** Compares the searches in packed row lists with those in plain arrays. */
+/**
+ * `RowLists` packs a list of integers for each row into flat arrays. This tests its searches
+ * against the same lists as ordinary nested arrays.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";

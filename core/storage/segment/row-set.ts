@@ -27,9 +27,9 @@ export function union(a: RowSet, b: RowSet): RowSet {
   if (b === "all" || a === "none") return b;
   const result = new Int32Array(a.length);
   let added = 0;
-  for (let at = 0; at < a.length; at++) {
-    result[at] = a[at]! | b[at]!;
-    added |= b[at]! & ~a[at]!;
+  for (let position = 0; position < a.length; position++) {
+    result[position] = a[position]! | b[position]!;
+    added |= b[position]! & ~a[position]!;
   }
   return added === 0 ? a : result;
 }
@@ -39,9 +39,9 @@ export function intersect(a: RowSet, b: RowSet): RowSet {
   if (b === "none" || a === "all") return b;
   const result = new Int32Array(a.length);
   let commonBits = 0;
-  for (let at = 0; at < a.length; at++) {
-    const word = a[at]! & b[at]!;
-    result[at] = word;
+  for (let position = 0; position < a.length; position++) {
+    const word = a[position]! & b[position]!;
+    result[position] = word;
     commonBits |= word;
   }
   return commonBits === 0 ? "none" : result;
@@ -73,19 +73,19 @@ export function countRows(set: RowSet, first: number, end: number): number {
   return count;
 }
 
-/** Writes the set's rows in [first, end) to `out` from `at` on. Returns the next position. */
+/** Writes the set's rows in [first, end) to `out` from `position` on. Returns the next position. */
 export function listRows(
   set: RowSet,
   first: number,
   end: number,
   out: Uint32Array | number[],
-  at: number,
+  position: number,
 ) {
-  if (set === "all") for (let row = first; row < end; row++) out[at++] = row;
-  if (typeof set === "string") return at;
+  if (set === "all") for (let row = first; row < end; row++) out[position++] = row;
+  if (typeof set === "string") return position;
   for (let index = first >> 5; index << 5 < end; index++) {
     for (let word = maskedWord(set, index, first, end); word !== 0; word &= word - 1)
-      out[at++] = (index << 5) + 31 - Math.clz32(word & -word);
+      out[position++] = (index << 5) + 31 - Math.clz32(word & -word);
   }
-  return at;
+  return position;
 }

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../fixtures/rounds.ts";
 import { Random } from "../../sim/random.ts";
-import { binaryText, listRows, searchChecker } from "./testing/compare.ts";
+import { binaryText, createCheckedSearch, listRows } from "./testing/compare.ts";
 import { BASE62, HEX, LOWER, randomText, randomUuid, times } from "./testing/random-text.ts";
 import {
   access,
@@ -67,7 +67,7 @@ const LINE_GENERATORS: Record<string, (random: Random, row: number) => string> =
 async function indexLines(lines: readonly string[]) {
   const entries = toEntries(lines);
   const indexed = await indexChunks([entries]);
-  return { ...indexed, search: searchChecker(indexed.group, entries) };
+  return { ...indexed, search: createCheckedSearch(indexed.group, entries) };
 }
 
 for (const [name, makeLine] of Object.entries(LINE_GENERATORS)) {
@@ -77,7 +77,7 @@ for (const [name, makeLine] of Object.entries(LINE_GENERATORS)) {
         const random = new Random(seed);
         const lines = times(1000, (row) => makeLine(random, row));
         const entries = toEntries(lines);
-        const search = searchChecker(await buildGroup([entries]), entries);
+        const search = createCheckedSearch(await buildGroup([entries]), entries);
         // When case is ignored, this must also match the piece spelled with the long s and the
         // Kelvin sign.
         await search("task", true);
@@ -98,7 +98,7 @@ test("an in-memory group finds the exact rows of words and IDs", async () => {
   const random = new Random(5);
   const ids = times(300, () => randomUuid(random));
   const entries = toEntries(ids.map((id, row) => `${row % 3 ? "served" : "timed out"} (${id})`));
-  const search = searchChecker(await indexByMerging([entries]), entries);
+  const search = createCheckedSearch(await indexByMerging([entries]), entries);
   assert.deepEqual(await search("timed out"), { certain: 100, matching: 100, possible: 100 });
   assert.equal((await search(ids[200]!)).possible, 1);
   assert.equal((await search(randomUuid(random))).possible, 0);
@@ -107,7 +107,7 @@ test("an in-memory group finds the exact rows of words and IDs", async () => {
 test("an in-memory group finds an ID in a line that has too many to index", async () => {
   const dump = randomText(new Random(6), HEX, 2000);
   const entries = toEntries(["before", dump, "after"]);
-  const search = searchChecker(await indexByMerging([entries]), entries);
+  const search = createCheckedSearch(await indexByMerging([entries]), entries);
   assert.equal((await search(dump.slice(900, 932))).possible, 1);
 });
 
@@ -156,8 +156,8 @@ test("searching for an ID selects one block of 50 rows, or none if the ID is abs
   assert.ok(source.reads.length === 1 && source.reads[0]! < 2000);
   // Try every 12-character part of a 32-character ID. Twelve is the shortest that always contains a
   // key.
-  for (let at = 0; at <= 20; at++) {
-    assert.equal((await search(ids[701]!.slice(at, at + 12))).possible, 50);
+  for (let start = 0; start <= 20; start++) {
+    assert.equal((await search(ids[701]!.slice(start, start + 12))).possible, 50);
     assert.equal((await search(randomText(random, HEX, 12))).possible, 0);
   }
 });

@@ -11,6 +11,7 @@ const MAX_SECTION_BYTES = 128 << 20;
 const MAX_PARTS = 32;
 /** Parts shorter than this are neither packed nor compressed. */
 const MIN_COMPRESSED_BYTES = 96;
+const MAX_COMPRESSED_RATIO = 0.97;
 const MAX_ALPHABET = 16;
 const NO_ALPHABET = new Uint8Array(0);
 
@@ -84,7 +85,7 @@ async function compress(
     encoding = ENCODINGS.flate;
     bytes = await codecs.compress(encoding, plain);
   }
-  return bytes.length < 0.97 * plain.length ? { encoding, bytes } : uncompressed;
+  return bytes.length < MAX_COMPRESSED_RATIO * plain.length ? { encoding, bytes } : uncompressed;
 }
 
 /**
@@ -94,8 +95,8 @@ async function compress(
 function findAlphabet(part: Uint8Array): Uint8Array {
   const seen = new Uint8Array(256);
   const alphabet: number[] = [];
-  for (let at = 0; at < part.length; at++) {
-    const byte = part[at]!;
+  for (let index = 0; index < part.length; index++) {
+    const byte = part[index]!;
     if (seen[byte] === 1) continue;
     seen[byte] = 1;
     if (alphabet.push(byte) > MAX_ALPHABET) return NO_ALPHABET;
@@ -119,8 +120,8 @@ function pack(part: Uint8Array, alphabet: Uint8Array): Uint8Array {
   if (bits === 0) return packed;
   const symbols = new Uint8Array(256);
   for (let symbol = 0; symbol < alphabet.length; symbol++) symbols[alphabet[symbol]!] = symbol;
-  for (let at = 0, bit = 0; at < part.length; at++, bit += bits) {
-    packed[bit >> 3]! |= symbols[part[at]!]! << (bit & 7);
+  for (let index = 0, bit = 0; index < part.length; index++, bit += bits) {
+    packed[bit >> 3]! |= symbols[part[index]!]! << (bit & 7);
   }
   return packed;
 }
@@ -145,7 +146,7 @@ function unpack2Bit(packed: Uint8Array, symbols: Uint8Array): Int32Array {
       (symbols[byte >> 6]! << 24);
   }
   const words = new Int32Array(packed.length);
-  for (let at = 0; at < packed.length; at++) words[at] = table[packed[at]!]!;
+  for (let index = 0; index < packed.length; index++) words[index] = table[packed[index]!]!;
   return words;
 }
 
@@ -154,6 +155,6 @@ function unpack4Bit(packed: Uint8Array, symbols: Uint8Array): Uint16Array {
   for (let byte = 0; byte < 256; byte++)
     table[byte] = symbols[byte & 15]! | (symbols[byte >> 4]! << 8);
   const words = new Uint16Array(packed.length);
-  for (let at = 0; at < packed.length; at++) words[at] = table[packed[at]!]!;
+  for (let index = 0; index < packed.length; index++) words[index] = table[packed[index]!]!;
   return words;
 }

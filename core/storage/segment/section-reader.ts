@@ -133,15 +133,15 @@ export class SectionReader {
     const batch = this.#batch.sort((a, b) => a.start - b.start);
     this.#batch = [];
     const maxGap = this.#source.maxGap ?? DEFAULT_MAX_GAP;
-    for (let first = 0, at = 1; at <= batch.length; at++) {
-      const next = batch[at];
+    for (let first = 0, nextIndex = 1; nextIndex <= batch.length; nextIndex++) {
+      const next = batch[nextIndex];
       const canCoalesce =
         next !== undefined &&
-        next.start - batch[at - 1]!.end <= maxGap &&
+        next.start - batch[nextIndex - 1]!.end <= maxGap &&
         next.end - batch[first]!.start <= MAX_READ_BYTES;
       if (canCoalesce) continue;
-      void this.#fetch(batch.slice(first, at));
-      first = at;
+      void this.#fetch(batch.slice(first, nextIndex));
+      first = nextIndex;
     }
   }
 

@@ -32,7 +32,7 @@ const DAY_NS = 86_400_000_000_000n;
  * Returns a mix of JSON and logfmt entries with metadata. `day` shifts their timestamps and changes
  * their IDs. A row group spans at most 49 days, so samples further apart fall into separate groups.
  */
-function sample(rows: number, day = 0): TestEntry[] {
+function sampleEntries(rows: number, day = 0): TestEntry[] {
   const lines = times(rows, (row) =>
     row % 3 === 0
       ? `{"n":${row}}`
@@ -45,7 +45,7 @@ function sample(rows: number, day = 0): TestEntry[] {
   }));
 }
 
-/** Starts reads that together cover every section of a segment built from `sample` rows. */
+/** Starts reads that together cover every section of a segment built from `sampleEntries` rows. */
 function readAll(chunk: IndexedChunk): Promise<unknown>[] {
   const { group } = chunk;
   return [
@@ -100,34 +100,34 @@ test("chunks keep their rows, times, lengths and digests across groups", async (
 
 test("the digest encoding, which other processes rely on, does not change", () => {
   assert.equal(
-    toHex(encodeDigests(computeDigests([blockOf(sample(130))])!)),
+    toHex(encodeDigests(computeDigests([blockOf(sampleEntries(130))])!)),
     "06c0d6fcf3c501a81c98dd07ca16e13a3c38ec7e42181e",
   );
 });
 
 test("a segment lists the chunks that it cannot index, but omits damaged chunks", async () => {
-  const damaged = makeChunk(sample(9));
+  const damaged = makeChunk(sampleEntries(9));
   damaged.chunk[60]! ^= 1;
   // Two kinds of chunk cannot be indexed: one whose blocks overlap in time, and one that spans 50
   // days.
-  const overlapping = makeChunk([...sample(50), ...sample(5)]);
-  const tooLong = makeChunk([...sample(1), ...sample(1, 50)]);
-  const inputs = [makeChunk(sample(3)), makeChunk([]), overlapping, tooLong, damaged];
+  const overlapping = makeChunk([...sampleEntries(50), ...sampleEntries(5)]);
+  const tooLong = makeChunk([...sampleEntries(1), ...sampleEntries(1, 50)]);
+  const inputs = [makeChunk(sampleEntries(3)), makeChunk([]), overlapping, tooLong, damaged];
   const builder = new SegmentBuilder(portableCodecs);
   for (const input of inputs) await builder.add(input);
   const built = await builder.finish();
   assert.deepEqual(built.damaged, [4]);
   const segment = await openSegment(memorySource(built.bytes), access);
   // Only the first input is indexed, and all but the damaged last one are listed.
-  for (const [at, { fingerprint, ref }] of inputs.entries()) {
-    assert.equal(segment.find(fingerprint, ref)?.rows, at === 0 ? 3 : undefined);
+  for (const [position, { fingerprint, ref }] of inputs.entries()) {
+    assert.equal(segment.find(fingerprint, ref)?.rows, position === 0 ? 3 : undefined);
     assert.equal(
       segment
         .chunks()
         .some(
           (listed) => listed.fingerprint === fingerprint && listed.ref.checksum === ref.checksum,
         ),
-      at < 4,
+      position < 4,
     );
     assert.equal(segment.find(1n, ref), undefined);
   }
@@ -156,7 +156,9 @@ test("clusterChunks() sorts first by the label with the fewest distinct values",
 });
 
 test("reads are coalesced across groups, and cached", async () => {
-  const { located, source } = await indexChunks(times(4, (group) => sample(60, 100 * group)));
+  const { located, source } = await indexChunks(
+    times(4, (group) => sampleEntries(60, 100 * group)),
+  );
   source.reads.length = 0;
   for (let round = 0; round < 2; round++) await Promise.all(located.flatMap(readAll));
   // The posting lists need a second read, because the dictionaries from the first locate them.
@@ -164,15 +166,15 @@ test("reads are coalesced across groups, and cached", async () => {
   const stats = { ...access.stats, segmentCacheHits: 0 };
   await located[0]!.group.lengths({ stats });
   assert.equal(stats.segmentCacheHits, 1);
-  for (const [at, { group }] of located.entries()) {
+  for (const [position, { group }] of located.entries()) {
     // Only the third group, of day 200, has this ID. Rows 1 and 55 are in its two blocks.
     const { possible } = await group.searchLines(utf8("=0123200789abcd"), false, access);
-    assert.equal(hasRow(possible, 1) && hasRow(possible, 55), at === 2);
+    assert.equal(hasRow(possible, 1) && hasRow(possible, 55), position === 2);
   }
 });
 
 test("a store failure is propagated and not cached", async () => {
-  const { group, source } = await indexChunks([sample(5)]);
+  const { group, source } = await indexChunks([sampleEntries(5)]);
   const { read } = source;
   source.read = () => Promise.reject(new Error("offline"));
   await assert.rejects(group.lengths(access), { name: "Error", message: "offline" });
@@ -185,16 +187,19 @@ test("a store failure is propagated and not cached", async () => {
 });
 
 test("a flipped bit or a truncation gives Corrupt and never another result", async () => {
-  const { built, inputs, located } = await indexChunks([sample(120)]);
+  const { built, inputs, located } = await indexChunks([sampleEntries(120)]);
   const expected = await Promise.all(readAll(located[0]!));
   const random = new Random(1);
   for (let round = 0; round < rounds(80); round++) {
-    const at = random.int(0, built.bytes.length);
-    await assert.rejects(openSegment(memorySource(built.bytes.subarray(0, at)), access), Corrupt);
+    const position = random.int(0, built.bytes.length);
+    await assert.rejects(
+      openSegment(memorySource(built.bytes.subarray(0, position)), access),
+      Corrupt,
+    );
     const bytes = built.bytes.slice();
-    bytes[at]! ^= 1 << random.int(0, 8);
+    bytes[position]! ^= 1 << random.int(0, 8);
     const source = memorySource(bytes);
-    if (at >= bytes.length - built.footerSize) {
+    if (position >= bytes.length - built.footerSize) {
       await assert.rejects(openSegment(source, access), Corrupt);
       continue;
     }
@@ -212,7 +217,7 @@ test("a flipped bit or a truncation gives Corrupt and never another result", asy
 });
 
 test("invalid data with a valid checksum throws only Corrupt errors", async () => {
-  const { built, inputs } = await indexChunks([sample(120)]);
+  const { built, inputs } = await indexChunks([sampleEntries(120)]);
   const { footer } = await decodeFooter(
     built.bytes.subarray(-built.footerSize),
     built.bytes.length,

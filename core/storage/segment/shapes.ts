@@ -1,11 +1,11 @@
 /**
- * Records what one parser (JSON or logfmt) finds in each log line of an index segment's row group.
- * A line's "shape" is its list of fields, without their values, plus a "variant": the outcome of
- * parsing, such as an error. Lines share few shapes, so each row stores only a shape code, and the
- * values go into one column per field. Code 0 means that queries must parse the line themselves.
+ * Records the fields that one parser (JSON or logfmt) finds in indexed log lines, so that queries
+ * need not parse the lines again.
  *
- * A parser calls `defineField` once for each distinct field. For each line it calls `addField` per
- * value, and then `endRow`.
+ * The lines `a=1 b=2` and `a=3 b=4` have the same shape: the fields `a` and `b`, and the same
+ * outcome of parsing, which is called the variant and may be an error. Lines share few shapes, so
+ * each stores only the number (code) of its shape, and the values go into one column per field. A
+ * line without a shape is left for queries to parse.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -92,6 +92,10 @@ interface ShapeCopier {
 
 const NO_SHAPE_COPIER: ShapeCopier = { code: NO_SHAPE_CODE, values: [] };
 
+/**
+ * A parser calls `defineField` once for each distinct field. For each line it calls `addField` per
+ * value, and then `endRow`. The result comes from `encode` for storage, or `pack` for memory.
+ */
 export class ShapesBuilder<Shape extends AnyShape> {
   readonly #columns: FieldColumns;
   readonly #variants: readonly Omit<Shape, "fields">[];
@@ -303,10 +307,12 @@ export class ShapesBuilder<Shape extends AnyShape> {
   }
 }
 
+/** The inverse of `ShapesBuilder.encode`. */
 export function decodeShapes<Shape>(parts: readonly Uint8Array[], rows: number): Shapes<Shape> {
   return expandShapes(JSON.parse(fromUtf8(parts[0]!)), joinPlanes(parts, 1, rows));
 }
 
+/** Turns the numeric descriptions of shapes into objects, indexed by shape code. */
 export function expandShapes<Shape>(stored: StoredShapes, codes: Codes): Shapes<Shape> {
   const { variants, fields, shapes, columnsWithEmptyValues } = stored;
   const decoded = shapes.map(
@@ -320,6 +326,7 @@ export function expandShapes<Shape>(stored: StoredShapes, codes: Codes): Shapes<
 const FIELD_OVERHEAD_BYTES = 400;
 const SHAPE_SLOT_BYTES = 32;
 
+/** Estimates the memory that the shapes and values take. */
 export function parsedFieldsBytes(parsed: ParsedFields<AnyShape>): number {
   const { shapes, codes, values, dictionaries } = parsed;
   let bytes = codes.byteLength + rowListsBytes(values) + FIELD_OVERHEAD_BYTES * dictionaries.length;

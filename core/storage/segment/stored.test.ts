@@ -1,7 +1,9 @@
 /**
- * Tests compatibility with index segments that are already stored, using fixtures of format
- * version 1. A change to a hash function or the tokenizer would pass round-trip tests, but lose
- * matches in existing segments.
+ * Tests that index segments written by earlier releases still give correct results. A change to a
+ * hash function or the tokenizer would pass round-trip tests, but lose matches in stored segments.
+ *
+ * There are two fixtures, built from `entries` and `hintsEntries`. The second has the optional
+ * hints that were added later, such as whether a column knows exactly which rows have a value.
  */
 
 import assert from "node:assert/strict";
@@ -13,7 +15,7 @@ import { nsToMsCeil } from "../../model/time.ts";
 import { ABSENT, type RowGroup, UNKNOWN } from "../../ports/chunk-index.ts";
 import { decodeFooter, readFooterSize } from "./footer.ts";
 import { openSegment } from "./reader.ts";
-import { binaryText, cell, compareFields, hasRow, searchChecker } from "./testing/compare.ts";
+import { binaryText, cell, compareFields, createCheckedSearch, hasRow } from "./testing/compare.ts";
 import { access, indexChunks, memorySource } from "./testing/segments.ts";
 
 /** Returns the only row group of a stored segment. */
@@ -28,7 +30,7 @@ test("a stored segment of version 1 gives correct results", async () => {
   const group = await openFixture("version-1.segment");
   assert.equal((await compareFields(group, entries)).known, 1200);
   const { baseMs, offsets } = await group.timestamps(access);
-  const search = searchChecker(group, entries);
+  const search = createCheckedSearch(group, entries);
   for (let row = 0; row < entries.length; row += 7) {
     const { time, line, metadata } = entries[row]!;
     assert.equal(baseMs + offsets[row]!, nsToMsCeil(time));

@@ -119,8 +119,8 @@ export class TermIndexBuilder implements TermSink {
     this.#view = view;
     this.#lineStart = start;
     this.#lineEnd = end;
-    const seen = findTerms(text, start, end, this);
-    if ((seen & SPECIAL) !== 0) this.#markFoldingAndEscapes(text, start, end);
+    const lineClasses = findTerms(text, start, end, this);
+    if ((lineClasses & SPECIAL) !== 0) this.#markFoldingAndEscapes(text, start, end);
     this.#rowEnds.push(this.#occurrences.length);
   }
 
@@ -171,11 +171,11 @@ export class TermIndexBuilder implements TermSink {
    * is ignored. Adds the `escaped` marker if it has a `\u00XX` escape of a field name character.
    */
   #markFoldingAndEscapes(text: Uint8Array, start: number, end: number): void {
-    for (let at = start; at + 1 < end; at++) {
-      if ((CLASSES[text[at]!]! & SPECIAL) === 0) continue;
-      if (matchesAt(text, LONG_S, at) || matchesAt(text, KELVIN_SIGN, at))
+    for (let index = start; index + 1 < end; index++) {
+      if ((CLASSES[text[index]!]! & SPECIAL) === 0) continue;
+      if (matchesAt(text, LONG_S, index) || matchesAt(text, KELVIN_SIGN, index))
         this.#addOccurrence(MARKERS.folding);
-      else if (isNameCharEscape(text, at, end)) this.#addOccurrence(MARKERS.escaped);
+      else if (isNameCharEscape(text, index, end)) this.#addOccurrence(MARKERS.escaped);
     }
   }
 
@@ -247,6 +247,7 @@ export class TermIndexBuilder implements TermSink {
     return { text: fromUtf8(text), ends, rowTerms, markers };
   }
 
+  /** Ends the build of a stored row group. The size of all its lines determines the budgets. */
   finish(lineBytes: number): EncodedTerms {
     const dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
     const postingsBudget = ALLOWANCE_BYTES + POSTINGS_SHARE * lineBytes;
@@ -297,9 +298,9 @@ export class TermIndexBuilder implements TermSink {
     this.#rowEnds = new IntList();
     this.#rowCounts = new Int32Array(counts.length);
     this.#lastRows.fill(0);
-    for (let row = 0, at = 0; row < rowEnds.length; row++) {
-      for (; at < rowEnds[row]!; at++) {
-        const term = occurrences[at]!;
+    for (let row = 0, index = 0; row < rowEnds.length; row++) {
+      for (; index < rowEnds[row]!; index++) {
+        const term = occurrences[index]!;
         if (term < MARKER_COUNT || counts[term]! > rareThreshold) this.#addOccurrence(term);
         else replace(term);
       }
@@ -389,9 +390,9 @@ function isNameCharEscape(text: Uint8Array, start: number, end: number): boolean
  */
 function skipHexWord(text: Uint8Array, edge: number, step: number): number {
   if ((CLASSES[text[edge - step]!]! & HEX_NEIGHBOR) === 0) return edge;
-  let at = edge;
-  while ((CLASSES[text[at]!]! & (LETTER | NON_HEX)) === LETTER) at += step;
-  return (CLASSES[text[at]!]! & LETTER) === 0 ? at : edge;
+  let index = edge;
+  while ((CLASSES[text[index]!]! & (LETTER | NON_HEX)) === LETTER) index += step;
+  return (CLASSES[text[index]!]! & LETTER) === 0 ? index : edge;
 }
 
 /**
@@ -399,8 +400,8 @@ function skipHexWord(text: Uint8Array, edge: number, step: number): number {
  * original byte, which the reader can search with `indexOf`.
  */
 function writeCodePoints(out: ByteWriter, bytes: Uint8Array, start: number, end: number): void {
-  for (let at = start; at < end; at++) {
-    const byte = bytes[at]!;
+  for (let index = start; index < end; index++) {
+    const byte = bytes[index]!;
     if (byte < 0x80) out.u8(byte);
     else out.u16(0xc080 | ((byte >> 6) << 8) | (byte & 0x3f));
   }
@@ -418,8 +419,9 @@ function startOffsets(counts: Int32Array, terms: number): Int32Array {
  */
 function invert(occurrences: Int32Array, rowEnds: Int32Array, offsets: Int32Array): Int32Array {
   const rows = new Int32Array(occurrences.length);
-  for (let row = 0, at = 0; row < rowEnds.length; row++) {
-    for (const end = rowEnds[row]!; at < end; at++) rows[offsets[occurrences[at]!]!++] = row;
+  for (let row = 0, index = 0; row < rowEnds.length; row++) {
+    for (const end = rowEnds[row]!; index < end; index++)
+      rows[offsets[occurrences[index]!]!++] = row;
   }
   return rows;
 }
@@ -443,9 +445,9 @@ class PostingPages {
     const key = mix(mix(mix(0, end - from), rows[from]!), rows[(from + end) >> 1]!);
     const existing = this.#written.get(key);
     if (existing !== undefined && existing.end - existing.from === end - from) {
-      let at = from;
-      while (at < end && rows[at] === rows[existing.from + at - from]) at++;
-      if (at === end) return existing.address;
+      let index = from;
+      while (index < end && rows[index] === rows[existing.from + index - from]) index++;
+      if (index === end) return existing.address;
     }
     let page = this.pages.at(-1);
     if (page === undefined || page.size >= PAGE_BYTES) this.pages.push((page = new ByteWriter()));

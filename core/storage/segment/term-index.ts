@@ -36,7 +36,7 @@ const NO_MATCH: RowMatch = { possible: "none", certain: "none" };
 export interface TermDictionary {
   /** Every term, followed by a newline, with one character per byte. */
   readonly text: string;
-  // A lower-case copy of `text`, made by the first search that ignores case.
+  /** A lower-case copy of `text`, made by the first search that ignores case. */
   lowerText?: string;
   /** The end offset of each term in `text`. */
   readonly ends: Uint32Array;

@@ -24,20 +24,21 @@ export interface TermSink {
  */
 export function findTerms(text: Uint8Array, start: number, end: number, sink: TermSink): number {
   const table = CLASSES;
-  let seen = 0;
+  let lineClasses = 0;
   let classes = 0;
   let termStart = start;
-  for (let at = start; at < end; at++) {
-    let kind = 0;
-    for (; at < end && ((kind = table[text[at]!]!) & TERM) !== 0; at++) classes |= kind;
-    seen |= classes | kind;
-    if (at === end) break;
-    let nextStart = at + 1;
+  for (let offset = start; offset < end; offset++) {
+    let byteClasses = 0;
+    for (; offset < end && ((byteClasses = table[text[offset]!]!) & TERM) !== 0; offset++)
+      classes |= byteClasses;
+    lineClasses |= classes | byteClasses;
+    if (offset === end) break;
+    let nextStart = offset + 1;
     let keyClasses = 0;
-    if (kind === EQUALS) {
+    if (byteClasses === EQUALS) {
       // Walk back over the key. The term is cut only if a space precedes it.
       for (
-        nextStart = at;
+        nextStart = offset;
         nextStart > termStart &&
         text[nextStart - 1] !== SPACE &&
         text[nextStart - 1] !== EQUALS_SIGN;
@@ -46,12 +47,12 @@ export function findTerms(text: Uint8Array, start: number, end: number, sink: Te
       }
       if (nextStart === termStart || text[nextStart - 1] !== SPACE) continue;
     }
-    if ((classes & LETTER) !== 0) sink.addTerm(termStart, at, classes);
+    if ((classes & LETTER) !== 0) sink.addTerm(termStart, offset, classes);
     termStart = nextStart;
     classes = keyClasses;
   }
   if ((classes & LETTER) !== 0) sink.addTerm(termStart, end, classes);
-  return seen;
+  return lineClasses;
 }
 
 /** Finds the maximal runs of letters. */
@@ -61,10 +62,10 @@ export function findWords(
   end: number,
   onWord: (start: number, end: number) => void,
 ): void {
-  for (let at = start; at < end; at++) {
-    const wordStart = at;
-    while (at < end && (CLASSES[text[at]!]! & LETTER) !== 0) at++;
-    if (at > wordStart) onWord(wordStart, at);
+  for (let offset = start; offset < end; offset++) {
+    const wordStart = offset;
+    while (offset < end && (CLASSES[text[offset]!]! & LETTER) !== 0) offset++;
+    if (offset > wordStart) onWord(wordStart, offset);
   }
 }
 
@@ -101,8 +102,8 @@ const FILTER_HASHES = 3;
 
 /** Adds every gram of the word `text[start, end)` to the Bloom filter. */
 export function addGrams(filter: Uint8Array, text: DataView, start: number, end: number): void {
-  for (let at = start; at + FILTER_GRAM <= end; at++) {
-    let hash = hashGram(text, at, FILTER_GRAM);
+  for (let offset = start; offset + FILTER_GRAM <= end; offset++) {
+    let hash = hashGram(text, offset, FILTER_GRAM);
     for (let round = 0; round < FILTER_HASHES; round++, hash = mix(hash, round)) {
       // The lowest three bits of the hash select the bit, and the others select the byte.
       filter[(hash >>> 3) % filter.length]! |= 1 << (hash & 7);
@@ -112,8 +113,8 @@ export function addGrams(filter: Uint8Array, text: DataView, start: number, end:
 
 /** Returns false only if `word` is not a substring of any word in the Bloom filter. */
 export function mayHaveGrams(filter: Uint8Array, word: DataView): boolean {
-  for (let at = 0; at + FILTER_GRAM <= word.byteLength; at++) {
-    let hash = hashGram(word, at, FILTER_GRAM);
+  for (let offset = 0; offset + FILTER_GRAM <= word.byteLength; offset++) {
+    let hash = hashGram(word, offset, FILTER_GRAM);
     for (let round = 0; round < FILTER_HASHES; round++, hash = mix(hash, round)) {
       if ((filter[(hash >>> 3) % filter.length]! & (1 << (hash & 7))) === 0) return false;
     }

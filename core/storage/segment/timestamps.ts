@@ -16,8 +16,8 @@ export const MAX_SPAN_MS = 0xffffffff;
  * Converts the timestamps of consecutive blocks. Returns undefined if the blocks have no rows,
  * overlap in time, or span more than `MAX_SPAN_MS`.
  */
-export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
-  const blocks = all.filter(({ rows }) => rows > 0);
+export function blockTimestamps(allBlocks: readonly Block[]): Timestamps | undefined {
+  const blocks = allBlocks.filter(({ rows }) => rows > 0);
   if (blocks.length === 0) return undefined;
   let last = blocks[0]!.times[0]!;
   const baseMs = nsToMsCeil(last);
@@ -32,13 +32,13 @@ export function blockTimestamps(all: readonly Block[]): Timestamps | undefined {
   const baseLow = Number(BigInt.asUintN(32, msToNs(baseMs)));
   const baseHigh = Number(msToNs(baseMs) >> 32n);
   const offsets = new Uint32Array(count);
-  let at = 0;
+  let outputRow = 0;
   for (const { rows, times } of blocks) {
     const timeWords = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
     for (let row = 0; row < rows; row++) {
       const ns =
         (timeWords[2 * row + 1]! - baseHigh) * 2 ** 32 + ((timeWords[2 * row]! >>> 0) - baseLow);
-      offsets[at++] = Math.ceil(ns / 1e6);
+      offsets[outputRow++] = Math.ceil(ns / 1e6);
     }
   }
   return { baseMs, offsets };

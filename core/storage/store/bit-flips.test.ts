@@ -36,7 +36,9 @@ async function setUp(): Promise<MemoryObjectStore> {
 }
 
 /** Queries every line with empty caches. */
-async function read(objects: MemoryObjectStore): Promise<{ lines: string[]; warnings: string[] }> {
+async function queryAllLines(
+  objects: MemoryObjectStore,
+): Promise<{ lines: string[]; warnings: string[] }> {
   const limits = { of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
   const clock = new SimClock(START);
   const bucket = new Bucket({
@@ -74,14 +76,14 @@ async function read(objects: MemoryObjectStore): Promise<{ lines: string[]; warn
 }
 
 /** Returns the decompressed content. Gzip header fields have no checksum and are never used. */
-function content(key: string, bytes: Uint8Array) {
+function decompressIfGzipped(key: string, bytes: Uint8Array) {
   if (!key.endsWith(".gz")) return bytes;
   return portableCodecs.decompress(ENCODINGS.gzip, bytes, { maxBytes: 1 << 20 });
 }
 
 test(`a bit flip is detected, affects only its object and invents no line (seed ${SEED})`, async () => {
   const objects = await setUp();
-  const original = await read(objects);
+  const original = await queryAllLines(objects);
   assert.equal(original.lines.length, 60);
   assert.deepEqual(original.warnings, []);
   const originalLines = new Set(original.lines);
@@ -94,7 +96,7 @@ test(`a bit flip is detected, affects only its object and invents no line (seed 
     const corrupted = bytes.slice();
     corrupted[bit >> 3]! ^= 1 << (bit & 7);
     await objects.put(key, corrupted);
-    const { lines, warnings } = await read(objects);
+    const { lines, warnings } = await queryAllLines(objects);
     await objects.put(key, bytes);
     const context = `bit ${bit} of ${key}`;
     assert.ok(
@@ -111,6 +113,9 @@ test(`a bit flip is detected, affects only its object and invents no line (seed 
       assert.ok(lines.length >= 40, `${context}: ${lines.length} lines left`);
     else assert.deepEqual(lines, original.lines, context);
     if (warnings.length === 0)
-      assert.deepEqual(await content(key, corrupted), await content(key, bytes));
+      assert.deepEqual(
+        await decompressIfGzipped(key, corrupted),
+        await decompressIfGzipped(key, bytes),
+      );
   }
 });

@@ -87,6 +87,7 @@ export interface BucketOptions {
 }
 
 export class Bucket implements ChunkSink {
+  /** The interface through which queries read the bucket. */
   readonly source: LogSource;
   /** Creates the handle through which a query reads one stored chunk. */
   readonly span: StoreSource["span"];

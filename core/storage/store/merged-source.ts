@@ -33,7 +33,7 @@ export function joinSources(sources: readonly LogSource[]): LogSource {
   };
 }
 
-function add(a: StreamVolume, b: StreamVolume): StreamVolume {
+function addVolumes(a: StreamVolume, b: StreamVolume): StreamVolume {
   return {
     stream: a.stream,
     chunks: a.chunks + b.chunks,
@@ -51,10 +51,10 @@ export function sumVolumes(results: readonly (readonly StreamVolume[])[]): Strea
   const streamNumbers = numbersByLabels(results.map((found) => found.map(({ stream }) => stream)));
   const sums: StreamVolume[] = [];
   results.forEach((found, list) => {
-    found.forEach((volume, at) => {
-      const number = streamNumbers[list]![at]!;
+    found.forEach((volume, position) => {
+      const number = streamNumbers[list]![position]!;
       // The next unused number means that the stream appears for the first time.
-      sums[number] = number === sums.length ? volume : add(sums[number]!, volume);
+      sums[number] = number === sums.length ? volume : addVolumes(sums[number]!, volume);
     });
   });
   return sums;

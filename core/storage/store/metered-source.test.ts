@@ -41,13 +41,19 @@ function setUp(failure?: Error) {
 
 test("each index request is timed with its operation label", async () => {
   const { metered, observeRequest } = setUp();
-  const want = (operation: string) =>
+  const expectedObservation = (operation: string) =>
     `loki_index_request_duration_seconds 0.25 ${operation} 200 index-store`;
-  assert.equal(await observeRequest(metered.streams(SELECT)), want("chunk_refs"));
-  assert.equal(await observeRequest(metered.labelNames(SELECT)), want("label_names"));
-  assert.equal(await observeRequest(metered.labelValues(SELECT, "a")), want("label_values"));
-  assert.equal(await observeRequest(metered.series(SELECT)), want("series"));
-  assert.equal(await observeRequest(metered.volume(SELECT)), want("volume"));
+  assert.equal(await observeRequest(metered.streams(SELECT)), expectedObservation("chunk_refs"));
+  assert.equal(
+    await observeRequest(metered.labelNames(SELECT)),
+    expectedObservation("label_names"),
+  );
+  assert.equal(
+    await observeRequest(metered.labelValues(SELECT, "a")),
+    expectedObservation("label_values"),
+  );
+  assert.equal(await observeRequest(metered.series(SELECT)), expectedObservation("series"));
+  assert.equal(await observeRequest(metered.volume(SELECT)), expectedObservation("volume"));
 });
 
 test("failed and cancelled requests are recorded with their status", async () => {

@@ -8,24 +8,24 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import { meteredStore } from "./metered.ts";
 
 function setUp(store = new MemoryObjectStore()) {
-  const seen: string[] = [];
+  const observations: string[] = [];
   const meter: Meter = {
     count: () => {},
     gauge: () => {},
     observe: (name, _, labels) =>
-      void seen.push(`${name} ${labels?.["operation"]} ${labels?.["status_code"]}`),
+      void observations.push(`${name} ${labels?.["operation"]} ${labels?.["status_code"]}`),
   };
   return {
     store,
-    seen,
-    metered: meteredStore(store, { meter, clock: new SimClock(), name: "m" }),
+    observations,
+    metered: meteredStore(store, { meter, clock: new SimClock(), name: "duration" }),
   };
 }
 
 objectStoreContract("metered", async () => setUp().metered);
 
 test("each store request is recorded with its operation and status", async () => {
-  const { store, seen, metered } = setUp();
+  const { store, observations, metered } = setUp();
   await metered.put("a", new Uint8Array(1));
   await metered.get("a");
   await metered.get("b");
@@ -34,8 +34,13 @@ test("each store request is recorded with its operation and status", async () =>
   store.faults.add({ op: "get" });
   await assert.rejects(metered.get("a"));
   await assert.rejects(metered.get("a", { signal: AbortSignal.abort() }));
-  assert.deepEqual(seen, [
-    ...["m PutObject 200", "m GetObject 200", "m GetObject 404", "m List 200"],
-    ...["m DeleteObject 200", "m GetObject 500", "m GetObject cancel"],
+  assert.deepEqual(observations, [
+    "duration PutObject 200",
+    "duration GetObject 200",
+    "duration GetObject 404",
+    "duration List 200",
+    "duration DeleteObject 200",
+    "duration GetObject 500",
+    "duration GetObject cancel",
   ]);
 });

@@ -1,10 +1,12 @@
 /**
- * Opens a span, which is a time range of one stream's data: either a stored chunk or blocks "held"
- * in memory. The result is one handle per block, which decodes on demand and updates the query's
- * statistics.
+ * Lets a query read stored and in-memory log entries in the same way.
  *
- * A chunk may come with a `selection` that has, for each block, "all" or the positions of the rows
- * to decode. "Symbols" are the chunk's table of metadata names and values.
+ * A query receives each stream as a list of spans. A span is either a chunk downloaded from the
+ * object store or some blocks from an ingester's memory. `openSpan` turns both kinds into
+ * `BlockHandle`s. A handle knows its block's time range and decompresses the block only when it is
+ * read, so a query pays nothing for the blocks that it skips.
+ *
+ * The other exported functions read a handle, or convert between handles and blocks.
  */
 
 import { release } from "../../lib/bytes/release.ts";
@@ -20,7 +22,7 @@ import type {
   SpanData,
   SymbolsTest,
 } from "../../ports/log-source.ts";
-import type { BlockMeta } from "../chunk/decode.ts";
+import type { BlockMeta, ChunkTable } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
   decodeBlock,
@@ -32,12 +34,13 @@ import {
 import { takeRows } from "../chunk/prefilter.ts";
 import { decodeSharedSymbols, withSymbols } from "../chunk/shared-symbols.ts";
 import { compactSymbols } from "../chunk/sort.ts";
-import { decodeSymbols, symbolLookup } from "../chunk/symbols.ts";
+import { createSymbolLookup, decodeSymbols } from "../chunk/symbols.ts";
 
 export interface OpenOptions {
   readonly codecs: Codecs;
-  /** Overrides `codecs` for decoding blocks. */
+  /** Replaces `codecs` for blocks, so that a line filter can drop rows before they are decoded. */
   readonly blockCodecs?: BlockCodecs;
+  /** The query's statistics, which receive the amounts read and warnings about corrupt data. */
   readonly stats?: ScanStats | undefined;
 }
 
@@ -57,41 +60,21 @@ export async function openSpan(data: SpanData, options: OpenOptions): Promise<Bl
   }
 }
 
-function createChunkHandles(
-  { name, chunk, selection }: Extract<SpanData, { kind: "chunk" }>,
-  { codecs, blockCodecs = codecs, stats }: OpenOptions,
-): BlockHandle[] {
+type StoredChunkData = Extract<SpanData, { kind: "chunk" }>;
+
+/**
+ * If an index search has already narrowed the chunk to some rows (`span.selection`), the handles
+ * decode only those, and blocks without a selected row get no handle.
+ */
+function createChunkHandles(span: StoredChunkData, options: OpenOptions): BlockHandle[] {
+  const { name, chunk, selection } = span;
+  const { stats } = options;
   const table = readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
-  // Verify the symbols now so that corruption is reported once. Decode them lazily, because a query
-  // with a limit opens more chunks than it reads.
+  // Verify the checksum of the symbol table now, so that corruption is reported only once.
   if (table.symbols !== undefined && table.blocks.length > 0)
     readCompressedSymbols(chunk, table.symbols);
-  let encodedSymbols: ReturnType<typeof readEncodedSymbols> | undefined;
-  let symbols: readonly string[] | undefined;
-  let getSymbol: ((index: number) => string) | undefined;
-  const decode = async (
-    meta: BlockMeta,
-    rows: RowSelection[number],
-    mayNeedMetadata?: SymbolsTest,
-  ): Promise<Block> => {
-    const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
-    if (symbols !== undefined && rows === "all")
-      return await readBlock(chunk, table, meta, symbols, rowCodecs);
-    encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
-    const { bytes, count } = await encodedSymbols;
-    if (mayNeedMetadata?.(bytes) === false)
-      return await readBlock(chunk, table, meta, undefined, rowCodecs);
-    if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
-      getSymbol ??= symbolLookup(bytes, count);
-      // The block is read with an empty symbol table, and then gets only the symbols that it uses.
-      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
-    }
-    symbols ??= decodeSymbols(bytes, count);
-    // Further whole blocks need only the strings, so the bytes can be freed.
-    if (selection === undefined) encodedSymbols = undefined;
-    return await readBlock(chunk, table, meta, symbols, rowCodecs);
-  };
+  const decode = createBlockDecoder(span, table, options);
   const rethrowWithName = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
   };
@@ -113,8 +96,45 @@ function createChunkHandles(
 }
 
 /**
- * If at most this fraction of a block's rows is selected, symbols are decoded individually instead
- * of as a whole table.
+ * Returns a function that decodes blocks of the chunk. The blocks share a symbol table, which lists
+ * the names and values of their structured metadata. It can be large, so it is decoded only as far
+ * as a read needs it: not at all, symbol by symbol, or whole.
+ */
+function createBlockDecoder(
+  { chunk, selection }: StoredChunkData,
+  table: ChunkTable,
+  { codecs, blockCodecs = codecs }: OpenOptions,
+) {
+  let encodedSymbols: ReturnType<typeof readEncodedSymbols> | undefined;
+  let symbols: readonly string[] | undefined;
+  let getSymbol: ((index: number) => string) | undefined;
+  return async (
+    meta: BlockMeta,
+    rows: RowSelection[number],
+    mayNeedMetadata?: SymbolsTest,
+  ): Promise<Block> => {
+    const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
+    if (symbols !== undefined && rows === "all")
+      return await readBlock(chunk, table, meta, symbols, rowCodecs);
+    encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
+    const { bytes, count } = await encodedSymbols;
+    if (mayNeedMetadata?.(bytes) === false)
+      return await readBlock(chunk, table, meta, undefined, rowCodecs);
+    if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
+      getSymbol ??= createSymbolLookup(bytes, count);
+      // The block is read with an empty symbol table, and then gets only the symbols that it uses.
+      return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);
+    }
+    symbols ??= decodeSymbols(bytes, count);
+    // Further whole blocks need only the strings, so the bytes can be freed.
+    if (selection === undefined) encodedSymbols = undefined;
+    return await readBlock(chunk, table, meta, symbols, rowCodecs);
+  };
+}
+
+/**
+ * A selection is sparse if it has at most this fraction of a block's rows. Its decoded block then
+ * gets only the metadata strings that those rows use, instead of all those of the chunk.
  */
 export const MAX_SPARSE_FRACTION = 1 / 8;
 
@@ -168,7 +188,7 @@ async function decodeSelectedRows(
 }
 
 /** Reads a block. If it is corrupt, adds a query warning and returns undefined. */
-export async function readOrWarn(
+export async function readBlockOrWarn(
   handle: BlockHandle,
   stats: ScanStats,
   mayNeedMetadata?: SymbolsTest,
@@ -182,7 +202,7 @@ export async function readOrWarn(
   }
 }
 
-/** Wraps a decoded, non-empty block. */
+/** Returns a handle for a block that is already decoded. The block must not be empty. */
 export function toBlockHandle(block: Block): BlockHandle {
   const { times, rows, text } = block;
   const minTime = times[0]!;
@@ -190,7 +210,10 @@ export function toBlockHandle(block: Block): BlockHandle {
   return { minTime, maxTime, rows, bytes: text.length, isDecoded: true, read: () => block };
 }
 
-/** Converts the handle of an ingester's block to plain data. A spilled block is loaded. */
+/**
+ * Converts the handle of an ingester's block to plain data that can be sent to a worker thread. If
+ * the block was moved to disk to save memory, it is read back.
+ */
 export async function toInMemoryBlock(handle: BlockHandle): Promise<InMemoryBlock> {
   const { minTime, maxTime, rows, bytes } = handle;
   const content = handle.content!();

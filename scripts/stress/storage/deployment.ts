@@ -52,7 +52,10 @@ import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts
 import { Bucket } from "../../../core/storage/store/bucket.ts";
 import { withIngesterChunks } from "../../../core/storage/store/chunks/ingester-chunks.ts";
 import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
-import { keepCopy, recallCopies } from "../../../core/storage/store/index/local-copies.ts";
+import {
+  keepCopy,
+  restoreChunksFromCopies,
+} from "../../../core/storage/store/index/local-copies.ts";
 import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
@@ -311,7 +314,7 @@ export class Deployment {
     const flush = createLocalFlusher({ lifecycle, logger, patterns: undefined });
     // After a restart, reload the list of recently uploaded chunks: from the local index copies
     // and, in a cluster, from the bucket.
-    await recallCopies(server.indexCopies, uploaded, CODECS);
+    await restoreChunksFromCopies(server.indexCopies, uploaded, CODECS);
     const recalled =
       this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
     await startAndResubmitDeletes({

@@ -12,7 +12,7 @@ import type { StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { InMemoryBlock, Span, SpanData } from "../../../ports/log-source.ts";
 import { isFilling } from "../../../ports/log-source.ts";
-import { readOrWarn } from "../../../storage/store/open-span.ts";
+import { readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan } from "../scan/scan-order.ts";
 import type { TaskSpan, TaskStream } from "./tasks.ts";
 
@@ -181,7 +181,7 @@ async function decodeLocally(span: Span, stats: ScanStats): Promise<SpanData> {
   const blocks: InMemoryBlock[] = [];
   for (const handle of await span.open()) {
     const { minTime, maxTime, rows, bytes } = handle;
-    const content = await readOrWarn(handle, stats);
+    const content = await readBlockOrWarn(handle, stats);
     if (content !== undefined) blocks.push({ minTime, maxTime, rows, bytes, content });
   }
   return { kind: "held", blocks };

@@ -19,7 +19,7 @@ import { sliceRows } from "../../../storage/chunk/replicas.ts";
 import { copyRows } from "../../../storage/chunk/sort.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import { SpanDeleteFilter } from "../../../storage/deletes/filtered-source.ts";
-import { openSpan, readOrWarn } from "../../../storage/store/open-span.ts";
+import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import { runTextTask } from "../files/file-scanner.ts";
 import { aggregateBlocks, type MetricResult } from "../operators/partial-aggregate.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
@@ -117,7 +117,7 @@ async function* readStreams(
     for (const handle of handles) {
       if (handle.rows === 0 || !overlapsWindow(handle, window)) continue;
       await pacer.step();
-      const block = await readOrWarn(handle, context.stats, mayNeedMetadata);
+      const block = await readBlockOrWarn(handle, context.stats, mayNeedMetadata);
       if (block === undefined || block.rows === 0) continue;
       yield { stream, block };
       decoder.release(block);
@@ -139,7 +139,7 @@ async function runFilterTask(task: FilterTask, context: TaskContext): Promise<Fi
     for (const handle of (await spans[0]?.open()) ?? []) {
       if (handle.rows === 0 || !overlapsWindow(handle, task)) continue;
       await pacer.step();
-      const block = await readOrWarn(handle, stats);
+      const block = await readBlockOrWarn(handle, stats);
       rows += handle.rows;
       if (block === undefined || block.rows === 0) continue;
       const passed = await pipeline.run({ stream, block }, rowsWithin(block, from, through));

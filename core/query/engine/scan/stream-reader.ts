@@ -7,7 +7,7 @@ import type { Block } from "../../../model/block.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { BlockHandle, Span } from "../../../ports/log-source.ts";
 import { mergeReplicas } from "../../../storage/chunk/replicas.ts";
-import { readOrWarn } from "../../../storage/store/open-span.ts";
+import { readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { openSpanBytes, type Prefetcher } from "./prefetch.ts";
 import {
@@ -132,7 +132,7 @@ export class StreamReader {
     const blocks: Block[] = [];
     const ages: number[] = [];
     for (const source of group.toSorted(byAge)) {
-      const block = await readOrWarn(source.handle, stats);
+      const block = await readBlockOrWarn(source.handle, stats);
       const taken = block && takeUpTo(progress, { block, source }, high, this.#window);
       if (taken === undefined || taken.rows === 0) continue;
       blocks.push(taken);

@@ -9,7 +9,7 @@ import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PATTERNS_REQUEST } from "../../../cluster/rpc/query-range.ts";
-import { observeAll } from "../../../ingest/ingester/row-observer.ts";
+import { observeAcceptedRows } from "../../../ingest/ingester/row-observer.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseSelector } from "../../../logql/syntax/parse.ts";
@@ -49,7 +49,7 @@ export function servePatternIngester(store: PatternStore, clock: Clock): RpcHand
     push: (tenant, streams) => {
       const logged = streams.map(({ labelText }) => streamCache.fromText(labelText));
       const groups = streams.map(({ rows }) => ({ rows }));
-      return observeAll(store.observe.bind(store), { tenant, logged, groups }, clock);
+      return observeAcceptedRows(store.observe.bind(store), { tenant, logged, groups }, clock);
     },
   };
   return {

@@ -117,7 +117,7 @@ const lowerAscii = (text: string) => text.replace(/[A-Z]+/g, (run) => run.toLowe
  * Returns a function that searches for a literal (in `binaryText` form), verifies the result, and
  * counts the certain, actual and possible matches.
  */
-export function searchChecker(group: RowGroup, entries: readonly TestEntry[]) {
+export function createCheckedSearch(group: RowGroup, entries: readonly TestEntry[]) {
   const lines = entries.map(({ line }) => binaryText(line));
   const lower = lines.map(lowerAscii);
   // These are the UTF-8 bytes of the Kelvin sign and the long s, which match "k" and "s" when case
@@ -137,10 +137,9 @@ export function searchChecker(group: RowGroup, entries: readonly TestEntry[]) {
       const isCertain = hasRow(match.certain, row);
       const isPossible = hasRow(match.possible, row);
       const matches = (ignoreCase ? folded : lines)[row]!.includes(literal);
-      if (
-        (matches && !isPossible) ||
-        (isCertain && !(ignoreCase ? lower : lines)[row]!.includes(literal))
-      ) {
+      const isMissed = matches && !isPossible;
+      const isWronglyCertain = isCertain && !(ignoreCase ? lower : lines)[row]!.includes(literal);
+      if (isMissed || isWronglyCertain) {
         assert.fail(
           JSON.stringify({ literal, ignoreCase, line: lines[row], isCertain, isPossible }),
         );

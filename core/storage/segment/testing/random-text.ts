@@ -5,6 +5,7 @@ export const HEX = "0123456789abcdef";
 export const LOWER = "abcdefghijklmnopqrstuvwxyz";
 export const BASE62 = `0123456789${LOWER}${LOWER.toUpperCase()}`;
 
+/** Returns `[make(0), make(1), ...]` with `count` elements. */
 export function times<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));
 }
@@ -15,7 +16,7 @@ export function randomText(
   size: number,
 ): string {
   let text = "";
-  for (let at = 0; at < size; at++) text += alphabet[random.int(0, alphabet.length)];
+  for (let count = 0; count < size; count++) text += alphabet[random.int(0, alphabet.length)];
   return text;
 }
 

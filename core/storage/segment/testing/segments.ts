@@ -19,6 +19,7 @@ import type { MemoryGroup } from "../memory-group.ts";
 import { MemoryGroupBuilder } from "../memory-group-builder.ts";
 import { openSegment } from "../reader.ts";
 
+/** The query context that every read of an index requires. */
 export const access: IndexAccess = { stats: newScanStats() };
 
 export function toBytes(line: string | Uint8Array): Uint8Array {
@@ -104,6 +105,10 @@ export function indexChunks(chunks: Chunks) {
   return indexInputs(chunks.map((entries) => makeChunk(entries)));
 }
 
+/**
+ * Builds and opens a segment. `located[i]` says where the rows of input i are in it, and `group` is
+ * the row group of the first input.
+ */
 export async function indexInputs(inputs: SegmentInput[]) {
   const builder = new SegmentBuilder(portableCodecs);
   for (const input of inputs) await builder.add(input);
@@ -134,6 +139,7 @@ async function indexInPieces(entries: readonly TestEntry[]) {
   return pieces;
 }
 
+/** Builds an in-memory row group by merging smaller ones, as an ingester does. */
 export async function indexByMerging(chunks: Chunks): Promise<MemoryGroup> {
   const builder = new MemoryGroupBuilder(() => {});
   for (const { group, firstRow, rows } of (await Promise.all(chunks.map(indexInPieces))).flat())

@@ -14,7 +14,7 @@ import type { ScanStats } from "../../../model/stats.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../../ports/object-store.ts";
 import { readTable } from "../../chunk/decode.ts";
-import { chunkKey, filesystemKey, hasFolders } from "../../chunk/keys.ts";
+import { chunkKey, filesystemKey, hasStreamFolders } from "../../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
 import { objectExists } from "../objects/visibility.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
@@ -264,7 +264,7 @@ export class ChunkStore {
 
 function moveToFront(first: Naming, namings: readonly Naming[]): Naming[] {
   const differs = ({ schema, form }: Naming) =>
-    form !== first.form || hasFolders(schema) !== hasFolders(first.schema);
+    form !== first.form || hasStreamFolders(schema) !== hasStreamFolders(first.schema);
   return [first, ...namings.filter(differs)];
 }
 

@@ -68,6 +68,7 @@ export function withIngesterChunks({
   };
 }
 
+/** Builds a chunk reference from the fields of a key. Keys have no sizes, so those are 0. */
 export function toUnsizedRef({ fromMs, throughMs, checksum }: ChunkIdentity["ref"]): ChunkRef {
   return { fromMs, throughMs, checksum, kb: 0, entries: 0 };
 }

@@ -29,18 +29,20 @@ test("discoverSchema() tells v11, v12 and v13 apart in either form of the keys",
 });
 
 test("discoverSchema() finds where the schema or the prefix changes", async () => {
-  const old = await cloneStore((await smallBucket({ schema: "v12" })).objects);
-  const later = (await smallBucket({ schema: "v13" })).objects;
-  for await (const { key } of old.list(`index/index_${DAY + 1}/`)) await old.delete(key);
+  const mergedStore = await cloneStore((await smallBucket({ schema: "v12" })).objects);
+  const v13Store = (await smallBucket({ schema: "v13" })).objects;
+  for await (const { key } of mergedStore.list(`index/index_${DAY + 1}/`))
+    await mergedStore.delete(key);
   // Add ten more days with the old schema, then ten with the new one.
   const copyTable = async (from: ObjectStore, table: string, to: string) => {
     for await (const { key } of from.list(`index/${table}/`))
-      await old.put(key.replace(table, to), (await from.get(key))!);
+      await mergedStore.put(key.replace(table, to), (await from.get(key))!);
   };
-  for (let day = 1; day <= 10; day++) await copyTable(old, `index_${DAY}`, `index_${DAY + day}`);
+  for (let day = 1; day <= 10; day++)
+    await copyTable(mergedStore, `index_${DAY}`, `index_${DAY + day}`);
   for (let day = 11; day <= 20; day++)
-    await copyTable(later, `index_${DAY + 1}`, `loki_index_${DAY + day}`);
-  assert.deepEqual(await discover(old), [
+    await copyTable(v13Store, `index_${DAY + 1}`, `loki_index_${DAY + day}`);
+  assert.deepEqual(await discover(mergedStore), [
     [0, "v12", "index_"],
     [DAY + 11, "v13", "loki_index_"],
   ]);

@@ -32,10 +32,10 @@ interface HeadLog {
  * Returns the distinct chunks recorded in the segment files of one WAL. Damaged records are
  * reported and skipped.
  */
-export async function readHeadLog(
+export async function readIndexHeadWal(
   folder: ObjectStore,
   segments: readonly string[],
-  warn: (damage: string) => void,
+  warn: (message: string) => void,
 ): Promise<IndexEntry[]> {
   const log: HeadLog = { series: new Map(), chunks: new Map() };
   for (const key of segments) {
@@ -60,7 +60,7 @@ function readRecord(cursor: ByteCursor, log: HeadLog): void {
   if (type === CHUNKS) {
     const series = log.series.get(`${tenant} ${cursor.u64()}`);
     if (series === undefined) throw new Corrupt("chunks of a series without a series record");
-    for (let left = cursor.uvarint(); left > 0; left--) {
+    for (let chunksLeft = cursor.uvarint(); chunksLeft > 0; chunksLeft--) {
       const fromMs = Number(cursor.i64());
       const throughMs = Number(cursor.i64());
       const checksum = cursor.u32();

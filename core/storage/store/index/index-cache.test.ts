@@ -17,8 +17,8 @@ import { Bucket } from "../bucket.ts";
 import { IndexCache } from "./index-cache.ts";
 import { IndexSync } from "./index-sync.ts";
 
-const HOUR = 3_600_000;
-const DAY = 24 * HOUR;
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
 
 /** A store that records every key that is read. */
 class CountingStore extends MemoryObjectStore {
@@ -38,8 +38,7 @@ interface TestNode {
   readonly bucket: Bucket;
   readonly cache: IndexCache;
   readonly sync: IndexSync;
-  /** The messages that the node has logged. */
-  readonly lines: string[];
+  readonly logMessages: string[];
 }
 
 class TestEnv {
@@ -66,9 +65,9 @@ class TestEnv {
   /** Simulates a process start on the same disk. */
   boot({ readyDays = 0, tenants = {}, readersBytes = 1 << 20 }: BootOptions = {}): TestNode {
     const { clock } = this;
-    const lines: string[] = [];
-    const logger: Logger = { log: (_, message) => lines.push(message) };
-    const cache = new IndexCache({ folder: this.disk, clock, logger, ttlMs: DAY });
+    const logMessages: string[] = [];
+    const logger: Logger = { log: (_, message) => logMessages.push(message) };
+    const cache = new IndexCache({ folder: this.disk, clock, logger, ttlMs: DAY_MS });
     const bucket = new Bucket({
       objects: this.remote,
       codecs: portableCodecs,
@@ -92,7 +91,7 @@ class TestEnv {
         max: () => Math.max(readyDays, ...Object.values(tenants)),
       },
     });
-    return { bucket, cache, sync, lines };
+    return { bucket, cache, sync, logMessages };
   }
 
   async diskKeys(): Promise<string[]> {
@@ -116,10 +115,10 @@ interface BootOptions {
 async function countChunks(
   { bucket }: TestNode,
   warnings: string[] = [],
-  from = START - BigInt(40 * DAY) * 1_000_000n,
+  from = START - BigInt(40 * DAY_MS) * 1_000_000n,
 ): Promise<number> {
   const stats = { warnings } as never;
-  const through = START + BigInt(DAY) * 1_000_000n;
+  const through = START + BigInt(DAY_MS) * 1_000_000n;
   const select = { tenant: SINGLE_TENANT, matchers: [], from, through, stats };
   return (await bucket.source.streams(select)).reduce((sum, { spans }) => sum + spans.length, 0);
 }
@@ -140,20 +139,20 @@ test("a file is downloaded once across concurrent queries and restarts", async (
   }
 });
 
-for (const [damage, change] of [
+for (const [description, corrupt] of [
   ["truncated", (bytes: Uint8Array) => bytes.slice(0, 100)],
   ["empty", () => new Uint8Array(0)],
   [
     "with a bit flipped",
-    (bytes: Uint8Array) => bytes.map((byte, at) => (at === 80 ? byte ^ 1 : byte)),
+    (bytes: Uint8Array) => bytes.map((byte, index) => (index === 80 ? byte ^ 1 : byte)),
   ],
 ] as const) {
-  test(`a cached file that is ${damage} is downloaded again, and the result is complete`, async () => {
+  test(`a cached file that is ${description} is downloaded again, and the result is complete`, async () => {
     const env = await new TestEnv().fill(2);
     await countChunks(env.boot());
     env.remote.takeIndexGets();
     const [key] = await env.diskKeys();
-    await env.disk.put(key!, change((await env.disk.get(key!))!));
+    await env.disk.put(key!, corrupt((await env.disk.get(key!))!));
     const warnings: string[] = [];
     assert.equal(await countChunks(env.boot(), warnings), 2);
     assert.deepEqual(warnings, []);
@@ -190,7 +189,7 @@ test("a disk failure bypasses the cache without failing the query", async () => 
   const node = env.boot();
   assert.equal(await countChunks(node), 2);
   assert.deepEqual(await env.diskKeys(), []);
-  assert.ok(node.lines.includes("index cache"));
+  assert.ok(node.logMessages.includes("index cache"));
   env.disk.faults.add({ op: "list" });
   env.disk.faults.add({ op: "get" });
   assert.equal(await countChunks(env.boot()), 2);
@@ -202,8 +201,8 @@ test("sync() prefetches the tables of recent days", async () => {
   await node.sync.sync();
   // Today's table is fetched as well as those of the two past days.
   assert.equal(env.remote.takeIndexGets().length, 3);
-  assert.equal(node.lines.filter((line) => line === "downloaded file").length, 3);
-  assert.equal(await countChunks(node, [], START - BigInt(2 * DAY) * 1_000_000n), 3);
+  assert.equal(node.logMessages.filter((line) => line === "downloaded file").length, 3);
+  assert.equal(await countChunks(node, [], START - BigInt(2 * DAY_MS) * 1_000_000n), 3);
   assert.deepEqual(env.remote.takeIndexGets(), []);
 });
 
@@ -214,8 +213,8 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
   const keysForTenant = (tenant: string) =>
     keys.map((key) => key.replace(/[^/]+$/, `${tenant}/1-compactor-2-3.tsdb.gz`));
   for (const tenant of ["a", "b"]) {
-    for (const [at, key] of keysForTenant(tenant).entries()) {
-      await env.remote.put(key, (await env.remote.get(keys[at]!))!);
+    for (const [index, key] of keysForTenant(tenant).entries()) {
+      await env.remote.put(key, (await env.remote.get(keys[index]!))!);
     }
   }
   for (const key of keys) await env.remote.delete(key);
@@ -223,7 +222,7 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
    * Syncs onto an empty disk and returns the tenant of each downloaded file: "aab" means two files
    * of `a` and one of `b`.
    */
-  const fetched = async (options: BootOptions) => {
+  const syncAndListTenants = async (options: BootOptions) => {
     await Promise.all((await env.diskKeys()).map((key) => env.disk.delete(key)));
     const node = env.boot(options);
     env.remote.takeIndexGets();
@@ -231,10 +230,10 @@ test("sync() prefetches a tenant's files for its configured number of days", asy
     const tenants = env.remote.takeIndexGets().map((key) => key.split("/")[2]!);
     return tenants.sort().join("");
   };
-  assert.equal(await fetched({}), "");
-  assert.equal(await fetched({ readyDays: 1 }), "aabb");
-  assert.equal(await fetched({ tenants: { a: 1 } }), "aa");
-  assert.equal(await fetched({ readyDays: 1, tenants: { a: 2, b: 0 } }), "aaa");
+  assert.equal(await syncAndListTenants({}), "");
+  assert.equal(await syncAndListTenants({ readyDays: 1 }), "aabb");
+  assert.equal(await syncAndListTenants({ tenants: { a: 1 } }), "aa");
+  assert.equal(await syncAndListTenants({ readyDays: 1, tenants: { a: 2, b: 0 } }), "aaa");
 });
 
 test("sync() downloads new files of cached tables and evicts deleted ones", async () => {
@@ -271,11 +270,11 @@ test("unused tables are evicted from disk after the TTL", async () => {
   const controller = new AbortController();
   const running = node.sync.run(controller.signal);
   await countChunks(node);
-  for (let hour = 0; hour < 20; hour++) await env.clock.advance(HOUR);
+  for (let hour = 0; hour < 20; hour++) await env.clock.advance(HOUR_MS);
   assert.equal((await env.diskKeys()).length, 2);
   // Query only today's table, so that only yesterday's passes the 24-hour TTL.
   await countChunks(node, [], START - 1000n);
-  for (let hour = 0; hour < 10; hour++) await env.clock.advance(HOUR);
+  for (let hour = 0; hour < 10; hour++) await env.clock.advance(HOUR_MS);
   const left = await env.diskKeys();
   assert.equal(left.length, 1);
   assert.ok(left[0]!.startsWith(`index_${Math.floor(Number(START / 10n ** 9n) / 86_400)}/`));

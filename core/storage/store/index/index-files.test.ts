@@ -31,9 +31,9 @@ async function setUp(readersBytes: number, memory = new MemoryCache()) {
   });
   for (const name of FILES) {
     const writer = new IndexWriter({ version: 3 });
-    for (let at = 0; at < SERIES; at++) {
-      const chunk = { fromMs: 1, throughMs: 2, checksum: at, kb: 1, entries: 1 };
-      writer.add(createLabels({ app: `${name}-${at}` }), BigInt(at), [chunk]);
+    for (let series = 0; series < SERIES; series++) {
+      const chunk = { fromMs: 1, throughMs: 2, checksum: series, kb: 1, entries: 1 };
+      writer.add(createLabels({ app: `${name}-${series}` }), BigInt(series), [chunk]);
     }
     await files.upload("index_1", `${SINGLE_TENANT}/${name}.tsdb`, writer.finish());
   }

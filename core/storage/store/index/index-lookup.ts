@@ -77,8 +77,9 @@ export class Indexes {
   }
 
   /**
-   * Like `series`, but lets `choose` pick the chunks from the files' selections: the matching series
-   * with all their chunks, which a file keeps between queries.
+   * Like `series`, but lets the caller leave out chunks that it does not need. `choose` receives,
+   * for each file, its cached list of the matching series with all their chunks, and returns those
+   * to keep. Series from the head and from files without such a list are always kept.
    */
   async chosenSeries(
     select: Select,
@@ -197,7 +198,7 @@ export class Indexes {
         if (problem !== undefined) warnUnreadable(stats, `index ${key}`, problem);
       }
       // A listed file that was not visited has been deleted, so its table needs another round.
-      tables = tables.filter((_, at) => listed[at]!.some((key) => !visited.has(key)));
+      tables = tables.filter((_, position) => listed[position]!.some((key) => !visited.has(key)));
     }
     for (const table of tables) {
       const reason = `${MAX_LISTING_ATTEMPTS} listings named files that were gone`;
@@ -228,15 +229,15 @@ function mergeSeries(found: readonly IndexedSeries[]): IndexedSeries[] {
   const merged: IndexedSeries[] = [];
   // The chunks of each stream that appears more than once, by stream number.
   const combined = new Array<ChunkRef[] | undefined>(found.length);
-  for (let at = 0; at < found.length; at++) {
-    const number = numbers[at]!;
+  for (let position = 0; position < found.length; position++) {
+    const number = numbers[position]!;
     // The next unused number means that the stream appears for the first time.
     if (number === merged.length) {
-      merged.push(found[at]!);
+      merged.push(found[position]!);
       continue;
     }
     combined[number] ??= merged[number]!.chunks.slice();
-    for (const ref of found[at]!.chunks) combined[number].push(ref);
+    for (const ref of found[position]!.chunks) combined[number].push(ref);
   }
   if (merged.length === found.length) return merged;
   return merged.map(({ stream, chunks }, number) => {

@@ -14,8 +14,7 @@ const MINUTE = 60_000;
 /** A store that can fail, hang or return stale listings. */
 class FaultyStore extends MemoryObjectStore {
   readonly requests: string[] = [];
-  /** Whether listings succeed ("well"), never return ("hangs"), or fail as unreachable ("away"). */
-  mode: "well" | "hangs" | "away" = "well";
+  mode: "healthy" | "hanging" | "unreachable" = "healthy";
   readonly #pinned = new Map<string, Folders>();
 
   /** Pins the listing of a folder until `catchUp` is called. */
@@ -24,7 +23,7 @@ class FaultyStore extends MemoryObjectStore {
   }
 
   /** Freezes the listings of these folders at their current contents. */
-  async lag(...folders: string[]): Promise<void> {
+  async freezeListings(...folders: string[]): Promise<void> {
     for (const folder of folders) this.pinListing(folder, await super.folders(folder));
   }
 
@@ -34,8 +33,8 @@ class FaultyStore extends MemoryObjectStore {
 
   override async folders(prefix: string, options?: CallOptions): Promise<Folders> {
     this.requests.push(`list ${prefix}`);
-    if (this.mode === "hangs") return await new Promise(() => {});
-    if (this.mode === "away") throw new StoreUnreachable("no answer");
+    if (this.mode === "hanging") return await new Promise(() => {});
+    if (this.mode === "unreachable") throw new StoreUnreachable("no answer");
     return this.#pinned.get(prefix) ?? (await super.folders(prefix, options));
   }
 
@@ -54,119 +53,123 @@ async function setUp(...keys: string[]) {
   const listings = new Listings({ objects: store, clock });
   const lags: Lag[] = [];
   /** Lists a folder and returns its file names as one string, such as "a b". */
-  const files = async (folder = "index/t_1/") => {
+  const listFileNames = async (folder = "index/t_1/") => {
     const { keys: found } = await listings.get(folder, {
       onStale: (lag) => lags.push(lag),
     });
     return found.map((key) => key.slice(folder.length, -".tsdb".length)).join(" ");
   };
   const takeRequests = () => store.requests.splice(0);
-  return { clock, store, listings, lags, files, takeRequests };
+  return { clock, store, listings, lags, listFileNames, takeRequests };
 }
 
 test("an expired listing is served while it is refreshed in the background", async () => {
-  const { clock, store, files, takeRequests } = await setUp("index/t_1/a.tsdb");
-  assert.equal(await files(), "a");
+  const { clock, store, listFileNames, takeRequests } = await setUp("index/t_1/a.tsdb");
+  assert.equal(await listFileNames(), "a");
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   // A listing is valid for one minute.
   await clock.advance(59_000);
-  assert.equal(await files(), "a");
+  assert.equal(await listFileNames(), "a");
   assert.deepEqual(takeRequests(), ["list index/t_1/"]);
   await clock.advance(2000);
-  assert.equal(await files(), "a");
+  assert.equal(await listFileNames(), "a");
   await settle();
-  assert.equal(await files(), "a b");
+  assert.equal(await listFileNames(), "a b");
   // A refresh that hangs does not block callers.
-  store.mode = "hangs";
+  store.mode = "hanging";
   await clock.advance(MINUTE + 1);
-  assert.deepEqual([await files(), await files()], ["a b", "a b"]);
+  assert.deepEqual([await listFileNames(), await listFileNames()], ["a b", "a b"]);
   // Each of the two expiries caused one request.
   assert.equal(takeRequests().length, 2);
 });
 
 test("after a long idle period the caller waits for a fresh listing", async () => {
-  const { clock, store, files, lags } = await setUp("index/t_1/a.tsdb");
-  await files();
+  const { clock, store, listFileNames, lags } = await setUp("index/t_1/a.tsdb");
+  await listFileNames();
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   await clock.advance(10 * MINUTE);
-  assert.equal(await files(), "a b");
+  assert.equal(await listFileNames(), "a b");
   assert.deepEqual(lags, []);
 });
 
 test("during an outage the last listing is served and its age is reported", async () => {
-  const { clock, store, files, lags } = await setUp("index/t_1/a.tsdb");
-  await files();
+  const { clock, store, listFileNames, lags } = await setUp("index/t_1/a.tsdb");
+  await listFileNames();
   await clock.advance(7 * MINUTE);
-  store.mode = "away";
-  assert.equal(await files(), "a");
+  store.mode = "unreachable";
+  assert.equal(await listFileNames(), "a");
   assert.deepEqual(
     lags.splice(0).map(({ ageMs, cause }) => [ageMs, cause.message]),
     [[7 * MINUTE, "no answer"]],
   );
-  await assert.rejects(files("index/t_2/"), Unavailable);
-  store.mode = "well";
+  await assert.rejects(listFileNames("index/t_2/"), Unavailable);
+  store.mode = "healthy";
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
-  assert.equal(await files(), "a b");
-  assert.equal(await files("index/t_2/"), "");
+  assert.equal(await listFileNames(), "a b");
+  assert.equal(await listFileNames("index/t_2/"), "");
   assert.deepEqual(lags, []);
 });
 
 test("uploaded and previously seen files stay listed while the store's listing lags", async () => {
-  const { clock, store, listings, files } = await setUp("index/t_1/a.tsdb");
-  assert.equal(await files(), "a");
+  const { clock, store, listings, listFileNames } = await setUp("index/t_1/a.tsdb");
+  assert.equal(await listFileNames(), "a");
   assert.deepEqual((await listings.get("index/")).folders, ["t_1"]);
-  await store.lag("index/", "index/t_1/", "index/t_2/");
+  await store.freezeListings("index/", "index/t_1/", "index/t_2/");
   for (const key of ["index/t_1/b.tsdb", "index/t_2/c.tsdb"]) {
     await store.put(key, new Uint8Array(1));
     listings.add(key);
   }
   for (let minute = 0; minute < 5; minute++) {
     assert.deepEqual((await listings.get("index/")).folders, ["t_1", "t_2"], `minute ${minute}`);
-    assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"], `minute ${minute}`);
+    assert.deepEqual(
+      [await listFileNames(), await listFileNames("index/t_2/")],
+      ["a b", "c"],
+      `minute ${minute}`,
+    );
     await clock.advance(2 * MINUTE);
   }
   store.catchUp();
-  assert.deepEqual([await files(), await files("index/t_2/")], ["a b", "c"]);
+  assert.deepEqual([await listFileNames(), await listFileNames("index/t_2/")], ["a b", "c"]);
   // Replicas of the store disagree, so the file is in one listing but not the next.
   const before = await store.folders("index/t_1/");
   await store.put("index/t_1/d.tsdb", new Uint8Array(1));
   await clock.advance(2 * MINUTE);
-  assert.equal(await files(), "a b d");
+  assert.equal(await listFileNames(), "a b d");
   store.pinListing("index/t_1/", before);
   await clock.advance(2 * MINUTE);
-  assert.equal(await files(), "a b d");
+  assert.equal(await listFileNames(), "a b d");
 });
 
 test("a known file that is missing from a listing is probed once", async () => {
-  const { clock, store, listings, files, takeRequests } = await setUp("index/t_1/a.tsdb");
+  const { clock, store, listings, listFileNames, takeRequests } = await setUp("index/t_1/a.tsdb");
   await store.put("index/t_1/b.tsdb", new Uint8Array(1));
   listings.add("index/t_1/b.tsdb");
-  assert.equal(await files(), "a b");
+  assert.equal(await listFileNames(), "a b");
   // A compactor replaces both.
   await store.put("index/t_1/c.tsdb", new Uint8Array(1));
   for (const name of ["a", "b"]) await store.delete(`index/t_1/${name}.tsdb`);
   await clock.advance(3 * MINUTE);
   takeRequests();
-  assert.equal(await files(), "c");
+  assert.equal(await listFileNames(), "c");
   assert.deepEqual(takeRequests(), [
     "list index/t_1/",
     "get index/t_1/a.tsdb",
     "get index/t_1/b.tsdb",
   ]);
   await clock.advance(3 * MINUTE);
-  assert.equal(await files(), "c");
+  assert.equal(await listFileNames(), "c");
   assert.deepEqual(takeRequests(), ["list index/t_1/"]);
 });
 
 test("a file known to be deleted is omitted even during an outage", async () => {
-  const { store, listings, files } = await setUp("index/t_1/a.tsdb", "index/t_1/b.tsdb");
-  assert.equal(await files(), "a b");
+  const { store, listings, listFileNames } = await setUp("index/t_1/a.tsdb", "index/t_1/b.tsdb");
+  assert.equal(await listFileNames(), "a b");
   listings.markDeleted("index/t_1/a.tsdb", "index/t_1/");
-  store.mode = "away";
-  assert.equal(await files(), "b");
-  store.mode = "well";
+  store.mode = "unreachable";
+  assert.equal(await listFileNames(), "b");
+  store.mode = "healthy";
   await store.delete("index/t_1/a.tsdb");
-  assert.equal(await files(), "b");
+  assert.equal(await listFileNames(), "b");
 });
 
 test("an old file and its folders stay listed when listings omit them, until it is deleted", async () => {

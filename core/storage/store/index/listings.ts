@@ -21,7 +21,7 @@ import { objectExists } from "../objects/visibility.ts";
 /** How long a listing is valid, as in Loki. This process's own uploads appear immediately. */
 export const LISTING_MS = 60_000;
 /** How long after its upload a file may be missing from a listing. */
-export const RECENT_MS = 600_000;
+export const MAX_LISTING_LAG_MS = 600_000;
 const CACHE_BYTES = 32 << 20;
 const ESTIMATED_BYTES_PER_NAME = 150;
 const CONCURRENT_PROBES = 16;
@@ -252,7 +252,7 @@ export class Listings {
   }
 
   #expireRecent(): void {
-    const oldestMs = this.#options.clock.nowMs() - RECENT_MS;
+    const oldestMs = this.#options.clock.nowMs() - MAX_LISTING_LAG_MS;
     for (const [key, uploadedMs] of this.#recentUploads) {
       if (uploadedMs <= oldestMs) this.#recentUploads.delete(key);
     }

@@ -46,7 +46,7 @@ async function readCopy(folder: ObjectStore, key: string) {
  * Loads the chunks of the local copies into `uploaded`. Reading the bucket is not enough, because
  * the compactor may already have replaced the files there.
  */
-export async function recallCopies(
+export async function restoreChunksFromCopies(
   folder: ObjectStore,
   uploaded: UploadedChunks,
   codecs: Codecs,

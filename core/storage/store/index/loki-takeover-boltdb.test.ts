@@ -24,8 +24,10 @@ test("leftover BoltDB files are uploaded under the names that Loki would use", a
   await folder.put("uploader/name", utf8("vm-1700000000000000000\n"));
   // Move the bucket's index files to the local folder, as if Loki had never uploaded them.
   for (const key of (await Array.fromAsync(objects.list("index/"))).map((info) => info.key)) {
-    const packed = (await objects.get(key))!;
-    const bytes = await portableCodecs.decompress(ENCODINGS.gzip, packed, { maxBytes: 1 << 20 });
+    const compressed = (await objects.get(key))!;
+    const bytes = await portableCodecs.decompress(ENCODINGS.gzip, compressed, {
+      maxBytes: 1 << 20,
+    });
     const table = key.split("/")[1]!;
     await folder.put(`${table}/1698500000`, bytes);
     // Loki's query snapshots must not be uploaded.

@@ -82,7 +82,7 @@ const SELECT_ALL = {
 };
 
 /** Streams with the number of their chunks, as a new process finds them. */
-async function streams(env: TestEnv): Promise<Record<string, number>> {
+async function countChunksByStream(env: TestEnv): Promise<Record<string, number>> {
   const found = await openBuckets(env).source.streams(SELECT_ALL);
   return Object.fromEntries(
     found.map(({ stream, spans }) => [printLabels(stream.labels), spans.length]),
@@ -144,7 +144,7 @@ function chunksRecord(ref: bigint, list: readonly Chunk[]): Uint8Array {
   return out.take();
 }
 
-function segment(...records: readonly Uint8Array[]): Uint8Array {
+function buildWalSegment(...records: readonly Uint8Array[]): Uint8Array {
   const out = new ByteWriter();
   let offset = 0;
   for (const record of records) offset = frameRecord(out, offset, record);
@@ -153,59 +153,65 @@ function segment(...records: readonly Uint8Array[]): Uint8Array {
 
 test("index files that were built are uploaded under their names and removed", async () => {
   const env = await setUp();
-  assert.deepEqual(await streams(env), {});
+  assert.deepEqual(await countChunksByStream(env), {});
   await env.folder.put(BUILT_INDEX_PATH, env.index);
   await env.folder.put("uploader/name", new Uint8Array(3));
   await takeOver(env);
-  assert.deepEqual(await streams(env), { '{app="a"}': 1, '{app="b"}': 1 });
+  assert.deepEqual(await countChunksByStream(env), { '{app="a"}': 1, '{app="b"}': 1 });
   const keys = (await Array.fromAsync(env.objects.list("index/"))).map(({ key }) => key);
   assert.deepEqual(keys, [`index/${TABLE}/1700000000-host-1700000000000000000.tsdb.gz`]);
-  const left = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
-  assert.deepEqual(left, ["uploader/name"]);
+  const remainingKeys = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
+  assert.deepEqual(remainingKeys, ["uploader/name"]);
 });
 
 test("both WAL layouts and both series record types are read, without duplicate chunks", async () => {
   const env = await setUp();
-  const all = await listChunks(env);
+  const allChunks = await listChunks(env);
   // Chunk keys have no labels, so store stream "a" alone to learn its fingerprint.
   const server = await new InMemoryServer().start();
   await server.push({ app: "a" }, [[1, "one"]]);
   await server.flush();
   const fingerprintOfA = (await listChunks({ ...env, objects: server.objects }))[0]!.fingerprint;
-  const a = all.filter(({ fingerprint }) => fingerprint === fingerprintOfA);
-  const b = all.filter(({ fingerprint }) => fingerprint !== fingerprintOfA);
+  const chunksOfA = allChunks.filter(({ fingerprint }) => fingerprint === fingerprintOfA);
+  const chunksOfB = allChunks.filter(({ fingerprint }) => fingerprint !== fingerprintOfA);
   await env.folder.put(
     "wal/s3_2020-01-01/1700000000/00000000",
-    segment(seriesRecord(2, 1n, "b", b[0]!.fingerprint), chunksRecord(1n, b)),
+    buildWalSegment(
+      seriesRecord(2, 1n, "b", chunksOfB[0]!.fingerprint),
+      chunksRecord(1n, chunksOfB),
+    ),
   );
   // The WAL continues in a second segment that repeats a chunk.
-  await env.folder.put("wal/s3_2020-01-01/1700000000/00000001", segment(chunksRecord(1n, b)));
+  await env.folder.put(
+    "wal/s3_2020-01-01/1700000000/00000001",
+    buildWalSegment(chunksRecord(1n, chunksOfB)),
+  );
   await env.folder.put(
     "wal/1699990000/00000000",
-    segment(seriesRecord(0, 1n, "a", 0n), chunksRecord(1n, a)),
+    buildWalSegment(seriesRecord(0, 1n, "a", 0n), chunksRecord(1n, chunksOfA)),
   );
   await takeOver(env);
-  assert.deepEqual(await streams(env), { '{app="a"}': 1, '{app="b"}': 1 });
+  assert.deepEqual(await countChunksByStream(env), { '{app="a"}': 1, '{app="b"}': 1 });
   assert.deepEqual(await Array.fromAsync(env.folder.list("")), []);
 });
 
 test("a corrupt file is kept, a corrupt record is skipped, and both are logged", async () => {
   const env = await setUp();
-  const all = await listChunks(env);
+  const allChunks = await listChunks(env);
   // The first file is truncated, and the second belongs to no table of the schema.
   await env.folder.put(BUILT_INDEX_PATH, env.index.slice(0, 90));
   await env.folder.put("multitenant/other_123/1-x-1.tsdb", env.index);
-  const log = segment(
-    seriesRecord(2, 1n, "b", all[0]!.fingerprint),
+  const log = buildWalSegment(
+    seriesRecord(2, 1n, "b", allChunks[0]!.fingerprint),
     // This is the corrupt record: no series has the reference 9.
-    chunksRecord(9n, all),
-    chunksRecord(1n, [all[0]!]),
+    chunksRecord(9n, allChunks),
+    chunksRecord(1n, [allChunks[0]!]),
   );
   await env.folder.put("wal/1699990000/00000000", log);
   await takeOver(env);
-  assert.deepEqual(Object.values(await streams(env)), [1]);
-  const left = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
-  assert.deepEqual(left, [BUILT_INDEX_PATH, "multitenant/other_123/1-x-1.tsdb"]);
+  assert.deepEqual(Object.values(await countChunksByStream(env)), [1]);
+  const remainingKeys = (await Array.fromAsync(env.folder.list(""))).map(({ key }) => key);
+  assert.deepEqual(remainingKeys, [BUILT_INDEX_PATH, "multitenant/other_123/1-x-1.tsdb"]);
   assert.deepEqual(env.logs, [
     "warn index file of an earlier Loki is left alone",
     "warn index file of an earlier Loki is left alone",
@@ -217,10 +223,13 @@ test("a corrupt file is kept, a corrupt record is skipped, and both are logged",
 
 test("local files are kept if their upload fails", async () => {
   const env = await setUp();
-  const all = await listChunks(env);
+  const allChunks = await listChunks(env);
   await env.folder.put(
     "wal/1/00000000",
-    segment(seriesRecord(2, 1n, "b", all[0]!.fingerprint), chunksRecord(1n, all)),
+    buildWalSegment(
+      seriesRecord(2, 1n, "b", allChunks[0]!.fingerprint),
+      chunksRecord(1n, allChunks),
+    ),
   );
   await env.folder.put(BUILT_INDEX_PATH, env.index);
   env.objects.faults.add({ op: "put", path: "index/*" });

@@ -18,7 +18,7 @@ import { IndexReader } from "../../tsdb/reader.ts";
 import { boltIngesterName, parseFileName } from "../../tsdb/table.ts";
 import type { Buckets } from "../objects/buckets.ts";
 import { listKeys } from "../objects/list-keys.ts";
-import { readHeadLog } from "./head-wal.ts";
+import { readIndexHeadWal } from "./head-wal.ts";
 import { isUploadedCopy } from "./local-copies.ts";
 import { openIndexFile } from "./stored-index.ts";
 
@@ -109,7 +109,7 @@ async function uploadHeads({ folder, buckets, logger }: TakeoverDeps): Promise<n
     logger.log("warn", "the WAL of an index head is damaged", { what });
   let count = 0;
   for (const segments of groupBy(keys, (key) => key.slice(0, key.lastIndexOf("/"))).values()) {
-    const chunks = await readHeadLog(folder, segments, warn);
+    const chunks = await readIndexHeadWal(folder, segments, warn);
     for (const chunk of chunks) buckets.remember(chunk);
     count += chunks.length;
   }

@@ -1,6 +1,7 @@
 /**
- * Compares the series cache with the uncached reader on random files: intact and corrupt,
- * single-tenant and multi-tenant.
+ * `OpenIndex` caches the series that it decodes from an index file. These tests check that its
+ * lookups equal those of the uncached reader, on random files: intact and corrupt, single-tenant
+ * and multi-tenant.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -95,8 +96,8 @@ test("cached series give the same results as the uncached reader", () => {
           assert.deepEqual(runLookup(file, select), runLookup(uncached(file), select));
           const names = new Set<string>();
           file.addLabelNames(select, names);
-          const labels = runLookup(uncached(file), select).series.flatMap(([first]) => first);
-          assert.deepEqual(names, new Set(labels.map(([first]) => first)));
+          const labels = runLookup(uncached(file), select).series.flatMap(([labels]) => labels);
+          assert.deepEqual(names, new Set(labels.map(([name]) => name)));
           assert.deepEqual(runLookup(withoutCacheSpace, select), runLookup(uncached(file), select));
         }
       },
@@ -109,10 +110,15 @@ test("a corrupt file gives the same error and partial result with and without th
   let errorCount = 0;
   fc.assert(
     fc.property(
-      ...[series, version, fc.boolean(), queryLists, fc.nat(), fc.nat(7)],
-      (all, version, isMultiTenant, queries, at, bit) => {
+      series,
+      version,
+      fc.boolean(),
+      queryLists,
+      fc.nat(),
+      fc.nat(7),
+      (all, version, isMultiTenant, queries, position, bit) => {
         const bytes = buildFile(all, { version, isMultiTenant });
-        bytes[at % bytes.length]! ^= 1 << bit;
+        bytes[position % bytes.length]! ^= 1 << bit;
         let file: OpenIndex;
         try {
           file = openWarm(bytes, isMultiTenant);
@@ -123,9 +129,9 @@ test("a corrupt file gives the same error and partial result with and without th
         }
         for (const query of queries) {
           const select = { tenant: TENANT, ...query };
-          const got = runLookup(file, select);
-          assert.deepEqual(got, runLookup(uncached(file), select));
-          if (got.errorMessage !== undefined) errorCount++;
+          const actual = runLookup(file, select);
+          assert.deepEqual(actual, runLookup(uncached(file), select));
+          if (actual.errorMessage !== undefined) errorCount++;
         }
       },
     ),
@@ -135,11 +141,11 @@ test("a corrupt file gives the same error and partial result with and without th
 });
 
 test("a selected series is decoded once, unless the cache is full", () => {
-  const all = ["x", "y", "z"].map((value, at) => ({
+  const all = ["x", "y", "z"].map((value, position) => ({
     tenant: TENANT,
     labels: createLabels({ a: value }),
     collides: false,
-    chunks: [{ fromMs: 10, throughMs: 20, checksum: at, kb: 1, entries: 1 }],
+    chunks: [{ fromMs: 10, throughMs: 20, checksum: position, kb: 1, entries: 1 }],
   }));
   const bytes = buildFile(all, { version: 3, isMultiTenant: false });
   const query = {
@@ -194,7 +200,7 @@ test("orderChunks() sorts and deduplicates as the index writer does", () => {
       const columns = new ChunkColumns();
       columns.addAll(refs);
       columns.sortUnique();
-      assert.deepEqual(orderChunks(refs.map((query) => ({ ...query }))), columns.refs());
+      assert.deepEqual(orderChunks(refs.map((ref) => ({ ...ref }))), columns.refs());
     }),
     RUNS,
   );

@@ -17,7 +17,10 @@ export interface IndexSelect extends Window {
   readonly matchers: readonly CompiledMatcher[];
 }
 
-/** How many selections a file keeps, and the most series that one may have. */
+/**
+ * A selection is the cached list of the series that one stream selector matches. These limit the
+ * selections per file and the series per selection.
+ */
 const MAX_SELECTIONS = 8;
 const MAX_SELECTION_SERIES = 50_000;
 /** The memory of a selection for each chunk, with the chunk's location in a segment. */

@@ -14,7 +14,7 @@ import type { Clock } from "../../../ports/clock.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { isBoltKey } from "../../tsdb/table.ts";
 import { asUnreadableError } from "../unreadable.ts";
-import { RECENT_MS } from "./listings.ts";
+import { MAX_LISTING_LAG_MS } from "./listings.ts";
 
 /** The retention policy that the compactor of lokits applied last. */
 export const RETENTION_POLICY_KEY = "lokits/retention.json";
@@ -56,7 +56,7 @@ export class ReplacementTracker {
     const expected = new Map<string, readonly string[]>();
     const tables = this.#used.get(tenant);
     for (const [table, files] of tables ?? []) {
-      if (listedMs - files.listedMs >= RECENT_MS) tables?.delete(table);
+      if (listedMs - files.listedMs >= MAX_LISTING_LAG_MS) tables?.delete(table);
       else if (isWanted(table)) expected.set(table, files.keys);
     }
     return async ({ listed, used }) => {

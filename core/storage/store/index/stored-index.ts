@@ -126,6 +126,6 @@ async function fetchBolt(
 
 /** Reads the decompressed size from the gzip trailer. */
 function readGzipSize(compressed: Uint8Array): number {
-  const at = Math.max(0, compressed.length - 4);
-  return compressed.subarray(at).reduceRight((size, byte) => size * 256 + byte, 0);
+  const sizeOffset = Math.max(0, compressed.length - 4);
+  return compressed.subarray(sizeOffset).reduceRight((size, byte) => size * 256 + byte, 0);
 }

@@ -16,12 +16,9 @@ import {
   schemaForWrites,
 } from "./unsupported-periods.ts";
 
-/** The first days of these months of 2024. */
-const [JANUARY, FEBRUARY, MARCH] = [0, 1, 2].map((month) => Date.UTC(2024, month)) as [
-  number,
-  number,
-  number,
-];
+const JANUARY = Date.parse("2024-01-01");
+const FEBRUARY = Date.parse("2024-02-01");
+const MARCH = Date.parse("2024-03-01");
 const OLD = {
   schema: "v11",
   objectStore: "gcs",

@@ -14,10 +14,10 @@ import { filesystemKey } from "../../chunk/keys.ts";
 import { cachedObjects } from "./cached-objects.ts";
 
 const BYTES = utf8("the bytes of an object");
-const KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toString(16)}`;
-const INDEX = "index/index_19658/1-a-1.tsdb.gz";
+const CHUNK_KEY = `fake/c3a8d9abf646ef12/18bcfe56800:18bcfe56be8:${crc32c(BYTES).toString(16)}`;
+const INDEX_KEY = "index/index_19658/1-a-1.tsdb.gz";
 
-function setUp(useWrittenCache = false) {
+function setUp({ useWrittenCache = false } = {}) {
   const cache = new EmbeddedCache({ maxBytes: 1 << 20, ttlMs: 0, clock: new SimClock() });
   const store = new MemoryObjectStore();
   const meter = new Metrics();
@@ -27,9 +27,9 @@ function setUp(useWrittenCache = false) {
 
 // Each case is an object's name in the store and its key in the cache.
 for (const [name, key] of [
-  [KEY, KEY],
-  [filesystemKey(KEY), KEY],
-  [INDEX, `lokits-index:1:${INDEX}`],
+  [CHUNK_KEY, CHUNK_KEY],
+  [filesystemKey(CHUNK_KEY), CHUNK_KEY],
+  [INDEX_KEY, `lokits-index:1:${INDEX_KEY}`],
 ] as const) {
   test(`${name} is served from the cache unless the cached value is corrupt`, async () => {
     const { cache, store, cached } = setUp();
@@ -63,11 +63,11 @@ test("mutable objects are not cached", async () => {
 });
 
 test("a chunk that another replica stored is not uploaded again, unless the store has lost it", async () => {
-  for (const { store, cached, meter } of [setUp(), setUp(true)]) {
-    for (let replica = 0; replica < 3; replica++) await cached.put(KEY, BYTES);
-    await store.delete(KEY);
-    await cached.put(KEY, BYTES);
-    assert.deepEqual(await store.get(KEY), BYTES);
+  for (const { store, cached, meter } of [setUp(), setUp({ useWrittenCache: true })]) {
+    for (let replica = 0; replica < 3; replica++) await cached.put(CHUNK_KEY, BYTES);
+    await store.delete(CHUNK_KEY);
+    await cached.put(CHUNK_KEY, BYTES);
+    assert.deepEqual(await store.get(CHUNK_KEY), BYTES);
     // The second and third replicas skipped their uploads.
     assert.match(meter.print(), /^loki_chunk_store_deduped_chunks_total 2$/m);
   }

@@ -22,6 +22,7 @@ export interface ObjectCaches {
   readonly meter: Meter;
 }
 
+const CHECKSUM_BYTES = 4;
 const INDEX_PREFIX = "lokits-index:1:";
 const WRITTEN_PREFIX = "lokits-written:";
 
@@ -47,11 +48,13 @@ export function cachedObjects(store: ObjectStore, caches: ObjectCaches): ObjectS
     const { range } = options;
     const key = INDEX_PREFIX + name + (range ? `:${range.offset}+${range.size}` : "");
     const [cached] = await cache.get([key]);
-    if (cached && cached.length > 4 && new ByteCursor(cached).u32() === crc32c(cached.subarray(4)))
-      return new Uint8Array(cached.subarray(4));
+    if (cached !== undefined && cached.length > CHECKSUM_BYTES) {
+      const content = cached.subarray(CHECKSUM_BYTES);
+      if (new ByteCursor(cached).u32() === crc32c(content)) return new Uint8Array(content);
+    }
     const bytes = await store.get(name, options);
     if (bytes === undefined) return undefined;
-    const out = new ByteWriter(4 + bytes.length);
+    const out = new ByteWriter(CHECKSUM_BYTES + bytes.length);
     out.u32(crc32c(bytes));
     out.raw(bytes);
     void cache.put(key, out.view());

@@ -11,7 +11,10 @@ import { ChunkNames } from "../../objstore/chunk-names.ts";
 import { prefixedStore } from "./prefixed.ts";
 import { objectExists } from "./visibility.ts";
 
-/** `prefix` is "" or ends in "/". */
+/**
+ * Returns a store whose callers use ordinary chunk keys, with colons and without the prefix,
+ * whatever the objects are named in `bucket`. `prefix` is "" or ends in "/".
+ */
 export function bucketView(bucket: ObjectStore, prefix: string, delimiter = ":"): ObjectStore {
   const legacy = prefixedStore(bucket, prefix);
   if (delimiter === ":") return legacy;

@@ -64,9 +64,9 @@ test("calls to a responsive store continue until the total timeout", async () =>
   const responses = Array.from({ length: 30 }, (_, second) => store.get(`${second + 1}`));
   const results = Promise.allSettled(responses);
   await clock.advance(30_000);
-  const got = (await results).filter(({ status }) => status === "fulfilled").length;
+  const finishedCalls = (await results).filter(({ status }) => status === "fulfilled").length;
   // The calls began 5 seconds into the 20-second limit, so those of up to 15 seconds finished.
-  assert.equal(got, 15);
+  assert.equal(finishedCalls, 15);
   assert.deepEqual(logs, ['warn {"calls":15,"after_ms":20000}']);
 });
 

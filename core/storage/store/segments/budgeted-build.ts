@@ -1,18 +1,23 @@
 /**
- * Makes segment builds reserve their memory. Under a small memory limit, builds take turns and end
- * their segments early.
+ * Keeps the building of index segments (search indexes over the lines of many chunks) within the
+ * memory limit. A build's memory is estimated from the weight of its chunks, which is roughly their
+ * uncompressed size in KiB (see `chunkWeight`).
  */
 import type { MemoryHolder } from "../../../lib/concurrency/memory-budget.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { chunkWeight, type StartBuild } from "./build.ts";
 
-/** The memory for the row group that is being built, for each unit of `chunkWeight`. */
+/** The memory, per unit of weight, of the batch of lines (row group) that is being indexed. */
 const GROUP_BYTES_PER_WEIGHT = 4096;
 /** Row groups are built one at a time, so their memory stops growing at this size. */
 const MAX_GROUP_BYTES = 20 << 20;
 /** The memory that the finished part of a segment takes for each unit. */
 const BYTES_PER_WEIGHT = 300;
 
+/**
+ * Wraps `startBuild` so that a build waits until it can reserve its memory, and reports its segment
+ * as full once its estimate reaches the limit.
+ */
 export function withMemoryBudget(
   startBuild: StartBuild,
   memory: MemoryHolder,

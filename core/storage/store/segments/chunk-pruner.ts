@@ -1,11 +1,11 @@
 /**
- * Lets a search for an id start from the index segments, so that it spends next to nothing on the
- * thousands of chunks that lack the id.
+ * Speeds up a search for a rare value, such as a trace ID, by ruling out thousands of chunks at
+ * once.
  *
- * An index file keeps the series that a recent selector matched, called a selection. For each
- * selection, this module remembers in flat arrays which row group of a segment covers each chunk. A
- * search then tests each row group once, and lists only the chunks of the groups that may match and
- * those that no segment covers. Chunks and row groups are immutable, so this never goes stale.
+ * The full-text index (segments) covers chunks in batches called row groups. `ChunkPruner` tests
+ * each row group once, and keeps only the chunks of the groups that may match and the chunks that
+ * are not indexed. It remembers which group covers each chunk, so later searches with the same
+ * stream selector skip that lookup. Chunks and row groups are immutable, so this never goes stale.
  */
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import type { StreamId } from "../../../model/block.ts";
@@ -21,6 +21,7 @@ import type { GroupFilter, Select } from "../../../ports/log-source.ts";
 import type { Window } from "../../tsdb/chunk-list.ts";
 import type { IndexedSeries } from "../../tsdb/series-cache.ts";
 
+/** The series that a stream selector matches in one index file, which caches this array. */
 type Selection = readonly IndexedSeries[];
 
 export interface PruneRequest extends IndexAccess {
@@ -126,7 +127,7 @@ class ChunkLocations {
     this.#groupNumbers = new Int32Array(this.#refs.length).fill(NOT_LOCATED);
   }
 
-  // Whether a row group was forgotten or garbage collected.
+  /** Whether a row group was forgotten or garbage collected. */
   hasLostGroups(): boolean {
     return this.#groups.some((group) => group?.deref() === undefined);
   }

@@ -1,7 +1,7 @@
 /**
  * Object keys of index segments, the search indexes over the contents of chunks:
- * `lokits/segments/<tenant>/<day>/<created>-<first end>-<last end>-<footer
- * size>-<crc32c>[-full].seg`.
+ * `lokits/segments/<tenant>/<day>/` followed by
+ * `<created>-<first end>-<last end>-<footer size>-<crc32c>[-full].seg`.
  *
  * The two ends are the earliest and latest end time of the segment's chunks, in milliseconds since
  * the start of the day. A key therefore suffices to choose a segment from a listing, and to read
@@ -61,14 +61,15 @@ export function segmentKey(name: SegmentName, checksum: number): string {
   return `${partitionPrefix(name)}${numbers.join("-")}-${checksum.toString(16)}${name.isFull ? "-full" : ""}.seg`;
 }
 
-const KEY = /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-[0-9a-f]+(-full)?\.seg$/;
+const SEGMENT_KEY_PATTERN =
+  /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-[0-9a-f]+(-full)?\.seg$/;
 
 /** Parses the segments in a listing, newest first, so that a merged segment precedes its inputs. */
 export function parseListing(objects: readonly ObjectInfo[]): SegmentFile[] {
   const keys = new Set(objects.map(({ key }) => key));
   const files: SegmentFile[] = [];
   for (const { key, size } of objects) {
-    const match = KEY.exec(key);
+    const match = SEGMENT_KEY_PATTERN.exec(key);
     if (match === null) continue;
     const day = Number(match[2]);
     files.push({

@@ -69,12 +69,10 @@ export interface ReconcileContext
 
 export interface SegmentCounts {
   chunks: number;
-  /**
-   * `missing` counts the chunks that had no usable segment, and `missingKb` is their uncompressed
-   * size. `made` counts those of them that have a segment now.
-   */
+  /** The number of chunks that had no usable segment, and their uncompressed size. */
   missing: number;
   missingKb: number;
+  /** How many of the missing chunks have a segment now. */
   made: number;
   /** The number of chunks that a segment lists but that are no longer in the index. */
   strays: number;

@@ -47,9 +47,9 @@ const PERIOD_MS = 15 * 60_000;
 
 interface Batch extends Partition {
   readonly chunks: Map<string, SourceChunk>;
-  // The total size of the stored chunk objects.
+  /** The total size of the stored chunk objects. */
   bytes: number;
-  // The size of the chunk copies and parsed lines that are held in memory.
+  /** The size of the chunk copies and parsed lines that are held in memory. */
   bufferedBytes: number;
 }
 
