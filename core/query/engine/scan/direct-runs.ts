@@ -62,7 +62,7 @@ export class DirectRuns {
     this.#distinctRuns = runs.filter((run, position) => {
       const spans = spansByStream.get(runNumbers![position]!);
       if (spans === undefined) return true;
-      if (runs[position - 1]?.stream !== run.stream) otherStreams--;
+      if (runs[position - 1]?.stream !== run.stream) streamsWithoutSpans--;
       if (!overlapsAny(run, spans)) return true;
       added.push(this.#createSpan(run, "all"));
       return false;
