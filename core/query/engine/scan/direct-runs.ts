@@ -47,7 +47,7 @@ export class DirectRuns {
    */
   resolveOverlaps(inputs: readonly SourceSpan[]) {
     const { runs } = this;
-    const streamsWithoutSpans = this.#listing?.streamCount ?? 0;
+    let streamsWithoutSpans = this.#listing?.streamCount ?? 0;
     if (inputs.length === 0 || runs.length === 0) return { inputs, streamsWithoutSpans };
     // Streams with equal labels get the same number in both lists.
     const [inputNumbers, runNumbers] = numbersByLabels([
