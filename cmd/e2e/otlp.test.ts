@@ -11,7 +11,7 @@ import { OTLPLogExporter as ProtoExporter } from "@opentelemetry/exporter-logs-o
 import { resourceFromAttributes } from "@opentelemetry/resources";
 import { BatchLogRecordProcessor, LoggerProvider } from "@opentelemetry/sdk-logs";
 import { ProtoReader } from "../../core/lib/bytes/proto.ts";
-import { lz4Frame } from "../../core/lib/compress/lz4.ts";
+import { lz4EncodeFrame } from "../../core/lib/compress/lz4.ts";
 import { inFolder, lokits, startServer } from "../testing/process.ts";
 
 const EXPORTERS = { json: JsonExporter, proto: ProtoExporter } as const;
@@ -100,7 +100,7 @@ test("OTLP accepts compressed bodies and returns errors as google.rpc.Status", a
     assert.equal(await push(gzipSync(body), encodingHeader("gzip")), "204");
     assert.equal(await push(zstdCompressSync(body), encodingHeader("zstd")), "204");
     // The 4 is LZ4's code for a block size of 64 KiB.
-    assert.equal(await push(lz4Frame(body, 4), encodingHeader("lz4")), "204");
+    assert.equal(await push(lz4EncodeFrame(body, 4), encodingHeader("lz4")), "204");
     assert.equal(
       await push(body, encodingHeader("br")),
       "400 unsupported content encoding br: only gzip, lz4 and zstd are supported",

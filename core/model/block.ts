@@ -69,7 +69,7 @@ export interface StreamId {
    */
   readonly fingerprint: bigint;
   /**
-   * A small integer ID that `StreamNumbering` caches here. Equal streams get the same one; 0 means
+   * A small integer ID that `StreamInterner` caches here. Equal streams get the same one; 0 means
    * unassigned.
    */
   cachedNumber?: number;

@@ -1,6 +1,6 @@
 /** Extracts the fields of a line, with the names that LogQL's parsers would give them. */
 import { isJson, scanLogfmtPairs } from "../../../core/lib/log-format/line-fields.ts";
-import { joinNames, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
+import { nestedLabelName, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
 
 /** A JSON number with 16 or more digits, a fraction or an exponent. */
@@ -63,7 +63,7 @@ function parseJsonFields(text: string): readonly Field[] {
   const walk = (value: unknown, name: string): void => {
     if (fields.length >= MAX_FIELDS || value === null || Array.isArray(value)) return;
     if (typeof value === "object") {
-      for (const [key, inner] of Object.entries(value)) walk(inner, joinNames(name, key));
+      for (const [key, inner] of Object.entries(value)) walk(inner, nestedLabelName(name, key));
     } else if (name !== "") fields.push({ name, value: String(value), origin: "json" });
   };
   try {

@@ -6,7 +6,7 @@
 import { LineBounds } from "../../analysis/logfile/line-splitter.ts";
 import { decompressBody, openBody, openOtlpBody, type PushBody } from "../../ingest/codec/body.ts";
 import { compileOtlpRules } from "../../ingest/codec/otlp-rules.ts";
-import { OtlpStreams } from "../../ingest/codec/otlp-streams.ts";
+import { OtlpStreamsBuilder } from "../../ingest/codec/otlp-streams.ts";
 import { IDEMPOTENCY_HEADER, IdempotencyCache } from "../../ingest/distributor/idempotency.ts";
 import { rawText } from "../../lib/bytes/raw-text.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -137,7 +137,7 @@ async function decodeOtlp(
   body: PushBody,
   { codecs, clock }: ReceiverOptions,
 ): Promise<ReceivedStream[]> {
-  const streams = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now());
+  const streams = new OtlpStreamsBuilder(compileOtlpRules(DEFAULT_LIMITS.otlp), clock.now());
   const { steps } = await openOtlpBody(body, streams, codecs, MAX_BODY_BYTES);
   await runStepsPaced(steps, new Pacer(clock, undefined, "ingest"));
   return streams.take().map(({ labels, rows }) => ({

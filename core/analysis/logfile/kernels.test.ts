@@ -12,7 +12,11 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { UTC } from "../../lib/go/zone.ts";
 import { messageLevel } from "../../lib/log-format/message-level.ts";
 import { unwrap } from "../../lib/log-format/unwrap.ts";
-import { damage, generateJsonLine, joinLines } from "../../logql/stages/testing/json-lines.ts";
+import {
+  corruptSometimes,
+  generateJsonLine,
+  joinLines,
+} from "../../logql/stages/testing/json-lines.ts";
 import { DETECTED_LEVEL, LEVELS } from "../../model/levels.ts";
 import { Random } from "../../sim/random.ts";
 import { TimestampDetector } from "./detect-timestamp.ts";
@@ -78,7 +82,9 @@ test("WebAssembly and TypeScript extract the same timestamps", () => {
     const clean = utf8(`${format("2024-05-14T09:30:07.5Z").replace("Time", "n")}\n`.repeat(20));
     const timestamper = LineTimestamper.create({ zone: "UTC", referenceSeconds });
     timestamper.learn(clean, split(clean));
-    const lines = Array.from({ length: 2000 }, () => damage(random, format(generateTime())));
+    const lines = Array.from({ length: 2000 }, () =>
+      corruptSometimes(random, format(generateTime())),
+    );
     for (const text of [clean, joinLines(lines)]) {
       const rows = split(text);
       const times = new BigInt64Array(rows.count);
@@ -118,7 +124,7 @@ test("WebAssembly and TypeScript extract the same log levels", () => {
   const lines = Array.from({ length: 4000 }, () =>
     random.chance(0.4)
       ? generateJsonLine(random)
-      : damage(
+      : corruptSometimes(
           random,
           `{${random.pick(precedingFields)}"level":"${random.pick(names)}","m":"debug"}`,
         ),

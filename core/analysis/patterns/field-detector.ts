@@ -7,7 +7,7 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ERROR } from "../../logql/stages/error-labels.ts";
 import { compilePipeline, type Pipeline } from "../../logql/stages/pipeline.ts";
-import { joinNames } from "../../logql/stages/sanitize.ts";
+import { nestedLabelName } from "../../logql/stages/sanitize.ts";
 import type { Stage } from "../../logql/syntax/ast-stages.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -196,7 +196,7 @@ function findJsonPaths(line: string): ReadonlyMap<string, readonly string[]> {
     } else if (path.length < MAX_JSON_DEPTH) {
       // Keys are pushed in reverse, so that they are popped in their original order.
       for (const [key, inner] of Object.entries(value).reverse()) {
-        stack.push([joinNames(prefix, key), [...path, key], inner]);
+        stack.push([nestedLabelName(prefix, key), [...path, key], inner]);
       }
     }
   }

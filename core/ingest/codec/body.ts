@@ -13,11 +13,11 @@ import type { Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest, Corrupt, LimitExceeded, TooLarge } from "../../model/errors.ts";
 import { type Codecs, ENCODINGS, type Encoding } from "../../ports/codecs.ts";
-import { jsonSteps } from "./decode-json.ts";
-import { protoSteps } from "./decode-proto.ts";
-import { otlpJsonSteps } from "./otlp-json.ts";
-import { otlpProtoSteps } from "./otlp-proto.ts";
-import type { OtlpStreams } from "./otlp-streams.ts";
+import { decodeJsonInSteps } from "./decode-json.ts";
+import { decodeProtoInSteps } from "./decode-proto.ts";
+import { decodeOtlpJsonInSteps } from "./otlp-json.ts";
+import { decodeOtlpProtoInSteps } from "./otlp-proto.ts";
+import type { OtlpStreamsBuilder } from "./otlp-streams.ts";
 import type { RawStream } from "./raw-stream.ts";
 
 export interface PushBody {
@@ -56,9 +56,9 @@ export async function openBody(
 ): Promise<DecompressedBody<RawStream[]>> {
   const type = parseMediaType(body.contentType);
   const bytes = await decodeContentEncoding(body, codecs, maxBytes);
-  if (type === "application/json") return { size: bytes.length, steps: jsonSteps(bytes) };
+  if (type === "application/json") return { size: bytes.length, steps: decodeJsonInSteps(bytes) };
   const message = decompressSnappy(bytes, maxBytes, body.hold);
-  return { size: message.length, steps: protoSteps(message) };
+  return { size: message.length, steps: decodeProtoInSteps(message) };
 }
 
 async function decodeContentEncoding(
@@ -209,7 +209,7 @@ function validateMediaType(type: string): void {
  */
 export async function openOtlpBody(
   body: PushBody,
-  builder: OtlpStreams,
+  builder: OtlpStreamsBuilder,
   codecs: Codecs,
   maxBytes: number,
 ): Promise<DecompressedBody<void>> {
@@ -220,13 +220,13 @@ export async function openOtlpBody(
 
 function selectOtlpDecoder(
   contentType: string,
-): (bytes: Uint8Array, builder: OtlpStreams) => Steps {
+): (bytes: Uint8Array, builder: OtlpStreamsBuilder) => Steps {
   const [type = ""] = contentType.split(";", 1);
   switch (type.trim().toLowerCase()) {
     case "application/x-protobuf":
-      return otlpProtoSteps;
+      return decodeOtlpProtoInSteps;
     case "application/json":
-      return otlpJsonSteps;
+      return decodeOtlpJsonInSteps;
     default:
       throw new BadRequest(`content type: ${contentType} is not supported`);
   }

@@ -10,7 +10,7 @@ import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { parseRfc3339 } from "../../lib/go/rfc3339.ts";
 import { JsonScanner } from "./json-scanner.ts";
-import { checkLabelMapSize, type RawStream, RawStreams } from "./raw-stream.ts";
+import { checkLabelMapSize, type RawStream, RawStreamCollector } from "./raw-stream.ts";
 import { RowsBuilder, tooMany } from "./rows-builder.ts";
 import { MAX_SECONDS } from "./timestamp-column.ts";
 
@@ -18,7 +18,7 @@ import { MAX_SECONDS } from "./timestamp-column.ts";
  * Decodes a push incrementally, modifying `body`: the returned rows point into it. Invalid input
  * throws BadRequest with the byte offset and the expected token.
  */
-export function jsonSteps(body: Uint8Array): Steps<RawStream[]> {
+export function decodeJsonInSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
 
@@ -46,7 +46,7 @@ class PushReader {
 
   *#readStreams(): Steps<RawStream[]> {
     const json = this.#json;
-    const streams = new RawStreams();
+    const streams = new RawStreamCollector();
     if (json.skipNull()) return [];
     json.enter("[", "the streams");
     for (let index = 0; json.hasItem("]", index); index++) {
@@ -70,7 +70,7 @@ class PushReader {
           labelText = json.text();
           break;
         case "values":
-          yield* this.#readEntries("the values", () => this.#readEntry());
+          yield* this.#readEntries("the values", () => this.#readArrayEntry());
           break;
         case "entries":
           yield* this.#readEntries("the entries", () => this.#readLegacyEntry());
@@ -95,7 +95,7 @@ class PushReader {
   }
 
   /** Reads an entry of the current format, `["<ns>", "line", {metadata}]`. */
-  #readEntry(): void {
+  #readArrayEntry(): void {
     const json = this.#json;
     // Element 0 is the timestamp, 1 the line and 2 the metadata. Later elements are ignored.
     json.enter("[", "an entry");
@@ -163,11 +163,11 @@ class PushReader {
   #parseTimestamp(): { seconds: number; nanos: number } {
     const { bytes, start, end } = this.#json;
     const signed = bytes[start] === MINUS || bytes[start] === PLUS;
-    const first = signed ? start + 1 : start;
-    const middle = Math.max(first, end - NANO_DIGITS);
-    const seconds = parseDigits(bytes, first, middle);
-    const nanos = parseDigits(bytes, middle, end);
-    if (first === end || Number.isNaN(seconds + nanos)) {
+    const digitsStart = signed ? start + 1 : start;
+    const nanosStart = Math.max(digitsStart, end - NANO_DIGITS);
+    const seconds = parseDigits(bytes, digitsStart, nanosStart);
+    const nanos = parseDigits(bytes, nanosStart, end);
+    if (digitsStart === end || Number.isNaN(seconds + nanos)) {
       throw this.#invalidValueError("decimal nanoseconds");
     }
     const sign = bytes[start] === MINUS ? -1 : 1;

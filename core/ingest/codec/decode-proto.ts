@@ -12,7 +12,7 @@ import { WIRE } from "../../lib/bytes/proto.ts";
 import { sharedTextCache } from "../../lib/bytes/text-cache.ts";
 import { endsStep, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { type RawStream, RawStreams } from "./raw-stream.ts";
+import { type RawStream, RawStreamCollector } from "./raw-stream.ts";
 import { RowsBuilder } from "./rows-builder.ts";
 
 /**
@@ -39,11 +39,11 @@ const MAX_INITIAL_ROWS = 65_536;
 
 /** Throws BadRequest with the error texts of Go's protobuf. The rows are views of `body`. */
 export function decodeProto(body: Uint8Array): RawStream[] {
-  return runStepsSync(protoSteps(body));
+  return runStepsSync(decodeProtoInSteps(body));
 }
 
 /** Like `decodeProto`, but decodes incrementally so that the caller can yield between steps. */
-export function protoSteps(body: Uint8Array): Steps<RawStream[]> {
+export function decodeProtoInSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
 
@@ -62,7 +62,7 @@ class PushReader {
   }
 
   *request(): Steps<RawStream[]> {
-    const streams = new RawStreams();
+    const streams = new RawStreamCollector();
     const end = this.#body.length;
     while (this.#offset < end) {
       const tag = this.#readTag(end);

@@ -18,19 +18,24 @@ type Row = [time: bigint, line: string, metadata?: Metadata];
 type Stream = [labels: string, rows: Row[]];
 
 const SECOND = 1_000_000_000n;
-const BOUNDS = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
+const INT64_RANGE = { min: -(2n ** 63n), max: 2n ** 63n - 1n };
 /** Generates names that metadata normalization leaves unchanged. */
-const name = fc.stringMatching(/^_?[a-z][a-z0-9]{0,3}_?$/);
-const metadata = fc.dictionary(name, fc.string({ unit: "binary", maxLength: 6 }), { maxKeys: 3 });
-const row: fc.Arbitrary<Row> = fc.oneof(
-  fc.tuple(fc.bigInt(BOUNDS), fc.string({ unit: "binary" })),
-  fc.tuple(fc.bigInt(BOUNDS), fc.string({ unit: "binary" }), metadata),
+const nameArbitrary = fc.stringMatching(/^_?[a-z][a-z0-9]{0,3}_?$/);
+const metadata = fc.dictionary(nameArbitrary, fc.string({ unit: "binary", maxLength: 6 }), {
+  maxKeys: 3,
+});
+const rowArbitrary: fc.Arbitrary<Row> = fc.oneof(
+  fc.tuple(fc.bigInt(INT64_RANGE), fc.string({ unit: "binary" })),
+  fc.tuple(fc.bigInt(INT64_RANGE), fc.string({ unit: "binary" }), metadata),
 );
-const push = fc.array(fc.tuple(fc.dictionary(name, fc.string()), fc.array(row)), { maxLength: 5 });
+const pushArbitrary = fc.array(
+  fc.tuple(fc.dictionary(nameArbitrary, fc.string()), fc.array(rowArbitrary)),
+  { maxLength: 5 },
+);
 
-test("jsonSteps() reads what JSON.stringify writes", () => {
+test("decodeJsonInSteps() reads what JSON.stringify writes", () => {
   fc.assert(
-    fc.property(push, fc.constantFrom(undefined, 1, "\t"), (streams, space) => {
+    fc.property(pushArbitrary, fc.constantFrom(undefined, 1, "\t"), (streams, space) => {
       // `other` and `hash` are unknown members, which the decoder must skip.
       const body = {
         other: [{ deep: [1.5e3, true, null, "\u2028"] }],
@@ -51,10 +56,10 @@ test("jsonSteps() reads what JSON.stringify writes", () => {
 });
 
 test("decodeProto() reads what a client writes", () => {
-  const labels = fc.dictionary(name, fc.string()).map((object) => JSON.stringify(object));
+  const labels = fc.dictionary(nameArbitrary, fc.string()).map((object) => JSON.stringify(object));
   fc.assert(
-    fc.property(fc.array(fc.tuple(labels, fc.array(row))), (streams) => {
-      const decoded = decodeProto(encode(streams)).map(({ labelText, rows }) => [
+    fc.property(fc.array(fc.tuple(labels, fc.array(rowArbitrary))), (streams) => {
+      const decoded = decodeProto(encodeProtoPush(streams)).map(({ labelText, rows }) => [
         labelText,
         toRows(rows),
       ]);
@@ -68,7 +73,7 @@ test("decodeProto() reads what a client writes", () => {
 });
 
 test("decodeProto() returns views of the body instead of copies", () => {
-  const body = encode([["{}", [[5n, "hello"]]]]);
+  const body = encodeProtoPush([["{}", [[5n, "hello"]]]]);
   assert.equal(decodeProto(body)[0]!.rows.text, body);
 });
 
@@ -77,8 +82,9 @@ test("setTime() matches 64-bit arithmetic and clamps at its bounds", () => {
     const times = new BigInt64Array(1);
     setTime(new Uint32Array(times.buffer), 0, seconds, nanos);
     const exact = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
-    const want = exact > BOUNDS.max ? BOUNDS.max : exact < BOUNDS.min ? BOUNDS.min : exact;
-    assert.equal(times[0], want, `${seconds} s ${nanos} ns`);
+    const expected =
+      exact > INT64_RANGE.max ? INT64_RANGE.max : exact < INT64_RANGE.min ? INT64_RANGE.min : exact;
+    assert.equal(times[0], expected, `${seconds} s ${nanos} ns`);
   };
   // The int64 range is -9,223,372,036.854775808 to 9,223,372,036.854775807 seconds.
   check(9_223_372_036, 854_775_807);
@@ -101,11 +107,11 @@ test("setTime() matches 64-bit arithmetic and clamps at its bounds", () => {
   });
 });
 
-test("jsonSteps() accepts the irregular bodies that Loki accepts", () => {
-  const check = (text: string, want: [string, ReturnType<typeof toRows>][]) =>
+test("decodeJsonInSteps() accepts the irregular bodies that Loki accepts", () => {
+  const check = (text: string, expected: [string, ReturnType<typeof toRows>][]) =>
     assert.deepEqual(
       decodeJson(utf8(text)).map(({ labelText, rows }) => [labelText, toRows(rows)]),
-      want,
+      expected,
       text,
     );
   check("{}", []);
@@ -142,11 +148,12 @@ test("jsonSteps() accepts the irregular bodies that Loki accepts", () => {
   ]);
 });
 
-test("jsonSteps() reports the offset and the expected token", () => {
-  const check = (text: string, want: string) =>
+test("decodeJsonInSteps() reports the offset and the expected token", () => {
+  const check = (text: string, expected: string) =>
     assert.throws(
       () => decodeJson(utf8(text)),
-      (error) => error instanceof BadRequest && error.message === `invalid push body at ${want}`,
+      (error) =>
+        error instanceof BadRequest && error.message === `invalid push body at ${expected}`,
       text,
     );
   const values = (tuple: string) => `{"streams":[{"stream":{},"values":[${tuple}]}]}`;
@@ -181,10 +188,10 @@ test("jsonSteps() reports the offset and the expected token", () => {
 });
 
 test("decodeProto() rejects with the error texts of Go's protobuf", () => {
-  const check = (bytes: number[] | Uint8Array, want: string) =>
+  const check = (bytes: number[] | Uint8Array, expected: string) =>
     assert.throws(
       () => decodeProto(Uint8Array.from(bytes)),
-      (error) => error instanceof BadRequest && error.message === want,
+      (error) => error instanceof BadRequest && error.message === expected,
     );
   check(utf8("garbage garbage"), "proto: illegal wireType 7"); // Recorded, fixtures/push/README.md.
   // 0x0a is the tag of a stream, and the stream's size follows it.
@@ -209,7 +216,7 @@ test("a damaged body either decodes or throws BadRequest", () => {
   );
   for (const [decode, valid] of [
     [decodeJson, json],
-    [decodeProto, encode([["{}", rows]])],
+    [decodeProto, encodeProtoPush([["{}", rows]])],
   ] as const) {
     for (let size = 0; size < valid.length; size++)
       assertDecodesOrRejects(() => decode(valid.slice(0, size)));
@@ -252,7 +259,7 @@ function normalizeRows(rows: Row[]): Row[] {
 }
 
 /** Encodes a `logproto.PushRequest` independently of the production encoder. */
-function encode(streams: readonly Stream[]): Uint8Array {
+function encodeProtoPush(streams: readonly Stream[]): Uint8Array {
   const request = new ProtoWriter();
   for (const [labels, rows] of streams) {
     const stream = new ProtoWriter().string(1, labels);

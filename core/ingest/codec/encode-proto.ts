@@ -1,4 +1,7 @@
-/** Encodes streams as the protobuf message `logproto.PushRequest`. */
+/**
+ * Encodes streams as the protobuf message `logproto.PushRequest`, the body that Loki's push API and
+ * its ingesters accept. It is the inverse of `decode-proto.ts`.
+ */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { EncodedSymbols } from "../../lib/bytes/encoded-symbols.ts";
@@ -17,6 +20,9 @@ const ENTRY_OVERHEAD_BYTES = 24;
 /** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
 const MAX_SCRATCH_BYTES = 512 << 10;
 let scratch: ByteWriter | undefined;
+/**
+ * Scratch buffers for an entry's fields before its line (the timestamp) and after it (metadata).
+ */
 const beforeLine = new ByteWriter(32);
 const afterLine = new ByteWriter(256);
 

@@ -1,5 +1,8 @@
 /**
- * A cursor over JSON bytes that reads strings and literals. `JsonScanner` adds arrays and objects.
+ * The lower layer of the JSON parser for push bodies: a cursor over bytes that reads strings and
+ * literals, and reports errors with their byte offset. Its subclass `JsonScanner` adds arrays and
+ * objects. Unlike `JSON.parse`, it leaves log lines in the body instead of creating a string for
+ * each.
  */
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { BadRequest } from "../../model/errors.ts";

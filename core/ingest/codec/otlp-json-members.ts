@@ -14,7 +14,7 @@ import { setTime } from "./timestamp-column.ts";
 /** Scratch space for the two halves of a parsed timestamp. */
 const TIME_SCRATCH = new Uint32Array(2);
 
-export class JsonMembers {
+export class OtlpJsonMemberReader {
   readonly #json: JsonScanner;
 
   constructor(json: JsonScanner) {
@@ -151,12 +151,15 @@ export class JsonMembers {
   readSeverity(): number {
     const text = this.#json.scalar("a severity's number");
     const named = SEVERITY.exec(text);
-    if (named === null && !(/^\d{1,10}$/.test(text) && Number(text) <= MAX_INT32))
-      throw this.#invalid("a severity's number");
-    if (named === null) return Number(text);
-    if (named[1] === "UNSPECIFIED") return 0;
+    if (named === null) {
+      const isInt32 = /^\d{1,10}$/.test(text) && Number(text) <= MAX_INT32;
+      if (!isInt32) throw this.#invalid("a severity's number");
+      return Number(text);
+    }
+    const [, level, suffix] = named;
+    if (level === "UNSPECIFIED") return 0;
     // Each level has four numbers: TRACE to TRACE4 are 1 to 4, DEBUG starts at 5, and so on.
-    return 4 * SEVERITIES.indexOf(named[1]!) + Number(named[2] || 1);
+    return 4 * SEVERITIES.indexOf(level!) + Number(suffix || 1);
   }
 
   /** Creates the error for the value just read. */

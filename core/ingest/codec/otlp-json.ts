@@ -5,27 +5,27 @@
  */
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { JsonScanner, OPEN_BRACE } from "./json-scanner.ts";
-import { JsonMembers } from "./otlp-json-members.ts";
+import { OtlpJsonMemberReader } from "./otlp-json-members.ts";
 import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
-import type { OtlpStreams } from "./otlp-streams.ts";
+import type { OtlpStreamsBuilder } from "./otlp-streams.ts";
 import { MAX_OTLP_DEPTH, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 /**
  * Decodes the body incrementally into `builder`, which copies the lines. The body is modified.
  * Invalid input throws BadRequest with the byte offset and the expected token.
  */
-export function otlpJsonSteps(body: Uint8Array, builder: OtlpStreams): Steps {
+export function decodeOtlpJsonInSteps(body: Uint8Array, builder: OtlpStreamsBuilder): Steps {
   return new OtlpJsonReader(body, builder).requests();
 }
 
 class OtlpJsonReader {
   readonly #json: JsonScanner;
-  readonly #members: JsonMembers;
-  readonly #builder: OtlpStreams;
+  readonly #members: OtlpJsonMemberReader;
+  readonly #builder: OtlpStreamsBuilder;
 
-  constructor(body: Uint8Array, builder: OtlpStreams) {
+  constructor(body: Uint8Array, builder: OtlpStreamsBuilder) {
     this.#json = new JsonScanner(body);
-    this.#members = new JsonMembers(this.#json);
+    this.#members = new OtlpJsonMemberReader(this.#json);
     this.#builder = builder;
   }
 
@@ -52,7 +52,7 @@ class OtlpJsonReader {
   }
 
   #readScopeLogs(): Steps {
-    const emptyScope = { name: "", version: "", attributes: new Map(), dropped: 0 };
+    const emptyScope = { name: "", version: "", attributes: new Map(), droppedAttributes: 0 };
     return this.#members.readHeaderThenList({
       headerName: "scope",
       readHeader: () => this.#readScope(),
@@ -64,25 +64,26 @@ class OtlpJsonReader {
 
   #readResource(): void {
     let attributes: OtlpMap = new Map();
-    let dropped = 0;
+    let droppedAttributes = 0;
     this.#members.readObject("a resource", (key) => {
       if (key === "attributes") attributes = this.#readAttributes(0);
-      else if (key === "droppedAttributesCount") dropped = this.#members.readNumber("a count");
+      else if (key === "droppedAttributesCount")
+        droppedAttributes = this.#members.readNumber("a count");
       else return false;
       return true;
     });
-    this.#builder.beginResource(attributes, dropped);
+    this.#builder.beginResource(attributes, droppedAttributes);
   }
 
   #readScope(): void {
     let attributes: OtlpMap = new Map();
-    const scope = { name: "", version: "", dropped: 0 };
+    const scope = { name: "", version: "", droppedAttributes: 0 };
     this.#members.readObject("a scope", (key) => {
       if (key === "name") scope.name = this.#members.readString("a name");
       else if (key === "version") scope.version = this.#members.readString("a version");
       else if (key === "attributes") attributes = this.#readAttributes(0);
       else if (key === "droppedAttributesCount")
-        scope.dropped = this.#members.readNumber("a count");
+        scope.droppedAttributes = this.#members.readNumber("a count");
       else return false;
       return true;
     });
@@ -97,7 +98,7 @@ class OtlpJsonReader {
           record.time = this.#members.readTimestamp();
           return true;
         case "observedTimeUnixNano":
-          record.observed = this.#members.readTimestamp();
+          record.observedTime = this.#members.readTimestamp();
           return true;
         case "severityNumber":
           record.severityNumber = this.#members.readSeverity();
@@ -112,7 +113,7 @@ class OtlpJsonReader {
           record.attributes = this.#readAttributes(0);
           return true;
         case "droppedAttributesCount":
-          record.dropped = this.#members.readNumber("a count");
+          record.droppedAttributes = this.#members.readNumber("a count");
           return true;
         case "flags":
           record.flags = this.#members.readNumber("flags");

@@ -31,11 +31,11 @@ export const FIELD = {
   severityText: 3 * 8 + WIRE.bytes,
   body: 5 * 8 + WIRE.bytes,
   attribute: 6 * 8 + WIRE.bytes,
-  dropped: 7 * 8 + WIRE.varint,
+  droppedAttributes: 7 * 8 + WIRE.varint,
   flags: 8 * 8 + WIRE.fixed32,
   traceId: 9 * 8 + WIRE.bytes,
   spanId: 10 * 8 + WIRE.bytes,
-  observed: 11 * 8 + WIRE.fixed64,
+  observedTime: 11 * 8 + WIRE.fixed64,
   eventName: 12 * 8 + WIRE.bytes,
   // `key` and `value` belong to `KeyValue`.
   key: 1 * 8 + WIRE.bytes,
@@ -58,7 +58,7 @@ type ByteRanges = [start: number, end: number][];
  * Reads protobuf values. Each `end` parameter is the end offset of the enclosing message. Invalid
  * input throws Corrupt.
  */
-export class ProtoFields {
+export class ProtoFieldReader {
   readonly cursor: ByteCursor;
   readonly #body: Uint8Array;
 
@@ -85,7 +85,7 @@ export class ProtoFields {
   }
 
   /** Calls `read` for every field in each of the byte ranges. */
-  fieldsInRanges(ranges: ByteRanges, read: (tag: number, end: number) => void): void {
+  forEachFieldInRanges(ranges: ByteRanges, read: (tag: number, end: number) => void): void {
     for (const [start, end] of ranges) {
       this.cursor.offset = start;
       this.forEachField(end, read);
@@ -93,29 +93,29 @@ export class ProtoFields {
   }
 
   /**
-   * Scans a message to `end` and returns two lists of byte ranges: the fields with the first tag
-   * (the resource or scope), and those with the second (its children). `items` names the children,
-   * which selects the limit on their number.
+   * Locates the parts of a message that ends at `end`: its header (a resource or a scope) and its
+   * children (scopes or records). The caller can then read the header first, whatever their order.
    */
-  findFieldRanges(
+  findHeaderAndChildren(
     end: number,
-    items: "scopes" | "records",
-    ...tags: [number, number]
-  ): [ByteRanges, ByteRanges] {
-    const ranges: [ByteRanges, ByteRanges] = [[], []];
+    childKind: "scopes" | "records",
+  ): { header: ByteRanges; children: ByteRanges } {
+    const headerTag = childKind === "scopes" ? FIELD.resource : FIELD.scope;
+    const childTag = childKind === "scopes" ? FIELD.scopeLogs : FIELD.record;
+    const header: ByteRanges = [];
+    const children: ByteRanges = [];
     this.forEachField(end, (tag) => {
-      const index = tags.indexOf(tag);
-      if (index < 0) return this.skip(tag, end);
-      const stop = this.enterField(end);
-      const { length } = ranges[index]!;
-      if (index === 1 && items === "records") {
-        if (length === MAX_RECORDS) throw tooMany("records", MAX_RECORDS);
-      } else if (length === MAX_RESOURCES_AND_SCOPES)
+      if (tag !== headerTag && tag !== childTag) return this.skip(tag, end);
+      const fieldEnd = this.enterField(end);
+      const ranges = tag === headerTag ? header : children;
+      if (tag === childTag && childKind === "records") {
+        if (ranges.length === MAX_RECORDS) throw tooMany("records", MAX_RECORDS);
+      } else if (ranges.length === MAX_RESOURCES_AND_SCOPES)
         throw tooMany("resources and scopes", MAX_RESOURCES_AND_SCOPES);
-      ranges[index]!.push([this.cursor.offset, stop]);
-      this.cursor.offset = stop;
+      ranges.push([this.cursor.offset, fieldEnd]);
+      this.cursor.offset = fieldEnd;
     });
-    return ranges;
+    return { header, children };
   }
 
   /**

@@ -7,15 +7,15 @@
 import type { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { Steps } from "../../lib/concurrency/steps.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
-import { FIELD, ProtoFields } from "./otlp-proto-fields.ts";
+import { FIELD, ProtoFieldReader } from "./otlp-proto-fields.ts";
 import { createEmptyRecord, type OtlpRecord } from "./otlp-record.ts";
-import type { OtlpScope, OtlpStreams } from "./otlp-streams.ts";
+import type { OtlpScope, OtlpStreamsBuilder } from "./otlp-streams.ts";
 import { MAX_OTLP_DEPTH, type OtlpMap, type OtlpValue } from "./otlp-value.ts";
 
 /**
  * Decodes the body incrementally, copying the lines. Throws BadRequest if the message is invalid.
  */
-export function* otlpProtoSteps(body: Uint8Array, builder: OtlpStreams): Steps {
+export function* decodeOtlpProtoInSteps(body: Uint8Array, builder: OtlpStreamsBuilder): Steps {
   try {
     yield* new OtlpProtoReader(body, builder).request();
   } catch (error) {
@@ -26,13 +26,13 @@ export function* otlpProtoSteps(body: Uint8Array, builder: OtlpStreams): Steps {
 
 class OtlpProtoReader {
   readonly #body: Uint8Array;
-  readonly #proto: ProtoFields;
+  readonly #proto: ProtoFieldReader;
   readonly #cursor: ByteCursor;
-  readonly #builder: OtlpStreams;
+  readonly #builder: OtlpStreamsBuilder;
 
-  constructor(body: Uint8Array, builder: OtlpStreams) {
+  constructor(body: Uint8Array, builder: OtlpStreamsBuilder) {
     this.#body = body;
-    this.#proto = new ProtoFields(body);
+    this.#proto = new ProtoFieldReader(body);
     this.#cursor = this.#proto.cursor;
     this.#builder = builder;
   }
@@ -49,21 +49,16 @@ class OtlpProtoReader {
 
   /** Reads the resource before its records, whatever the field order. */
   *#readResourceLogs(end: number): Steps {
-    const [resource, scopes] = this.#proto.findFieldRanges(
-      end,
-      "scopes",
-      FIELD.resource,
-      FIELD.scopeLogs,
-    );
+    const { header: resource, children: scopes } = this.#proto.findHeaderAndChildren(end, "scopes");
     const attributes = new Map<string, OtlpValue>();
-    let dropped = 0;
-    this.#proto.fieldsInRanges(resource, (tag, stop) => {
+    let droppedAttributes = 0;
+    this.#proto.forEachFieldInRanges(resource, (tag, stop) => {
       if (tag === FIELD.resourceAttribute)
         this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
-      else if (tag === FIELD.resourceDropped) dropped = this.#cursor.uvarint();
+      else if (tag === FIELD.resourceDropped) droppedAttributes = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
-    this.#builder.beginResource(attributes, dropped);
+    this.#builder.beginResource(attributes, droppedAttributes);
     for (const [start, stop] of scopes) {
       this.#cursor.offset = start;
       yield* this.#readScopeLogs(stop);
@@ -73,15 +68,15 @@ class OtlpProtoReader {
   }
 
   *#readScopeLogs(end: number): Steps {
-    const [scope, records] = this.#proto.findFieldRanges(end, "records", FIELD.scope, FIELD.record);
+    const { header: scope, children: records } = this.#proto.findHeaderAndChildren(end, "records");
     const attributes = new Map<string, OtlpValue>();
-    const scopeFields = { name: "", version: "", dropped: 0 };
-    this.#proto.fieldsInRanges(scope, (tag, stop) => {
+    const scopeFields = { name: "", version: "", droppedAttributes: 0 };
+    this.#proto.forEachFieldInRanges(scope, (tag, stop) => {
       if (tag === FIELD.scopeName) scopeFields.name = this.#proto.readString(stop);
       else if (tag === FIELD.scopeVersion) scopeFields.version = this.#proto.readString(stop);
       else if (tag === FIELD.scopeAttribute)
         this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
-      else if (tag === FIELD.scopeDropped) scopeFields.dropped = this.#cursor.uvarint();
+      else if (tag === FIELD.scopeDropped) scopeFields.droppedAttributes = this.#cursor.uvarint();
       else this.#proto.skip(tag, stop);
     });
     this.#builder.beginScope({ ...scopeFields, attributes } satisfies OtlpScope);
@@ -103,8 +98,8 @@ class OtlpProtoReader {
         case FIELD.time:
           record.time = this.#proto.readFixed64(stop);
           break;
-        case FIELD.observed:
-          record.observed = this.#proto.readFixed64(stop);
+        case FIELD.observedTime:
+          record.observedTime = this.#proto.readFixed64(stop);
           break;
         case FIELD.severityNumber:
           record.severityNumber = cursor.uvarint();
@@ -118,8 +113,8 @@ class OtlpProtoReader {
         case FIELD.attribute:
           this.#readKeyValue(this.#proto.enterField(stop), attributes, 0);
           break;
-        case FIELD.dropped:
-          record.dropped = cursor.uvarint();
+        case FIELD.droppedAttributes:
+          record.droppedAttributes = cursor.uvarint();
           break;
         case FIELD.flags:
           record.flags = cursor.u32le();

@@ -11,14 +11,14 @@ export type TimestampHalves = readonly [low: number, high: number];
 export interface OtlpRecord {
   readonly time: TimestampHalves;
   /** When the collector observed the record. */
-  readonly observed: TimestampHalves;
+  readonly observedTime: TimestampHalves;
   readonly severityNumber: number;
   readonly severityText: string;
   /** A byte range for a string body, otherwise the decoded value. */
   readonly body: { readonly bytes: Uint8Array; start: number; end: number } | OtlpValue;
   readonly attributes: OtlpMap;
   /** The number of attributes that the sender dropped. */
-  readonly dropped: number;
+  readonly droppedAttributes: number;
   readonly flags: number;
   /** The trace and span IDs are hexadecimal, or "" if absent. */
   readonly traceId: string;
@@ -32,12 +32,12 @@ const NO_ATTRIBUTES: OtlpMap = new Map();
 export function createEmptyRecord() {
   return {
     time: NO_TIME,
-    observed: NO_TIME,
+    observedTime: NO_TIME,
     body: null as OtlpRecord["body"],
     attributes: NO_ATTRIBUTES,
     severityNumber: 0,
     severityText: "",
-    dropped: 0,
+    droppedAttributes: 0,
     flags: 0,
     traceId: "",
     spanId: "",
@@ -46,18 +46,21 @@ export function createEmptyRecord() {
 }
 
 /** Adds the record's non-attribute fields as metadata. */
-export function addFields(record: OtlpRecord, metadata: Map<string, string>): void {
-  const { time, observed, severityNumber, severityText, dropped, flags } = record;
+export function addFieldsAsMetadata(record: OtlpRecord, metadata: Map<string, string>): void {
+  const { time, observedTime, severityNumber, severityText, droppedAttributes, flags } = record;
   // Without a timestamp, the observed time becomes the entry's time instead.
-  if (isTimeSet(time) && isTimeSet(observed)) {
-    metadata.set("observed_timestamp", String((BigInt(observed[1]) << 32n) | BigInt(observed[0])));
+  if (isTimeSet(time) && isTimeSet(observedTime)) {
+    metadata.set(
+      "observed_timestamp",
+      String((BigInt(observedTime[1]) << 32n) | BigInt(observedTime[0])),
+    );
   }
   if (severityNumber !== 0) metadata.set("severity_number", String(severityNumber));
   if (severityText !== "") metadata.set("severity_text", severityText);
   if (record.traceId !== "") metadata.set("trace_id", record.traceId);
   if (record.spanId !== "") metadata.set("span_id", record.spanId);
   if (flags !== 0) metadata.set("flags", String(flags));
-  if (dropped !== 0) metadata.set("dropped_attributes_count", String(dropped));
+  if (droppedAttributes !== 0) metadata.set("dropped_attributes_count", String(droppedAttributes));
   if (record.eventName !== "") metadata.set("event_name", record.eventName);
 }
 

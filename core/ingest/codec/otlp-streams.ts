@@ -9,7 +9,12 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
-import { addFields, isTimeSet, type OtlpRecord, type TimestampHalves } from "./otlp-record.ts";
+import {
+  addFieldsAsMetadata,
+  isTimeSet,
+  type OtlpRecord,
+  type TimestampHalves,
+} from "./otlp-record.ts";
 import type { AttributeRules, OtlpRules } from "./otlp-rules.ts";
 import {
   flattenOtlp,
@@ -39,7 +44,7 @@ export interface OtlpScope {
   readonly version: string;
   readonly attributes: OtlpMap;
   /** The number of attributes that the sender dropped. */
-  readonly dropped: number;
+  readonly droppedAttributes: number;
 }
 
 /**
@@ -63,7 +68,7 @@ interface PendingStream {
   readonly rows: RowsBuilder;
 }
 
-export class OtlpStreams {
+export class OtlpStreamsBuilder {
   readonly valueLimiter = new ValueLimiter();
   readonly #labelSizeLimiter = new LabelSizeLimiter();
   readonly #pushMetadata = new PushMetadata();
@@ -96,11 +101,13 @@ export class OtlpStreams {
     this.#now = [low!, high!];
   }
 
-  beginResource(attributes: OtlpMap, dropped: number): void {
+  beginResource(attributes: OtlpMap, droppedAttributes: number): void {
     this.#beginResourceOrScope();
     const { resource } = this.#rules;
     const labels = new Map<string, string>();
-    const metadata = new Map(pairUnlessZero("resource_dropped_attributes_count", dropped));
+    const metadata = new Map(
+      pairUnlessZero("resource_dropped_attributes_count", droppedAttributes),
+    );
     this.#resourceMetadata = metadata;
     this.#streamsByRecordLabels = new Map();
     this.#scopeMetadata = new Map();
@@ -110,12 +117,12 @@ export class OtlpStreams {
     this.#hasServiceName = service !== undefined && service !== null && service !== "";
   }
 
-  beginScope({ name, version, attributes, dropped }: OtlpScope): void {
+  beginScope({ name, version, attributes, droppedAttributes }: OtlpScope): void {
     this.#beginResourceOrScope();
     const target = new Map([
       ...pairUnlessEmpty("scope_name", name),
       ...pairUnlessEmpty("scope_version", version),
-      ...pairUnlessZero("scope_dropped_attributes_count", dropped),
+      ...pairUnlessZero("scope_dropped_attributes_count", droppedAttributes),
     ]);
     // Scope attributes never become labels, so both targets are the metadata map.
     this.#addAttributes(attributes, this.#rules.scope, { labels: target, metadata: target });
@@ -129,7 +136,7 @@ export class OtlpStreams {
     labels.clear();
     metadata.clear();
     this.#addAttributes(record.attributes, this.#rules.log, { labels, metadata });
-    addFields(record, metadata);
+    addFieldsAsMetadata(record, metadata);
     const { severityText } = record;
     if (this.#rules.severityTextAsLabel && severityText !== "") {
       labels.set("severity_text", severityText);
@@ -139,8 +146,8 @@ export class OtlpStreams {
 
     const start = this.#text.size;
     this.#appendLine(record.body);
-    const { time, observed } = record;
-    const fallback = isTimeSet(observed) ? observed : this.#now;
+    const { time, observedTime } = record;
+    const fallback = isTimeSet(observedTime) ? observedTime : this.#now;
     const timestamp = isTimeSet(time) ? time : fallback;
     rows.addWithTimeHalves(timestamp[0], timestamp[1], start, this.#text.size);
   }

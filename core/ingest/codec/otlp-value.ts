@@ -1,6 +1,7 @@
 /**
- * OTLP `AnyValue` and its formatting. Non-string values are written as Go's encoding/json writes
- * them.
+ * In OpenTelemetry (OTLP), a log body or attribute can be any JSON-like value, whereas Loki stores
+ * only text. This file defines those values, limits their number in a push, and converts them to
+ * text. Values other than strings are written as Go's encoding/json writes them.
  */
 
 import { compareText, toBase64 } from "../../lib/bytes/text.ts";

@@ -1,4 +1,7 @@
-/** Tests OTLP decoding and Loki's mapping to streams with hand-built messages. */
+/**
+ * Tests how OpenTelemetry (OTLP) log requests, in protobuf and JSON, are decoded into Loki streams.
+ * An expected stream is written as `[labels, [timestamp, line, metadata], …]`.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -9,71 +12,76 @@ import { runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { OtlpConfig } from "../../model/limits.ts";
-import { otlpJsonSteps } from "./otlp-json.ts";
-import { otlpProtoSteps } from "./otlp-proto.ts";
+import { decodeOtlpJsonInSteps } from "./otlp-json.ts";
+import { decodeOtlpProtoInSteps } from "./otlp-proto.ts";
 import { compileOtlpRules } from "./otlp-rules.ts";
-import { MAX_RECORDS, OtlpStreams } from "./otlp-streams.ts";
+import { MAX_RECORDS, OtlpStreamsBuilder } from "./otlp-streams.ts";
 
 const NOW = 1_700_000_000_000_000_000n;
 const TIME = 1_763_880_372_123_456_789n;
 
-type Decode = (body: Uint8Array, into: OtlpStreams) => Steps;
+type Decode = (body: Uint8Array, into: OtlpStreamsBuilder) => Steps;
 type DecodedStream = readonly [labels: string, ...rows: ReturnType<typeof toRowTuples>];
 
 function decodeStreams(decode: Decode, body: Uint8Array, config: OtlpConfig = DEFAULT_LIMITS.otlp) {
-  const into = new OtlpStreams(compileOtlpRules(config), NOW);
+  const into = new OtlpStreamsBuilder(compileOtlpRules(config), NOW);
   runStepsSync(decode(body, into));
   return into.take().map((stream): DecodedStream => [stream.labelText, ...toRowTuples(stream)]);
 }
 
 const decodeJson = (value: unknown, config?: OtlpConfig) =>
   decodeStreams(
-    otlpJsonSteps,
+    decodeOtlpJsonInSteps,
     utf8(typeof value === "string" ? value : JSON.stringify(value)),
     config,
   );
 const decodeProto = (message: ProtoWriter, config?: OtlpConfig) =>
-  decodeStreams(otlpProtoSteps, message.take(), config);
+  decodeStreams(decodeOtlpProtoInSteps, message.take(), config);
 
 // Builders for OTLP protobuf messages. The numbers are field numbers.
-const text = (value: string) => new ProtoWriter().string(1, value);
+const stringValue = (value: string) => new ProtoWriter().string(1, value);
 const keyValue = (key: string, value: ProtoWriter) =>
   new ProtoWriter().string(1, key).message(2, value);
-const resource = (...attributes: ProtoWriter[]) => repeated(new ProtoWriter(), 1, attributes);
-const scopeLogs = (...records: ProtoWriter[]) => repeated(new ProtoWriter(), 2, records);
-const request = (...resourceLogs: ProtoWriter[]) => repeated(new ProtoWriter(), 1, resourceLogs);
+const resource = (...attributes: ProtoWriter[]) => appendRepeated(new ProtoWriter(), 1, attributes);
+const scopeLogs = (...records: ProtoWriter[]) => appendRepeated(new ProtoWriter(), 2, records);
+const request = (...resourceLogs: ProtoWriter[]) =>
+  appendRepeated(new ProtoWriter(), 1, resourceLogs);
 
-function repeated(into: ProtoWriter, field: number, messages: readonly ProtoWriter[]): ProtoWriter {
+function appendRepeated(
+  into: ProtoWriter,
+  field: number,
+  messages: readonly ProtoWriter[],
+): ProtoWriter {
   for (const message of messages) into.message(field, message);
   return into;
 }
 
 /** Writes a fixed64 field by passing its bits as a double, which has the same wire type. */
-function fixed64(into: ProtoWriter, field: number, value: bigint): ProtoWriter {
+function appendFixed64(into: ProtoWriter, field: number, value: bigint): ProtoWriter {
   return into.double(field, new Float64Array(BigUint64Array.of(value).buffer)[0]!);
 }
 
 test("every field of a protobuf record is mapped", () => {
   // The record's fields are: 1 time, 2 severity number, 3 severity text, 5 body, 6 attribute, 7
   // dropped count, 9 trace ID, 10 span ID and 11 observed time.
-  const record = fixed64(new ProtoWriter(), 1, TIME)
+  const record = appendFixed64(new ProtoWriter(), 1, TIME)
     .uint(2, 9)
     .string(3, "Information")
-    .message(5, text("the line"))
+    .message(5, stringValue("the line"))
     .message(6, keyValue("http.status", new ProtoWriter().int64(3, 200n)))
     .message(6, keyValue("ok", new ProtoWriter().bool(2, true)))
     .message(6, keyValue("ratio", new ProtoWriter().double(4, 0.5)))
     .uint(7, 3)
     .bytes(9, fromHex("5b8efff798038103d269b633813fc60c"))
     .bytes(10, fromHex("eee19b7ec3c1b174"));
-  fixed64(record, 11, TIME + 1n);
+  appendFixed64(record, 11, TIME + 1n);
   // The scope's fields are: 1 name, 2 version, 3 attribute and 4 dropped count.
   const scope = new ProtoWriter().string(1, "my.lib").string(2, "1.2").uint(4, 7);
-  scope.message(3, keyValue("scope.attr", text("s")));
-  const service = keyValue("service.name", text("shop"));
+  scope.message(3, keyValue("scope.attr", stringValue("s")));
+  const service = keyValue("service.name", stringValue("shop"));
   // Field 1 is the resource, 2 a scope with its records, and 3 a schema URL, which is ignored.
   const logs = new ProtoWriter()
-    .message(1, resource(service, keyValue("host.name", text("h1"))).uint(2, 5))
+    .message(1, resource(service, keyValue("host.name", stringValue("h1"))).uint(2, 5))
     .message(2, new ProtoWriter().message(1, scope).message(2, record).string(3, "https://schema"))
     .string(3, "https://schema");
   const metadata = {
@@ -99,8 +107,8 @@ test("every field of a protobuf record is mapped", () => {
 });
 
 test("flags are read as fixed32, all-zero IDs are omitted, and unknown fields are skipped", () => {
-  const record = fixed64(new ProtoWriter(), 1, TIME)
-    .message(5, text("x"))
+  const record = appendFixed64(new ProtoWriter(), 1, TIME)
+    .message(5, stringValue("x"))
     .bytes(9, new Uint8Array(16));
   const bytes = record.uint(99, 1).string(98, "new").double(97, 1).take();
   // 0x45 is the tag of the flags (field 8, fixed32). The little-endian value 1 follows.
@@ -113,14 +121,14 @@ test("flags are read as fixed32, all-zero IDs are omitted, and unknown fields ar
 });
 
 test("a resource and a scope apply regardless of field order", () => {
-  const record = fixed64(new ProtoWriter(), 1, TIME).message(5, text("x"));
+  const record = appendFixed64(new ProtoWriter(), 1, TIME).message(5, stringValue("x"));
   // In both messages, the children (field 2) precede the scope or resource (field 1).
   const scope = new ProtoWriter().message(2, record).message(1, new ProtoWriter().string(1, "lib"));
-  const service = resource(keyValue("service.name", text("late")));
-  const want = [['{service_name="late"}', [TIME, "x", { scope_name: "lib" }]]];
+  const service = resource(keyValue("service.name", stringValue("late")));
+  const expected = [['{service_name="late"}', [TIME, "x", { scope_name: "lib" }]]];
   assert.deepEqual(
     decodeProto(request(new ProtoWriter().message(2, scope).message(1, service))),
-    want,
+    expected,
   );
   const late = {
     scopeLogs: [
@@ -131,7 +139,7 @@ test("a resource and a scope apply regardless of field order", () => {
     ],
     resource: { attributes: [{ key: "service.name", value: { stringValue: "late" } }] },
   };
-  assert.deepEqual(decodeJson({ resourceLogs: [late] }), want);
+  assert.deepEqual(decodeJson({ resourceLogs: [late] }), expected);
 });
 
 test("JSON accepts camelCase and snake_case names, and integers as strings or numbers", () => {
@@ -168,8 +176,11 @@ test("JSON accepts camelCase and snake_case names, and integers as strings or nu
       dropped_attributes_count: "2",
     },
   ];
-  const want = [['{service_name="unknown_service"}', rows]];
-  assert.deepEqual(decodeJson({ resourceLogs: [{ scopeLogs: [{ logRecords: [camel] }] }] }), want);
+  const expected = [['{service_name="unknown_service"}', rows]];
+  assert.deepEqual(
+    decodeJson({ resourceLogs: [{ scopeLogs: [{ logRecords: [camel] }] }] }),
+    expected,
+  );
   const snake = JSON.stringify({ resource_logs: [{ scope_logs: [{ log_records: [camel] }] }] })
     .replace("timeUnixNano", "time_unix_nano")
     .replace("observedTimeUnixNano", "observed_time_unix_nano")
@@ -178,25 +189,25 @@ test("JSON accepts camelCase and snake_case names, and integers as strings or nu
     .replace('"9007199254740993"', "9007199254740993")
     .replace("stringValue", "string_value")
     .replace("droppedAttributesCount", "dropped_attributes_count");
-  assert.deepEqual(decodeJson(snake), want);
+  assert.deepEqual(decodeJson(snake), expected);
 });
 
 /** Decodes a push of one JSON record, and returns its time, line and metadata. */
-const record = (fields: object) => {
+const decodeRecord = (fields: object) => {
   const rows = decodeJson({ resourceLogs: [{ scopeLogs: [{ logRecords: [fields] }] }] });
   return rows[0]![1] as ReturnType<typeof toRowTuples>[number];
 };
 
 test("a missing timestamp falls back to the observed time, then to the current time", () => {
-  assert.equal(record({ timeUnixNano: "5", observedTimeUnixNano: "7" })[0], 5n);
-  assert.equal(record({ timeUnixNano: "0", observedTimeUnixNano: "7" })[0], 7n);
-  assert.equal(record({})[0], NOW);
+  assert.equal(decodeRecord({ timeUnixNano: "5", observedTimeUnixNano: "7" })[0], 5n);
+  assert.equal(decodeRecord({ timeUnixNano: "0", observedTimeUnixNano: "7" })[0], 7n);
+  assert.equal(decodeRecord({})[0], NOW);
   // A timestamp beyond the int64 range is clamped to the maximum.
-  assert.equal(record({ timeUnixNano: "18446744073709551615" })[0], 2n ** 63n - 1n);
+  assert.equal(decodeRecord({ timeUnixNano: "18446744073709551615" })[0], 2n ** 63n - 1n);
 });
 
 test("a non-string body is formatted as JSON", () => {
-  const line = (body: object) => record({ body })[1];
+  const line = (body: object) => decodeRecord({ body })[1];
   assert.equal(line({ intValue: "-7" }), "-7");
   assert.equal(line({ boolValue: false }), "false");
   assert.equal(line({ doubleValue: 2.5 }), "2.5");
@@ -222,7 +233,7 @@ test("map attributes are flattened and names are normalized", () => {
       { key: "in.ner", value: { kvlistValue: { values: [{ key: "z", value: { intValue: 1 } }] } } },
     ],
   };
-  const [, , metadata] = record({
+  const [, , metadata] = decodeRecord({
     attributes: [
       { key: "out", value: { kvlistValue: map } },
       { key: "1st", value: { stringValue: "a" } },
@@ -237,19 +248,20 @@ test("tenant rules make an attribute a label or metadata, or drop it", () => {
   const attributes = ["service.name", "host.name", "k8s.pod.uid", "team", "secret"].map((key) => {
     return { key, value: { stringValue: `${key}!` } };
   });
-  // `attributes[3]` is "team", and `attributes[4]` is "secret".
+  const team = attributes.find(({ key }) => key === "team");
+  const secret = attributes.find(({ key }) => key === "secret");
   const body = {
     resourceLogs: [
       {
         resource: { attributes },
         scopeLogs: [
           {
-            scope: { attributes: [attributes[4]] },
+            scope: { attributes: [secret] },
             logRecords: [
               {
                 timeUnixNano: "1",
                 severityText: "INFO",
-                attributes: [attributes[4], attributes[3]],
+                attributes: [secret, team],
               },
               { timeUnixNano: "2", severityText: "WARN" },
               { timeUnixNano: "3", severityText: "INFO" },
@@ -309,12 +321,12 @@ test("null, an empty body and an empty request produce no streams", () => {
   assert.deepEqual(decodeJson("{}"), []);
   assert.deepEqual(decodeJson('{"resourceLogs":null}'), []);
   assert.deepEqual(decodeJson('{"resourceLogs":[{"scopeLogs":null,"resource":null}]}'), []);
-  assert.deepEqual(decodeStreams(otlpProtoSteps, new Uint8Array(0)), []);
+  assert.deepEqual(decodeStreams(decodeOtlpProtoInSteps, new Uint8Array(0)), []);
 });
 
 test("invalid JSON is rejected with an error that names the expected token", () => {
-  const assertRejects = (body: string, want: RegExp) =>
-    assert.throws(() => decodeJson(body), { name: "BadRequest", message: want }, body);
+  const assertRejects = (body: string, expected: RegExp) =>
+    assert.throws(() => decodeJson(body), { name: "BadRequest", message: expected }, body);
   const withRecord = (rest: string) =>
     `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{${rest}}]}]}]}`;
   assertRejects("", /expected \{ of a request, the body ends there/);
@@ -334,10 +346,10 @@ test("invalid JSON is rejected with an error that names the expected token", () 
 });
 
 test("truncated or corrupted protobuf throws only BadRequest", () => {
-  const record = fixed64(new ProtoWriter(), 1, TIME).message(5, text("x"));
+  const record = appendFixed64(new ProtoWriter(), 1, TIME).message(5, stringValue("x"));
   record.message(
     6,
-    keyValue("k", new ProtoWriter().message(5, new ProtoWriter().message(1, text("y")))),
+    keyValue("k", new ProtoWriter().message(5, new ProtoWriter().message(1, stringValue("y")))),
   );
   const bytes = request(new ProtoWriter().message(2, scopeLogs(record))).take();
   const damagedBodies = [...bytes.keys()].map((at) => bytes.slice(0, at));
@@ -349,7 +361,7 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
   let rejected = 0;
   for (const body of damagedBodies) {
     try {
-      decodeStreams(otlpProtoSteps, body);
+      decodeStreams(decodeOtlpProtoInSteps, body);
     } catch (error) {
       assert.ok(error instanceof BadRequest, String(error));
       rejected++;
@@ -357,7 +369,7 @@ test("truncated or corrupted protobuf throws only BadRequest", () => {
   }
   assert.ok(rejected > bytes.length, `${rejected} of ${damagedBodies.length}`);
   // A body of 80 nested arrays exceeds the depth limit.
-  let deep = text("x");
+  let deep = stringValue("x");
   for (let depth = 0; depth < 80; depth++) {
     deep = new ProtoWriter().message(5, new ProtoWriter().message(1, deep));
   }
@@ -372,7 +384,7 @@ test("too many empty records are rejected, naming the limit", () => {
   // An empty record takes two bytes: the tag 0x12 and the size 0.
   for (let at = 0; at < records.length; at += 2) records[at] = 0x12;
   const body = request(new ProtoWriter().bytes(2, records)).take();
-  assert.throws(() => decodeStreams(otlpProtoSteps, body), {
+  assert.throws(() => decodeStreams(decodeOtlpProtoInSteps, body), {
     name: "LimitExceeded",
     status: 413,
     message: `push has more than ${MAX_RECORDS} records, split it into smaller pushes`,

@@ -5,7 +5,7 @@ import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import { Random } from "../../sim/random.ts";
-import { message } from "../distributor/testing/bodies.ts";
+import { protoField } from "../distributor/testing/bodies.ts";
 import { decodeProto, readEntriesFast } from "./decode-proto.ts";
 import { RowsBuilder } from "./rows-builder.ts";
 
@@ -18,8 +18,12 @@ function encodeEntry(seconds: number, nanos: number, lineSize: number): Uint8Arr
 const firstRow = ({ rows, times, text, starts, ends }: Block) =>
   rows === 0 ? undefined : [times[0], fromUtf8(text, starts[0], ends[0])];
 
+/**
+ * Returns `[timestamp, line]`, or undefined if the fast path leaves the entry to the general
+ * decoder.
+ */
 function decodeFast(entry: Uint8Array) {
-  const body = message(2, entry);
+  const body = protoField(2, entry);
   const rows = new RowsBuilder(1);
   const at = readEntriesFast(body, 0, body.length, rows);
   assert.equal(at, rows.rows === 0 ? 0 : body.length);
@@ -28,7 +32,7 @@ function decodeFast(entry: Uint8Array) {
 
 /** A leading unknown field disables the fast path. */
 function decodeGeneral(entry: Uint8Array) {
-  const body = message(1, message(2, Uint8Array.of(0x78, 0, ...entry)));
+  const body = protoField(1, protoField(2, Uint8Array.of(0x78, 0, ...entry)));
   return firstRow(decodeProto(body)[0]!.rows);
 }
 
@@ -38,16 +42,15 @@ test("the fast path handles only timestamps from 1978 to 2038 and lines up to 16
       const want = [1_800_000_000n * 1_000_000_000n + BigInt(nanos), "x".repeat(size)];
       assert.deepEqual(decodeFast(encodeEntry(1_800_000_000, nanos, size)), want);
     }
-  // In order: a time before 1978, a time after 2038, a negative time, invalid nanos, and a line
-  // that is too long.
+  const supported = { seconds: 1.8e9, nanos: 0, size: 9 };
   const unsupported = [
-    [5, 0, 9],
-    [2 ** 31, 0, 9],
-    [-1, 0, 9],
-    [1.8e9, 1e9, 9],
-    [1.8e9, 1, 17_000],
-  ] as const;
-  for (const [seconds, nanos, size] of unsupported)
+    { ...supported, seconds: 5 }, // Before 1978.
+    { ...supported, seconds: 2 ** 31 }, // After 2038.
+    { ...supported, seconds: -1 },
+    { ...supported, nanos: 1e9 },
+    { ...supported, nanos: 1, size: 17_000 },
+  ];
+  for (const { seconds, nanos, size } of unsupported)
     assert.equal(decodeFast(encodeEntry(seconds, nanos, size)), undefined);
 });
 
@@ -67,5 +70,5 @@ test("the fast path skips a mutated entry or agrees with the general decoder", (
     handled++;
     assert.deepEqual(read, decodeGeneral(entry), `round ${round}`);
   }
-  assert.ok(handled > 500, `${handled} were usual`);
+  assert.ok(handled > 500, `${handled} took the fast path`);
 });

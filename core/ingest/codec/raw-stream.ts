@@ -50,7 +50,7 @@ function enforcePerStreamCharLimit(chars: number): void {
  * Collects the streams of one push. Throws LimitExceeded (413) if there are too many streams or
  * label characters.
  */
-export class RawStreams {
+export class RawStreamCollector {
   readonly #streams: RawStream[] = [];
   readonly #labelSizeLimiter = new LabelSizeLimiter();
 

@@ -1,11 +1,13 @@
 /**
  * Adds structured metadata that the distributor derives, such as log levels, to the metadata that
- * the client sent.
+ * the client sent with a block of log entries (rows). The exported functions are generators that
+ * yield regularly, so that a large push does not block the process.
  *
- * A block's metadata has three arrays. `symbols` holds the strings. `pairs` holds two symbol
- * indexes per pair, for its name and value. The pairs of row r are numbered from `firsts[r]` up to,
- * but excluding, `firsts[r + 1]`. The exported functions are generators that yield regularly, so
- * that the caller can pause.
+ * Metadata is stored in columns. Two rows with `{a="x"}` and `{a="y"}` look like this:
+ *
+ *     symbols: ["a", "x", "y"]
+ *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
+ *     firsts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -16,10 +18,10 @@ type Pair = readonly [name: string, value: string];
 /** Returns the value that the client sent under a name for the current row. */
 export type MetadataLookup = (name: string) => string | undefined;
 
-/** Adds the pairs from `find` to each row, replacing the client's pairs of the same name. */
+/** Adds the pairs from `derive` to each row, replacing the client's pairs of the same name. */
 export function* addMetadata(
   block: Block,
-  find: (row: number, lookup: MetadataLookup) => readonly Pair[],
+  derive: (row: number, lookup: MetadataLookup) => readonly Pair[],
 ): Steps<Block> {
   const clientPairs = new ClientPairs(block.metadata);
   const symbols = [...(block.metadata?.symbols ?? [])];
@@ -34,7 +36,7 @@ export function* addMetadata(
   const lookup: MetadataLookup = (name) => clientPairs.get(name);
   for (let row = 0; row < block.rows; row++) {
     clientPairs.seekRow(row);
-    const derivedPairs = find(row, lookup);
+    const derivedPairs = derive(row, lookup);
     for (let at = 0; at < derivedPairs.length; at++) clientPairs.omit(derivedPairs[at]![0]);
     clientPairs.copyTo(pairs);
     for (let at = 0; at < derivedPairs.length; at++)
@@ -124,17 +126,17 @@ class ClientPairs {
 }
 
 /** Adds one pair to each row of a block without metadata. It assumes few distinct values. */
-export function* withOnePair(
+export function* addOnePairPerRow(
   block: Block,
   name: string,
-  find: (row: number) => string,
+  derive: (row: number) => string,
 ): Steps<Block> {
   if (block.rows === 0) return block;
   const symbols = [name];
   const firsts = new Uint32Array(block.rows + 1);
   const pairs = new Uint32Array(2 * block.rows);
   for (let row = 0; row < block.rows; row++) {
-    const value = find(row);
+    const value = derive(row);
     const index = symbols.indexOf(value);
     // Only the value is written. The name is symbol 0, which the array already holds.
     pairs[2 * row + 1] = index >= 0 ? index : symbols.push(value) - 1;

@@ -1,8 +1,6 @@
 /**
- * Tests push bodies that are small on the wire but large, deep or slow to decode. Each must be
- * rejected with an error that names the limit. In the protobuf bodies, `message(n, bytes)` encodes
- * field n, `nested([1, 2], bytes)` encodes field 2 inside field 1, and a byte pair such as `0x0a,
- * 0` is a field tag with an empty value.
+ * Tests "bombs": push bodies that are small on the wire but large, deep or slow to decode. Each
+ * must be rejected with an error that names the limit.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,13 +11,13 @@ import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { openBody } from "../codec/body.ts";
 import {
-  attribute,
   type BodyFormat,
   DECODERS,
-  message,
-  nested,
-  otlpRecord,
-  records,
+  nestedProtoFields,
+  otlpJsonRequest,
+  otlpProtoAttribute,
+  otlpProtoRequest,
+  protoField,
   repeatBytes,
   surround,
 } from "./testing/bodies.ts";
@@ -30,14 +28,14 @@ import {
  */
 function testRejects(
   name: string,
-  kind: BodyFormat,
-  make: () => Uint8Array,
+  format: BodyFormat,
+  createBody: () => Uint8Array,
   status: number,
   text: RegExp,
 ) {
-  test(`${kind}: ${name} is rejected with ${status}`, () => {
+  test(`${format}: ${name} is rejected with ${status}`, () => {
     assert.throws(
-      () => DECODERS[kind](make()),
+      () => DECODERS[format](createBody()),
       (error) => {
         assert.ok(error instanceof BadRequest, String(error));
         assert.equal(error.status, status, error.message);
@@ -49,13 +47,16 @@ function testRejects(
   });
 }
 
+/** A protobuf field without content, which takes two bytes. */
+const emptyField = (fieldNumber: number) => protoField(fieldNumber, new Uint8Array(0));
+
 const limitErrorPattern = (max: number, what: string) =>
   new RegExp(`^push has more than ${max} ${what}, split it into smaller pushes$`);
 
 testRejects(
   "a flood of two-byte streams",
   "proto",
-  () => repeatBytes(100_001, Uint8Array.of(0x0a, 0)),
+  () => repeatBytes(100_001, emptyField(1)),
   413,
   limitErrorPattern(100_000, "streams"),
 );
@@ -79,21 +80,21 @@ testRejects(
 testRejects(
   "an oversized label set",
   "proto",
-  () => message(1, message(1, surround('{a="', repeatBytes(1 << 24, "x"), '"}'))),
+  () => protoField(1, protoField(1, surround('{a="', repeatBytes(1 << 24, "x"), '"}'))),
   413,
   limitErrorPattern(1 << 24, "characters of labels"),
 );
 testRejects(
   "a flood of two-byte entries",
   "proto",
-  () => message(1, repeatBytes((1 << 22) + 1, Uint8Array.of(0x12, 0))),
+  () => protoField(1, repeatBytes((1 << 22) + 1, emptyField(2))),
   413,
   limitErrorPattern(1 << 22, "lines"),
 );
 testRejects(
   "a flood of empty resources",
   "otlp proto",
-  () => repeatBytes(500_001, Uint8Array.of(0x0a, 0)),
+  () => repeatBytes(500_001, emptyField(1)),
   413,
   limitErrorPattern(500_000, "resources and scopes"),
 );
@@ -107,7 +108,7 @@ testRejects(
 testRejects(
   "a flood of empty records",
   "otlp proto",
-  () => nested([1, 2], repeatBytes(500_001, Uint8Array.of(0x12, 0))),
+  () => nestedProtoFields([1, 2], repeatBytes(500_001, emptyField(2))),
   413,
   limitErrorPattern(500_000, "records"),
 );
@@ -115,7 +116,7 @@ testRejects(
   "a flood of empty attributes",
   "otlp proto",
   // Each record is exactly at the per-record limit, and 16 of them reach the per-push limit.
-  () => repeatBytes(17, otlpRecord(repeatBytes(1 << 18, Uint8Array.of(0x32, 0)))),
+  () => repeatBytes(17, otlpProtoRequest(repeatBytes(1 << 18, emptyField(6)))),
   413,
   limitErrorPattern(1 << 22, "attributes and values"),
 );
@@ -134,7 +135,7 @@ testRejects(
 testRejects(
   "a flood of records followed by corrupt data",
   "otlp proto",
-  () => nested([1, 2], surround("", repeatBytes(500_001, Uint8Array.of(0x12, 0)), "\0")),
+  () => nestedProtoFields([1, 2], surround("", repeatBytes(500_001, emptyField(2)), "\0")),
   413,
   limitErrorPattern(500_000, "records"),
 );
@@ -142,7 +143,7 @@ testRejects(
   "an array that grows when escaped",
   "otlp proto",
   // The nested fields are the body, its array, one item, and that item's string of NUL bytes.
-  () => otlpRecord(nested([5, 5, 1, 1], new Uint8Array((1 << 22) + 1))),
+  () => otlpProtoRequest(nestedProtoFields([5, 5, 1, 1], new Uint8Array((1 << 22) + 1))),
   413,
   limitErrorPattern(1 << 22, "characters in one array or map"),
 );
@@ -156,7 +157,7 @@ testRejects(
 testRejects(
   "a huge attribute name",
   "otlp proto",
-  () => otlpRecord(attribute("a.".repeat(1 << 18), message(1, utf8("v")))),
+  () => otlpProtoRequest(otlpProtoAttribute("a.".repeat(1 << 18), protoField(1, utf8("v")))),
   413,
   limitErrorPattern(1 << 18, "characters in one metadata name"),
 );
@@ -172,7 +173,7 @@ testRejects(
       (_, index) => `{"key":"${index}","value":{"intValue":1}}`,
     );
     return utf8(
-      records(
+      otlpJsonRequest(
         `{"attributes":[{"key":"${LONG_NAME}","value":{"kvlistValue":{"values":[${inner}]}}}]}`,
       ),
     );
@@ -186,7 +187,7 @@ testRejects(
   () => {
     // Each pair is a map entry with the integer value 1.
     const pairs = Array.from({ length: 1000 }, (_, index) =>
-      message(
+      protoField(
         1,
         new ProtoWriter()
           .string(1, String(index))
@@ -194,8 +195,8 @@ testRejects(
           .take(),
       ),
     );
-    const map = message(6, Uint8Array.from(pairs.flatMap((bytes) => [...bytes])));
-    return otlpRecord(attribute(LONG_NAME, map));
+    const map = protoField(6, Uint8Array.from(pairs.flatMap((bytes) => [...bytes])));
+    return otlpProtoRequest(otlpProtoAttribute(LONG_NAME, map));
   },
   413,
   limitErrorPattern(1 << 26, "characters of names of nested attributes"),
@@ -239,7 +240,7 @@ testRejects(
   "otlp json",
   () => {
     const open = '{"arrayValue":{"values":[';
-    return utf8(records(`{"body":${open.repeat(100)}${"]}}".repeat(100)}}`));
+    return utf8(otlpJsonRequest(`{"body":${open.repeat(100)}${"]}}".repeat(100)}}`));
   },
   400,
   /a value nested at most 64 deep/,
@@ -251,8 +252,8 @@ testRejects(
     let value = new Uint8Array(0);
     // Each level is an array (field 5) with one item (field 1).
     for (let depth = 0; depth < 5000; depth++)
-      value = new Uint8Array(message(5, message(1, value)));
-    return otlpRecord(message(5, value));
+      value = new Uint8Array(protoField(5, protoField(1, value)));
+    return otlpProtoRequest(protoField(5, value));
   },
   400,
   /nested deeper than 64$/,
@@ -288,12 +289,12 @@ testRejects(
 );
 testRejects("field number 0", "proto", () => Uint8Array.of(2, 0), 400, /^proto: illegal tag 0/);
 /** Encodes a push with one entry whose timestamp has only a nanos field. */
-const nanos = (count: number) =>
-  message(1, message(2, message(1, new ProtoWriter().uint(2, count).take())));
+const pushWithNanos = (count: number) =>
+  protoField(1, protoField(2, protoField(1, new ProtoWriter().uint(2, count).take())));
 testRejects(
   "a nanos field of a whole second",
   "proto",
-  () => nanos(1e9),
+  () => pushWithNanos(1e9),
   400,
   /^timestamp: nanos are 1000000000, not in range \[0, 1e9\)$/,
 );

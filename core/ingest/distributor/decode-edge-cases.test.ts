@@ -10,9 +10,9 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import {
   type BodyFormat,
   DECODERS,
-  message,
-  otlpRecord,
-  records,
+  otlpJsonRequest,
+  otlpProtoRequest,
+  protoField,
   surround,
 } from "./testing/bodies.ts";
 
@@ -107,15 +107,15 @@ testAccepts(
 
 /** Encodes a push with one stream and one entry, which consists of the given fields. */
 const protoPush = (...fields: Uint8Array[]) =>
-  message(
+  protoField(
     1,
     Uint8Array.from([
       ...new ProtoWriter().string(1, LABELS).take(),
-      ...message(2, Uint8Array.from(fields.flatMap((bytes) => [...bytes]))),
+      ...protoField(2, Uint8Array.from(fields.flatMap((bytes) => [...bytes]))),
     ]),
   );
 const timestamp = (seconds: number, nano: number) =>
-  message(1, new ProtoWriter().uint(1, seconds).uint(2, nano).take());
+  protoField(1, new ProtoWriter().uint(1, seconds).uint(2, nano).take());
 const line = (text: string) => new ProtoWriter().string(2, text).take();
 testAccepts(
   "duplicate timestamp and line fields, keeping the last",
@@ -155,7 +155,7 @@ testAccepts(
   "proto",
   protoPush(
     // The seconds field is -62,135,596,800, the start of the year 1.
-    message(1, Uint8Array.of(0x08, 0x80, 0x92, 0xb8, 0xc3, 0x98, 0xfe, 0xff, 0xff, 0xff, 0x01)),
+    protoField(1, Uint8Array.of(0x08, 0x80, 0x92, 0xb8, 0xc3, 0x98, 0xfe, 0xff, 0xff, 0xff, 0x01)),
     line("x"),
   ),
   [[LABELS, [-(2n ** 63n), "x"]]],
@@ -163,11 +163,13 @@ testAccepts(
 testAccepts("an entry without a timestamp", "proto", protoPush(line("x")), [[LABELS, [0n, "x"]]]);
 
 const UNKNOWN_SERVICE_LABELS = '{service_name="unknown_service"}';
-testAccepts("an empty record", "otlp json", records("{}"), [[UNKNOWN_SERVICE_LABELS, [7n, ""]]]);
+testAccepts("an empty record", "otlp json", otlpJsonRequest("{}"), [
+  [UNKNOWN_SERVICE_LABELS, [7n, ""]],
+]);
 testAccepts(
   "a duplicate attribute name, keeping the last",
   "otlp json",
-  records(
+  otlpJsonRequest(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a.b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
   ),
   [[UNKNOWN_SERVICE_LABELS, [1n, "", "a_b", "yes"]]],
@@ -175,7 +177,7 @@ testAccepts(
 testAccepts(
   "names that collide when normalized, keeping the last",
   "otlp json",
-  records(
+  otlpJsonRequest(
     '{"attributes":[{"key":"a.b","value":{"stringValue":"no"}},{"key":"a-b","value":{"stringValue":"yes"}}],"timeUnixNano":"1"}',
   ),
   [[UNKNOWN_SERVICE_LABELS, [1n, "", "a_b", "yes"]]],
@@ -183,19 +185,19 @@ testAccepts(
 testAccepts(
   "the largest 64-bit integer",
   "otlp json",
-  records('{"body":{"intValue":"9223372036854775807"},"timeUnixNano":"1"}'),
+  otlpJsonRequest('{"body":{"intValue":"9223372036854775807"},"timeUnixNano":"1"}'),
   [[UNKNOWN_SERVICE_LABELS, [1n, "9223372036854775807"]]],
 );
 testAccepts(
   "a time past 2262",
   "otlp json",
-  records('{"body":{"stringValue":"x"},"timeUnixNano":"18446744073709551615"}'),
+  otlpJsonRequest('{"body":{"stringValue":"x"},"timeUnixNano":"18446744073709551615"}'),
   [[UNKNOWN_SERVICE_LABELS, [2n ** 63n - 1n, "x"]]],
 );
 testAccepts(
   "unknown groups",
   "otlp proto",
-  otlpRecord(
+  otlpProtoRequest(
     Uint8Array.of(
       // These six bytes open group 31, add a varint field, and close the group.
       0xfb,
@@ -204,7 +206,7 @@ testAccepts(
       0x01,
       0xfc,
       0x01,
-      ...message(5, new ProtoWriter().string(1, "x").take()),
+      ...protoField(5, new ProtoWriter().string(1, "x").take()),
     ),
   ),
   [[UNKNOWN_SERVICE_LABELS, [7n, "x"]]],

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { detectLevel } from "./detect-level.ts";
 
-const NAMES = { logLevelFields: ["level", "severity"], logLevelFromJsonMaxDepth: 2 };
+const LEVEL_SETTINGS = { logLevelFields: ["level", "severity"], logLevelFromJsonMaxDepth: 2 };
 
 test("detectLevel() prefers the field listed first in log_level_fields, and the first value of a repeated field", () => {
   for (const line of [
@@ -15,5 +15,5 @@ test("detectLevel() prefers the field listed first in log_level_fields, and the 
     '{"severity":"warn","level":"error"}',
     '{"ctx":{"level":"debug"},"level":"error"}',
   ])
-    assert.equal(detectLevel(line, NAMES), "error", line);
+    assert.equal(detectLevel(line, LEVEL_SETTINGS), "error", line);
 });

@@ -17,7 +17,7 @@ import type { Block } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Labels } from "../../model/labels.ts";
 import { DETECTED_LEVEL, LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
-import { addMetadata, withOnePair } from "./add-metadata.ts";
+import { addMetadata, addOnePairPerRow } from "./add-metadata.ts";
 
 /** The metadata name of OpenTelemetry's numeric severity. */
 const SEVERITY_NUMBER = "severity_number";
@@ -45,7 +45,7 @@ export function withLevels(block: Block, labels: Labels, settings: LevelSettings
   // Fast path: most senders give no metadata.
   if (block.metadata === undefined) {
     const level = streamLevel === undefined ? undefined : normalizeLevel(streamLevel);
-    return withOnePair(block, DETECTED_LEVEL, (row) => level ?? detectInLine(row));
+    return addOnePairPerRow(block, DETECTED_LEVEL, (row) => level ?? detectInLine(row));
   }
   return addMetadata(block, (row, lookup) => {
     const level =

@@ -1,6 +1,7 @@
 /**
- * Loki 3's generic field discovery: looks for a field under several names in the labels, the
- * metadata or the line, and stores it as metadata under one name.
+ * Implements Loki 3's `discover_generic_fields`. Applications name the same field differently, such
+ * as `trace_id` and `traceID`. The distributor looks for each configured spelling in the labels,
+ * the metadata and the line, and stores the value as metadata under one name.
  */
 
 import type { Steps } from "../../lib/concurrency/steps.ts";
@@ -22,7 +23,7 @@ import { addMetadata, type MetadataLookup } from "./add-metadata.ts";
  * Adds the discovered fields to the rows. Metadata that the client sent under the same name is
  * kept.
  */
-export function withFields(
+export function addDiscoveredFields(
   block: Block,
   labels: Labels,
   fields: readonly DiscoveredField[],
@@ -32,15 +33,15 @@ export function withFields(
   );
   return addMetadata(block, (row, lookup) => {
     const missing = fields.flatMap((field, index) =>
-      lookup(field.name) === undefined ? [{ ...field, found: fromLabels[index] }] : [],
+      lookup(field.name) === undefined ? [{ ...field, valueFromLabels: fromLabels[index] }] : [],
     );
     // The line is parsed at most once, and only if the labels and metadata lack a field.
-    let read: ((name: string) => string) | undefined;
-    return missing.flatMap(({ name, names, found }) => {
+    let readLineField: ((name: string) => string) | undefined;
+    return missing.flatMap(({ name, names, valueFromLabels }) => {
       const value =
-        found ??
+        valueFromLabels ??
         firstNonEmpty(names, orEmpty(lookup)) ??
-        firstNonEmpty(names, (read ??= createFieldReader(block, row)));
+        firstNonEmpty(names, (readLineField ??= createFieldReader(block, row)));
       return value === undefined ? [] : [[name, value] as const];
     });
   });

@@ -15,7 +15,7 @@ import { withServiceName } from "../codec/service-name.ts";
 import { detectLevel, withLevels } from "./detect-level.ts";
 
 const FIELDS = ["level", "LEVEL", "severity", "lvl"];
-const NAMES = { logLevelFields: FIELDS, logLevelFromJsonMaxDepth: 2 };
+const LEVEL_SETTINGS = { logLevelFields: FIELDS, logLevelFromJsonMaxDepth: 2 };
 
 test("withServiceName() uses the first configured label that the stream has", () => {
   const check = (labels: Record<string, string>, want: string | undefined) => {
@@ -32,7 +32,8 @@ test("withServiceName() uses the first configured label that the stream has", ()
 });
 
 test("detectLevel() prefers a level field to a keyword in the text", () => {
-  const check = (line: string, want: string) => assert.equal(detectLevel(line, NAMES), want, line);
+  const check = (line: string, want: string) =>
+    assert.equal(detectLevel(line, LEVEL_SETTINGS), want, line);
   check('{"level":"WARNING","msg":"error"}', "warn");
   check('{"a":{"severity":"fatal"}}', "fatal");
   check('{"level":3,"msg":"an error"}', "error");
@@ -54,7 +55,7 @@ test("withLevels() prefers an existing detected_level, then labels, then other m
     want: object,
   ) => {
     const stream = pushStream(labels, [[1n, "error", metadata]]);
-    const rows = runStepsSync(withLevels(stream.rows, stream.labels, NAMES));
+    const rows = runStepsSync(withLevels(stream.rows, stream.labels, LEVEL_SETTINGS));
     assert.deepEqual(toRowTuples({ ...stream, rows }), [[1n, "error", want]]);
   };
   check({ a: "b" }, {}, { detected_level: "error" });
@@ -67,7 +68,10 @@ test("withLevels() prefers an existing detected_level, then labels, then other m
 
 test("detectLevel() returns the same level with and without its fast path", () => {
   // A field name with special characters disables the fast path.
-  const withoutFastPath = { ...NAMES, logLevelFields: [...NAMES.logLevelFields, "no such/name"] };
+  const withoutFastPath = {
+    ...LEVEL_SETTINGS,
+    logLevelFields: [...LEVEL_SETTINGS.logLevelFields, "no such/name"],
+  };
   const random = new Random(1);
   const keys = ["level", "LEVEL", "lvl", "severity", "sublevel", "msg", "l\\u0065vel"];
   const values = ["info", "ERROR", "wrn", "", "an error here", "level=debug", "\\u0069nfo", "x"];
@@ -79,7 +83,7 @@ test("detectLevel() returns the same level with and without its fast path", () =
     const json = pairs.map(([key, value]) => `"${key}"${random.pick([":", " : "])}"${value}"`);
     const logfmt = pairs.map(([key, value]) => `${key}=${random.pick([value, `"${value}"`])}`);
     for (const line of [`{${json}}`, `{"a":{"b":{${json}}}}`, `{${json},}`, logfmt.join(" ")]) {
-      assert.equal(detectLevel(line, NAMES), detectLevel(line, withoutFastPath), line);
+      assert.equal(detectLevel(line, LEVEL_SETTINGS), detectLevel(line, withoutFastPath), line);
     }
   }
 });
@@ -98,7 +102,7 @@ function detectStoredLevel(line: string, settings: Parameters<typeof withLevels>
 }
 
 test("discover_log_formats finds the errors that Loki's detection misses", () => {
-  const lokiSettings = { ...NAMES, logLevelFields: LEVEL_FIELDS };
+  const lokiSettings = { ...LEVEL_SETTINGS, logLevelFields: LEVEL_FIELDS };
   for (const line of [
     '{"level":50,"msg":"failed"}',
     "E0514 09:30:07.123456 1 a.go:12] failed",
@@ -117,7 +121,7 @@ test("discover_log_formats finds the errors that Loki's detection misses", () =>
 });
 
 test("discover_log_formats respects a stated level and configured fields", () => {
-  const settings = { ...NAMES, logLevelFields: ["prio"], discoverLogFormats: true };
+  const settings = { ...LEVEL_SETTINGS, logLevelFields: ["prio"], discoverLogFormats: true };
   for (const [line, level] of [
     ["level=warn status=502", "warn"],
     ['{"level":"info","prio":"dbg"}', "debug"],

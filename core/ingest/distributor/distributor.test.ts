@@ -19,18 +19,20 @@ import { Distributor } from "./distributor.ts";
 const LINE_SIZE = 100_000;
 
 /**
- * Creates a distributor with a recording pusher. The pusher responds when `answered` resolves, and
- * `returnsRows` declares that it no longer uses the rows after that. `push` sends lines that repeat
- * one letter. `letters` reads that letter back from each forwarded push, which reveals whether its
- * buffer was overwritten.
+ * Creates a distributor with a fake ingester. `returnsRows` declares that the ingester no longer
+ * uses a push's rows once it has responded.
  */
-function setup({ returnsRows = false, answered = Promise.resolve(), clock = new SimClock() }) {
+function setup({
+  returnsRows = false,
+  ingesterResponse = Promise.resolve(),
+  clock = new SimClock(),
+}) {
   const forwarded: PushStream[] = [];
   const pusher = {
     ...(returnsRows && { returnsRows }),
     push: (_: unknown, streams: readonly PushStream[]) => {
       forwarded.push(streams[0]!);
-      return answered;
+      return ingesterResponse;
     },
   };
   const distributor = new Distributor({
@@ -42,6 +44,7 @@ function setup({ returnsRows = false, answered = Promise.resolve(), clock = new 
     limits: { of: () => DEFAULT_LIMITS },
     maxDecompressedBytes: 4 << 20,
   });
+  /** Pushes lines that repeat one letter. */
   const push = (letter: string, { streams = 1, size = LINE_SIZE } = {}) => {
     const stamp = new ProtoWriter().int64(1, clock.now() / 1_000_000_000n);
     const entry = new ProtoWriter().message(1, stamp).string(2, letter.repeat(size));
@@ -52,19 +55,20 @@ function setup({ returnsRows = false, answered = Promise.resolve(), clock = new 
     const types = { contentType: "application/x-protobuf", contentEncoding: "" };
     return distributor.push(SINGLE_TENANT, { bytes, ...types });
   };
-  const letters = () =>
+  /** Reads each push's letter from its buffer, which reveals whether that was overwritten. */
+  const forwardedLetters = () =>
     forwarded
       .map(({ rows: { text, starts } }) => fromUtf8(text, starts[0]!, starts[0]! + 1))
       .join("");
-  return { push, letters, distributor };
+  return { push, forwardedLetters, distributor };
 }
 
 test("a push's buffer is reused after the response only if the pusher has released the rows", async () => {
   const lettersAfter = async (returnsRows: boolean) => {
-    const { push, letters } = setup({ returnsRows });
+    const { push, forwardedLetters } = setup({ returnsRows });
     await push("a");
     await push("b");
-    return letters();
+    return forwardedLetters();
   };
   assert.notEqual(await lettersAfter(true), "ab");
   // Replica writes may still be in flight.
@@ -90,12 +94,12 @@ test("a JSON body is freed after the response only if the pusher has released th
 test("large pushes are forwarded in order without awaiting responses, and small ones overtake them", async () => {
   // Every step exceeds the time slice.
   const clock = new SlowClock(5);
-  const { promise: answered, resolve: respond } = Promise.withResolvers<void>();
-  const { push, letters } = setup({ clock, answered });
+  const { promise: ingesterResponse, resolve: respond } = Promise.withResolvers<void>();
+  const { push, forwardedLetters } = setup({ clock, ingesterResponse });
   // Pushes "a" (2 MB) and "b" (100 kB) exceed the 64 KiB threshold for a large push.
   const all = [push("a", { streams: 20 }), push("b"), push("c", { size: 10 })];
   await clock.advance(1);
-  assert.equal(letters(), "cab");
+  assert.equal(forwardedLetters(), "cab");
   respond();
   await Promise.all(all);
 });

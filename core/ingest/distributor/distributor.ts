@@ -1,6 +1,7 @@
 /**
- * The push path: decodes, validates, rate-limits and shards a push, then forwards it to the
- * ingesters.
+ * The distributor is the first stop of every push. It decodes the body, validates it against the
+ * tenant's limits, applies the rate limit, splits very fast streams into shards, and forwards the
+ * result to the ingesters, which store it.
  */
 
 import { returnBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -22,11 +23,11 @@ import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import { openBody, openOtlpBody, type PushBody } from "../codec/body.ts";
 import { type ParsedLabels, sharedLabelCache } from "../codec/label-cache.ts";
 import { compileOtlpRules } from "../codec/otlp-rules.ts";
-import { OtlpStreams } from "../codec/otlp-streams.ts";
+import { OtlpStreamsBuilder } from "../codec/otlp-streams.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
 import { withServiceName } from "../codec/service-name.ts";
 import { withLevels } from "./detect-level.ts";
-import { withFields } from "./discover-fields.ts";
+import { addDiscoveredFields } from "./discover-fields.ts";
 import { RateLimiter } from "./rate-limit.ts";
 import { countDiscarded, countLinesAndBytes, countReceived } from "./received-metrics.ts";
 import { ingestionBlocked } from "./rejections.ts";
@@ -206,7 +207,7 @@ export class Distributor {
       const { size, steps } = await openBody(body, codecs, maxBytes);
       return { size, decode: this.#decodeLoki(steps, limits) };
     }
-    const builder = new OtlpStreams(compileOtlpRules(limits.otlp), clock.now());
+    const builder = new OtlpStreamsBuilder(compileOtlpRules(limits.otlp), clock.now());
     const { size, steps } = await openOtlpBody(body, builder, codecs, maxBytes);
     return { size, decode: this.#decodeOtlp(steps, builder, limits) };
   }
@@ -224,7 +225,7 @@ export class Distributor {
     return streams;
   }
 
-  *#decodeOtlp(steps: Steps, builder: OtlpStreams, limits: Limits): Steps<PushStream[]> {
+  *#decodeOtlp(steps: Steps, builder: OtlpStreamsBuilder, limits: Limits): Steps<PushStream[]> {
     yield* steps;
     return builder.take().map(({ labels, labelText, rows, hasServiceName }) => {
       return hasServiceName
@@ -343,7 +344,8 @@ function* addDiscoveredMetadata(
   const result: PushStream[] = [];
   for (const stream of streams) {
     let { rows } = stream;
-    if (discoverFields.length > 0) rows = yield* withFields(rows, stream.labels, discoverFields);
+    if (discoverFields.length > 0)
+      rows = yield* addDiscoveredFields(rows, stream.labels, discoverFields);
     if (discoverLogLevels) rows = yield* withLevels(rows, stream.labels, limits);
     result.push(rows === stream.rows ? stream : { ...stream, rows });
     yield;

@@ -1,4 +1,7 @@
-/** A Pusher for a remote ingester. Replicas that get the same streams share one encoded message. */
+/**
+ * The gRPC client with which a distributor forwards pushes to an ingester in another process.
+ * Replicas that get the same streams share one encoded message.
+ */
 
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { PUSHER } from "../../cluster/rpc/methods.ts";

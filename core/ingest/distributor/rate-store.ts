@@ -1,5 +1,6 @@
 /**
- * Polls the ingesters for stream rates and keeps an exponentially weighted moving average of each.
+ * Tells the distributor how fast each stream is written, so that it can shard the fast ones. The
+ * store polls the ingesters and keeps an exponentially weighted moving average per stream.
  */
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";

@@ -1,4 +1,7 @@
-/** Fetches the stream rates of a remote ingester. */
+/**
+ * Asks an ingester in another process, over gRPC, how many bytes and pushes per second each of its
+ * streams receives. The distributor uses these rates to decide which streams to shard.
+ */
 
 import { callUnary } from "../../cluster/rpc/call.ts";
 import { STREAM_DATA } from "../../cluster/rpc/methods.ts";

@@ -19,8 +19,7 @@ const STREAMS = Array.from({ length: 20 }, (_, at) => pushStream({ n: `${at}` },
 
 /**
  * Starts pushing STREAMS with three replicas each. `behaviours` maps each ingester's ID to how it
- * responds. In the result, `got` holds the streams that each ingester accepted, and `outcome()` is
- * "stored", an error text, or undefined while the push is pending.
+ * responds. The returned `outcome()` is "stored", an error text, or undefined while pending.
  */
 async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
   const clock = new SimClock();
@@ -41,7 +40,7 @@ async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
   ]);
   await store.update("ring", () => new Map(instances));
   const ring = new StoredRing({ store, key: "ring", clock, settings: DEFAULT_RING });
-  const got = new Map<string, PushStream[]>();
+  const acceptedByIngester = new Map<string, PushStream[]>();
   const attempts = new Map<string, number>();
   const pusher = new RingPusher({
     ring,
@@ -52,7 +51,7 @@ async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
       push: async (_, streams) => {
         attempts.set(id, (attempts.get(id) ?? 0) + 1);
         await behaviours[id]!(streams, attempts.get(id)!);
-        got.set(id, [...(got.get(id) ?? []), ...streams]);
+        acceptedByIngester.set(id, [...(acceptedByIngester.get(id) ?? []), ...streams]);
       },
     }),
   });
@@ -62,7 +61,7 @@ async function startPush(behaviours: Readonly<Record<string, Behaviour>>) {
     (error) => (outcome = `${error.name} ${error.status ?? ""} ${error.message}`),
   );
   await clock.advance(0);
-  return { clock, got, push, pusher, attempts, outcome: () => outcome };
+  return { clock, acceptedByIngester, push, pusher, attempts, outcome: () => outcome };
 }
 
 const accepts: Behaviour = async () => {};
@@ -75,7 +74,7 @@ const isDown: Behaviour = async () => {
 };
 
 test("each stream goes to three ingesters", async () => {
-  const { got, outcome } = await startPush({
+  const { acceptedByIngester, outcome } = await startPush({
     a: accepts,
     b: accepts,
     c: accepts,
@@ -84,11 +83,11 @@ test("each stream goes to three ingesters", async () => {
   });
   assert.equal(outcome(), "stored");
   const counts = new Map<string, number>();
-  for (const streams of got.values())
+  for (const streams of acceptedByIngester.values())
     for (const { labelText } of streams) counts.set(labelText, (counts.get(labelText) ?? 0) + 1);
   assert.deepEqual([...new Set(counts.values())], [3]);
   assert.equal(counts.size, STREAMS.length);
-  assert.equal(got.size, 5);
+  assert.equal(acceptedByIngester.size, 5);
 });
 
 test("a push succeeds when two of three replicas accept it", async () => {
@@ -105,11 +104,18 @@ test("an unreachable ingester is retried until the timeout", async () => {
   const recovers: Behaviour = async (_, attempt) => {
     if (attempt < 4) throw new Unavailable("connection refused");
   };
-  const { clock, outcome, got } = await startPush({ a: accepts, b: isDown, c: recovers });
+  const { clock, outcome, acceptedByIngester } = await startPush({
+    a: accepts,
+    b: isDown,
+    c: recovers,
+  });
   assert.equal(outcome(), undefined);
   await clock.advance(1000);
   assert.equal(outcome(), "stored");
-  assert.deepEqual([got.get("c")!.length, got.has("b")], [STREAMS.length, false]);
+  assert.deepEqual(
+    [acceptedByIngester.get("c")!.length, acceptedByIngester.has("b")],
+    [STREAMS.length, false],
+  );
   const outage = await startPush({ a: accepts, b: isDown, c: isDown });
   await outage.clock.advance(5000);
   assert.equal(outage.outcome(), "Unavailable  connection refused");

@@ -1,4 +1,7 @@
-/** Tests rate-based stream sharding and the rate store. */
+/**
+ * Tests that the distributor splits a fast stream into shards (streams with an extra label), and
+ * the rate store, from which it learns how fast each stream is.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { TEST_CODECS } from "../../../fixtures/http/fakes.ts";
@@ -16,24 +19,24 @@ import { Ingester } from "../ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../ingester/settings.ts";
 import { Distributor } from "./distributor.ts";
 import { RateStore } from "./rate-store.ts";
-import { StreamSharder, shardsFor } from "./shard-streams.ts";
+import { computeShardCount, StreamSharder } from "./shard-streams.ts";
 
 const TENANT = checkTenant("t");
-const APP = fingerprint(createLabels({ app: "x" }));
+const STREAM_FINGERPRINT = fingerprint(createLabels({ app: "x" }));
 const KB = 1024;
 
 /** Records metric values by name. */
-function recorder(): { meter: Meter; values: Map<string, number> } {
+function createRecordingMeter(): { meter: Meter; values: Map<string, number> } {
   const values = new Map<string, number>();
   const add = (name: string, value: number) => values.set(name, (values.get(name) ?? 0) + value);
   const set = (name: string, value: number) => values.set(name, value);
   return { meter: { count: add, gauge: set, observe: () => {} }, values };
 }
 
-test("shardsFor() divides the expected rate by the desired rate", () => {
+test("computeShardCount() divides the expected rate by the desired rate", () => {
   // The desired rate is 100 bytes per second per shard, and `push` is a size in bytes.
   const shards = (push: number, bytesPerSecond: number, pushesPerSecond: number) =>
-    shardsFor(push, { bytesPerSecond, pushesPerSecond }, 100);
+    computeShardCount(push, { bytesPerSecond, pushesPerSecond }, 100);
   assert.equal(shards(1_000_000, 0, 0), 1, "a first push is never divided");
   assert.equal(shards(0, 100, 1), 1);
   assert.equal(shards(0, 101, 1), 2);
@@ -43,12 +46,12 @@ test("shardsFor() divides the expected rate by the desired rate", () => {
   // With one push every ten seconds, a tenth of the push is added.
   assert.equal(shards(1000, 90, 0.1), 2);
   // A desired rate of 0 disables sharding, and the number of shards is capped at 1024.
-  assert.equal(shardsFor(1, { bytesPerSecond: 1e9, pushesPerSecond: 1 }, 0), 1);
-  assert.equal(shardsFor(1, { bytesPerSecond: 1e12, pushesPerSecond: 1 }, 1), 1024);
+  assert.equal(computeShardCount(1, { bytesPerSecond: 1e9, pushesPerSecond: 1 }, 0), 1);
+  assert.equal(computeShardCount(1, { bytesPerSecond: 1e12, pushesPerSecond: 1 }, 1), 1024);
 });
 
 test("rows are sharded round-robin across pushes, and a retry gets the same shards", () => {
-  const { meter, values } = recorder();
+  const { meter, values } = createRecordingMeter();
   // At a desired rate of 100, this rate gives three shards.
   const getRate = () => ({ bytesPerSecond: 250, pushesPerSecond: 0 });
   const sharder = new StreamSharder({ getRate, meter, logger: NOOP_LOGGER });
@@ -92,7 +95,7 @@ test("rows are sharded round-robin across pushes, and a retry gets the same shar
 });
 
 test("the rate store weights the newest sample 0.4 and expires idle streams", async () => {
-  const { meter, values } = recorder();
+  const { meter, values } = createRecordingMeter();
   const samples: StreamRate[][] = [];
   const store = new RateStore({
     sources: () => [{ streamRates: async () => samples.shift() ?? [] }],
@@ -102,11 +105,11 @@ test("the rate store weights the newest sample 0.4 and expires idle streams", as
     intervalMs: 1000,
   });
   const rate = (bytesPerSecond: number, shards = 1): StreamRate[] => [
-    { tenant: TENANT, stream: APP, shards, bytesPerSecond, pushesPerSecond: 1 },
+    { tenant: TENANT, stream: STREAM_FINGERPRINT, shards, bytesPerSecond, pushesPerSecond: 1 },
   ];
   const average = async () => {
     await store.refresh();
-    return store.getRate(TENANT, APP).bytesPerSecond;
+    return store.getRate(TENANT, STREAM_FINGERPRINT).bytesPerSecond;
   };
   samples.push(rate(1000), rate(2000), [], rate(400, 4));
   // The first sample is taken as it is. Each later average is 0.6 * previous + 0.4 * sample.
@@ -120,14 +123,22 @@ test("the rate store weights the newest sample 0.4 and expires idle streams", as
   assert.equal(values.get("loki_rate_store_max_unique_stream_rate_bytes"), 400);
   // Thirteen idle polls reduce 664 to less than 1 byte per second, at which a stream expires.
   for (let second = 0; second < 13; second++) await store.refresh();
-  assert.equal(store.getRate(TENANT, APP).bytesPerSecond, 0);
+  assert.equal(store.getRate(TENANT, STREAM_FINGERPRINT).bytesPerSecond, 0);
   assert.equal(values.get("loki_rate_store_expired_streams_total"), 1);
   assert.equal(values.get("loki_rate_store_streams"), 0);
 });
 
 test("a failing ingester does not affect the rates from the others", async () => {
-  const { meter, values } = recorder();
-  const rates = [{ tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 7, pushesPerSecond: 1 }];
+  const { meter, values } = createRecordingMeter();
+  const rates = [
+    {
+      tenant: TENANT,
+      stream: STREAM_FINGERPRINT,
+      shards: 1,
+      bytesPerSecond: 7,
+      pushesPerSecond: 1,
+    },
+  ];
   const store = new RateStore({
     sources: () => [
       { streamRates: () => Promise.reject(new Error("gone")) },
@@ -140,7 +151,7 @@ test("a failing ingester does not affect the rates from the others", async () =>
     intervalMs: 1000,
   });
   await store.refresh();
-  assert.equal(store.getRate(TENANT, APP).bytesPerSecond, 14);
+  assert.equal(store.getRate(TENANT, STREAM_FINGERPRINT).bytesPerSecond, 14);
   assert.equal(values.get("loki_rate_store_refresh_failures_total"), 1);
 });
 
@@ -149,7 +160,7 @@ interface Harness {
   readonly ingester: Ingester;
   push(lines: readonly string[], labels?: Record<string, string>): Promise<void>;
   // Returns the ingester's entry count for each stream, by label text.
-  streams(): Record<string, number>;
+  entryCounts(): Record<string, number>;
 }
 
 /** Wires a distributor, an ingester and a rate store. */
@@ -192,7 +203,7 @@ function setup(overrides: Partial<Limits>): Harness {
         contentEncoding: "",
       });
     },
-    streams: () =>
+    entryCounts: () =>
       Object.fromEntries(
         Array.from(ingester.instance(TENANT).streams(), ({ labelText, entryCount }) => [
           labelText,
@@ -207,9 +218,9 @@ const lines = (count: number, size = KB) =>
 const SHARDED = { shardStreams: { enabled: true, loggingEnabled: false, desiredRate: 10 * KB } };
 
 test("a fast stream is sharded after its first second, and its shards share one rate", async () => {
-  const { push, streams, clock } = setup(SHARDED);
+  const { push, entryCounts, clock } = setup(SHARDED);
   await push(lines(30));
-  assert.deepEqual(streams(), { '{app="x"}': 30 });
+  assert.deepEqual(entryCounts(), { '{app="x"}': 30 });
   await clock.advance(1000);
   // A rate of 30 KB/s plus this 30 KB push, at 10 KB per shard, gives six shards.
   await push(lines(30));
@@ -220,26 +231,26 @@ test("a fast stream is sharded after its first second, and its shards share one 
         linesPerShard,
       ]),
     );
-  assert.deepEqual(streams(), { '{app="x"}': 30, ...sixShards(5) });
+  assert.deepEqual(entryCounts(), { '{app="x"}': 30, ...sixShards(5) });
   // The rate is summed over the six shards, so it stays at 30 KB/s.
   await clock.advance(1000);
   await push(lines(30));
-  assert.deepEqual(streams(), { '{app="x"}': 30, ...sixShards(10) });
+  assert.deepEqual(entryCounts(), { '{app="x"}': 30, ...sixShards(10) });
   // After an idle period the stream is no longer sharded.
   await clock.advance(60_000);
   await push(lines(1));
-  assert.deepEqual(streams(), { '{app="x"}': 31, ...sixShards(10) });
+  assert.deepEqual(entryCounts(), { '{app="x"}': 31, ...sixShards(10) });
 });
 
 test("slow streams, and tenants without the setting, are never sharded", async () => {
   for (const overrides of [SHARDED, {}]) {
-    const { push, streams, clock } = setup(overrides);
+    const { push, entryCounts, clock } = setup(overrides);
     for (let second = 0; second < 5; second++) {
       // A rate of 4 KB/s plus a 4 KB push stays below the desired 10 KB.
       await push(lines(overrides === SHARDED ? 4 : 30));
       await clock.advance(1000);
     }
-    assert.deepEqual(Object.keys(streams()), ['{app="x"}']);
+    assert.deepEqual(Object.keys(entryCounts()), ['{app="x"}']);
   }
 });
 
@@ -248,19 +259,25 @@ test("with sharding on, the stream rate limit accepts or rejects a push as a who
   const limit = { perStreamRateLimit: 1, perStreamRateLimitBurst: 3 * KB };
   const unsharded = setup(limit);
   await assert.rejects(unsharded.push(lines(5)), /total ignored: 2 out of 5 for stream/);
-  assert.deepEqual(unsharded.streams(), { '{app="x"}': 3 });
+  assert.deepEqual(unsharded.entryCounts(), { '{app="x"}': 3 });
   const sharded = setup({ ...limit, ...SHARDED });
   await assert.rejects(
     sharded.push(lines(5)),
     /for stream '\{app="x"\}' totaling 5KB, consider[\s\S]*total ignored: 5 out of 5 for stream: \{app="x"\}/,
   );
-  assert.deepEqual(sharded.streams(), { '{app="x"}': 0 });
+  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 0 });
   await sharded.push(lines(3));
-  assert.deepEqual(sharded.streams(), { '{app="x"}': 3 });
+  assert.deepEqual(sharded.entryCounts(), { '{app="x"}': 3 });
 });
 
 test("the rate store counts the replicas of a stream once", async () => {
-  const rate = { tenant: TENANT, stream: APP, shards: 1, bytesPerSecond: 600, pushesPerSecond: 1 };
+  const rate = {
+    tenant: TENANT,
+    stream: STREAM_FINGERPRINT,
+    shards: 1,
+    bytesPerSecond: 600,
+    pushesPerSecond: 1,
+  };
   const replica = { streamRates: async () => [rate] };
   const idle = { streamRates: async () => [] };
   const failing = { streamRates: () => Promise.reject(new Error("unreachable")) };
@@ -270,7 +287,7 @@ test("the rate store counts the replicas of a stream once", async () => {
     { sources: [replica, replica, replica, idle], shards: 1 },
     { sources: Array.from({ length: 6 }, () => replica), shards: 2 },
   ]) {
-    const { meter, values } = recorder();
+    const { meter, values } = createRecordingMeter();
     const store = new RateStore({
       sources: () => sources,
       replicationFactor: 3,
@@ -280,7 +297,7 @@ test("the rate store counts the replicas of a stream once", async () => {
       intervalMs: 1000,
     });
     await store.refresh();
-    assert.equal(store.getRate(TENANT, APP).bytesPerSecond, 600 * shards);
+    assert.equal(store.getRate(TENANT, STREAM_FINGERPRINT).bytesPerSecond, 600 * shards);
     assert.equal(values.get("loki_rate_store_max_stream_shards"), shards);
   }
 });

@@ -53,7 +53,7 @@ export class StreamSharder {
   #shardStream(tenant: Tenant, stream: PushStream, settings: ShardStreams): readonly PushStream[] {
     const { getRate, meter, logger } = this.#deps;
     const rate = getRate(tenant, fingerprint(stream.labels));
-    const shards = shardsFor(lineBytes(stream.rows), rate, settings.desiredRate);
+    const shards = computeShardCount(lineBytes(stream.rows), rate, settings.desiredRate);
     if (shards <= 1) return [stream];
     meter.count("loki_stream_sharding_count", 1);
     if (settings.loggingEnabled) {
@@ -74,13 +74,13 @@ export class StreamSharder {
     const previous = this.#assignments.get(key);
     const isRetry = previous?.push === push;
     const shards = isRetry ? previous.shards : desiredShards;
-    const first = (isRetry ? previous.first : (previous?.next ?? 0)) % shards;
+    const firstShard = (isRetry ? previous.firstShard : (previous?.nextShard ?? 0)) % shards;
     const count = Math.min(shards, rows.rows);
-    this.#remember(key, { push, shards, first, next: (first + count) % shards });
+    this.#remember(key, { push, shards, firstShard, nextShard: (firstShard + count) % shards });
     return Array.from({ length: count }, (_, index) => {
       const shardRows: number[] = [];
       for (let row = index; row < rows.rows; row += count) shardRows.push(row);
-      const shard = String((first + index) % shards);
+      const shard = String((firstShard + index) % shards);
       const shardLabels = createLabels([...labels, [STREAM_SHARD, shard]]);
       return {
         labels: shardLabels,
@@ -105,16 +105,20 @@ interface Assignment {
   readonly push: string;
   readonly shards: number;
   /** The shard of this push's first row. */
-  readonly first: number;
+  readonly firstShard: number;
   /** The shard at which the next push starts. */
-  readonly next: number;
+  readonly nextShard: number;
 }
 
 /**
  * Returns the number of shards needed to keep each at `desiredRate` bytes per second. A stream
  * without a known rate gets one shard, so a first push is never split.
  */
-export function shardsFor(pushBytes: number, rate: TotalStreamRate, desiredRate: number): number {
+export function computeShardCount(
+  pushBytes: number,
+  rate: TotalStreamRate,
+  desiredRate: number,
+): number {
   if (desiredRate <= 0) return 1;
   // This push is added to the measured rate. If pushes are more than a second apart, its bytes are
   // spread over that interval.

@@ -15,7 +15,11 @@ const NOW = 1698462000_000000000n;
 const HOUR = 3600_000000000n;
 const DAY = 24n * HOUR;
 
-function run(streams: PushStream[], limits: Partial<Limits> = {}, meter: Meter = NOOP_METER) {
+function runValidation(
+  streams: PushStream[],
+  limits: Partial<Limits> = {},
+  meter: Meter = NOOP_METER,
+) {
   const all = { ...DEFAULT_LIMITS, ...limits };
   return runStepsSync(validate(streams, { tenant: "t" as Tenant, limits: all, now: NOW, meter }));
 }
@@ -24,14 +28,14 @@ test("validate() rejects with Loki's error texts and keeps the valid entries", (
   const check = (
     limits: Partial<Limits>,
     streams: PushStream[],
-    text: string | undefined,
-    lines: string[],
+    expectedError: string | undefined,
+    expectedLines: string[],
   ) => {
-    const { streams: accepted, rejection } = run(streams, limits);
-    assert.equal(rejection?.message, text);
+    const { streams: accepted, rejection } = runValidation(streams, limits);
+    assert.equal(rejection?.message, expectedError);
     assert.deepEqual(
       accepted.flatMap((stream) => toRowTuples(stream).map(([, line]) => line)),
-      lines,
+      expectedLines,
     );
   };
   const streamWith = (labels: Record<string, string>, ...lines: string[]) =>
@@ -129,7 +133,7 @@ test("validate() groups identical error messages and counts each group", () => {
   const text = (size: number) =>
     `Max entry size '4' bytes exceeded for stream '{app="x"}' while adding an entry with length '${size}' bytes`;
   assert.equal(
-    run([stream], { maxLineSize: 4 }).rejection?.message,
+    runValidation([stream], { maxLineSize: 4 }).rejection?.message,
     `2 errors like: ${text(5)}; 1 errors like: ${text(6)}`,
   );
 });
@@ -139,7 +143,8 @@ test("validate() bounds the message for many rejections", () => {
     NOW,
     "x".repeat(5 + row),
   ]);
-  const message = run([pushStream({ app: "x" }, rows)], { maxLineSize: 4 }).rejection!.message;
+  const message = runValidation([pushStream({ app: "x" }, rows)], { maxLineSize: 4 }).rejection!
+    .message;
   // Each line has its own length and thus its own message. Only the first 100 are listed.
   assert.match(message, /; 4900 other errors$/);
   assert.ok(message.length < 20_000);
@@ -153,14 +158,17 @@ test("structured metadata is accepted if allowed and within its limits", () => {
       [NOW, "b"],
       [NOW, "c", { k: "é" }],
     ]);
-  assert.deepEqual(toRowTuples(run([stream()], allowed).streams[0]!), [
+  assert.deepEqual(toRowTuples(runValidation([stream()], allowed).streams[0]!), [
     [NOW, "a", { k: "v", l: "w" }],
     [NOW, "b"],
     [NOW, "c", { k: "é" }],
   ]);
   // The lines take 3 bytes, the first row's metadata 4, and the last row's metadata 3.
-  assert.equal(run([stream()], allowed).bytes, 3 + 4 + 3);
-  const countLimited = run([stream()], { ...allowed, maxStructuredMetadataEntriesCount: 1 });
+  assert.equal(runValidation([stream()], allowed).bytes, 3 + 4 + 3);
+  const countLimited = runValidation([stream()], {
+    ...allowed,
+    maxStructuredMetadataEntriesCount: 1,
+  });
   assert.match(
     countLimited.rejection!.message,
     /has too many structured metadata labels: '2', limit: '1'/,
@@ -169,7 +177,7 @@ test("structured metadata is accepted if allowed and within its limits", () => {
     [NOW, "b"],
     [NOW, "c", { k: "é" }],
   ]);
-  const sizeLimited = run([stream()], { ...allowed, maxStructuredMetadataSize: 3 });
+  const sizeLimited = runValidation([stream()], { ...allowed, maxStructuredMetadataSize: 3 });
   assert.match(
     sizeLimited.rejection!.message,
     /has structured metadata too large: '4' bytes, limit: '3' bytes/,
@@ -184,7 +192,7 @@ test("max_line_size_truncate truncates long lines", () => {
       [NOW, "123456"],
     ]);
   const lines = (limits: Partial<Limits>) =>
-    toRowTuples(run([stream()], limits).streams[0]!).map(([, line]) => line);
+    toRowTuples(runValidation([stream()], limits).streams[0]!).map(([, line]) => line);
   assert.deepEqual(lines(truncating), ["123456", "123456"]);
   assert.deepEqual(lines({ ...truncating, maxLineSizeTruncateIdentifier: "..." }), [
     "123...",
@@ -195,7 +203,8 @@ test("max_line_size_truncate truncates long lines", () => {
 test("increment_duplicate_timestamp separates entries with equal timestamps", () => {
   const adjustTimestamps = (rows: [bigint, string][]) =>
     toRowTuples(
-      run([pushStream({ app: "x" }, rows)], { incrementDuplicateTimestamp: true }).streams[0]!,
+      runValidation([pushStream({ app: "x" }, rows)], { incrementDuplicateTimestamp: true })
+        .streams[0]!,
     ).map(([time, line]) => [Number(time - NOW), line]);
   assert.deepEqual(
     adjustTimestamps([
@@ -236,7 +245,7 @@ test("validate() counts discarded lines and bytes", () => {
     ...NOOP_METER,
     count: (name, add, labels) => counted.push([name, add, labels]),
   };
-  run(
+  runValidation(
     [
       pushStream({ app: "x" }, [
         [NOW - 8n * DAY, "old"],

@@ -12,7 +12,7 @@ import { SimClock } from "../../sim/clock.ts";
 import { SlowClock } from "../../sim/slow-clock.ts";
 import type { PushBody } from "../codec/body.ts";
 import { Distributor } from "./distributor.ts";
-import { nested, otlpRecord, records, repeatBytes } from "./testing/bodies.ts";
+import { nestedProtoFields, otlpJsonRequest, protoField, repeatBytes } from "./testing/bodies.ts";
 
 const LINES = 20_000;
 
@@ -55,25 +55,27 @@ function createJsonBody(lines: number): PushBody {
 }
 
 test("decoding a long stream yields regularly, for JSON and both OTLP formats", async () => {
-  // Removing the two enclosing headers, of two bytes each, leaves one empty record field.
-  const record = otlpRecord(new Uint8Array(0)).subarray(4);
+  const emptyRecord = protoField(2, new Uint8Array(0));
   const sends: ((target: Distributor) => Promise<unknown>)[] = [
     (target) => target.push(SINGLE_TENANT, createJsonBody(LINES)),
     (target) =>
       target.pushOtlp(
         SINGLE_TENANT,
-        createBody(utf8(records(Array(LINES).fill("{}").join())), "application/json"),
+        createBody(utf8(otlpJsonRequest(Array(LINES).fill("{}").join())), "application/json"),
       ),
     (target) =>
       target.pushOtlp(
         SINGLE_TENANT,
-        createBody(nested([1, 2], repeatBytes(LINES, record)), "application/x-protobuf"),
+        createBody(
+          nestedProtoFields([1, 2], repeatBytes(LINES, emptyRecord)),
+          "application/x-protobuf",
+        ),
       ),
   ];
   for (const send of sends) {
     const { clock, pushes, distributor } = setup();
     await send(distributor);
     assert.deepEqual(pushes, [LINES]);
-    assert.ok(clock.yields >= LINES / 1000, `${clock.yields} turns`);
+    assert.ok(clock.yields >= LINES / 1000, `${clock.yields} yields`);
   }
 });

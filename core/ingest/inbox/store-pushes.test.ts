@@ -1,5 +1,6 @@
 /**
- * Tests that pending pushes become chunks without loss or visible duplicates, even after crashes.
+ * Without a long-running ingester, each push waits in the bucket (the "inbox") until `storePushes`
+ * turns it into chunks. Tests that this loses and duplicates nothing, even after crashes.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -25,8 +26,8 @@ import { storePushes } from "./store-pushes.ts";
 
 const NOW_MS = 1_795_418_191_500;
 const LIMITS = { of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
-const A = checkTenant("team-a");
-const B = checkTenant("team-b");
+const TENANT_A = checkTenant("team-a");
+const TENANT_B = checkTenant("team-b");
 
 class Harness {
   readonly clock = new SimClock(msToNs(NOW_MS));
@@ -39,7 +40,7 @@ class Harness {
     random: new Random(7),
   });
 
-  bucket(): Bucket {
+  openBucket(): Bucket {
     const { clock, objects } = this;
     const deps = {
       codecs: portableCodecs,
@@ -57,11 +58,11 @@ class Harness {
     });
   }
 
-  store(limits: { pushes?: number; bytes?: number; streams?: number } = {}) {
+  storePending(limits: { pushes?: number; bytes?: number; streams?: number } = {}) {
     const budget = { pushes: Infinity, bytes: Infinity, streams: Infinity, ...limits };
     const { objects, clock, logger } = this;
     const deps = { codecs: portableCodecs, encoding: "gzip", schema: NEW_SCHEMA } as const;
-    const sink = this.bucket();
+    const sink = this.openBucket();
     return storePushes({ ...deps, objects, sink, clock, logger, budget, meter: NOOP_METER });
   }
 
@@ -72,7 +73,7 @@ class Harness {
   }
 
   async lines(tenant: Tenant): Promise<string[]> {
-    const deps = { sources: [this.bucket().source], limits: LIMITS, search: portableSearch };
+    const deps = { sources: [this.openBucket().source], limits: LIMITS, search: portableSearch };
     const request = {
       kind: "range",
       query: '{app=~".+"}',
@@ -109,20 +110,20 @@ function createStream(app: string, minutesAgo: number, ...lines: readonly string
 
 test("stored pushes of several tenants are queryable and leave the inbox", async () => {
   const harness = new Harness();
-  await harness.inbox.push(A, [
+  await harness.inbox.push(TENANT_A, [
     createStream("web", 9, "one", "two"),
     createStream("db", 3, "three"),
   ]);
-  await harness.inbox.push(B, [createStream("web", 8, "other")]);
+  await harness.inbox.push(TENANT_B, [createStream("web", 8, "other")]);
   // This line is older than those already pushed to its stream.
-  await harness.inbox.push(A, [createStream("web", 50, "late")]);
-  assert.deepEqual(await harness.lines(A), []);
-  assert.deepEqual(await harness.store(), { pushes: 3, lines: 5, damaged: 0 });
+  await harness.inbox.push(TENANT_A, [createStream("web", 50, "late")]);
+  assert.deepEqual(await harness.lines(TENANT_A), []);
+  assert.deepEqual(await harness.storePending(), { pushes: 3, lines: 5, damaged: 0 });
   // Results are grouped by stream, and "db" comes before "web".
-  assert.deepEqual(await harness.lines(A), ["three", "late", "one", "two"]);
-  assert.deepEqual(await harness.lines(B), ["other"]);
+  assert.deepEqual(await harness.lines(TENANT_A), ["three", "late", "one", "two"]);
+  assert.deepEqual(await harness.lines(TENANT_B), ["other"]);
   assert.deepEqual(await harness.pendingKeys(), []);
-  assert.deepEqual(await harness.store(), { pushes: 0, lines: 0, damaged: 0 });
+  assert.deepEqual(await harness.storePending(), { pushes: 0, lines: 0, damaged: 0 });
 });
 
 test("a crash before the index upload loses nothing, and one after it shows no duplicates", async () => {
@@ -131,15 +132,15 @@ test("a crash before the index upload loses nothing, and one after it shows no d
     { op: "delete", path: `${PUSHES_PREFIX}*` },
   ]) {
     const harness = new Harness();
-    await harness.inbox.push(A, [createStream("web", 9, "one", "two")]);
+    await harness.inbox.push(TENANT_A, [createStream("web", 9, "one", "two")]);
     harness.objects.faults.add({ ...fault, nth: 1, stop: true });
-    await assert.rejects(harness.store());
+    await assert.rejects(harness.storePending());
     harness.objects.restart();
     assert.equal((await harness.pendingKeys()).length, 1);
-    await harness.inbox.push(A, [createStream("web", 5, "three")]);
+    await harness.inbox.push(TENANT_A, [createStream("web", 5, "three")]);
     await harness.clock.advance(1000);
-    await harness.store();
-    assert.deepEqual(await harness.lines(A), ["one", "two", "three"], fault.op);
+    await harness.storePending();
+    assert.deepEqual(await harness.lines(TENANT_A), ["one", "two", "three"], fault.op);
     assert.deepEqual(await harness.pendingKeys(), []);
   }
 });
@@ -147,52 +148,52 @@ test("a crash before the index upload loses nothing, and one after it shows no d
 test("a backlog of small pushes is stored in runs that each keep to their budget", async () => {
   const harness = new Harness();
   for (let count = 0; count < 900; count++)
-    await harness.inbox.push(A, [createStream("web", 9, `line ${count}`)]);
-  assert.equal((await harness.store({ pushes: 400, bytes: Infinity })).pushes, 400);
+    await harness.inbox.push(TENANT_A, [createStream("web", 9, `line ${count}`)]);
+  assert.equal((await harness.storePending({ pushes: 400, bytes: Infinity })).pushes, 400);
   await harness.clock.advance(1000);
   // The byte budget is checked only between batches, and a batch holds 400 pushes.
-  assert.equal((await harness.store({ pushes: Infinity, bytes: 1 })).pushes, 400);
+  assert.equal((await harness.storePending({ pushes: Infinity, bytes: 1 })).pushes, 400);
   await harness.clock.advance(1000);
-  assert.equal((await harness.store({ pushes: 400, bytes: 1 })).pushes, 100);
-  assert.equal((await harness.lines(A)).length, 900);
+  assert.equal((await harness.storePending({ pushes: 400, bytes: 1 })).pushes, 100);
+  assert.equal((await harness.lines(TENANT_A)).length, 900);
 });
 
 test("a corrupt push is logged and moved out of the inbox, and the others are stored", async () => {
   const harness = new Harness();
-  await harness.inbox.push(A, [createStream("web", 9, "one")]);
+  await harness.inbox.push(TENANT_A, [createStream("web", 9, "one")]);
   const [key] = await harness.pendingKeys();
   const bytes = (await harness.objects.get(key!))!;
   bytes[bytes.length - 1]! ^= 1;
   await harness.objects.put(key!, bytes);
-  await harness.inbox.push(A, [createStream("web", 8, "two")]);
-  assert.deepEqual(await harness.store(), { pushes: 1, lines: 1, damaged: 1 });
-  assert.deepEqual(await harness.lines(A), ["two"]);
+  await harness.inbox.push(TENANT_A, [createStream("web", 8, "two")]);
+  assert.deepEqual(await harness.storePending(), { pushes: 1, lines: 1, damaged: 1 });
+  assert.deepEqual(await harness.lines(TENANT_A), ["two"]);
   assert.deepEqual(await harness.pendingKeys(), []);
   assert.deepEqual(await harness.objects.get(key!.replace("pushes", "damaged-pushes")), bytes);
   assert.match(harness.logs.join(), /cannot read a pending push/);
-  assert.deepEqual(await harness.store(), { pushes: 0, lines: 0, damaged: 0 });
+  assert.deepEqual(await harness.storePending(), { pushes: 0, lines: 0, damaged: 0 });
 });
 
 test("a push of a later version stays in the inbox", async () => {
   const harness = new Harness();
-  const key = `${PUSHES_PREFIX}${A}/${NOW_MS}-5f3a9c0e77d1b2c4`;
+  const key = `${PUSHES_PREFIX}${TENANT_A}/${NOW_MS}-5f3a9c0e77d1b2c4`;
   await harness.objects.put(key, utf8("LKP2 and its content"));
-  assert.equal((await harness.store()).damaged, 1);
+  assert.equal((await harness.storePending()).damaged, 1);
   assert.deepEqual(await harness.pendingKeys(), [key]);
 });
 
 test("a push that was damaged only in transit is stored by the next run", async () => {
   const harness = new Harness();
-  await harness.inbox.push(A, [createStream("web", 9, "one")]);
+  await harness.inbox.push(TENANT_A, [createStream("web", 9, "one")]);
   const get = harness.objects.get.bind(harness.objects);
   // Only the next read loses its last byte.
   harness.objects.get = async (key) => {
     harness.objects.get = get;
     return (await get(key))?.slice(0, -1);
   };
-  assert.equal((await harness.store()).damaged, 1);
-  await harness.store();
-  assert.deepEqual(await harness.lines(A), ["one"]);
+  assert.equal((await harness.storePending()).damaged, 1);
+  await harness.storePending();
+  assert.deepEqual(await harness.lines(TENANT_A), ["one"]);
 });
 
 test("a run writes no more chunks than its budget, even of a single push", async () => {
@@ -202,12 +203,12 @@ test("a run writes no more chunks than its budget, even of a single push", async
     let next = 0;
     for (const length of sizes)
       await harness.inbox.push(
-        A,
+        TENANT_A,
         Array.from({ length }, () => createStream(`app${next++}`, 9, "line")),
       );
     for (const total of [10, 20, 25]) {
-      assert.ok((await harness.store({ streams: 10 })).lines <= 10);
-      assert.equal((await harness.lines(A)).length, total);
+      assert.ok((await harness.storePending({ streams: 10 })).lines <= 10);
+      assert.equal((await harness.lines(TENANT_A)).length, total);
       await harness.clock.advance(1000);
     }
     assert.deepEqual(await harness.pendingKeys(), []);
@@ -217,12 +218,12 @@ test("a run writes no more chunks than its budget, even of a single push", async
 test("a crash while a push is stored in part loses and duplicates nothing", async () => {
   for (const path of ["index/*", `${PUSHES_PREFIX}*`]) {
     const harness = new Harness();
-    await harness.inbox.push(A, [createStream("a", 9, "one"), createStream("b", 9, "two")]);
+    await harness.inbox.push(TENANT_A, [createStream("a", 9, "one"), createStream("b", 9, "two")]);
     harness.objects.faults.add({ op: "put", path, nth: 1, stop: true });
-    await assert.rejects(harness.store({ streams: 1 }));
+    await assert.rejects(harness.storePending({ streams: 1 }));
     harness.objects.restart();
     await harness.clock.advance(1000);
-    await harness.store();
-    assert.deepEqual(await harness.lines(A), ["one", "two"]);
+    await harness.storePending();
+    assert.deepEqual(await harness.lines(TENANT_A), ["one", "two"]);
   }
 });

@@ -82,7 +82,7 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
   let bytes = 0;
   let storedBytes = 0;
   let streamsLeft = budget.streams;
-  const store = async () => {
+  const flushBatch = async () => {
     const stored = await storeBatch(batch, streamsLeft, options);
     streamsLeft -= stored.streams;
     totals.pushes += stored.pushes;
@@ -98,9 +98,9 @@ export async function storePushes(options: StorePushesOptions): Promise<StoredPu
     if (parsePushTenant(key) === undefined) continue;
     batch.push(key);
     bytes += size;
-    if (bytes >= BATCH_BYTES || batch.length >= BATCH_PUSHES) await store();
+    if (bytes >= BATCH_BYTES || batch.length >= BATCH_PUSHES) await flushBatch();
   }
-  if (batch.length > 0) await store();
+  if (batch.length > 0) await flushBatch();
   return totals;
 }
 

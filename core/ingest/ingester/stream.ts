@@ -36,7 +36,7 @@ export class Stream implements StreamId {
   readonly labels: Labels;
   readonly labelText: string;
   readonly fingerprint: bigint;
-  /** A slot in which `StreamNumbering` caches this stream's number; 0 if unassigned. */
+  /** A slot in which `StreamInterner` caches this stream's number; 0 if unassigned. */
   cachedNumber = 0;
   readonly chunks: MemChunk[] = [];
   /**

@@ -15,6 +15,9 @@ import {
 import { bytesEqual } from "./equal.ts";
 
 const SIZE = 300_000;
+/** The size to which the pool rounds `SIZE` up. */
+const ROUNDED_SIZE = 327_680;
+const MAX_POOL_BYTES = 6 << 20;
 /**
  * The pool's limit is raised after a lease ends. Returning this many buffers restores the normal
  * limit of 6 MiB.
@@ -38,8 +41,7 @@ test("a returned buffer is reused once, for a request of similar size", () => {
 
 test("a foreign buffer is never pooled, and the pool is bounded", () => {
   takeAndReturn(MANY_RETURNS);
-  // This is exactly the size to which the pool rounds `SIZE` up.
-  const foreign = new Uint8Array(SIZE + 27_680);
+  const foreign = new Uint8Array(ROUNDED_SIZE);
   returnBuffer(foreign);
   const allocated = new Set(Array.from({ length: 100 }, () => takeBuffer(SIZE).buffer));
   assert.ok(!allocated.has(foreign.buffer));
@@ -47,7 +49,7 @@ test("a foreign buffer is never pooled, and the pool is bounded", () => {
   const kept = Array.from({ length: 100 }, () => takeBuffer(SIZE)).filter(({ buffer }) =>
     allocated.has(buffer),
   );
-  assert.ok(kept.length > 0 && kept.length * SIZE <= 6 << 20, `${kept.length} were kept`);
+  assert.ok(kept.length > 0 && kept.length * SIZE <= MAX_POOL_BYTES, `${kept.length} were kept`);
 });
 
 test("every buffer has one owner and is at most 25% larger than requested", () => {
@@ -55,16 +57,16 @@ test("every buffer has one owner and is at most 25% larger than requested", () =
   const step = fc.oneof(fc.integer({ min: 1, max: 3 << 20 }), fc.constantFrom(0, 0, SIZE));
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
-      const held: Uint8Array[] = [];
+      const inUse: Uint8Array[] = [];
       for (const size of steps) {
         if (size === 0) {
-          for (const oldest of held.splice(0, 1)) returnBuffer(oldest);
+          for (const oldest of inUse.splice(0, 1)) returnBuffer(oldest);
           continue;
         }
         const bytes = takeBuffer(size);
         assert.ok(bytes.length >= size && bytes.length <= 1.25 * size);
-        assert.ok(held.every(({ buffer, length }) => buffer !== bytes.buffer && length > 0));
-        held.push(bytes);
+        assert.ok(inUse.every(({ buffer, length }) => buffer !== bytes.buffer && length > 0));
+        inUse.push(bytes);
       }
     }),
     { seed: 14, numRuns: 100 },
@@ -79,8 +81,8 @@ test("a leased buffer is reused after its owner and all leases release it, in an
       const second = new BufferLease();
       assert.ok(first.add(bytes) && first.add(bytes.subarray(5)) && second.add(bytes));
       const releases = [() => returnBuffer(bytes), () => first.end(), () => second.end()];
-      const isReused = order.map((offset) => {
-        releases[offset]!();
+      const isReused = order.map((index) => {
+        releases[index]!();
         return takeBuffer(SIZE).buffer === bytes.buffer;
       });
       assert.deepEqual(isReused, [false, false, true]);
@@ -108,7 +110,7 @@ test("buffers from a lease are retained for the next lease, and released if none
   };
   // The 60 buffers, about 19 MiB, fit under the raised limit but not under the normal one.
   assert.equal(keptAfter(100), 60);
-  assert.ok(keptAfter(MANY_RETURNS) * SIZE <= 6 << 20);
+  assert.ok(keptAfter(MANY_RETURNS) * SIZE <= MAX_POOL_BYTES);
 });
 
 test("releaseIdleBuffers() releases only the free buffers of an idle pool", () => {

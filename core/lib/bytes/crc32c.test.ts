@@ -1,7 +1,7 @@
 /** Compares the WebAssembly CRC-32C with the table-driven one. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { crc32c, crc32cPlain } from "./crc32c.ts";
+import { crc32c, crc32cWithoutWasm } from "./crc32c.ts";
 import { CRC32C_WASM, SNAPPY_WASM } from "./kernels.gen.ts";
 import { startKernel } from "./wasm-kernel.ts";
 
@@ -16,9 +16,13 @@ test("crc32c() is correct around the folding threshold and across several window
   // (a window) per call.
   for (let size = 2400; size < bytes.length - 7; size += size < 2700 ? 1 : 997) {
     const start = size % 7;
-    const seed = size % 2 === 0 ? 0 : crc32cPlain(bytes, 0, size % 100);
+    const seed = size % 2 === 0 ? 0 : crc32cWithoutWasm(bytes, 0, size % 100);
     const end = start + size;
-    assert.equal(crc32c(bytes, start, end, seed), crc32cPlain(bytes, start, end, seed), `${size}`);
+    assert.equal(
+      crc32c(bytes, start, end, seed),
+      crc32cWithoutWasm(bytes, start, end, seed),
+      `${size}`,
+    );
   }
   assert.deepEqual(bytes, before);
 });
@@ -31,7 +35,9 @@ test("crc32c() and crc32cPlain() agree at every length, offset and seed", () => 
       [3, 0],
       [10, 0x9abcdef0],
     ] as const) {
-      const [fast, plain] = [crc32c, crc32cPlain].map((f) => f(bytes, start, start + size, seed));
+      const [fast, plain] = [crc32c, crc32cWithoutWasm].map((f) =>
+        f(bytes, start, start + size, seed),
+      );
       assert.equal(fast, plain, `${size} bytes from ${start}`);
     }
   }

@@ -1,7 +1,8 @@
 /**
- * CRC-32 Castagnoli, the checksum of Loki's formats, computed by slicing-by-16. Long inputs use a
- * WebAssembly kernel, which is about twice as fast. Short inputs and runtimes without WebAssembly
- * use JavaScript.
+ * CRC-32C (Castagnoli), the checksum of Loki's storage formats. Long inputs use a WebAssembly
+ * module (the kernel), which is about twice as fast. Short inputs, and runtimes without
+ * WebAssembly, use JavaScript with 16 lookup tables that together consume 16 bytes per step
+ * ("slicing-by-16").
  */
 
 import { CRC32C_WASM } from "./kernels.gen.ts";
@@ -26,9 +27,9 @@ const MIN_FOLD_SIZE = 3 * FOLD_REACH;
 
 /** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding data, or 0. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
-  if (end - start < MIN_KERNEL_SIZE) return crc32cPlain(bytes, start, end, seed);
+  if (end - start < MIN_KERNEL_SIZE) return crc32cWithoutWasm(bytes, start, end, seed);
   if (kernel === undefined) kernel = startCrc() ?? null;
-  if (kernel === null) return crc32cPlain(bytes, start, end, seed);
+  if (kernel === null) return crc32cWithoutWasm(bytes, start, end, seed);
   let crc = seed;
   for (let offset = start; offset < end; offset += WINDOW_SIZE) {
     const piece = bytes.subarray(offset, Math.min(end, offset + WINDOW_SIZE));
@@ -40,7 +41,12 @@ export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 
 }
 
 /** Like `crc32c`, without WebAssembly. */
-export function crc32cPlain(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {
+export function crc32cWithoutWasm(
+  bytes: Uint8Array,
+  start = 0,
+  end = bytes.length,
+  seed = 0,
+): number {
   let crc = ~seed;
   let offset = start;
   const [t0, t1, t2, t3, t4, t5, t6, t7, t8, t9, ta, tb, tc, td, te, tf] =

@@ -1,6 +1,7 @@
 /**
- * Caches the encoded form of a block's metadata strings (symbols), for formats such as protobuf
- * that repeat them in every row.
+ * A block of log entries lists each metadata name and value once, in a table of strings (symbols),
+ * but protobuf repeats them in every entry. This cache encodes each symbol as UTF-8 only once, so
+ * that writing it again is a byte copy. A symbol is identified by its index in the table.
  */
 import { ByteWriter } from "./writer.ts";
 

@@ -32,10 +32,9 @@ export class FreeList {
   /** Returns a free buffer of at least this size, or else a new one. */
   take(size: number): ArrayBufferLike {
     this.#wasTaken = true;
-    for (let offset = this.#free.length - 1; offset >= 0; offset--) {
-      const { byteLength } = this.#free[offset]!;
-      if (byteLength >= size && byteLength <= MAX_OVERSIZE_RATIO * size)
-        return this.#remove(offset);
+    for (let index = this.#free.length - 1; index >= 0; index--) {
+      const { byteLength } = this.#free[index]!;
+      if (byteLength >= size && byteLength <= MAX_OVERSIZE_RATIO * size) return this.#remove(index);
     }
     // `31 - clz32(size)` is floor(log2(size)).
     const step = 2 ** (31 - Math.clz32(size)) / SIZE_CLASSES;
@@ -66,8 +65,8 @@ export class FreeList {
     while (this.#bytes > maxBytes) release(new Uint8Array(this.#remove(0)));
   }
 
-  #remove(offset: number): ArrayBufferLike {
-    const buffer = this.#free.splice(offset, 1)[0]!;
+  #remove(index: number): ArrayBufferLike {
+    const buffer = this.#free.splice(index, 1)[0]!;
     this.#bytes -= buffer.byteLength;
     return buffer;
   }

@@ -18,8 +18,8 @@ test("findLinear() matches String.indexOf within its range", () => {
     letters(6),
     fc.nat(5),
     fc.nat(5),
-    (text, pattern, from, cut) => {
-      const end = Math.max(from, text.length - cut);
+    (text, pattern, from, excludedSuffixLength) => {
+      const end = Math.max(from, text.length - excludedSuffixLength);
       const found = text.slice(0, end).indexOf(pattern, from);
       const expected = pattern === "" ? from : found;
       assert.equal(findLinear(toBytes(text), toBytes(pattern), { from, end }), expected);

@@ -1,12 +1,14 @@
 /**
- * Describes what the search kernels look for. A needle is a short sequence of byte sets, which
- * matches where each byte of the text is in its set. That covers literals, literals in any case, and
- * simple regexes such as `took [0-9]{4}ms`. scripts/generate/wasm/search.as reads the tables that
- * are encoded here.
+ * Prepares search patterns for the WebAssembly functions (kernels) that run line filters over many
+ * log lines at once. scripts/generate/wasm/search.as reads the tables that are encoded here.
+ *
+ * A pattern (needle) lists the bytes that are accepted at each of its positions. For example,
+ * `(?i)ok` is `[[o, O], [k, K]]`. That covers literals and simple regexes such as `took
+ * [0-9]{4}ms`.
  *
  * A kernel works in two steps. It first tests only three positions of the needle, the probes, at 16
- * offsets of the text at once. For `error`, the probes are the `e`, the last `r` and one letter between
- * them. Where all three pass, it checks every position against the table of accepted bytes.
+ * offsets of the text at once. For `error`, the probes are the `e`, the last `r` and one letter
+ * between them. Where all three pass, it checks every position against the table of accepted bytes.
  */
 import { FREQUENCY_RANK } from "./search.ts";
 

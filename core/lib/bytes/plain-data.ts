@@ -11,13 +11,12 @@ import { ByteCursor } from "./cursor.ts";
 import { fromUtf8, utf8 } from "./text.ts";
 import { ByteWriter } from "./writer.ts";
 
-/** The supported typed arrays, which this file calls columns. */
-const COLUMNS = { Uint8Array, Int32Array, Uint32Array, Float64Array } as const;
+const TYPED_ARRAY_TYPES = { Uint8Array, Int32Array, Uint32Array, Float64Array } as const;
 
 export function encodePlain(value: unknown): Uint8Array {
-  const columns: Uint8Array[] = [];
-  const json = utf8(JSON.stringify(toJson(value, columns)));
-  const parts = [json, ...columns];
+  const typedArrays: Uint8Array[] = [];
+  const json = utf8(JSON.stringify(toJson(value, typedArrays)));
+  const parts = [json, ...typedArrays];
   // Eight bytes are enough for each part's length prefix.
   const out = new ByteWriter(parts.reduce((sum, { length }) => sum + 8 + length, 0));
   for (const part of parts) {
@@ -31,14 +30,14 @@ export function encodePlain(value: unknown): Uint8Array {
 export function decodePlain(bytes: Uint8Array): unknown {
   const cursor = new ByteCursor(bytes);
   const nextPart = () => cursor.take(cursor.uvarint());
-  let columnCount = 0;
-  // Each column is used once and in order, so that the copies are no larger than the input.
-  const takeColumn = (index: unknown) => {
-    if (index !== columnCount++) throw new Corrupt(`column ${index} is out of order`);
+  let arrayCount = 0;
+  // Each array is used once and in order, so that the copies are no larger than the input.
+  const takeArrayBytes = (index: unknown) => {
+    if (index !== arrayCount++) throw new Corrupt(`column ${index} is out of order`);
     return nextPart();
   };
   try {
-    const value = fromJson(JSON.parse(fromUtf8(nextPart())), takeColumn);
+    const value = fromJson(JSON.parse(fromUtf8(nextPart())), takeArrayBytes);
     if (cursor.remaining > 0) throw new Corrupt(`${cursor.remaining} bytes follow the last column`);
     return value;
   } catch (cause) {
@@ -46,36 +45,38 @@ export function decodePlain(bytes: Uint8Array): unknown {
   }
 }
 
-function toJson(value: unknown, columns: Uint8Array[]): unknown {
+function toJson(value: unknown, typedArrays: Uint8Array[]): unknown {
   if (value === undefined) return ["undefined"];
   if (typeof value === "bigint") return ["bigint", `${value}`];
   if (Object.is(value, -0)) return ["number", "-0"];
   if (typeof value === "number") return Number.isFinite(value) ? value : ["number", `${value}`];
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
-  if (Array.isArray(value)) return ["list", ...value.map((item) => toJson(item, columns))];
-  for (const [name, Column] of Object.entries(COLUMNS)) {
-    if (!(value instanceof Column)) continue;
+  if (Array.isArray(value)) return ["list", ...value.map((item) => toJson(item, typedArrays))];
+  for (const [name, ArrayType] of Object.entries(TYPED_ARRAY_TYPES)) {
+    if (!(value instanceof ArrayType)) continue;
     return [
       name,
-      columns.push(new Uint8Array(value.buffer, value.byteOffset, value.byteLength)) - 1,
+      typedArrays.push(new Uint8Array(value.buffer, value.byteOffset, value.byteLength)) - 1,
     ];
   }
   if (Object.getPrototypeOf(value) !== Object.prototype)
     throw new Bug(`${value} is not plain data`);
-  return mapValues(value, (field) => toJson(field, columns));
+  return mapValues(value, (field) => toJson(field, typedArrays));
 }
 
-function fromJson(json: unknown, takeColumn: (index: unknown) => Uint8Array): unknown {
+function fromJson(json: unknown, takeArrayBytes: (index: unknown) => Uint8Array): unknown {
   if (typeof json !== "object" || json === null) return json;
-  if (!Array.isArray(json)) return mapValues(json, (field) => fromJson(field, takeColumn));
-  const [kind, first] = json;
-  if (kind === "list") return json.slice(1).map((item) => fromJson(item, takeColumn));
+  if (!Array.isArray(json)) return mapValues(json, (field) => fromJson(field, takeArrayBytes));
+  const [kind, payload] = json;
+  if (kind === "list") return json.slice(1).map((item) => fromJson(item, takeArrayBytes));
   if (kind === "undefined") return undefined;
-  if (kind === "bigint") return BigInt(first);
-  if (kind === "number") return Number(first);
-  if (!Object.hasOwn(COLUMNS, kind)) throw new Corrupt(`unknown kind ${kind}`);
+  if (kind === "bigint") return BigInt(payload);
+  if (kind === "number") return Number(payload);
+  if (!Object.hasOwn(TYPED_ARRAY_TYPES, kind)) throw new Corrupt(`unknown kind ${kind}`);
   // Copy, because a typed array must be aligned to its element size.
-  return new COLUMNS[kind as keyof typeof COLUMNS](Uint8Array.from(takeColumn(first)).buffer);
+  return new TYPED_ARRAY_TYPES[kind as keyof typeof TYPED_ARRAY_TYPES](
+    Uint8Array.from(takeArrayBytes(payload)).buffer,
+  );
 }
 
 function mapValues(object: object, transform: (field: unknown) => unknown): object {

@@ -1,6 +1,8 @@
 /**
- * Lossless conversion of invalid UTF-8: each invalid byte becomes a lone surrogate from U+DC80,
- * which valid text never contains. For JSON output, `toWellFormed` turns them into U+FFFD.
+ * Log lines need not be valid UTF-8, and TextDecoder would replace their invalid bytes for good.
+ * These functions convert bytes to a string and back without loss. An invalid byte such as 0xE9
+ * becomes the lone surrogate U+DCE9, which valid text never contains. For JSON output,
+ * `toWellFormed` turns these into U+FFFD.
  */
 import { runeSize } from "./rune.ts";
 

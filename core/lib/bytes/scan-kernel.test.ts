@@ -1,4 +1,8 @@
-/** Compares the column filter with a plain loop. The kernels for text are tested with their callers. */
+/**
+ * Compares `findRowsWithCode` with a plain loop. It uses WebAssembly to turn an array of integers
+ * (codes) into a bitmap of the positions that hold one code, copying the array in one window at a
+ * time. The functions that scan text are tested with their callers.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";

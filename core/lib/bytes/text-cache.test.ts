@@ -18,8 +18,7 @@ test("TextCache.read() matches fromUtf8(), also when strings collide in a slot",
     "é",
     "x".repeat(33),
   ];
-  // These words share their length and their first, middle and last bytes, so they hash to one
-  // slot.
+  // These words differ only in bytes that the cache does not hash, so they share one slot.
   for (let index = 0; index < 600; index++) words.push(`a${String(index).padStart(4, "0")}m0000z`);
   for (let round = 0; round < 3; round++) {
     for (const word of words) {

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import fc from "fast-check";
 import { compareTimes, firstRowAt, timeOrder, toLanes } from "./timestamp-lanes.ts";
 
-const time = fc.oneof(
+const timestampArbitrary = fc.oneof(
   fc.bigInt({ min: -5n, max: 5n }),
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
   fc.constantFrom(2n ** 31n, 2n ** 32n - 1n, 2n ** 32n, -(2n ** 32n), 2n ** 63n - 1n, -(2n ** 63n)),
@@ -16,7 +16,7 @@ const RUNS = { seed: 7, numRuns: 500 };
 
 test("compareTimes() agrees with BigInt comparison", () => {
   fc.assert(
-    fc.property(time, time, (a, b) => {
+    fc.property(timestampArbitrary, timestampArbitrary, (a, b) => {
       const order = compareTimes(toLanes(BigInt64Array.of(a)), 0, toLanes(BigInt64Array.of(b)), 0);
       assert.equal(Math.sign(order), a < b ? -1 : a > b ? 1 : 0);
     }),
@@ -26,18 +26,18 @@ test("compareTimes() agrees with BigInt comparison", () => {
 
 test("timeOrder() sorts stably, and returns undefined for sorted input", () => {
   fc.assert(
-    fc.property(fc.array(time, { maxLength: 60 }), (times) => {
+    fc.property(fc.array(timestampArbitrary, { maxLength: 60 }), (times) => {
       const order = timeOrder(toLanes(BigInt64Array.from(times)), times.length);
-      const want = times
+      const expected = times
         .map((_, row) => row)
         .sort((a, b) => Number(times[a]! > times[b]!) - Number(times[a]! < times[b]!) || a - b);
       if (order === undefined)
         assert.deepEqual(
-          want,
+          expected,
           times.map((_, row) => row),
         );
-      else assert.deepEqual([...order], want);
-      const sorted = want.map((row) => times[row]!);
+      else assert.deepEqual([...order], expected);
+      const sorted = expected.map((row) => times[row]!);
       assert.equal(timeOrder(toLanes(BigInt64Array.from(sorted)), sorted.length), undefined);
     }),
     RUNS,
@@ -47,15 +47,15 @@ test("timeOrder() sorts stably, and returns undefined for sorted input", () => {
 test("firstRowAt() finds the lower bound, also for timestamps beyond 64 bits", () => {
   fc.assert(
     fc.property(
-      fc.array(time, { maxLength: 20 }),
+      fc.array(timestampArbitrary, { maxLength: 20 }),
       fc.bigInt({ min: -(2n ** 65n), max: 2n ** 65n }),
-      time,
-      (times, far, near) => {
+      timestampArbitrary,
+      (times, wideBound, int64Bound) => {
         const sorted = BigInt64Array.from(times).sort();
-        for (const bound of [far, near, ...times]) {
-          const want = sorted.findIndex((value) => value >= bound);
-          const got = firstRowAt(toLanes(sorted), sorted.length, bound);
-          assert.equal(got, want < 0 ? sorted.length : want);
+        for (const bound of [wideBound, int64Bound, ...times]) {
+          const expected = sorted.findIndex((value) => value >= bound);
+          const actual = firstRowAt(toLanes(sorted), sorted.length, bound);
+          assert.equal(actual, expected < 0 ? sorted.length : expected);
         }
       },
     ),

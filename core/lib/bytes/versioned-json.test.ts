@@ -10,6 +10,7 @@ import {
   UnknownVersion,
 } from "./versioned-json.ts";
 
+/** An arbitrary record, with a string that needs escaping. */
 const FIELDS = { holder: 'a"ü', atMs: 1795418131500, endMs: 0 };
 
 test("records round-trip, and unversioned records of the first release are read", () => {

@@ -1,4 +1,8 @@
-/** The codec table for all chunk encodings, and the portable implementation of the Codecs port. */
+/**
+ * Compresses and decompresses data in each encoding that a Loki chunk may have. `portableCodecs`
+ * works on every runtime. The Bun and Node adapters use `createCodecs` to combine `BUILTIN_CODECS`
+ * with their faster native codecs.
+ */
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import {
   type Codecs,
@@ -8,7 +12,7 @@ import {
   type StreamingCompressor,
 } from "../../ports/codecs.ts";
 import { createStreamingGzip, deflate, inflate } from "./deflate.ts";
-import { type Lz4BlockId, lz4Frame, lz4Unframe } from "./lz4.ts";
+import { type Lz4BlockId, lz4DecodeFrames, lz4EncodeFrame } from "./lz4.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
 import { zstdDecode } from "./zstd.ts";
 
@@ -82,7 +86,7 @@ export function createCodecs(
 }
 
 function lz4(blockId: Lz4BlockId): Codec {
-  return { compress: (bytes) => lz4Frame(bytes, blockId), decompress: lz4Unframe };
+  return { compress: (bytes) => lz4EncodeFrame(bytes, blockId), decompress: lz4DecodeFrames };
 }
 
 function webStream(format: "gzip" | "deflate-raw"): Codec {

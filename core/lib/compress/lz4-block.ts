@@ -14,7 +14,7 @@ import { Corrupt } from "../../model/errors.ts";
  * Computes the decoded size of bytes[start, end) from its tokens, so it can be checked before
  * allocating.
  */
-export function lz4BlockSize(bytes: Uint8Array, start: number, end: number): number {
+export function lz4DecodedSize(bytes: Uint8Array, start: number, end: number): number {
   let size = 0;
   for (let cursor = start; cursor < end; ) {
     const token = bytes[cursor++]!;
@@ -46,7 +46,7 @@ export function lz4BlockSize(bytes: Uint8Array, start: number, end: number): num
 }
 
 /**
- * Decodes bytes[start, end), which `lz4BlockSize` has validated, to out[cursor…] and returns the end
+ * Decodes bytes[start, end), which `lz4DecodedSize` has validated, to out[cursor…] and returns the end
  * offset. A match may reach back as far as out[windowStart].
  */
 export function lz4DecodeBlock(

@@ -13,7 +13,7 @@
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import { ByteCursor } from "../bytes/cursor.ts";
 import { ByteWriter } from "../bytes/writer.ts";
-import { lz4BlockSize, lz4DecodeBlock, lz4EncodeBlock, lz4MaxEncodedSize } from "./lz4-block.ts";
+import { lz4DecodeBlock, lz4DecodedSize, lz4EncodeBlock, lz4MaxEncodedSize } from "./lz4-block.ts";
 import { xxhash32 } from "./xxhash32.ts";
 
 const MAGIC = 0x184d2204;
@@ -35,7 +35,7 @@ const DICTIONARY = 0x01;
 export type Lz4BlockId = 4 | 5 | 6 | 7;
 
 /** Encodes the bytes as one frame. */
-export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
+export function lz4EncodeFrame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
   const blockSize = maxBlockSize(blockId);
   const out = new ByteWriter(Math.ceil(bytes.length / 2) + 32);
   const descriptor = Uint8Array.of(FLAGS_WRITTEN, blockId << 4);
@@ -47,9 +47,9 @@ export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
     const end = Math.min(start + blockSize, bytes.length);
     const size = lz4EncodeBlock(bytes, start, end, compressed, 0);
     // A block that does not shrink is stored uncompressed.
-    const stored = size >= end - start;
-    out.u32le(stored ? UNCOMPRESSED_BIT + (end - start) : size);
-    out.raw(stored ? bytes.subarray(start, end) : compressed.subarray(0, size));
+    const isUncompressed = size >= end - start;
+    out.u32le(isUncompressed ? UNCOMPRESSED_BIT + (end - start) : size);
+    out.raw(isUncompressed ? bytes.subarray(start, end) : compressed.subarray(0, size));
   }
   out.u32le(0);
   return out.take();
@@ -59,7 +59,7 @@ export function lz4Frame(bytes: Uint8Array, blockId: Lz4BlockId): Uint8Array {
  * Decodes all frames. Throws Corrupt on damage, and before allocating if the output exceeds the
  * size limit.
  */
-export function lz4Unframe(bytes: Uint8Array, maxSize: number): Uint8Array {
+export function lz4DecodeFrames(bytes: Uint8Array, maxSize: number): Uint8Array {
   const frames = readFrames(bytes, maxSize);
   const out = new Uint8Array(frames.reduce((sum, frame) => sum + frame.size, 0));
   let offset = 0;
@@ -97,7 +97,6 @@ interface Frame {
 interface Block {
   readonly start: number;
   readonly end: number;
-  /** Whether the block is uncompressed. */
   readonly isUncompressed: boolean;
 }
 
@@ -121,7 +120,7 @@ function readFrames(bytes: Uint8Array, maxSize: number): Frame[] {
 }
 
 function readFrame(cursor: ByteCursor, maxSize: number): Frame {
-  const { flags, blockSize, declared } = readDescriptor(cursor);
+  const { flags, blockSize, declaredSize } = readDescriptor(cursor);
   const blocks: Block[] = [];
   let size = 0;
   for (let word = cursor.u32le(); word !== 0; word = cursor.u32le()) {
@@ -129,7 +128,7 @@ function readFrame(cursor: ByteCursor, maxSize: number): Frame {
     const start = cursor.offset;
     cursor.skip(isUncompressed ? word - UNCOMPRESSED_BIT : word);
     const end = cursor.offset;
-    const decodedSize = isUncompressed ? end - start : lz4BlockSize(cursor.bytes, start, end);
+    const decodedSize = isUncompressed ? end - start : lz4DecodedSize(cursor.bytes, start, end);
     if (decodedSize > blockSize)
       throw new Corrupt(`lz4 block holds ${decodedSize} bytes, limit ${blockSize}`);
     size += decodedSize;
@@ -137,8 +136,8 @@ function readFrame(cursor: ByteCursor, maxSize: number): Frame {
     if (flags & BLOCK_CHECKSUM) verifyChecksum(cursor.bytes, start, end, cursor.u32le());
     blocks.push({ start, end, isUncompressed });
   }
-  if (declared !== undefined && declared !== size) {
-    throw new Corrupt(`lz4 frame holds ${size} bytes, not ${declared}`);
+  if (declaredSize !== undefined && declaredSize !== size) {
+    throw new Corrupt(`lz4 frame holds ${size} bytes, not ${declaredSize}`);
   }
   const checksum = flags & CONTENT_CHECKSUM ? cursor.u32le() : undefined;
   return { blocks, size, independent: (flags & INDEPENDENT) !== 0, checksum };
@@ -148,7 +147,7 @@ function readDescriptor(cursor: ByteCursor): {
   flags: number;
   blockSize: number;
   // The decoded size that the header declares, if any.
-  declared: number | undefined;
+  declaredSize: number | undefined;
 } {
   const start = cursor.offset;
   const flags = cursor.u8();
@@ -156,12 +155,12 @@ function readDescriptor(cursor: ByteCursor): {
   // The top two bits are the format version.
   if (flags >>> 6 !== 1 || flags & RESERVED) throw new Corrupt(`lz4 frame flags are ${flags}`);
   if (blockId < 4) throw new Corrupt(`lz4 block size is number ${blockId}`);
-  const declared = flags & CONTENT_SIZE ? cursor.u32le() + 2 ** 32 * cursor.u32le() : undefined;
+  const declaredSize = flags & CONTENT_SIZE ? cursor.u32le() + 2 ** 32 * cursor.u32le() : undefined;
   if (flags & DICTIONARY) throw new Corrupt(`lz4 frame requires dictionary ${cursor.u32le()}`);
   const expected = headerChecksum(cursor.bytes, start, cursor.offset);
   const actual = cursor.u8();
   if (actual !== expected) throw new Corrupt(`lz4 header checksum is ${actual}, not ${expected}`);
-  return { flags, blockSize: maxBlockSize(blockId), declared };
+  return { flags, blockSize: maxBlockSize(blockId), declaredSize };
 }
 
 function maxBlockSize(blockId: number): number {

@@ -11,14 +11,14 @@
 import { Corrupt, TooLarge } from "../../model/errors.ts";
 import { crc32c } from "../bytes/crc32c.ts";
 import {
-  FRAGMENT_MEMORY,
-  FRAGMENT_OUTPUT,
+  FRAGMENT_MEMORY_BYTES,
+  FRAGMENT_OUTPUT_OFFSET,
   FRAGMENT_SIZE,
   maxEncodedSize,
   snappyDecodeBlock,
   writeSize,
 } from "./snappy.ts";
-import { INPUT_OFFSET, snappyKernel } from "./snappy-kernel.ts";
+import { getSnappyKernel, INPUT_OFFSET } from "./snappy-kernel.ts";
 import { encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
 
@@ -85,7 +85,6 @@ interface Frame {
   /** The payload is at [start, end) in the stream. */
   readonly start: number;
   readonly end: number;
-  /** Whether the payload is uncompressed. */
   readonly isUncompressed: boolean;
   /** The decoded size in bytes. */
   readonly size: number;
@@ -147,21 +146,23 @@ function decodeFrame(bytes: Uint8Array, frame: Frame, out: Uint8Array, offset: n
     return crc32c(bytes, start, end);
   }
   // An unusually large payload goes to the raw decoder, which reserves enough memory for it.
-  const kernel = end - start <= FRAGMENT_SIZE ? snappyKernel(FRAGMENT_MEMORY) : undefined;
+  const kernel = end - start <= FRAGMENT_SIZE ? getSnappyKernel(FRAGMENT_MEMORY_BYTES) : undefined;
   if (kernel === undefined) {
     out.set(snappyDecodeBlock(bytes.subarray(start, end), size), offset);
     return crc32c(out, offset, offset + size);
   }
-  const memory = kernel.reserve(FRAGMENT_MEMORY);
+  const memory = kernel.reserve(FRAGMENT_MEMORY_BYTES);
   memory.set(bytes.subarray(start, end), INPUT_OFFSET);
   // The kernel starts at the block's first element, after its size varint.
   const elementsOffset = INPUT_OFFSET + readBlockSize(bytes, start, end).dataOffset - start;
-  const outputEnd = FRAGMENT_OUTPUT + size;
-  if (!kernel.decode(elementsOffset, INPUT_OFFSET + end - start, FRAGMENT_OUTPUT, outputEnd)) {
+  const outputEnd = FRAGMENT_OUTPUT_OFFSET + size;
+  if (
+    !kernel.decode(elementsOffset, INPUT_OFFSET + end - start, FRAGMENT_OUTPUT_OFFSET, outputEnd)
+  ) {
     throw new Corrupt(`snappy frame at ${start} is damaged`);
   }
-  out.set(memory.subarray(FRAGMENT_OUTPUT, outputEnd), offset);
-  return kernel.crc32c(FRAGMENT_OUTPUT, outputEnd);
+  out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, outputEnd), offset);
+  return kernel.crc32c(FRAGMENT_OUTPUT_OFFSET, outputEnd);
 }
 
 /**
@@ -171,13 +172,13 @@ function decodeFrame(bytes: Uint8Array, frame: Frame, out: Uint8Array, offset: n
 function writeFrame(out: Uint8Array, start: number, text: Uint8Array): number {
   const payload = start + HEADER_SIZE + CRC_SIZE;
   const { crc, end } = encodeInto(out, payload, text);
-  const stored = end - payload >= text.length - Math.floor(text.length / 8);
-  if (stored) out.set(text, payload);
-  const frameEnd = stored ? payload + text.length : end;
+  const isUncompressed = end - payload >= text.length - Math.floor(text.length / 8);
+  if (isUncompressed) out.set(text, payload);
+  const frameEnd = isUncompressed ? payload + text.length : end;
   writeWord(
     out,
     start,
-    ((frameEnd - start - HEADER_SIZE) << 8) | (stored ? UNCOMPRESSED : COMPRESSED),
+    ((frameEnd - start - HEADER_SIZE) << 8) | (isUncompressed ? UNCOMPRESSED : COMPRESSED),
   );
   writeWord(out, start + HEADER_SIZE, maskCrc(crc));
   return frameEnd;
@@ -191,20 +192,20 @@ function encodeInto(
   offset: number,
   text: Uint8Array,
 ): { crc: number; end: number } {
-  const kernel = snappyKernel(FRAGMENT_MEMORY);
+  const kernel = getSnappyKernel(FRAGMENT_MEMORY_BYTES);
   if (kernel === undefined) {
     const block = encodePortable(text);
     out.set(block, offset);
     return { crc: crc32c(text), end: offset + block.length };
   }
-  const memory = kernel.reserve(FRAGMENT_MEMORY);
+  const memory = kernel.reserve(FRAGMENT_MEMORY_BYTES);
   memory.set(text, INPUT_OFFSET);
   const elementsOffset = writeSize(out, offset, text.length);
-  const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + text.length, FRAGMENT_OUTPUT);
-  out.set(memory.subarray(FRAGMENT_OUTPUT, end), elementsOffset);
+  const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + text.length, FRAGMENT_OUTPUT_OFFSET);
+  out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, end), elementsOffset);
   return {
     crc: kernel.crc32c(INPUT_OFFSET, INPUT_OFFSET + text.length),
-    end: elementsOffset + end - FRAGMENT_OUTPUT,
+    end: elementsOffset + end - FRAGMENT_OUTPUT_OFFSET,
   };
 }
 

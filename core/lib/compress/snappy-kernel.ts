@@ -1,7 +1,7 @@
 /**
- * Snappy's encode and decode loops in WebAssembly, with the CRC-32C that each frame needs. Decoding
- * with the checksum is twice as fast as our best JavaScript, and encoding three times as fast as
- * snappyjs. Every queried or pushed line passes through them.
+ * Loads the WebAssembly Snappy codec (the kernel), which is two to three times as fast as
+ * JavaScript. snappy.ts and snappy-frame.ts copy their input into its memory at `INPUT_OFFSET`,
+ * call it with offsets into that memory, and copy the output back.
  *
  * A block is a sequence of elements. The low two bits of the first byte give the kind:
  *
@@ -11,9 +11,9 @@
  *   11  copy      length - 1 in six bits, offset in four bytes
  *
  * Both loops move 16 bytes at a time, so they may read and write up to 15 bytes past the end (the
- * next element overwrites them). `SLOP` reserves space for that.
+ * next element overwrites them). `PADDING_BYTES` reserves space for that.
  *
- *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, SLOP, output, SLOP
+ *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, padding, output, padding
  */
 import { toDataView } from "../bytes/copy.ts";
 import { CRC32C_TABLES_SIZE, installCrc32cTables } from "../bytes/crc32c.ts";
@@ -74,7 +74,7 @@ const PAGE_SIZE = 65_536;
 /** The offset in the kernel's memory to which input is copied. */
 export const INPUT_OFFSET = HASH_TABLE_OFFSET + 2 * (1 << MAX_HASH_BITS);
 /** Bytes to leave free after input and after output. */
-export const SLOP = 64;
+export const PADDING_BYTES = 64;
 
 /**
  * Shorter inputs are encoded as one literal, because the search for matches could read past their
@@ -92,7 +92,7 @@ let instance: SnappyKernel | null | undefined;
  * Returns the shared kernel, or undefined if WebAssembly is unavailable or `size` exceeds its
  * memory limit.
  */
-export function snappyKernel(size: number): SnappyKernel | undefined {
+export function getSnappyKernel(size: number): SnappyKernel | undefined {
   if (size > MAX_MEMORY_SIZE) return undefined;
   if (instance === undefined) instance = instantiate() ?? null;
   return instance ?? undefined;

@@ -1,6 +1,6 @@
 /**
- * Compares the WebAssembly kernel with snappyjs: each must read the other's output, and both must
- * reject the same damage. Also tests the framing.
+ * Compares the WebAssembly Snappy codec (the kernel) with its JavaScript fallback, snappyjs: each
+ * must read the other's output, and both must reject the same damage. Also tests the framed format.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,14 +11,14 @@ import { bytesEqual } from "../bytes/equal.ts";
 import { fromHex, toHex, utf8 } from "../bytes/text.ts";
 import { snappyDecodeBlock, snappyEncodeBlock } from "./snappy.ts";
 import { snappyFrame, snappyUnframe } from "./snappy-frame.ts";
-import { snappyKernel } from "./snappy-kernel.ts";
+import { getSnappyKernel } from "./snappy-kernel.ts";
 import { decodePortable, encodePortable } from "./snappy-portable.ts";
 
 const MAX_SIZE = 1 << 22;
 
-test("snappyKernel() starts on this runtime", () => {
-  assert.ok(snappyKernel(1));
-  assert.equal(snappyKernel(2 ** 31), undefined);
+test("getSnappyKernel() starts on this runtime", () => {
+  assert.ok(getSnappyKernel(1));
+  assert.equal(getSnappyKernel(2 ** 31), undefined);
 });
 
 test("the kernel and snappyjs decode each other's blocks", () => {

@@ -4,7 +4,7 @@
  * snappy-frame.ts.
  */
 import { Corrupt } from "../../model/errors.ts";
-import { INPUT_OFFSET, SLOP, snappyKernel } from "./snappy-kernel.ts";
+import { getSnappyKernel, INPUT_OFFSET, PADDING_BYTES } from "./snappy-kernel.ts";
 import { decodePortable, encodePortable } from "./snappy-portable.ts";
 import { readBlockSize } from "./snappy-size.ts";
 
@@ -22,11 +22,11 @@ export function snappyDecodeBlock(
 ): Uint8Array {
   const { size, dataOffset } = readBlockSize(bytes);
   if (size > maxSize) throw new Corrupt(`snappy block holds ${size} bytes, limit ${maxSize}`);
-  const kernel = snappyKernel(bytes.length + size + 2 * SLOP);
+  const kernel = getSnappyKernel(bytes.length + size + 2 * PADDING_BYTES);
   if (kernel === undefined) return decodePortable(bytes);
 
-  const output = INPUT_OFFSET + bytes.length + SLOP;
-  const memory = kernel.reserve(bytes.length + size + 2 * SLOP);
+  const output = INPUT_OFFSET + bytes.length + PADDING_BYTES;
+  const memory = kernel.reserve(bytes.length + size + 2 * PADDING_BYTES);
   memory.set(bytes, INPUT_OFFSET);
   if (
     !kernel.decode(INPUT_OFFSET + dataOffset, INPUT_OFFSET + bytes.length, output, output + size)
@@ -45,10 +45,10 @@ const SCRATCH_SIZE = 2 << 20;
 
 /** Encodes a raw block. */
 export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
-  const kernel = snappyKernel(FRAGMENT_MEMORY);
+  const kernel = getSnappyKernel(FRAGMENT_MEMORY_BYTES);
   if (kernel === undefined) return encodePortable(bytes);
 
-  const memory = kernel.reserve(FRAGMENT_MEMORY);
+  const memory = kernel.reserve(FRAGMENT_MEMORY_BYTES);
   // The leading size varint takes at most five bytes.
   const maxSize = 5 + maxEncodedSize(bytes.length);
   const out =
@@ -57,9 +57,9 @@ export function snappyEncodeBlock(bytes: Uint8Array): Uint8Array {
   for (let start = 0; start < bytes.length; start += FRAGMENT_SIZE) {
     const fragment = bytes.subarray(start, start + FRAGMENT_SIZE);
     memory.set(fragment, INPUT_OFFSET);
-    const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + fragment.length, FRAGMENT_OUTPUT);
-    out.set(memory.subarray(FRAGMENT_OUTPUT, end), offset);
-    offset += end - FRAGMENT_OUTPUT;
+    const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + fragment.length, FRAGMENT_OUTPUT_OFFSET);
+    out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, end), offset);
+    offset += end - FRAGMENT_OUTPUT_OFFSET;
   }
   return out.slice(0, offset);
 }
@@ -72,8 +72,9 @@ export function maxEncodedSize(size: number): number {
 /**
  * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
  */
-export const FRAGMENT_OUTPUT = INPUT_OFFSET + FRAGMENT_SIZE + SLOP;
-export const FRAGMENT_MEMORY = FRAGMENT_SIZE + SLOP + maxEncodedSize(FRAGMENT_SIZE) + SLOP;
+export const FRAGMENT_OUTPUT_OFFSET = INPUT_OFFSET + FRAGMENT_SIZE + PADDING_BYTES;
+export const FRAGMENT_MEMORY_BYTES =
+  FRAGMENT_SIZE + PADDING_BYTES + maxEncodedSize(FRAGMENT_SIZE) + PADDING_BYTES;
 
 /** Writes a block's leading size varint and returns the offset after it. */
 export function writeSize(out: Uint8Array, offset: number, size: number): number {

@@ -97,7 +97,7 @@ function decodeFrame(frame: Uint8Array, maxSize: number): Uint8Array {
 /** Reads a frame from after its magic number to its end. */
 function readFrame(cursor: ByteCursor, maxSize: number): ZstdFrame {
   const start = cursor.offset - MAGIC_SIZE;
-  const { window, declared: declaredSize, hasChecksum } = readHeader(cursor);
+  const { window, declaredSize, hasChecksum } = readHeader(cursor);
   if (declaredSize !== undefined && declaredSize > maxSize) {
     throw new TooLarge(`zstd frame holds ${declaredSize} bytes, limit ${maxSize}`);
   }
@@ -118,7 +118,7 @@ function readFrame(cursor: ByteCursor, maxSize: number): ZstdFrame {
 
 function readHeader(cursor: ByteCursor): {
   window: number;
-  declared: number | undefined;
+  declaredSize: number | undefined;
   hasChecksum: boolean;
 } {
   const descriptor = cursor.u8();
@@ -134,7 +134,7 @@ function readHeader(cursor: ByteCursor): {
   const base = 2 ** (10 + (windowByte >>> 3));
   return {
     window: isSingleSegment ? size : base + (base / 8) * (windowByte & 7),
-    declared: sizeBytes === 0 ? undefined : size,
+    declaredSize: sizeBytes === 0 ? undefined : size,
     hasChecksum: (descriptor & CHECKSUM_FLAG) !== 0,
   };
 }

@@ -1,7 +1,9 @@
 /**
- * Tests how holders and their tasks share a memory budget.
+ * Tests the process's memory budget. It is shared by holders, which are kinds of use such as
+ * queries or the cache. Each task of a holder takes its memory through a reservation.
  *
- * In a budget of 64 MB, a reservation of up to 2 MB is small. Large ones may fill it only up to 56 MB.
+ * In a budget of 64 MB, a reservation of up to 2 MB is small. Large ones may fill it only up to 56
+ * MB.
  */
 
 import assert from "node:assert/strict";

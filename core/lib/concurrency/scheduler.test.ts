@@ -15,13 +15,14 @@ import {
  * Queues each character as an item of its job, and returns the characters in the order they are
  * dequeued.
  */
-function serve(...jobs: [Job, string][]): string {
+function dequeueOrder(...jobs: [Job, string][]): string {
   const queue = new RunQueue<[Job, string]>();
   for (const [job, items] of jobs) for (const item of items) queue.add(job, [job, item]);
   let order = "";
   for (let next = queue.take(); next !== undefined; next = queue.take()) {
-    next[0].serviceMs++;
-    order += next[1];
+    const [job, item] = next;
+    job.serviceMs++;
+    order += item;
   }
   return order;
 }
@@ -30,8 +31,8 @@ const longQuery = (): Job => ({ workClass: "query", serviceMs: 100 });
 
 test("the job that has run least goes first, and each job's items keep their order", () => {
   // Every fourth turn is round-robin, which is why "a" precedes "4".
-  assert.equal(serve([longQuery(), "abcd"], [newJob("query"), "1234"]), "123a4bcd");
-  assert.equal(serve([newJob("query"), "abc"], [newJob("query"), "123"]), "a1b2c3");
+  assert.equal(dequeueOrder([longQuery(), "abcd"], [newJob("query"), "1234"]), "123a4bcd");
+  assert.equal(dequeueOrder([newJob("query"), "abc"], [newJob("query"), "123"]), "a1b2c3");
 });
 
 test("a long job still gets every fourth turn while new jobs keep arriving", () => {
@@ -47,7 +48,7 @@ test("a long job still gets every fourth turn while new jobs keep arriving", () 
 
 test("ingest and background work keep their shares however many queries wait", () => {
   const queries = Array.from({ length: 50 }, (): [Job, string] => [newJob("query"), "q"]);
-  const order = serve(...queries, [newJob("background"), "bb"], [newJob("ingest"), "iiiii"]);
+  const order = dequeueOrder(...queries, [newJob("background"), "bb"], [newJob("ingest"), "iiiii"]);
   // The classes rotate as "iqiqiqib", and a class with nothing queued is skipped.
   assert.equal(order.slice(0, 14), "iqiqiqibiqqqbq");
 });

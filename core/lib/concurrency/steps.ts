@@ -1,6 +1,7 @@
 /**
- * CPU-bound work written as a generator, so that a server can run it cooperatively and a command
- * synchronously. The work marks where it can pause, and a `Pacer` decides whether it does.
+ * Lets long CPU-bound work, such as decoding a push, pause without being async. The work is a
+ * generator (`Steps`) that yields wherever it could pause. A server runs it with `runStepsPaced`,
+ * so that other requests are served meanwhile. A command or test runs it with `runStepsSync`.
  */
 import type { Pacer } from "./pacer.ts";
 

@@ -23,6 +23,7 @@ export function comparePrinted(a: Labels, b: Labels): number {
 }
 
 const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
 
 /**
  * Compares two different values as if they were quoted. A result of 0 means undecided: the first
@@ -44,5 +45,5 @@ function compareQuoted(a: string, b: string): number {
 function printedAt(value: string, offset: number): number {
   if (offset === value.length) return QUOTE;
   const code = value.charCodeAt(offset);
-  return code < 0x20 || code > 0x7e || code === QUOTE || code === 0x5c ? -1 : code;
+  return code < 0x20 || code > 0x7e || code === QUOTE || code === BACKSLASH ? -1 : code;
 }

@@ -46,9 +46,9 @@ export interface RelabelRule {
   readonly replacement: string;
 }
 
-const NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
+const LABEL_NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 /** A label name that may contain capture group references. */
-const TARGET = compileRegex("^(?:(?:[a-zA-Z_]|\\$(?:\\{\\w+\\}|\\w+))+\\w*)+$");
+const LABEL_NAME_TEMPLATE = compileRegex("^(?:(?:[a-zA-Z_]|\\$(?:\\{\\w+\\}|\\w+))+\\w*)+$");
 
 /** Throws GoError with Prometheus' messages. */
 export function compileRelabel(config: RelabelConfig): RelabelRule {
@@ -59,7 +59,7 @@ export function compileRelabel(config: RelabelConfig): RelabelRule {
   const regex = compileRegex(config.regex ?? "(.*)", { anchored: true });
   const { modulus = 0, target_label: target = "", replacement = "$1" } = config;
   const source = config.source_labels ?? [];
-  for (const name of source) if (!NAME.test(name)) throw invalidName(name);
+  for (const name of source) if (!LABEL_NAME.test(name)) throw invalidName(name);
   if (modulus === 0 && action === "hashmod") {
     throw new GoError("relabel configuration for hashmod requires non-zero modulus");
   }
@@ -69,14 +69,14 @@ export function compileRelabel(config: RelabelConfig): RelabelRule {
   }
   const invalidTarget = () =>
     new GoError(`${quote(target)} is invalid 'target_label' for ${action} action`);
-  if (action === "replace" && !TARGET.test(target)) throw invalidTarget();
-  // Except for "replace", the first in the list, the target must be a plain label name.
-  if (targetActions.slice(1).includes(action) && !NAME.test(target)) throw invalidTarget();
-  const isCase = action === "lowercase" || action === "uppercase";
-  if (isCase && replacement !== "$1") {
+  if (action === "replace" && !LABEL_NAME_TEMPLATE.test(target)) throw invalidTarget();
+  const needsPlainTarget = action !== "replace" && targetActions.includes(action);
+  if (needsPlainTarget && !LABEL_NAME.test(target)) throw invalidTarget();
+  const changesCase = action === "lowercase" || action === "uppercase";
+  if (changesCase && replacement !== "$1") {
     throw new GoError(`'replacement' can not be set for ${action} action`);
   }
-  if (action === "labelmap" && !TARGET.test(replacement)) {
+  if (action === "labelmap" && !LABEL_NAME_TEMPLATE.test(replacement)) {
     throw new GoError(`${quote(replacement)} is invalid 'replacement' for labelmap action`);
   }
   const hasAny = (names: readonly (keyof RelabelConfig)[]) =>
@@ -136,7 +136,7 @@ function apply(rule: RelabelRule, labels: Map<string, string>): boolean {
       const groups = regex.exec(value);
       if (groups === undefined) return true;
       const name = expand(target, regex, groups);
-      if (NAME.test(name)) set(name, expand(rule.replacement, regex, groups));
+      if (LABEL_NAME.test(name)) set(name, expand(rule.replacement, regex, groups));
       return true;
     }
     case "lowercase":

@@ -1,12 +1,14 @@
 /**
- * Compares stream numbering with a reference that numbers label texts in order of first appearance.
+ * Tests the functions that give equal streams from several sources the same small integer. They
+ * look streams up by fingerprint (label hash), so the tests force collisions, and compare the
+ * result with a reference that numbers label texts in order of first appearance.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import type { StreamId } from "../../model/block.ts";
 import { createLabels, labelValue, printLabels } from "./labels.ts";
-import { MAX_INTERNED_STREAMS } from "./stream-numbering.ts";
+import { MAX_INTERNED_STREAMS } from "./stream-interner.ts";
 import {
   distinctStreams,
   numbersByFingerprint,
@@ -21,8 +23,8 @@ const sets = fc.dictionary(fc.constantFrom("a", "b", "c"), fc.constantFrom("x", 
  * Only a few fingerprints are used, to force collisions. The small ones are in the range reserved
  * for remapping collisions.
  */
-const HASHES = [2n ** 63n, 2n ** 63n + 1n, 2n ** 40n, 2n ** 40n + 2n ** 20n];
-const MAPPED = [0n, 1n, 7n];
+const REGULAR_FINGERPRINTS = [2n ** 63n, 2n ** 63n + 1n, 2n ** 40n, 2n ** 40n + 2n ** 20n];
+const MAPPED_FINGERPRINTS = [0n, 1n, 7n];
 
 /**
  * Generates lists of streams. Equal streams are sometimes the same object and sometimes separate
@@ -42,12 +44,16 @@ function arbitraryStreamLists(fingerprintOf: (labels: string) => bigint) {
 }
 
 /** Returns a deliberately weak hash function that maps label text to one of the fingerprints. */
-const pick = (fingerprints: readonly bigint[]) => (text: string) =>
+const weakHashInto = (fingerprints: readonly bigint[]) => (text: string) =>
   fingerprints[text.length % fingerprints.length]!;
 
 test("numbersByLabels() distinguishes streams whose fingerprints collide", () => {
-  for (const fingerprints of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
-    const property = fc.property(arbitraryStreamLists(pick(fingerprints)), (sources) => {
+  for (const fingerprints of [
+    REGULAR_FINGERPRINTS,
+    MAPPED_FINGERPRINTS,
+    [...REGULAR_FINGERPRINTS, ...MAPPED_FINGERPRINTS],
+  ]) {
+    const property = fc.property(arbitraryStreamLists(weakHashInto(fingerprints)), (sources) => {
       const expected = referenceNumbers(sources, ({ labels }) => printLabels(labels));
       // The first call caches numbers on the streams. The next two must be correct in either order.
       assert.deepEqual(toArrays(numbersByLabels(sources)), expected);
@@ -69,7 +75,11 @@ test("numbersByFingerprint() distinguishes streams by labels and fingerprint", (
   let next = 0;
   const cycleThrough = (fingerprints: readonly bigint[]) => () =>
     fingerprints[next++ % fingerprints.length]!;
-  for (const fingerprints of [HASHES, MAPPED, [...HASHES, ...MAPPED]]) {
+  for (const fingerprints of [
+    REGULAR_FINGERPRINTS,
+    MAPPED_FINGERPRINTS,
+    [...REGULAR_FINGERPRINTS, ...MAPPED_FINGERPRINTS],
+  ]) {
     const property = fc.property(arbitraryStreamLists(cycleThrough(fingerprints)), (sources) => {
       const key = ({ labels, fingerprint }: StreamId) => `${fingerprint} ${printLabels(labels)}`;
       assert.deepEqual(toArrays(numbersByFingerprint(sources)), referenceNumbers(sources, key));
@@ -91,9 +101,9 @@ test("numbersByLabels() matches a stream whose fingerprint is mapped in only one
 test("numbersByValue() is correct regardless of earlier calls", () => {
   // One more name than the cache holds.
   const name = fc.constantFrom("a", "b", "c", "d", "e");
-  for (const fingerprints of [HASHES, MAPPED]) {
+  for (const fingerprints of [REGULAR_FINGERPRINTS, MAPPED_FINGERPRINTS]) {
     const property = fc.property(
-      arbitraryStreamLists(pick(fingerprints)),
+      arbitraryStreamLists(weakHashInto(fingerprints)),
       fc.array(name),
       (sources, names) => {
         for (const list of sources) {
@@ -124,8 +134,7 @@ test("numbersByValue() stays correct after the stream table is reset", () => {
     const list = createManyStreams(first);
     const { numbers, sets } = numbersByValue(list, "a");
     const isCorrect = ({ stream }: (typeof list)[number], index: number) =>
-      // Both sets have a single label, whose values are compared.
-      sets[numbers[index]!]![0]![1] === stream.labels[0]![1];
+      labelValue(sets[numbers[index]!]!, "a") === labelValue(stream.labels, "a");
     assert.ok(list.every(isCorrect));
   }
 });

@@ -1,33 +1,33 @@
 /**
  * Assigns small integers to log streams, so that queries can merge and group them with arrays
- * instead of maps. Given one list of streams per source, the functions return one number per
- * stream, counting from 0 in order of first appearance, with equal numbers for equal streams. They
- * rely on a process-wide table that outlives queries, because building a map key for each of a
- * hundred thousand label sets would dominate a query.
+ * instead of maps. Given one list of streams per source, the functions number the distinct streams
+ * in order of first appearance:
  *
- * The table looks streams up by fingerprint, which is normally a hash of the labels. A "mapped"
- * fingerprint was instead assigned by one source after a hash collision, and cannot be compared
- * across sources.
+ *     numbersByLabels([[web, db], [db, cache]])  returns  [[0, 1], [1, 2]]
+ *
+ * Building a map key for each of a hundred thousand label sets would dominate a query, so streams
+ * are looked up in a process-wide table by their fingerprint, a hash of the labels. After a hash
+ * collision, a source assigns a "mapped" fingerprint, which cannot be compared across sources.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { growArray } from "../bytes/copy.ts";
 import { labelsKey } from "./labels.ts";
-import { hasMappedFingerprint, StreamNumbering } from "./stream-numbering.ts";
+import { hasMappedFingerprint, StreamInterner } from "./stream-interner.ts";
 
 /** There is one instance, because a stream object caches only one number. */
-const NUMBERING = new StreamNumbering();
+const INTERNER = new StreamInterner();
 
 /** The number of most recently used label names whose values are cached. */
 const MAX_NAMES = 4;
 const valueCaches = new Map<string, LabelValueCache>();
-let valuesGeneration = NUMBERING.generation;
+let valuesGeneration = INTERNER.generation;
 
 type StreamLists = readonly (readonly StreamId[])[];
 
 /** Call periodically, so that the labels of ended streams do not accumulate. */
 export function resetStreamNumbers(): void {
-  NUMBERING.reset();
+  INTERNER.reset();
   valueCaches.clear();
 }
 
@@ -62,9 +62,9 @@ export function numbersByValue(
   list: readonly { readonly stream: StreamId }[],
   name: string,
 ): { numbers: Int32Array; sets: readonly Labels[] } {
-  NUMBERING.prepare(list.length);
+  INTERNER.prepare(list.length);
   const cache = getValueCache(name);
-  cache.prepare(NUMBERING.count + list.length);
+  cache.prepare(INTERNER.count + list.length);
   const numbers = new Int32Array(list.length);
   for (let index = 0; index < numbers.length; index++) {
     const { stream } = list[index]!;
@@ -72,14 +72,14 @@ export function numbersByValue(
     numbers[index] =
       !stream.cachedNumber && hasMappedFingerprint(stream)
         ? cache.find(stream.labels)
-        : cache.get(NUMBERING.intern(stream), stream.labels);
+        : cache.get(INTERNER.intern(stream), stream.labels);
   }
   return { numbers, sets: cache.sets };
 }
 
 function getValueCache(name: string): LabelValueCache {
-  if (valuesGeneration !== NUMBERING.generation) valueCaches.clear();
-  valuesGeneration = NUMBERING.generation;
+  if (valuesGeneration !== INTERNER.generation) valueCaches.clear();
+  valuesGeneration = INTERNER.generation;
   const cache = valueCaches.get(name) ?? new LabelValueCache(name);
   // Reinserting the name moves it to the end of the map, as the most recently used.
   valueCaches.delete(name);
@@ -112,19 +112,19 @@ function numbersFromTable(
   { allowsMapped }: { allowsMapped: boolean },
 ): Uint32Array[] | undefined {
   const size = lists.reduce((sum, list) => sum + list.length, 0);
-  NUMBERING.prepare(size);
+  INTERNER.prepare(size);
   /**
    * Maps a stream's number in the shared table to its number in the result plus one. 0 means not
    * seen yet.
    */
-  const localNumbers = new Uint32Array(NUMBERING.count + size);
+  const localNumbers = new Uint32Array(INTERNER.count + size);
   const results: Uint32Array[] = [];
   let count = 0;
   for (const list of lists) {
     const numbers = new Uint32Array(list.length);
     for (let index = 0; index < list.length; index++) {
       const stream = list[index]!;
-      const globalNumber = NUMBERING.intern(stream);
+      const globalNumber = INTERNER.intern(stream);
       if (!allowsMapped && !stream.cachedNumber && hasMappedFingerprint(stream)) return undefined;
       if (localNumbers[globalNumber] === 0) localNumbers[globalNumber] = ++count;
       numbers[index] = localNumbers[globalNumber]! - 1;

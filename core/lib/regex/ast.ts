@@ -15,13 +15,14 @@ export type Node =
   | { readonly kind: "anyNotNewline" }
   | { readonly kind: Assertion }
   | Capture
+  /** `x*`, `x+` and `x?`, where `sub` is the subexpression x. */
   | { readonly kind: "star" | "plus" | "quest"; readonly greedy: boolean; readonly sub: Node }
   | Repeat
   | { readonly kind: "concat" | "alternate"; readonly subs: Node[] };
 
 /**
- * A rune sequence. With `fold` it is case-insensitive, and each rune is its smallest case variant
- * (`K` for `k`).
+ * A sequence of code points (runes). With `fold` it is case-insensitive, and each rune is its
+ * smallest case variant (`K` for `k`).
  */
 export interface Literal {
   readonly kind: "literal";

@@ -1,10 +1,13 @@
 /**
  * Estimates the worst-case time that a backtracking engine needs for a regex, to decide whether the
- * runtime's RegExp may run it. The analysis compares first sets: the characters with which each
- * branch of a choice can begin. A choice is ambiguous if those sets overlap. Without ambiguous
- * choices, time is linear in the text. Each loop that can both continue and exit on the same
- * character multiplies the time by the text length. An ambiguous choice inside a loop can be
- * exponential, so no bound is given.
+ * runtime's RegExp may run it.
+ *
+ * The analysis compares first sets: the characters with which each branch of a choice can begin. A
+ * choice is ambiguous if those sets overlap.
+ *
+ *     \d+ms        linear: "m" is not a digit, so the loop always knows when to stop
+ *     .*ms         quadratic at most: on "m", the loop can both continue and exit
+ *     (a|aa)+      no bound: an ambiguous choice inside a loop can be exponential
  */
 
 import { EMPTY, isNullable, type Node } from "./ast.ts";

@@ -1,5 +1,6 @@
 /**
- * Tests byte patterns, the native RegExp prefilters that must find every line that a regex matches.
+ * Tests `compileBytePattern`, which turns an RE2 pattern into a fast native RegExp over raw bytes.
+ * That RegExp preselects lines, so it may find too many but must never miss a match.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -47,29 +48,25 @@ test("a byte pattern finds each line that the pattern matches", () => {
     Array.from({ length: random.int(0, 8) }, () => random.pick(pieces)).join(""),
   );
   for (const pattern of [
-    ...[
-      "(?i)error.*x",
-      "user.* 50",
-      "(?i)k",
-      "(?i)s",
-      "(?i)é",
-      "^a",
-      "a$",
-      "^(a|K).+50$",
-      "[^a]50",
-    ],
-    ...[
-      "x=[0-9]+ ",
-      "a.K",
-      "a..K",
-      "\\bK",
-      "(é|😀)a",
-      "[é-ü]",
-      "\\D50",
-      "é{2}",
-      "(?s)a.K",
-      "\\Bser",
-    ],
+    "(?i)error.*x",
+    "user.* 50",
+    "(?i)k",
+    "(?i)s",
+    "(?i)é",
+    "^a",
+    "a$",
+    "^(a|K).+50$",
+    "[^a]50",
+    "x=[0-9]+ ",
+    "a.K",
+    "a..K",
+    "\\bK",
+    "(é|😀)a",
+    "[é-ü]",
+    "\\D50",
+    "é{2}",
+    "(?s)a.K",
+    "\\Bser",
   ]) {
     const regex = compileRegex(pattern);
     const candidates = findCandidates(pattern, lines);

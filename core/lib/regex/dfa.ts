@@ -10,7 +10,13 @@
  */
 import { growArray } from "../bytes/copy.ts";
 import { decodeRune, runeSize } from "../bytes/rune.ts";
-import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
+import {
+  CHAR_KIND,
+  classifyRune,
+  conditionsAt,
+  LOOK_AROUND,
+  LOOK_AROUND_SETS,
+} from "./assertions.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
 import { type ClassSet, RuneClasses } from "./rune-classes.ts";
 import { stringFromUnits } from "./state-key.ts";
@@ -33,7 +39,7 @@ const NOT_COMPUTED = 0;
 interface State {
   /** The state's rune and assert instructions, in ascending order. */
   readonly members: Int32Array;
-  /** The kind of the preceding character, as a BEFORE value. */
+  /** The kind of the preceding character, as a CHAR_KIND value. */
   readonly before: number;
 }
 
@@ -47,10 +53,10 @@ export class Dfa {
   /** For each rune set of the program, the rune classes that it accepts. */
   readonly #accepts: readonly ClassSet[];
   /**
-   * The BEFORE value of each class: newline, word character or other. An extra last class
+   * The CHAR_KIND value of each class: newline, word character or other. An extra last class
    * represents the end of the text.
    */
-  readonly #contexts: Uint8Array;
+  readonly #charKinds: Uint8Array;
   readonly #columns: number;
   /** The row offsets of the two final states: no match is possible, and a match was found. */
   readonly #deadState: number;
@@ -74,8 +80,8 @@ export class Dfa {
     this.#columns = this.#classes.count + 1;
     this.#deadState = this.#columns;
     this.#matchState = 2 * this.#columns;
-    this.#contexts = Uint8Array.from({ length: this.#columns }, (_, classId) =>
-      this.#getContext(classId),
+    this.#charKinds = Uint8Array.from({ length: this.#columns }, (_, classId) =>
+      this.#getCharKind(classId),
     );
     this.#closure = new Closure(program);
     this.#transitions = new Int32Array(16 * this.#columns);
@@ -162,15 +168,15 @@ export class Dfa {
     const state = this.#states[offset / this.#columns]!;
     this.#budget.spend(state.members.length);
     const isEnd = classId === this.#columns - 1;
-    const conditions = conditionsAt(state.before, this.#contexts[classId]!, isEnd);
-    const outs = this.#getSuccessors(state, classId, conditions);
+    const conditions = conditionsAt(state.before, this.#charKinds[classId]!, isEnd);
+    const nextInstructions = this.#getSuccessors(state, classId, conditions);
     let target: number;
-    if (outs === undefined) target = this.#matchState;
+    if (nextInstructions === undefined) target = this.#matchState;
     else if (isEnd) target = this.#deadState;
     else {
       // An unanchored match may also begin at the next position.
-      if (!this.#anchored) outs.push(this.#program.start);
-      target = this.#intern(this.#buildState(outs, this.#contexts[classId]!));
+      if (!this.#anchored) nextInstructions.push(this.#program.start);
+      target = this.#intern(this.#buildState(nextInstructions, this.#charKinds[classId]!));
     }
     // Interning may have cleared the table, and this row with it.
     if (this.#states[offset / this.#columns] === state)
@@ -210,7 +216,7 @@ export class Dfa {
       const isPast =
         opcodes[instruction] === OP.assert &&
         args[instruction] === CONDITION.beginText &&
-        before !== BEFORE.begin;
+        before !== CHAR_KIND.begin;
       if (!isPast) members.push(instruction);
     }
     this.#budget.spend(members.length);
@@ -220,7 +226,7 @@ export class Dfa {
       conditions !== 0 && members.some((instruction) => opcodes[instruction] === OP.assert);
     return {
       members: Int32Array.from(members).sort(),
-      before: needsContext ? before : BEFORE.other,
+      before: needsContext ? before : CHAR_KIND.other,
     };
   }
 
@@ -251,11 +257,11 @@ export class Dfa {
     this.#offsetsByKey = new Map();
     this.#memberCount = 0;
     this.#transitions.fill(0);
-    this.#startState = this.#intern(this.#buildState([this.#program.start], BEFORE.begin));
+    this.#startState = this.#intern(this.#buildState([this.#program.start], CHAR_KIND.begin));
   }
 
-  #getContext(classId: number): number {
-    if (classId === this.#classes.count || !this.#looksAround) return BEFORE.other;
+  #getCharKind(classId: number): number {
+    if (classId === this.#classes.count || !this.#looksAround) return CHAR_KIND.other;
     return classifyRune(this.#classes.sample(classId));
   }
 }

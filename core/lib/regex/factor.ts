@@ -11,7 +11,7 @@ import { getCaseVariants } from "./unicode.ts";
 const NEWLINE = 0x0a;
 
 /** Combines nodes, flattening nested nodes of the same kind and factoring alternatives. */
-export function collapse(kind: "concat" | "alternate", subs: Node[]): Node {
+export function combineNodes(kind: "concat" | "alternate", subs: Node[]): Node {
   if (subs.length === 1) return subs[0]!;
   const flat = subs.flatMap((sub) => (sub.kind === kind ? sub.subs : [sub]));
   if (kind === "concat") return { kind, subs: flat };
@@ -42,7 +42,7 @@ function factorPrefixes(subs: readonly Node[]): Node[] {
     else if (index > start) {
       const size = prefix!.runes.length;
       const suffixes = subs.slice(start, index).map((sub) => withoutPrefix(sub, size));
-      out.push({ kind: "concat", subs: [prefix!, collapse("alternate", suffixes)] });
+      out.push({ kind: "concat", subs: [prefix!, combineNodes("alternate", suffixes)] });
     }
     start = index;
     prefix = next;
@@ -64,7 +64,7 @@ function factorLeadingNodes(subs: readonly Node[]): Node[] {
     if (index === start + 1) out.push(subs[start]!);
     else if (index > start) {
       const suffixes = subs.slice(start, index).map(withoutLeadingNode);
-      out.push({ kind: "concat", subs: [first!, collapse("alternate", suffixes)] });
+      out.push({ kind: "concat", subs: [first!, combineNodes("alternate", suffixes)] });
     }
     start = index;
     first = next;
@@ -80,13 +80,13 @@ function mergeCharRuns(subs: readonly Node[]): Node[] {
     while (index < subs.length && isOneChar(subs[index]!)) index += 1;
     if (index === start) out.push(subs[index++]!);
     else if (index === start + 1) out.push(subs[start]!);
-    else out.push(mergeAll(subs.slice(start, index)));
+    else out.push(mergeSingleChars(subs.slice(start, index)));
   }
   return out;
 }
 
 /** Merges single-character nodes into one node that matches any of them. */
-export function mergeAll(chars: readonly Node[]): Node {
+export function mergeSingleChars(chars: readonly Node[]): Node {
   const [first] = chars;
   if (first?.kind === "literal" && chars.every((char) => sameNode(first, char))) return first;
   const ranges: Ranges = [];

@@ -20,7 +20,7 @@ const ATOMS =
   "a b . [ab] [^a] \\b \\B ^ $ (?m:^) (?m:$) é 😀 (a|b|) (a*) (a|ab)(c|bcd) (?:a|(b))* |".split(
     " ",
   );
-const pattern = fc.letrec<{ node: string }>((tie) => ({
+const patternArbitrary = fc.letrec<{ node: string }>((tie) => ({
   node: fc.oneof(
     { maxDepth: 4, withCrossShrink: true },
     fc.constantFrom(...ATOMS),
@@ -49,12 +49,12 @@ function createFinder(source: string, tableCapacity?: number): Finder {
 }
 
 /** Yields all successive matches in the text. */
-function* findAll(sweep: TextSearch): Generator<RegexMatch> {
-  for (let from = 0; from <= sweep.text.length; ) {
-    const match = sweep.find(from);
+function* findAll(search: TextSearch): Generator<RegexMatch> {
+  for (let from = 0; from <= search.text.length; ) {
+    const match = search.find(from);
     if (match === undefined) return;
     yield match;
-    from = nextSearchOffset(sweep.text, from, match);
+    from = nextSearchOffset(search.text, from, match);
   }
 }
 
@@ -82,19 +82,27 @@ function nextSearchOffset(input: string, from: number, { end }: { end: number })
 }
 
 test("find() gives all matches and groups that re2js gives", () => {
-  const property = fc.property(pattern, fc.array(text, { maxLength: 4 }), (source, texts) => {
-    const finder = createFinder(source);
-    for (const input of [...texts, ""]) {
-      const found = [...findAll(finder.startSearch(input))];
-      assert.deepEqual(found, findWithRe2(source, input), `${source} in ${JSON.stringify(input)}`);
-    }
-  });
+  const property = fc.property(
+    patternArbitrary,
+    fc.array(text, { maxLength: 4 }),
+    (source, texts) => {
+      const finder = createFinder(source);
+      for (const input of [...texts, ""]) {
+        const found = [...findAll(finder.startSearch(input))];
+        assert.deepEqual(
+          found,
+          findWithRe2(source, input),
+          `${source} in ${JSON.stringify(input)}`,
+        );
+      }
+    },
+  );
   fc.assert(property, { seed: 21, numRuns: rounds(3000) });
 });
 
 test("find() is independent of table capacity and of interleaved searches", () => {
   const long = fc.array(text, { minLength: 20, maxLength: 60 }).map((parts) => parts.join(""));
-  const property = fc.property(pattern, long, long, (source, left, right) => {
+  const property = fc.property(patternArbitrary, long, long, (source, left, right) => {
     const defaultTable = createFinder(source);
     const smallTable = createFinder(source, 1);
     const iterators = [smallTable.startSearch(left), smallTable.startSearch(right)].map(findAll);
@@ -104,8 +112,9 @@ test("find() is independent of table capacity and of interleaved searches", () =
       hasMore = false;
       for (const [side, matches] of iterators.entries()) {
         const { value, done } = matches.next();
-        // This records the match and sets `hasMore`, since `push` always returns a positive length.
-        if (done !== true) [hasMore] = [found[side]!.push(value) > 0];
+        if (done) continue;
+        found[side]!.push(value);
+        hasMore = true;
       }
     }
     assert.deepEqual(found[0], [...findAll(defaultTable.startSearch(left))], source);
@@ -114,14 +123,19 @@ test("find() is independent of table capacity and of interleaved searches", () =
   fc.assert(property, { seed: 22, numRuns: rounds(400) });
 });
 
-test("a text with too many states is processed in segments", () => {
-  // A linear congruential generator produces a repeatable random text of "a" and "b".
+/** Returns a repeatable text of "a" and "b" from a linear congruential generator. */
+function randomAsAndBs(length: number): string {
   let bits = 1;
-  let input = "";
-  for (let index = 0; index < 20_000; index++) {
+  let letters = "";
+  for (let index = 0; index < length; index++) {
     bits = (bits * 1103515245 + 12345) % 2147483648;
-    input += (bits >> 16) & 1 ? "a" : "b";
+    letters += (bits >> 16) & 1 ? "a" : "b";
   }
+  return letters;
+}
+
+test("a text with too many states is processed in segments", () => {
+  const input = randomAsAndBs(20_000);
   // The DFA must track a window of about 40 characters, so random text keeps creating new states.
   const source = "a[ab]{40}(b)|b";
   const smallTable = [...findAll(createFinder(source, 1 << 12).startSearch(input))];
@@ -174,13 +188,7 @@ function measureCpuMs(work: () => void): number {
 }
 
 test("a pattern that creates a state per character exceeds regex_steps", () => {
-  // A linear congruential generator produces a repeatable random text of "a" and "b".
-  let bits = 1;
-  let input = "";
-  for (let index = 0; index < 200_000; index++) {
-    bits = (bits * 1103515245 + 12345) % 2147483648;
-    input += (bits >> 16) & 1 ? "a" : "b";
-  }
+  const input = randomAsAndBs(200_000);
   const isLimit = (error: unknown) =>
     error instanceof LimitExceeded &&
     error.limit === "regex_steps" &&

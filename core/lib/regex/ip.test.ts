@@ -4,56 +4,56 @@ import { test } from "node:test";
 import { BadRequest } from "../../model/errors.ts";
 import { compileIp } from "./ip.ts";
 
-const check = (pattern: string, text: string, found: boolean) =>
+const assertFinds = (pattern: string, text: string, found: boolean) =>
   assert.equal(compileIp(pattern).test(text), found, `${pattern} in ${text}`);
 
 test("compileIp() finds addresses of a range", () => {
   const range = "192.168.0.1-192.168.0.9";
-  check(range, "192.168.0.5", true);
-  check(range, "192.168.0.1 and more", true);
-  check(range, "x192.168.0.5", true);
+  assertFinds(range, "192.168.0.5", true);
+  assertFinds(range, "192.168.0.1 and more", true);
+  assertFinds(range, "x192.168.0.5", true);
   // The trailing dot is read as part of the address, which makes it invalid.
-  check(range, "192.168.0.5.", false);
-  check(range, "192.168.0.55", false);
-  check(range, "192.168.0.10", false);
+  assertFinds(range, "192.168.0.5.", false);
+  assertFinds(range, "192.168.0.55", false);
+  assertFinds(range, "192.168.0.10", false);
   // An IPv4-mapped address counts as IPv6, so it is outside every IPv4 range.
-  check(range, "::ffff:192.168.0.5", false);
-  check(range, "1.2.3.4 192.168.0.9", true);
-  check(range, "", false);
-  check(range, "none", false);
+  assertFinds(range, "::ffff:192.168.0.5", false);
+  assertFinds(range, "1.2.3.4 192.168.0.9", true);
+  assertFinds(range, "", false);
+  assertFinds(range, "none", false);
 });
 
 test("compileIp() finds addresses of a prefix", () => {
-  check("192.168.0.0/16", "a 192.168.3.4 b", true);
-  check("192.168.0.0/16", "192.169.0.0", false);
-  check("192.168.7.7/16", "192.168.0.0", true);
-  check("10.0.0.0/8", "10.255.255.255", true);
-  check("10.0.0.0/8", "11.0.0.0", false);
-  check("0.0.0.0/0", "255.255.255.255", true);
-  check("0.0.0.0/0", "2001:db8::1", false);
-  check("1.2.3.4/32", "1.2.3.4", true);
-  check("2001:db8::/32", "at 2001:db8:ffff::7", true);
-  check("2001:db8::/32", "2001:db9::1", false);
-  check("2001:db8::/100", "2001:db8::0fff:ffff", true);
-  check("2001:db8::/100", "2001:db8::1fff:ffff", false);
-  check("::/0", "fe80::1%eth0", true);
+  assertFinds("192.168.0.0/16", "a 192.168.3.4 b", true);
+  assertFinds("192.168.0.0/16", "192.169.0.0", false);
+  assertFinds("192.168.7.7/16", "192.168.0.0", true);
+  assertFinds("10.0.0.0/8", "10.255.255.255", true);
+  assertFinds("10.0.0.0/8", "11.0.0.0", false);
+  assertFinds("0.0.0.0/0", "255.255.255.255", true);
+  assertFinds("0.0.0.0/0", "2001:db8::1", false);
+  assertFinds("1.2.3.4/32", "1.2.3.4", true);
+  assertFinds("2001:db8::/32", "at 2001:db8:ffff::7", true);
+  assertFinds("2001:db8::/32", "2001:db9::1", false);
+  assertFinds("2001:db8::/100", "2001:db8::0fff:ffff", true);
+  assertFinds("2001:db8::/100", "2001:db8::1fff:ffff", false);
+  assertFinds("::/0", "fe80::1%eth0", true);
 });
 
 test("compileIp() finds a single address", () => {
-  check("10.0.0.1", "addr=10.0.0.1,", true);
-  check("10.0.0.1", "addr=10.0.0.01", false);
-  check("2001:db8::1", "[2001:0DB8:0:0:0:0:0:1]:80", true);
-  check("2001:db8::1", "2001:db8:0:0::0:1", true);
-  check("2001:db8::1", "2001:db8:0:0:0:0:0:0:1", false);
-  check("2001:db8::1", "2001:db8:::1", false);
-  check("::ffff:1.2.3.4", "x ::ffff:1.2.3.4 y", true);
-  check("::ffff:1.2.3.4", "1.2.3.4", false);
-  check("1:2:3:4:5:6:7:8", "1:2:3:4:5:6:7:8", true);
-  check("::1", "::1", true);
-  check("::1", "addr=::1", true);
-  check("::1", "::12", false);
-  check("1::", "to 1::", true);
-  check("::1", "  ::1  ", true);
+  assertFinds("10.0.0.1", "addr=10.0.0.1,", true);
+  assertFinds("10.0.0.1", "addr=10.0.0.01", false);
+  assertFinds("2001:db8::1", "[2001:0DB8:0:0:0:0:0:1]:80", true);
+  assertFinds("2001:db8::1", "2001:db8:0:0::0:1", true);
+  assertFinds("2001:db8::1", "2001:db8:0:0:0:0:0:0:1", false);
+  assertFinds("2001:db8::1", "2001:db8:::1", false);
+  assertFinds("::ffff:1.2.3.4", "x ::ffff:1.2.3.4 y", true);
+  assertFinds("::ffff:1.2.3.4", "1.2.3.4", false);
+  assertFinds("1:2:3:4:5:6:7:8", "1:2:3:4:5:6:7:8", true);
+  assertFinds("::1", "::1", true);
+  assertFinds("::1", "addr=::1", true);
+  assertFinds("::1", "::12", false);
+  assertFinds("1::", "to 1::", true);
+  assertFinds("::1", "  ::1  ", true);
 });
 
 test("compileIp() rejects invalid patterns", () => {

@@ -15,34 +15,34 @@ const createChecker = (mode: SimplifyMode) => (pattern: string, filter: string) 
 };
 
 test("lokiRewrite() turns line filters into substring searches", () => {
-  const line = createChecker("line");
-  line("foo", "contains foo");
-  line("(foo)", "contains foo");
-  line("(?i)Foo", "contains foo in any case");
-  line("foo.*", "contains foo");
-  line(".*foo", "contains foo");
-  line(".*foo.*", "contains foo");
-  line("foo|bar", "contains foo or contains bar");
-  line("foo|foobar", "contains foo or contains foobar");
-  line("error|fail|timeout", "contains error or contains fail or contains timeout");
-  line(".*", "true");
-  line("", "true");
-  line(".+", "not empty");
+  const assertLineRewrite = createChecker("line");
+  assertLineRewrite("foo", "contains foo");
+  assertLineRewrite("(foo)", "contains foo");
+  assertLineRewrite("(?i)Foo", "contains foo in any case");
+  assertLineRewrite("foo.*", "contains foo");
+  assertLineRewrite(".*foo", "contains foo");
+  assertLineRewrite(".*foo.*", "contains foo");
+  assertLineRewrite("foo|bar", "contains foo or contains bar");
+  assertLineRewrite("foo|foobar", "contains foo or contains foobar");
+  assertLineRewrite("error|fail|timeout", "contains error or contains fail or contains timeout");
+  assertLineRewrite(".*", "true");
+  assertLineRewrite("", "true");
+  assertLineRewrite(".+", "not empty");
   // The parser factors `bar|baz` into `ba[rz]`, and a class prevents the rewrite.
-  line("foo(bar|baz).*", "regex foo(bar|baz).*");
-  line("foo(bar|quux).*", "contains foobar or contains fooquux");
-  line("foo(b.*|quux)", "contains foob or contains fooquux");
-  line("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
+  assertLineRewrite("foo(bar|baz).*", "regex foo(bar|baz).*");
+  assertLineRewrite("foo(bar|quux).*", "contains foobar or contains fooquux");
+  assertLineRewrite("foo(b.*|quux)", "contains foob or contains fooquux");
+  assertLineRewrite("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
 });
 
 test("lokiRewrite() drops branches that are always true", () => {
-  const line = createChecker("line");
-  line("foo|.*", "contains foo");
-  line("foo|", "contains foo");
-  line(".*|", "true");
+  const assertLineRewrite = createChecker("line");
+  assertLineRewrite("foo|.*", "contains foo");
+  assertLineRewrite("foo|", "contains foo");
+  assertLineRewrite(".*|", "true");
   // The parser merges `a|b` into a class, which prevents the rewrite.
-  line("a|b|", "regex a|b|");
-  line("foo|.+", "contains foo or not empty");
+  assertLineRewrite("a|b|", "regex a|b|");
+  assertLineRewrite("foo|.+", "contains foo or not empty");
 });
 
 test("lokiRewrite() drops a wildcard between a literal and alternatives", () => {
@@ -50,8 +50,8 @@ test("lokiRewrite() drops a wildcard between a literal and alternatives", () => 
 });
 
 test("lokiRewrite() does not rewrite other patterns", () => {
-  const line = createChecker("line");
-  const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
+  const assertLineRewrite = createChecker("line");
+  const assertUnchanged = (pattern: string) => assertLineRewrite(pattern, `regex ${pattern}`);
   assertUnchanged("^foo");
   assertUnchanged("foo$");
   assertUnchanged("fo+");
@@ -67,34 +67,34 @@ test("lokiRewrite() does not rewrite other patterns", () => {
 });
 
 test("lokiRewrite() simplifies counted repetitions as Go does", () => {
-  const line = createChecker("line");
-  line("(?:foo){1}", "contains foo");
-  line(".{0,}", "true");
-  line(".{1,}", "not empty");
-  line("(?:.*)*", "true");
-  line("x{0}", "true");
-  line("foo.{0,}", "contains foo");
+  const assertLineRewrite = createChecker("line");
+  assertLineRewrite("(?:foo){1}", "contains foo");
+  assertLineRewrite(".{0,}", "true");
+  assertLineRewrite(".{1,}", "not empty");
+  assertLineRewrite("(?:.*)*", "true");
+  assertLineRewrite("x{0}", "true");
+  assertLineRewrite("foo.{0,}", "contains foo");
 });
 
 test("lokiRewrite() turns label filters into comparisons", () => {
-  const label = createChecker("label");
-  label("foo", "equals foo");
-  label("foo|bar", "equals foo or equals bar");
-  label("foo.*", "contains foo");
-  label(".*foo.*", "contains foo");
+  const assertLabelRewrite = createChecker("label");
+  assertLabelRewrite("foo", "equals foo");
+  assertLabelRewrite("foo|bar", "equals foo or equals bar");
+  assertLabelRewrite("foo.*", "contains foo");
+  assertLabelRewrite(".*foo.*", "contains foo");
   // A shared prefix is factored out, and the resulting concatenation becomes a substring test.
-  label("foo|foobar", "contains foo or contains foobar");
-  label("err|error", "contains err or contains error");
-  label("foo|.*bar", "equals foo or contains bar");
-  label("x|", "equals x");
-  label("x|.*", "equals x");
-  label("(?i)ab1", "equals ab1 in any case");
-  label("(?i)É", "equals é in any case");
-  label(".*", "true");
-  label("", "true");
-  label(".+", "not empty");
+  assertLabelRewrite("foo|foobar", "contains foo or contains foobar");
+  assertLabelRewrite("err|error", "contains err or contains error");
+  assertLabelRewrite("foo|.*bar", "equals foo or contains bar");
+  assertLabelRewrite("x|", "equals x");
+  assertLabelRewrite("x|.*", "equals x");
+  assertLabelRewrite("(?i)ab1", "equals ab1 in any case");
+  assertLabelRewrite("(?i)É", "equals é in any case");
+  assertLabelRewrite(".*", "true");
+  assertLabelRewrite("", "true");
+  assertLabelRewrite(".+", "not empty");
   for (const pattern of ["fo+", "^foo", "foo.", ".+foo", "foo.*bar", "4..", "foobar|foobaz"]) {
-    label(pattern, `regex ${pattern}`);
+    assertLabelRewrite(pattern, `regex ${pattern}`);
   }
 });
 

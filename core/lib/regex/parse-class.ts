@@ -12,6 +12,7 @@ export interface ParseResult<T> {
   readonly end: number;
 }
 
+// A class is a flat list of inclusive code point ranges: [low, high, low, high, …].
 const DIGIT = [0x30, 0x39];
 const SPACE = [0x09, 0x0a, 0x0c, 0x0d, 0x20, 0x20];
 const WORD = [0x30, 0x39, 0x41, 0x5a, 0x5f, 0x5f, 0x61, 0x7a];
@@ -76,7 +77,7 @@ function applyFlags(ranges: Ranges, flags: { fold: boolean; negate: boolean }): 
 }
 
 function readUnicode(pattern: string, start: number, fold: boolean): ParseResult<Ranges> {
-  const first = runeText(pattern, start + 2);
+  const first = characterAt(pattern, start + 2);
   let end = start + 2 + first.length;
   let name = first;
   if (first === "{") {
@@ -136,7 +137,7 @@ function readRange(
 function readClassChar(pattern: string, offset: number, classStart: number): ParseResult<number> {
   if (offset >= pattern.length) throw regexError("missing closing ]", pattern.slice(classStart));
   if (pattern[offset] === "\\") return readEscape(pattern, offset);
-  const char = runeText(pattern, offset);
+  const char = characterAt(pattern, offset);
   return { value: char.codePointAt(0)!, end: offset + char.length };
 }
 
@@ -151,7 +152,7 @@ const CONTROL_ESCAPES: Readonly<Record<string, number>> = {
 
 /** Parses an escape for a single rune, such as `\n`, `\x{263a}`, `\012` or `\.`. */
 export function readEscape(pattern: string, start: number): ParseResult<number> {
-  const char = runeText(pattern, start + 1);
+  const char = characterAt(pattern, start + 1);
   if (char === "") throw regexError("trailing backslash at end of expression", "");
   const end = start + 1 + char.length;
   const control = Object.hasOwn(CONTROL_ESCAPES, char) ? CONTROL_ESCAPES[char] : undefined;
@@ -180,7 +181,7 @@ function readHex(pattern: string, start: number): ParseResult<number> {
   }
   let value = 0;
   for (let offset = digits + 1; offset < pattern.length; offset++) {
-    const char = runeText(pattern, offset);
+    const char = characterAt(pattern, offset);
     if (char === "}" && offset > digits + 1) return { value, end: offset + 1 };
     // A character that is not a hex digit forces the value out of range, to raise the same error.
     value = /^[\da-fA-F]$/.test(char) ? 16 * value + Number.parseInt(char, 16) : MAX_RUNE + 1;
@@ -192,7 +193,7 @@ function readHex(pattern: string, start: number): ParseResult<number> {
 }
 
 /** Returns the character at an offset, or "" at the end of the pattern. */
-export function runeText(pattern: string, offset: number): string {
+export function characterAt(pattern: string, offset: number): string {
   const rune = pattern.codePointAt(offset);
   return rune === undefined ? "" : String.fromCodePoint(rune);
 }

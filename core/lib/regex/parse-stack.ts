@@ -1,11 +1,15 @@
 /**
- * The regex parser's stack of nodes and of markers for `(` and `|`. The order of operations is
- * Go's, because it decides how alternatives merge, and Loki's rewriting depends on the resulting
- * tree.
+ * The stack on which the regex parser (parse.ts) assembles its tree. It holds finished nodes, and
+ * markers for an open `(` and a pending `|`. After reading `x(ab|c`, it is, from the bottom:
+ *
+ *     literal x, marker (, literal ab, marker |, literal c
+ *
+ * Nodes are merged in the same order as in Go, because the way Loki rewrites a pattern depends on
+ * the shape of its tree.
  */
 
 import { EMPTY, isOneChar, type Node } from "./ast.ts";
-import { collapse, mergeAll, normalizeClass } from "./factor.ts";
+import { combineNodes, mergeSingleChars, normalizeClass } from "./factor.ts";
 import { getCaseVariants } from "./unicode.ts";
 
 export interface Flags {
@@ -112,7 +116,7 @@ export class NodeStack {
     this.#joinLiterals();
     const subs: Node[] = [];
     for (let top = this.popNode(); top !== undefined; top = this.popNode()) subs.push(top);
-    this.#items.push(subs.length === 0 ? EMPTY : collapse("concat", subs.reverse()));
+    this.#items.push(subs.length === 0 ? EMPTY : combineNodes("concat", subs.reverse()));
   }
 
   /**
@@ -153,7 +157,7 @@ export class NodeStack {
       this.#items.pop();
       top = this.#items.at(-1);
     }
-    return collapse("alternate", subs.reverse());
+    return combineNodes("alternate", subs.reverse());
   }
 
   /** Pushes the body of a non-capturing group, whose class may now reduce to a literal. */
@@ -173,7 +177,7 @@ function isChars(item: Item | undefined): item is Node | CharAlternatives {
 }
 
 function normalize(item: Node | CharAlternatives): Node {
-  if (item.kind === "chars") return mergeAll(item.list);
+  if (item.kind === "chars") return mergeSingleChars(item.list);
   return item.kind === "class" ? normalizeClass(item.ranges) : item;
 }
 

@@ -10,69 +10,71 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Node } from "./ast.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 
-/**
- * Asserts the tree of a pattern, written as `kind{content}`. `lit` is a literal, `cat` a
- * concatenation, `alt` an alternation, `cap` a capture and `cc` a class of hexadecimal ranges. The
- * prefix `n` marks a non-greedy repetition. SHORT lists the other abbreviations.
- */
-const check = (pattern: string, tree: string) =>
-  assert.equal(dump(parseRegex(pattern)), tree, pattern);
+/** Asserts the tree of a pattern, written as `kind{content}`. Class ranges are hexadecimal. */
+const assertTree = (pattern: string, tree: string) =>
+  assert.equal(printTree(parseRegex(pattern)), tree, pattern);
 
 test("parseRegex() parses concatenation and repetition", () => {
-  check("abc", "lit{abc}");
-  check("ab*", "cat{lit{a}star{lit{b}}}");
-  check("(?:ab)*c", "cat{star{lit{ab}}lit{c}}");
-  check("a{2,3}?", "nrep{2,3 lit{a}}");
-  check("a{2,}", "rep{2,-1 lit{a}}");
-  check("a{,2}", "lit{a{,2}}");
-  check("(?U)a+b+?", "cat{nplus{lit{a}}plus{lit{b}}}");
-  check("^a$", "cat{bot{}lit{a}eot{}}");
-  check("(?m)^a$", "cat{bol{}lit{a}eol{}}");
-  check("\\Aa\\z\\b\\B", "cat{bot{}lit{a}eot{}wb{}nwb{}}");
-  check("a.c", "cat{lit{a}dnl{}lit{c}}");
-  check("(?s)a.c", "cat{lit{a}dot{}lit{c}}");
-  check("\\Qa.b\\E+", "cat{lit{a.}plus{lit{b}}}");
-  check("(?i:a)b", "cat{litfold{A}lit{b}}");
-  check("(?P<m>a)(b)", "cat{cap{m:lit{a}}cap{lit{b}}}");
-  check("", "emp{}");
+  assertTree("abc", "literal{abc}");
+  assertTree("ab*", "concat{literal{a}star{literal{b}}}");
+  assertTree("(?:ab)*c", "concat{star{literal{ab}}literal{c}}");
+  assertTree("a{2,3}?", "lazy-repeat{2,3 literal{a}}");
+  assertTree("a{2,}", "repeat{2,-1 literal{a}}");
+  assertTree("a{,2}", "literal{a{,2}}");
+  assertTree("(?U)a+b+?", "concat{lazy-plus{literal{a}}plus{literal{b}}}");
+  assertTree("^a$", "concat{beginText{}literal{a}endText{}}");
+  assertTree("(?m)^a$", "concat{beginLine{}literal{a}endLine{}}");
+  assertTree(
+    "\\Aa\\z\\b\\B",
+    "concat{beginText{}literal{a}endText{}wordBoundary{}noWordBoundary{}}",
+  );
+  assertTree("a.c", "concat{literal{a}anyNotNewline{}literal{c}}");
+  assertTree("(?s)a.c", "concat{literal{a}any{}literal{c}}");
+  assertTree("\\Qa.b\\E+", "concat{literal{a.}plus{literal{b}}}");
+  assertTree("(?i:a)b", "concat{literalAnyCase{A}literal{b}}");
+  assertTree("(?P<m>a)(b)", "concat{capture{m:literal{a}}capture{literal{b}}}");
+  assertTree("", "empty{}");
 });
 
 test("parseRegex() factors alternatives", () => {
-  check("foo|foobar", "cat{lit{foo}alt{emp{}lit{bar}}}");
-  check("err|error", "cat{lit{err}alt{emp{}lit{or}}}");
-  check("a|b", "cc{61-62}");
-  check("a|b|", "alt{cc{61-62}emp{}}");
-  check("abc|abd", "cat{lit{ab}cc{63-64}}");
-  check("foobar|foobaz", "cat{lit{fooba}cc{72 7a}}");
-  check("abc|x|abd", "alt{lit{abc}lit{x}lit{abd}}");
-  check("[ab]c|[ab]d", "cat{cc{61-62}cc{63-64}}");
-  check("a.b|a.c", "cat{lit{a}cat{dnl{}cc{62-63}}}");
-  check(".*b|.*c", "alt{cat{star{dnl{}}lit{b}}cat{star{dnl{}}lit{c}}}");
-  check("||", "emp{}");
-  check("foo||", "alt{lit{foo}emp{}}");
-  check(".|a", "dnl{}");
-  check(".|\\n", "dot{}");
-  check("a|a", "lit{a}");
+  assertTree("foo|foobar", "concat{literal{foo}alternate{empty{}literal{bar}}}");
+  assertTree("err|error", "concat{literal{err}alternate{empty{}literal{or}}}");
+  assertTree("a|b", "class{61-62}");
+  assertTree("a|b|", "alternate{class{61-62}empty{}}");
+  assertTree("abc|abd", "concat{literal{ab}class{63-64}}");
+  assertTree("foobar|foobaz", "concat{literal{fooba}class{72 7a}}");
+  assertTree("abc|x|abd", "alternate{literal{abc}literal{x}literal{abd}}");
+  assertTree("[ab]c|[ab]d", "concat{class{61-62}class{63-64}}");
+  assertTree("a.b|a.c", "concat{literal{a}concat{anyNotNewline{}class{62-63}}}");
+  assertTree(
+    ".*b|.*c",
+    "alternate{concat{star{anyNotNewline{}}literal{b}}concat{star{anyNotNewline{}}literal{c}}}",
+  );
+  assertTree("||", "empty{}");
+  assertTree("foo||", "alternate{literal{foo}empty{}}");
+  assertTree(".|a", "anyNotNewline{}");
+  assertTree(".|\\n", "any{}");
+  assertTree("a|a", "literal{a}");
 });
 
 test("parseRegex() reads classes", () => {
-  check("[a-c]", "cc{61-63}");
-  check("[^a-c]", "cc{0-60 64-10ffff}");
-  check("[]a-]", "cc{2d 5d 61}");
-  check("[a]", "lit{a}");
-  check("[Aa]", "litfold{A}");
-  check("[\\d.]", "cc{2e 30-39}");
-  check("\\D", "cc{0-2f 3a-10ffff}");
-  check("\\s", "cc{9-a c-d 20}");
-  check("[[:^digit:]]", "cc{0-2f 3a-10ffff}");
-  check("[[:word:]-]", "cc{2d 30-39 41-5a 5f 61-7a}");
-  check("\\pZ", "cc{20 a0 1680 2000-200a 2028-2029 202f 205f 3000}");
-  check("\\p{^Z}", dump(parseRegex("\\PZ")));
+  assertTree("[a-c]", "class{61-63}");
+  assertTree("[^a-c]", "class{0-60 64-10ffff}");
+  assertTree("[]a-]", "class{2d 5d 61}");
+  assertTree("[a]", "literal{a}");
+  assertTree("[Aa]", "literalAnyCase{A}");
+  assertTree("[\\d.]", "class{2e 30-39}");
+  assertTree("\\D", "class{0-2f 3a-10ffff}");
+  assertTree("\\s", "class{9-a c-d 20}");
+  assertTree("[[:^digit:]]", "class{0-2f 3a-10ffff}");
+  assertTree("[[:word:]-]", "class{2d 30-39 41-5a 5f 61-7a}");
+  assertTree("\\pZ", "class{20 a0 1680 2000-200a 2028-2029 202f 205f 3000}");
+  assertTree("\\p{^Z}", printTree(parseRegex("\\PZ")));
   // U+212A is the Kelvin sign, a case variant of `k`.
-  check("(?i)[k-l]", "cc{4b-4c 6b-6c 212a}");
-  check("(?i)k", "litfold{K}");
-  check("(?i)σ", "litfold{Σ}");
-  check("\\x41\\x{263a}\\101\\07\\n\\.\\_", "lit{A☺A\u0007\n._}");
+  assertTree("(?i)[k-l]", "class{4b-4c 6b-6c 212a}");
+  assertTree("(?i)k", "literalAnyCase{K}");
+  assertTree("(?i)σ", "literalAnyCase{Σ}");
+  assertTree("\\x41\\x{263a}\\101\\07\\n\\.\\_", "literal{A☺A\u0007\n._}");
 });
 
 test("parseRegex() rejects invalid patterns with Go's messages", () => {
@@ -159,44 +161,30 @@ test("getGroupNames() returns the names by index", () => {
   assert.deepEqual(names, ["", "m", "", "n"]);
 });
 
-/** Formats a tree in the notation of Go's parser tests. */
-function dump(node: Node): string {
+function printTree(node: Node): string {
   switch (node.kind) {
     case "literal":
-      return `lit${node.fold ? "fold" : ""}{${String.fromCodePoint(...node.runes)}}`;
+      return `literal${node.fold ? "AnyCase" : ""}{${String.fromCodePoint(...node.runes)}}`;
     case "class":
-      return `cc{${dumpRanges(node.ranges)}}`;
+      return `class{${printRanges(node.ranges)}}`;
     case "star":
     case "plus":
     case "quest":
-      return `${node.greedy ? "" : "n"}${node.kind}{${dump(node.sub)}}`;
+      return `${node.greedy ? "" : "lazy-"}${node.kind}{${printTree(node.sub)}}`;
     case "capture":
-      return `cap{${node.name === undefined ? "" : `${node.name}:`}${dump(node.sub)}}`;
+      return `capture{${node.name === undefined ? "" : `${node.name}:`}${printTree(node.sub)}}`;
     case "repeat":
-      return `${node.greedy ? "" : "n"}rep{${node.min},${node.max} ${dump(node.sub)}}`;
+      return `${node.greedy ? "" : "lazy-"}repeat{${node.min},${node.max} ${printTree(node.sub)}}`;
     case "concat":
-      return `cat{${node.subs.map(dump).join("")}}`;
+      return `concat{${node.subs.map(printTree).join("")}}`;
     case "alternate":
-      return `alt{${node.subs.map(dump).join("")}}`;
+      return `alternate{${node.subs.map(printTree).join("")}}`;
     default:
-      return `${SHORT[node.kind]}{}`;
+      return `${node.kind}{}`;
   }
 }
 
-const SHORT = {
-  noMatch: "no",
-  empty: "emp",
-  any: "dot",
-  anyNotNewline: "dnl",
-  beginLine: "bol",
-  endLine: "eol",
-  beginText: "bot",
-  endText: "eot",
-  wordBoundary: "wb",
-  noWordBoundary: "nwb",
-};
-
-function dumpRanges(ranges: readonly number[]): string {
+function printRanges(ranges: readonly number[]): string {
   const texts: string[] = [];
   for (let index = 0; index < ranges.length; index += 2) {
     const low = ranges[index]!;

@@ -3,7 +3,7 @@
  * pattern once and builds nodes on a stack (parse-stack.ts).
  */
 import { getChildren, isDeeperThan, type Node, repeatsAtMost } from "./ast.ts";
-import { readClass, readClassEscape, readEscape, runeText } from "./parse-class.ts";
+import { characterAt, readClass, readClassEscape, readEscape } from "./parse-class.ts";
 import { regexError } from "./parse-error.ts";
 import { type Flags, NodeStack, type OpenGroup, withFlags } from "./parse-stack.ts";
 import { getCaseVariants } from "./unicode.ts";
@@ -59,7 +59,7 @@ class Parser {
 
   /** Parses the element at an offset and returns the offset after it. */
   #parseElement(offset: number, previousRepeatOffset: number | undefined): number {
-    const char = runeText(this.#pattern, offset);
+    const char = characterAt(this.#pattern, offset);
     switch (char) {
       case "(":
         return this.#openGroup(offset);
@@ -151,7 +151,7 @@ class Parser {
       const fragment = /^\(\?(?:[imsU]*-)?[imsU]*/.exec(rest)![0];
       throw regexError(
         "invalid or unsupported Perl syntax",
-        fragment + runeText(rest, fragment.length),
+        fragment + characterAt(rest, fragment.length),
       );
     }
     const [all, on = "", off = "", end] = match;

@@ -1,6 +1,14 @@
 /**
- * Compiles a pattern to NFA instructions by Thompson's construction, from end to start so that each
- * successor is known. Captures are optional, since they do not affect whether there is a match.
+ * Compiles a regex's syntax tree to a program, the nondeterministic automaton (NFA) that dfa.ts and
+ * finder.ts run. For example, `a*b` becomes:
+ *
+ *     0  match
+ *     1  rune b, then 0
+ *     2  split: prefer 3, else 1      the program starts here
+ *     3  rune a, then 2
+ *
+ * This is Thompson's construction, from end to start so that each successor is already known.
+ * Captures are optional, since they do not affect whether there is a match.
  */
 
 import { type Assertion, getChildren, isNullable, type Node } from "./ast.ts";
@@ -104,7 +112,7 @@ class Compiler {
         return next;
       case "literal":
         return node.runes.reduceRight(
-          (out, rune) => this.#emitRune(getRuneRanges(rune, node.fold), out),
+          (successor, rune) => this.#emitRune(getRuneRanges(rune, node.fold), successor),
           next,
         );
       case "class":
@@ -126,7 +134,7 @@ class Compiler {
       case "repeat":
         return this.#emitRepeat(node, next);
       case "concat":
-        return node.subs.reduceRight((out, sub) => this.#emit(sub, out), next);
+        return node.subs.reduceRight((successor, sub) => this.#emit(sub, successor), next);
       case "alternate":
         return node.subs
           .map((sub) => this.#emit(sub, next))
@@ -164,15 +172,15 @@ class Compiler {
       return min > 0 ? once : this.#emitSplit(once, next, greedy);
     }
     // x{3,} compiles as xxx+, and x{2,4} as xx(x(x)?)?.
-    let out = next;
+    let successor = next;
     if (max < 0)
-      out = min === 0 ? this.#emitStar(sub, next, greedy) : this.#emitPlus(sub, next, greedy);
+      successor = min === 0 ? this.#emitStar(sub, next, greedy) : this.#emitPlus(sub, next, greedy);
     for (let copy = min; copy < max; copy++) {
-      out = this.#emitSplit(this.#emit(sub, out), next, greedy);
+      successor = this.#emitSplit(this.#emit(sub, successor), next, greedy);
     }
     // Emit the required copies. If the count is unbounded, the `x+` above already supplies one.
-    for (let copy = max < 0 ? 1 : 0; copy < min; copy++) out = this.#emit(sub, out);
-    return out;
+    for (let copy = max < 0 ? 1 : 0; copy < min; copy++) successor = this.#emit(sub, successor);
+    return successor;
   }
 
   /** Emits a split between entering and skipping a part. Greediness sets the priority. */
@@ -198,12 +206,12 @@ class Compiler {
     return this.#addInstruction(OP.rune, set, next);
   }
 
-  #addInstruction(op: number, arg: number, out: number): number {
+  #addInstruction(op: number, arg: number, successor: number): number {
     if (this.#opcodes.length >= MAX_INSTRUCTIONS) {
       throw regexError("expression too large", this.#pattern);
     }
     this.#args.push(arg);
-    this.#successors.push(out);
+    this.#successors.push(successor);
     return this.#opcodes.push(op) - 1;
   }
 }

@@ -1,6 +1,7 @@
 /**
- * Compares matching, literals and groups on random input with re2js, which is itself tested against
- * Go's regexp. Invalid UTF-8 and linear time are tested separately.
+ * Tests the RE2 regex engine. Its matches and groups on random patterns must equal those of the
+ * re2js library, which is itself tested against Go's regexp. Hand-written cases cover anchoring,
+ * invalid UTF-8, and patterns that make other engines slow.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -165,9 +166,9 @@ test("a regex exposes the literals that its matches must contain", () => {
   };
   check("level=(warn|error)", "level=");
   check("error|timeout|fail.*x", "error", "timeout", "fail");
-  check("(?i)error", ...[]);
+  check("(?i)error");
   check("(?i)error: 42", ": 42");
-  check("a*", ...[]);
+  check("a*");
   check("(abc)+x?", "abc");
   check("[ab]cd|e", "cd", "e");
   assert.deepEqual(compileRegex("a.*bcd").requiredLiteral, ENCODER.encode("bcd"));

@@ -13,7 +13,7 @@ import { NativeRegex } from "./native.ts";
 import { getGroupNames, parseRegex } from "./parse.ts";
 import { compileProgram } from "./program.ts";
 import { extractLiteralSets, extractLiterals, extractPrefix } from "./required-literals.ts";
-import { Needle } from "./substring-search.ts";
+import { SubstringSearch } from "./substring-search.ts";
 
 const ENCODER = new TextEncoder();
 
@@ -31,7 +31,7 @@ export class Regex {
   /** All strings that an anchored pattern matches, if there are few enough. */
   readonly #exactMatches: ReadonlySet<string> | undefined;
   readonly #dfa: Dfa;
-  readonly #requiredLiteralSearch: Needle | undefined;
+  readonly #requiredLiteralSearch: SubstringSearch | undefined;
   /** An anchored DFA, used if every match starts with `requiredLiteral`. */
   readonly #prefixDfa: Dfa | undefined;
   #literalSets: readonly (readonly string[])[] | undefined;
@@ -52,7 +52,7 @@ export class Regex {
     this.#exactMatches = anchored ? expandToLiteralSet(withoutAnchors(node)) : undefined;
     const program = compileProgram(node, text);
     this.#dfa = new Dfa(program, { pattern: text, anchored });
-    this.#requiredLiteralSearch = this.requiredLiteral && new Needle(this.requiredLiteral);
+    this.#requiredLiteralSearch = this.requiredLiteral && new SubstringSearch(this.requiredLiteral);
     const isPrefix =
       this.#requiredLiteralSearch !== undefined &&
       bytesEqual(this.requiredLiteral!, ENCODER.encode(extractPrefix(node)));

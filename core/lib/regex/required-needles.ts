@@ -1,7 +1,8 @@
 /**
- * Reduces a regex to needles (see bytes/needles.ts), so that a search kernel finds the lines on which
- * it may match. For example, `(?i)took \d{3,}ms|panic` requires `took ` with three digits, or `panic`,
- * in any case.
+ * Reduces a regex to needles: short fixed-length patterns that list the bytes accepted at each
+ * position. The WebAssembly line search (bytes/needles.ts) finds them quickly, so the regex runs
+ * only on lines that may match. For example, `(?i)took \d{3,}ms|panic` requires `took ` with three
+ * digits, or `panic`, in any case.
  */
 import { MAX_NEEDLE_BYTES, MAX_NEEDLES, type Needle } from "../bytes/needles.ts";
 import { utf8 } from "../bytes/text.ts";
@@ -31,12 +32,14 @@ export function extractNeedles(node: Node): RequiredNeedles {
   return joinParts(splitIntoParts(node));
 }
 
+/** Returns the needle for a plain substring search. */
 export function literalNeedles(bytes: Uint8Array): RequiredNeedles {
   // A needle lists the allowed bytes for each position. Each part here has one needle, with one
   // position that allows one byte.
   return joinParts(Array.from(bytes, (byte) => ({ ...EMPTY, needles: [[[byte]]] })));
 }
 
+/** Returns the needles of a pattern that matches if any of the alternatives does. */
 export function unionNeedles(alternatives: readonly RequiredNeedles[]): RequiredNeedles {
   const needles = alternatives.flatMap((alternative) => alternative.needles);
   if (needles.length > MAX_NEEDLES) return UNKNOWN;

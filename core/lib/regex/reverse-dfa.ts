@@ -10,7 +10,13 @@
  * context is the kind of character before it, which assertions such as `^` and `\b` need.
  */
 import { growArray } from "../bytes/copy.ts";
-import { BEFORE, classifyRune, conditionsAt, LOOK_AROUND, LOOK_AROUND_SETS } from "./assertions.ts";
+import {
+  CHAR_KIND,
+  classifyRune,
+  conditionsAt,
+  LOOK_AROUND,
+  LOOK_AROUND_SETS,
+} from "./assertions.ts";
 import { CONDITION, OP, type Program } from "./program.ts";
 import { type ClassSet, RuneClasses } from "./rune-classes.ts";
 import { stringFromUnits } from "./state-key.ts";
@@ -30,7 +36,10 @@ interface Edges {
 }
 
 /** Builds the reverse edges of either the rune-consuming instructions or the others. */
-function buildReverseEdges({ opcodes, args, successors }: Program, consumesRune: boolean): Edges {
+function buildReverseEdges(
+  { opcodes, args, successors }: Program,
+  { consumesRune }: { consumesRune: boolean },
+): Edges {
   const edges: [from: number, to: number][] = [];
   const starts = new Int32Array(opcodes.length + 1);
   for (let instruction = 0; instruction < opcodes.length; instruction++) {
@@ -66,7 +75,7 @@ function listEdgeTargets(liveSet: InstructionSet, { starts }: Edges): Int32Array
 const DEFAULT_CAPACITY = 1 << 20;
 /** This many states are kept regardless of size, since clearing more often would not help. */
 const MIN_ROWS = 16;
-const CHAR_KIND_COUNT = Object.keys(BEFORE).length;
+const CHAR_KIND_COUNT = Object.keys(CHAR_KIND).length;
 
 export class ReverseDfa {
   /** Incremented when the table is cleared, which invalidates all rows. */
@@ -81,7 +90,7 @@ export class ReverseDfa {
   readonly #runeEdges: Edges;
   readonly #epsilonEdges: Edges;
   /**
-   * The number of contexts, and thus of columns per class: 4 (the BEFORE values) with word or line
+   * The number of contexts, and thus of columns per class: 4 (the CHAR_KIND values) with word or line
    * assertions, 2 if only the start of the text matters, and otherwise 1.
    */
   readonly #contextCount: number;
@@ -114,17 +123,17 @@ export class ReverseDfa {
     this.#budget = new StepBudget(pattern);
     this.#classes = new RuneClasses(sets, pattern);
     this.#accepts = this.#classes.toClassSets(program.sets, pattern);
-    this.#runeEdges = buildReverseEdges(program, true);
-    this.#epsilonEdges = buildReverseEdges(program, false);
+    this.#runeEdges = buildReverseEdges(program, { consumesRune: true });
+    this.#epsilonEdges = buildReverseEdges(program, { consumesRune: false });
     const { count } = this.#classes;
     const hasBeginAssertion = (program.conditions & CONDITION.beginText) !== 0;
     if (looksAround) this.#contextCount = CHAR_KIND_COUNT;
     else this.#contextCount = hasBeginAssertion ? 2 : 1;
     this.#charKindByClass = Uint8Array.from({ length: count }, (_, classId) =>
-      looksAround ? classifyRune(this.#classes.sample(classId)) : BEFORE.other,
+      looksAround ? classifyRune(this.#classes.sample(classId)) : CHAR_KIND.other,
     );
     this.#contextByClass = Uint8Array.from({ length: count + 1 }, (_, classId) => {
-      if (classId === count) return BEFORE.begin;
+      if (classId === count) return CHAR_KIND.begin;
       // Without word or line assertions, all characters share the last context.
       return looksAround ? this.#charKindByClass[classId]! : this.#contextCount - 1;
     });
@@ -143,7 +152,7 @@ export class ReverseDfa {
     const context = this.#contextByClass[this.#classBefore(text, text.length)]!;
     const existing = this.#endRows[context]!;
     if (existing !== 0) return existing;
-    const conditions = conditionsAt(this.#contextToCharKind(context), BEFORE.other, true);
+    const conditions = conditionsAt(this.#contextToCharKind(context), CHAR_KIND.other, true);
     const row = this.internState(this.#computeClosure([], conditions));
     this.#endRows[context] = row;
     return row;
@@ -294,9 +303,9 @@ export class ReverseDfa {
   }
 
   #contextToCharKind(context: number): number {
-    return this.#contextCount === CHAR_KIND_COUNT || context === BEFORE.begin
+    return this.#contextCount === CHAR_KIND_COUNT || context === CHAR_KIND.begin
       ? context
-      : BEFORE.other;
+      : CHAR_KIND.other;
   }
 }
 

@@ -83,19 +83,22 @@ export class ClassSet {
   /**
    * The single member, or -1 if the set is empty. Sets with several members use `#bits` instead.
    */
-  readonly #only: number;
+  readonly #onlyMember: number;
   readonly #bits: Uint32Array | undefined;
 
   constructor(ids: ReadonlySet<number>, count: number) {
     const [first = -1] = ids;
-    this.#only = first;
+    this.#onlyMember = first;
     this.#bits = ids.size > 1 ? new Uint32Array((count >> 5) + 1) : undefined;
-    for (const id of this.#bits === undefined ? [] : ids) this.#bits![id >> 5]! |= 1 << (id & 31);
+    if (this.#bits === undefined) return;
+    for (const id of ids) this.#bits[id >> 5]! |= 1 << (id & 31);
   }
 
   has(id: number): boolean {
     const bits = this.#bits;
-    return bits === undefined ? id === this.#only : ((bits[id >> 5]! >>> (id & 31)) & 1) === 1;
+    return bits === undefined
+      ? id === this.#onlyMember
+      : ((bits[id >> 5]! >>> (id & 31)) & 1) === 1;
   }
 }
 

@@ -1,4 +1,7 @@
-/** Compares the matcher for simple patterns with the general regex, on generated patterns and texts. */
+/**
+ * Tests `SequenceMatcher`, the fast path that finds the groups of simple patterns such as
+ * `status=(\d+)` in undecoded bytes. It must agree with the general regex, or report "undecided".
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../sim/random.ts";

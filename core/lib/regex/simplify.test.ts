@@ -11,29 +11,29 @@ const createChecker = (mode: SimplifyMode) => (pattern: string, filter: string) 
   assert.equal(simplifyRegex(pattern, mode).map(print).join(" or "), filter, pattern);
 
 test("simplifyRegex() turns line filters into substring searches", () => {
-  const line = createChecker("line");
-  line("foo", "contains foo");
-  line("(foo)", "contains foo");
-  line("(?i)Foo", "contains foo in any case");
-  line("foo.*", "contains foo");
-  line(".*foo", "contains foo");
-  line(".*foo.*", "contains foo");
-  line("foo|bar", "contains foo or contains bar");
-  line("foo|foobar", "contains foo or contains foobar");
-  line("error|fail|timeout", "contains error or contains fail or contains timeout");
-  line(".*", "contains ");
-  line("foo|", "contains foo or contains ");
-  line("(?i).*(warn|fail).*", "contains warn in any case or contains fail in any case");
+  const assertLineFilter = createChecker("line");
+  assertLineFilter("foo", "contains foo");
+  assertLineFilter("(foo)", "contains foo");
+  assertLineFilter("(?i)Foo", "contains foo in any case");
+  assertLineFilter("foo.*", "contains foo");
+  assertLineFilter(".*foo", "contains foo");
+  assertLineFilter(".*foo.*", "contains foo");
+  assertLineFilter("foo|bar", "contains foo or contains bar");
+  assertLineFilter("foo|foobar", "contains foo or contains foobar");
+  assertLineFilter("error|fail|timeout", "contains error or contains fail or contains timeout");
+  assertLineFilter(".*", "contains ");
+  assertLineFilter("foo|", "contains foo or contains ");
+  assertLineFilter("(?i).*(warn|fail).*", "contains warn in any case or contains fail in any case");
   // The parser factors `bar|baz` into `ba[rz]`, and classes are not expanded.
-  line("foo(bar|baz).*", "regex foo(bar|baz).*");
-  line("foo(bar|quux).*", "contains foobar or contains fooquux");
-  line("foo(b.*|quux)", "contains foob or contains fooquux");
-  line("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
+  assertLineFilter("foo(bar|baz).*", "regex foo(bar|baz).*");
+  assertLineFilter("foo(bar|quux).*", "contains foobar or contains fooquux");
+  assertLineFilter("foo(b.*|quux)", "contains foob or contains fooquux");
+  assertLineFilter("foo(ab(cd|ef)|x)", "contains fooabcd or contains fooabef or contains foox");
 });
 
 test("simplifyRegex() keeps other patterns as regexes", () => {
-  const line = createChecker("line");
-  const assertUnchanged = (pattern: string) => line(pattern, `regex ${pattern}`);
+  const assertLineFilter = createChecker("line");
+  const assertUnchanged = (pattern: string) => assertLineFilter(pattern, `regex ${pattern}`);
   assertUnchanged("^foo");
   assertUnchanged("foo$");
   assertUnchanged("fo+");
@@ -50,17 +50,17 @@ test("simplifyRegex() keeps other patterns as regexes", () => {
 });
 
 test("simplifyRegex() turns label filters into comparisons", () => {
-  const label = createChecker("label");
-  label("foo", "equals foo");
-  label("foo|bar", "equals foo or equals bar");
-  label("foo.*", "prefix foo");
-  label(".*foo.*", "infix foo");
-  label("err|error", "equals err or equals error");
-  label("foo|.*bar", "equals foo or suffix bar");
-  label("x|", "equals x or equals ");
-  label(".*", "infix ");
+  const assertLabelFilter = createChecker("label");
+  assertLabelFilter("foo", "equals foo");
+  assertLabelFilter("foo|bar", "equals foo or equals bar");
+  assertLabelFilter("foo.*", "prefix foo");
+  assertLabelFilter(".*foo.*", "infix foo");
+  assertLabelFilter("err|error", "equals err or equals error");
+  assertLabelFilter("foo|.*bar", "equals foo or suffix bar");
+  assertLabelFilter("x|", "equals x or equals ");
+  assertLabelFilter(".*", "infix ");
   for (const pattern of ["fo+", "^foo", "foo.", ".+foo", "foo.*bar", "4..", "foobar|foobaz"]) {
-    label(pattern, `regex ${pattern}`);
+    assertLabelFilter(pattern, `regex ${pattern}`);
   }
 });
 

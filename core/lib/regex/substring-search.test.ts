@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { Needle } from "./substring-search.ts";
+import { SubstringSearch } from "./substring-search.ts";
 
 const ENCODER = new TextEncoder();
 
-test("Needle agrees with String.indexOf within its range", () => {
+test("SubstringSearch agrees with String.indexOf within its range", () => {
   const letters = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 24 });
   const needle = fc.string({ unit: fc.constantFrom("a", "b", "é"), maxLength: 4 });
   const property = fc.property(letters, needle, letters, (text, pattern, padding) => {
@@ -16,7 +16,7 @@ test("Needle agrees with String.indexOf within its range", () => {
     const start = ENCODER.encode(padding).length;
     const found = text.indexOf(pattern);
     const offset = found < 0 ? -1 : start + ENCODER.encode(text.slice(0, found)).length;
-    const search = new Needle(ENCODER.encode(pattern));
+    const search = new SubstringSearch(ENCODER.encode(pattern));
     assert.equal(search.indexOf(bytes, start, bytes.length - start), offset);
   });
   fc.assert(property, { seed: 21, numRuns: 2000 });
@@ -31,8 +31,8 @@ test("indexOf() gives up on needles that cause quadratic comparisons", () => {
   // A full search would take twenty billion steps. On giving up, `indexOf` returns the offset that
   // it reached, so the result is not -1 although the needle is absent.
   for (let round = 0; round < 100; round++) {
-    assert.ok(new Needle(needle).indexOf(text, 0, length) >= 0);
+    assert.ok(new SubstringSearch(needle).indexOf(text, 0, length) >= 0);
   }
   text.set(needle, 150_000);
-  assert.ok(new Needle(needle).indexOf(text, 0, length) <= 150_000);
+  assert.ok(new SubstringSearch(needle).indexOf(text, 0, length) <= 150_000);
 });

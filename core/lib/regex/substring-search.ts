@@ -7,7 +7,7 @@
 /** The comparison budget per byte of the searched range. */
 const MAX_COMPARISONS_PER_BYTE = 8;
 
-export class Needle {
+export class SubstringSearch {
   readonly bytes: Uint8Array;
   /**
    * How far the needle may move right, indexed by the text byte that is aligned with its last byte.

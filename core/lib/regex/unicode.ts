@@ -18,12 +18,14 @@ export function unicodeClass(name: string, fold: boolean): Ranges | undefined {
 
 /** Adds all case variants to the ranges. */
 export function foldRanges(ranges: Ranges): Ranges {
-  const guard = GUARDS.find((rune) => [-1, 0, 1].every((delta) => !hasRune(ranges, rune + delta)));
-  let inside = guard === undefined ? "" : escapeRune(guard);
+  const placeholder = PLACEHOLDER_RUNES.find((rune) =>
+    [-1, 0, 1].every((delta) => !hasRune(ranges, rune + delta)),
+  );
+  let classSource = placeholder === undefined ? "" : escapeRune(placeholder);
   for (let index = 0; index < ranges.length; index += 2) {
-    inside += `${escapeRune(ranges[index]!)}-${escapeRune(ranges[index + 1]!)}`;
+    classSource += `${escapeRune(ranges[index]!)}-${escapeRune(ranges[index + 1]!)}`;
   }
-  return getCachedRanges(`(?i)[${inside}]`)!.filter((bound) => bound !== guard);
+  return getCachedRanges(`(?i)[${classSource}]`)!.filter((bound) => bound !== placeholder);
 }
 
 /**
@@ -31,7 +33,7 @@ export function foldRanges(ranges: Ranges): Ranges {
  * contains nor touches. Without it, re2js would reduce `[Dd]` to a literal and hide the other case.
  * If neither qualifies, the class is already too large to be reduced.
  */
-const GUARDS = [0xe000, 0xf000];
+const PLACEHOLDER_RUNES = [0xe000, 0xf000];
 
 const VARIANT_CACHE = new Map<number, readonly number[]>();
 

@@ -1,6 +1,8 @@
 /**
- * Defines what each search term means, as conditions that LogQL can test: on the text of a line, or
- * on a label. LogQL cannot negate a group, so negations are moved down to the single conditions.
+ * Users can type a search such as `timeout -debug status>=500` instead of LogQL. This file is the
+ * step between parsing it (parse.ts) and printing LogQL (translate.ts). It defines what each term
+ * means, as conditions on the text of a line or on a label. LogQL cannot negate a group, so
+ * negations are moved down to the single conditions.
  */
 
 import { quote } from "../../lib/go/quote.ts";

@@ -1,7 +1,7 @@
 /**
- * Tests the search syntax by running its LogQL on stored lines. The expected result comes from a
- * direct evaluation: each generated search carries a plain function over the values from which a
- * line was generated.
+ * Tests the search syntax, such as `timeout -debug status>=500`, by translating it to LogQL and
+ * running that on stored lines. Each generated search comes with a JavaScript predicate that gives
+ * the expected result.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -129,7 +129,10 @@ function generateSearch(random: Random, depth: number): GeneratedSearch {
   ]);
 }
 
-function store(samples: readonly Partial<Sample>[], layout = INDEXED): Promise<Querier> {
+function createQuerierWith(
+  samples: readonly Partial<Sample>[],
+  layout = INDEXED,
+): Promise<Querier> {
   const entries = samples.map(({ line = "", app = "web", metadata = {} }, index) => ({
     labels: createLabels({ app }),
     time: EPOCH + SECOND + BigInt(index) * 1_000_000n,
@@ -158,7 +161,7 @@ async function countLines(querier: Querier, query: string): Promise<number> {
 test("generated searches find and count the same lines as a direct evaluation", async () => {
   const random = new Random(1);
   const samples = Array.from({ length: 120 }, (_, index) => generateSample(random, index));
-  const queriers = [await store(samples, MEMORY), await store(samples)];
+  const queriers = [await createQuerierWith(samples, MEMORY), await createQuerierWith(samples)];
   for (let round = 0; round < 120; round++) {
     const { text, matches } = generateSearch(random, round % 3);
     // The result must be the same whether or not `app` is known to be a stream label.
@@ -178,7 +181,7 @@ test("index segments spare common searches from reading the lines that do not ma
   }));
   const line = '{"msg":"Timeout of order_id=4711, 00f067aa0ba902b7","status":502,"user":"ann"}';
   const metadata = { detected_level: "error", request: "4bf92f3577b34da6" };
-  const querier = await store([...routine, { line, metadata }]);
+  const querier = await createQuerierWith([...routine, { line, metadata }]);
   for (const text of [
     "timeout",
     "time*",
@@ -201,12 +204,15 @@ test("index segments spare common searches from reading the lines that do not ma
 });
 
 test("pruning keeps lines whose label comes from elsewhere than the regexp stage", async () => {
-  const querier = await store([
+  const querier = await createQuerierWith([
     { line: "needle" },
     { line: "metadata", metadata: { the_name: "x" } },
   ]);
   // `| json` extracts `the_name` from both lines, although neither contains that text.
-  const parsed = await store([{ line: '{"the":{"name":1}}' }, { line: '{"th\\u0065_name":1}' }]);
+  const parsed = await createQuerierWith([
+    { line: '{"the":{"name":1}}' },
+    { line: '{"th\\u0065_name":1}' },
+  ]);
   const query = '{app="web"} | json | regexp "(?P<the_name>needle)" | the_name!=""';
   assert.equal((await findLines(querier, query)).lines.length, 2);
   assert.equal((await findLines(parsed, query)).lines.length, 2);
@@ -214,7 +220,7 @@ test("pruning keeps lines whose label comes from elsewhere than the regexp stage
 
 test("text that only resembles syntax is searched for as it is", async () => {
   const lines = ["List<String>", '{"status":500}', "/users/{id}", "YWI==", "a->b", "x***", "-"];
-  const querier = await store(lines.map((line) => ({ line })));
+  const querier = await createQuerierWith(lines.map((line) => ({ line })));
   for (const text of lines) {
     const found = await findLines(querier, compileSearch(splitInput(text)));
     assert.deepEqual(found.lines, lines.filter((line) => line.includes(text)).sort());
@@ -223,7 +229,7 @@ test("text that only resembles syntax is searched for as it is", async () => {
 
 test("words start after colour codes and escaped newlines", async () => {
   const lines = ["\x1b[36mtimeout=5\x1b[0m", '{"msg":"failed\\ntimeout=5"}'];
-  const querier = await store(lines.map((line) => ({ line })));
+  const querier = await createQuerierWith(lines.map((line) => ({ line })));
   for (const text of ["time*", "timeout=5"])
     assert.deepEqual((await findLines(querier, compileSearch(splitInput(text)))).lines, lines);
 });

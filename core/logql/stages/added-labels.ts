@@ -1,13 +1,15 @@
 /**
- * Stores the labels that structured metadata and pipeline stages have added to the current row. A
- * label is addressed either by `id`, the integer that NameTable assigns to its name, or by `slot`,
- * its position in this store. A parsed value is first recorded as a byte range of the line,
- * together with a form that says how to decode it. The range is decoded on first use, because most
- * rows are dropped before their values are needed.
+ * Stores the labels that structured metadata and pipeline stages, such as `| json`, have added to
+ * the log entry (row) that is being processed.
+ *
+ * Most rows are dropped before their values are needed. A parser therefore records only the byte
+ * range of a value in the line, and how to decode it (`ValueForm`). It is decoded on first use.
+ *
+ * Callers name a label by `id`, the integer that NameTable assigns to its name.
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
-import { cleanText, hashText, ValueCache } from "./decode-text.ts";
+import { hashText, sanitizeText, ValueCache } from "./decode-text.ts";
 import { matchesAt } from "./find-bytes.ts";
 import { unescapeText } from "./json-unescape.ts";
 
@@ -19,12 +21,12 @@ export const PARSED = 2;
 /** The form of a value that has already been decoded to a string. */
 const DECODED = 0;
 /** The form of a raw value without escapes. Decoding turns invalid UTF-8 into spaces. */
-export const CLEAN = 1;
+export const RAW_SANITIZED = 1;
 /** The form of a raw value that is decoded verbatim. */
-export const EXACT = 2;
+export const RAW_VERBATIM = 2;
 /** The form of a raw value with JSON escapes. An invalid escape makes the value empty. */
 export const JSON_ESCAPED = 3;
-export type ValueForm = typeof CLEAN | typeof EXACT | typeof JSON_ESCAPED;
+export type ValueForm = typeof RAW_SANITIZED | typeof RAW_VERBATIM | typeof JSON_ESCAPED;
 
 const INITIAL_CAPACITY = 32;
 
@@ -69,7 +71,7 @@ export class AddedLabels {
    * [start(slot), end(slot)) of the line's buffer.
    */
   isPlain(slot: number): boolean {
-    return this.#forms[slot] === CLEAN || this.#forms[slot] === EXACT;
+    return this.#forms[slot] === RAW_SANITIZED || this.#forms[slot] === RAW_VERBATIM;
   }
 
   start(slot: number): number {
@@ -188,14 +190,14 @@ export class AddedLabels {
     const end = this.#ends[slot]!;
     const form = this.#forms[slot];
     if (form === JSON_ESCAPED) {
-      const text = cleanText(unescapeText(this.#text, start, end) ?? "");
+      const text = sanitizeText(unescapeText(this.#text, start, end) ?? "");
       this.#values[slot] = text;
       this.#hashes[slot] = hashText(text);
     } else {
       this.#values[slot] =
-        form === EXACT
-          ? this.#valueCache.exact(this.#text, start, end)
-          : this.#valueCache.clean(this.#text, start, end);
+        form === RAW_VERBATIM
+          ? this.#valueCache.getVerbatim(this.#text, start, end)
+          : this.#valueCache.getSanitized(this.#text, start, end);
       this.#hashes[slot] = this.#valueCache.hash;
     }
     this.#forms[slot] = DECODED;

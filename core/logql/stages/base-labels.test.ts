@@ -34,5 +34,5 @@ test("label lookup does not scan the names of all other streams", () => {
     assert.deepEqual(values, ["a", `v${streamIndex}`, undefined]);
   }
   // Each stream looks up at most 256 names to fill its cache, and a few more directly.
-  assert.ok(names.lookups < 300 * streamCount, `${names.lookups} looks`);
+  assert.ok(names.lookups < 300 * streamCount, `${names.lookups} lookups`);
 });

@@ -1,7 +1,10 @@
 /**
- * Tests two optimizations against plain row-by-row processing. Field prefilters drop rows of a block
- * before `json` or `logfmt` parses them. Row grouping, enabled by the `metadataNames` option,
- * runs the stages once per distinct metadata value or capture instead of once per row.
+ * Tests two shortcuts that a pipeline takes on a block of log lines (rows), by comparing them with
+ * running all stages on every row.
+ *
+ * A field prefilter handles queries such as `| json | status >= 500`: it scans for the one field
+ * and drops rows before the parser runs. Row grouping handles metric queries: rows with equal
+ * metadata or equal regex captures get the same labels, so the stages run once per group.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -20,7 +23,7 @@ import { splitTail } from "./pipeline.ts";
 import { compileExtractor, pushGrouping } from "./sample-extractor.ts";
 import { StageRunner } from "./stage-runner.ts";
 import { blockOf, streamOf, type TestEntry } from "./testing/blocks.ts";
-import { damage, generateJsonLine, JSON_PIPELINES } from "./testing/json-lines.ts";
+import { corruptSometimes, generateJsonLine, JSON_PIPELINES } from "./testing/json-lines.ts";
 
 test("JSON prefilters keep every row that passes the stages, and drop most others", () => {
   const random = new Random(1);
@@ -95,7 +98,10 @@ test("logfmt prefilters keep every row that passes the stages, and drop most oth
     random.pick(keys) + (random.chance(0.9) ? `=${random.pick(values)}` : "");
   const entries = Array.from({ length: 3000 }, () => ({
     time: 0n,
-    line: damage(random, Array.from({ length: random.int(0, 6) }, generatePair).join(" ")),
+    line: corruptSometimes(
+      random,
+      Array.from({ length: random.int(0, 6) }, generatePair).join(" "),
+    ),
   }));
   for (const flag of ["", "--strict", "--keep-empty"]) {
     for (const filter of ["status >= 500", "status != 200", "a_b > 1s", 'a_b="500"']) {
@@ -121,13 +127,14 @@ test("grouping rows by metadata value yields the same samples as processing each
     // reserved.
     const names = ["a", random.pick(["id", "id", "b", "app", "__error__"])];
     // Most rounds have three distinct values. In every 50th, nearly all values differ.
-    const values = round % 50 === 0 ? 5000 : 3;
-    const entries = Array.from({ length: values > 3 ? 400 : 30 }, () => ({
+    const isMostlyUnique = round % 50 === 0;
+    const valueCount = isMostlyUnique ? 5000 : 3;
+    const entries = Array.from({ length: isMostlyUnique ? 400 : 30 }, () => ({
       time: 0n,
       line: "x".repeat(random.int(0, 9)),
       // In odd rounds each row has exactly one pair; in even rounds it has up to two.
       metadata: (round % 2 ? [random.pick(names)] : names.filter(() => random.chance(0.8))).map(
-        (name) => [name, random.chance(0.02) ? "" : `${random.int(0, values)}`] as const,
+        (name) => [name, random.chance(0.02) ? "" : `${random.int(0, valueCount)}`] as const,
       ),
     }));
     const stages = random.pick(["", '| a!="1"', "| a > 0", '|= "xxx"', "| label_format b=a"]);

@@ -22,13 +22,13 @@ const PIPELINE_OPTIONS = { search: portableSearch };
 
 for (const file of readdirSync(FOLDER).filter((name) => name.endsWith(".test"))) {
   for (const testCase of parseCases(file, readFileSync(new URL(file, FOLDER), "utf8"))) {
-    test(`${testCase.place} ${testCase.text} ${testCase.about}`, () => runCase(testCase));
+    test(`${testCase.location} ${testCase.text} ${testCase.description}`, () => runCase(testCase));
   }
 }
 
 function runCase(testCase: Case): void {
-  if (testCase.fails !== undefined) {
-    assert.throws(() => compile(testCase), { message: testCase.fails });
+  if (testCase.compileError !== undefined) {
+    assert.throws(() => compile(testCase), { message: testCase.compileError });
     return;
   }
   const run = compile(testCase);
@@ -40,7 +40,7 @@ function runCase(testCase: Case): void {
         () => run(line),
         (error: Error) => error.message.startsWith(message),
       );
-    } else assert.equal(run(line), formatExpected(testCase.stream, line, outcome), line.place);
+    } else assert.equal(run(line), formatExpected(testCase.stream, line, outcome), line.location);
   }
 }
 

@@ -1,8 +1,12 @@
 /**
- * Compiles the stages of a query into an executable program with two parts. The line filters that
- * see the stored line come first, and run on a whole block of rows at once. All other stages then
- * run on each remaining row. Each parser also gets early filters: copies of later label filters
- * that it applies as soon as it has extracted their label, so that it can abandon a rejected line.
+ * Compiles the stages of a LogQL pipeline, such as `|= "GET" | json | status >= 500`, into objects
+ * that run them on log entries (rows). The result has two parts:
+ *
+ *   1. Line filters that see the stored line, here `|= "GET"`, run on a whole block of rows at once.
+ *   2. The other stages run on each remaining row.
+ *
+ * Each parser also gets early filters, which are copies of later label filters. Here `json` tests
+ * `status >= 500` as soon as it has read that field, and abandons the line if it fails.
  */
 
 import { BadRequest } from "../../model/errors.ts";
@@ -24,7 +28,7 @@ import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
 import { PatternStage } from "./pattern.ts";
 import { RegexpStage } from "./regexp.ts";
-import { type LokiStage, reorder, type StageGroup, type WorkStage } from "./reorder.ts";
+import { type LokiStage, type NonLineFilterStage, reorder, type StageGroup } from "./reorder.ts";
 import type { Row, RowStage } from "./row.ts";
 import type { StageTemplateOptions } from "./template.ts";
 import { TRAITS } from "./traits.ts";
@@ -91,8 +95,8 @@ class SetEarlyFiltersStage implements RowStage {
   readonly labelsOnly = true;
   readonly #filters: EarlyFilters;
 
-  constructor(tests: EarlyFilters) {
-    this.#filters = tests;
+  constructor(predicates: EarlyFilters) {
+    this.#filters = predicates;
   }
 
   run({ labels }: Row): boolean {
@@ -102,16 +106,16 @@ class SetEarlyFiltersStage implements RowStage {
 }
 
 /** Compiles the early filters of a parser into an array indexed by label name ID. */
-function compileEarlyFilters(parser: WorkStage, { hints, names }: Context): EarlyFilters {
-  const tests: (LabelPredicate | undefined)[] = [];
+function compileEarlyFilters(parser: NonLineFilterStage, { hints, names }: Context): EarlyFilters {
+  const predicates: (LabelPredicate | undefined)[] = [];
   for (const [name, filter] of hints.getEarlyFilters(parser)) {
     const test = compileLabelFilter(filter, names);
-    tests[names.id(name)] =
+    predicates[names.id(name)] =
       // A string filter never sets an error, so it needs no wrapper.
       hints.allowsEarlyErrors || filter.kind === "string" ? test : suppressErrors(test);
   }
   // Copying replaces the holes of the sparse array with undefined.
-  return Array.from(tests);
+  return Array.from(predicates);
 }
 
 /**
@@ -142,7 +146,7 @@ export function createBuilderHints(hints: ParserHints, names: NameTable): Builde
   };
 }
 
-function buildStage(stage: WorkStage, { hints, names, templates }: Context): RowStage {
+function buildStage(stage: NonLineFilterStage, { hints, names, templates }: Context): RowStage {
   switch (stage.kind) {
     case "json":
       return stage.extractions.length > 0

@@ -1,8 +1,11 @@
-/** Tests Go-compatible decoding of invalid UTF-8, and the value cache. */
+/**
+ * Tests how the bytes of a log line become label values: invalid UTF-8 must be replaced as Go does
+ * it, and `ValueCache`, which reuses the strings of repeated values, must not change the result.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { cleanText, decodeClean, decodeText, hashText, ValueCache } from "./decode-text.ts";
+import { decodeSanitized, decodeText, hashText, sanitizeText, ValueCache } from "./decode-text.ts";
 
 const bytes = (...list: number[]): Uint8Array => Uint8Array.from(list);
 
@@ -18,10 +21,10 @@ test("decodeText() replaces each invalid byte with U+FFFD", () => {
   check(bytes(0xef, 0xbb, 0xbf, 0x61), "\ufeffa"); // A byte order mark is preserved.
 });
 
-test("decodeClean() replaces invalid bytes and U+FFFD with spaces", () => {
+test("decodeSanitized() replaces invalid bytes and U+FFFD with spaces", () => {
   const input = bytes(0x61, 0xff, 0xef, 0xbf, 0xbd);
-  assert.equal(decodeClean(input, 0, input.length), "a  ");
-  assert.equal(cleanText("x\ufffd"), "x ");
+  assert.equal(decodeSanitized(input, 0, input.length), "a  ");
+  assert.equal(sanitizeText("x\ufffd"), "x ");
 });
 
 test("ValueCache returns the decoded text and its hash", () => {
@@ -31,9 +34,9 @@ test("ValueCache returns the decoded text and its hash", () => {
   fc.assert(
     fc.property(fc.oneof(short, fc.string({ unit: "grapheme", maxLength: 60 })), (text) => {
       const input = encoder.encode(`<${text}>`);
-      assert.equal(cache.exact(input, 1, input.length - 1), text);
+      assert.equal(cache.getVerbatim(input, 1, input.length - 1), text);
       assert.equal(cache.hash, hashText(text));
-      assert.equal(cache.clean(input, 1, input.length - 1), cleanText(text));
+      assert.equal(cache.getSanitized(input, 1, input.length - 1), sanitizeText(text));
     }),
     { seed: 1, numRuns: 2000 },
   );

@@ -29,11 +29,11 @@ export function decodeText(bytes: Uint8Array, start: number, end: number): strin
 }
 
 /** Like `decodeText`, but replaces U+FFFD with a space, as Loki 3's parsers do. */
-export function decodeClean(bytes: Uint8Array, start: number, end: number): string {
-  return cleanText(decodeText(bytes, start, end));
+export function decodeSanitized(bytes: Uint8Array, start: number, end: number): string {
+  return sanitizeText(decodeText(bytes, start, end));
 }
 
-export function cleanText(text: string): string {
+export function sanitizeText(text: string): string {
   return text.includes(REPLACEMENT) ? text.replaceAll(REPLACEMENT, " ") : text;
 }
 
@@ -68,16 +68,18 @@ const CACHE_SLOTS = 4096;
 export class ValueCache {
   /** Allocated lazily, since most queries parse no values. */
   #texts: (string | undefined)[] | undefined;
-  /** The `hashText` of the string that `clean` or `exact` last returned. */
+  /** The `hashText` of the string that `getSanitized` or `getVerbatim` last returned. */
   hash = 0;
 
   /** Decodes for json and logfmt: invalid UTF-8 becomes a space. */
-  clean(bytes: Uint8Array, start: number, end: number): string {
-    return this.#getCached(bytes, start, end) ?? this.#recordHash(decodeClean(bytes, start, end));
+  getSanitized(bytes: Uint8Array, start: number, end: number): string {
+    return (
+      this.#getCached(bytes, start, end) ?? this.#recordHash(decodeSanitized(bytes, start, end))
+    );
   }
 
   /** Decodes verbatim, for pattern and regexp. */
-  exact(bytes: Uint8Array, start: number, end: number): string {
+  getVerbatim(bytes: Uint8Array, start: number, end: number): string {
     return this.#getCached(bytes, start, end) ?? this.#recordHash(decodeText(bytes, start, end));
   }
 

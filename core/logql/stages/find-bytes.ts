@@ -31,12 +31,12 @@ export function matchesAt(text: Uint8Array, needle: Uint8Array, offset: number):
 }
 
 /** A lookup table that lowercases ASCII letters and leaves other bytes unchanged. */
-export const FOLD = Uint8Array.from({ length: 256 }, (_, byte) =>
+export const ASCII_LOWERCASE = Uint8Array.from({ length: 256 }, (_, byte) =>
   byte >= 0x41 && byte <= 0x5a ? byte + 0x20 : byte,
 );
 
 /** Like `findBytes`, ignoring ASCII case. The needle must be lower case. */
-export function findFolded(
+export function findBytesIgnoringCase(
   text: Uint8Array,
   needle: Uint8Array,
   from: number,
@@ -48,12 +48,14 @@ export function findFolded(
   const last = end - size;
   let mismatchBudget = MAX_WASTED_COMPARISONS * (end - from);
   for (let offset = from; offset <= last; offset++) {
-    if (FOLD[text[offset]!] !== first) continue;
+    if (ASCII_LOWERCASE[text[offset]!] !== first) continue;
     let matched = 1;
-    while (matched < size && FOLD[text[offset + matched]!] === needle[matched]) matched++;
+    while (matched < size && ASCII_LOWERCASE[text[offset + matched]!] === needle[matched])
+      matched++;
     if (matched === size) return offset;
     mismatchBudget -= matched;
-    if (mismatchBudget < 0) return findLinear(text, needle, { from: offset, end, fold: FOLD });
+    if (mismatchBudget < 0)
+      return findLinear(text, needle, { from: offset, end, fold: ASCII_LOWERCASE });
   }
   return -1;
 }

@@ -64,7 +64,7 @@ function assertMatchesRecordings(
     const expr = parseRecordedQuery(recording);
     if (expr === undefined) continue;
     count++;
-    const actual = run(expr, recording, corpus);
+    const actual = runQuery(expr, recording, corpus);
     const expected = [recording, ...(recording.alt ? [{ ...recording, ...recording.alt }] : [])];
     const matchesLoki = expected.some((response) => matchesRecording(actual, response));
     // A known bug fails the test if it matches Loki; any other query fails if it differs.
@@ -87,7 +87,7 @@ function parseRecordedQuery({ path, params, body }: Recording): LogExpr | undefi
 }
 
 /** Returns the resulting streams, or the error message if the query fails. */
-function run(
+function runQuery(
   expr: LogExpr,
   { params }: Recording,
   corpus: readonly StreamBlock[],
@@ -107,7 +107,8 @@ function run(
       }));
     });
     const inRange = lines.filter(({ time }) => time >= start! && time < end!);
-    inRange.sort((a, b) => (backward ? -1 : 1) * (a.time < b.time ? -1 : 1));
+    const direction = backward ? -1 : 1;
+    inRange.sort((a, b) => direction * (a.time < b.time ? -1 : 1));
     const chosen = inRange.slice(0, Number(params.limit ?? 100));
     const streams = new Map<object, ResultStream>();
     for (const { time, set, line } of chosen) {
@@ -148,7 +149,12 @@ function describeDifference(actual: ResultStream[] | string, recording: Recordin
   const expectedJson = JSON.stringify(normalize(getExpected(recording)));
   let offset = 0;
   while (actualJson[offset] === expectedJson[offset] && offset < expectedJson.length) offset++;
-  return `${recording.id} ${recording.params.query}\n given …${actualJson.slice(Math.max(0, offset - 60), offset + 120)}\n want  …${expectedJson.slice(Math.max(0, offset - 60), offset + 120)}`;
+  const excerpt = (json: string) => json.slice(Math.max(0, offset - 60), offset + 120);
+  return [
+    `${recording.id} ${recording.params.query}`,
+    `actual   …${excerpt(actualJson)}`,
+    `expected …${excerpt(expectedJson)}`,
+  ].join("\n");
 }
 
 function readRecordings(name: "answers.json" | "answers-3x.json"): Recording[] {

@@ -15,7 +15,7 @@ const SIZE = 200_000;
  * Runs the stages on one line. Returns the number of labels (including the stream's `app`), the
  * resulting line and the value of `__error__`.
  */
-function run(stages: string, line: string): { labels: number; line: string; error: string } {
+function run(stages: string, line: string): { labelCount: number; line: string; error: string } {
   const expr = parseQuery(`{app="x"} ${stages}`) as LogExpr;
   const pipeline = compilePipeline(expr, { search: portableSearch }).forStream(
     streamOf({ app: "x" }),
@@ -23,14 +23,14 @@ function run(stages: string, line: string): { labels: number; line: string; erro
   const matched = pipeline.run(blockOf([{ time: 0n, line }]), { first: 0, end: 1 });
   const { labels } = matched.labelsOf(0);
   const error = labels.find(([name]) => name === "__error__")?.[1] ?? "";
-  return { labels: labels.length, line: matched.line(0), error };
+  return { labelCount: labels.length, line: matched.line(0), error };
 }
 
 test("json handles very deep nesting", () => {
   const open = run("| json", '{"a":'.repeat(SIZE));
   assert.equal(open.error, "JSONParserErr");
   const closed = run("| json", `${'{"a":'.repeat(SIZE)}1${"}".repeat(SIZE)}`);
-  assert.deepEqual(closed.labels, 1); // Too deep for a label.
+  assert.deepEqual(closed.labelCount, 1); // Too deep for a label.
   assert.equal(closed.error, "");
   const mixed = run("| json --arrays", `{"a":${'[{"b":'.repeat(SIZE)}`);
   assert.equal(mixed.error, "JSONParserErr");
@@ -39,9 +39,9 @@ test("json handles very deep nesting", () => {
 
 test("parsers handle many keys, long keys and long values", () => {
   const keys = Array.from({ length: 20_000 }, (_, key) => `"k${key}":1`);
-  assert.equal(run("| json", `{${keys.join(",")}}`).labels, 20_001);
-  assert.equal(run("| logfmt", `${"k".repeat(SIZE)}=1`).labels, 2);
-  assert.equal(run("| logfmt", `a="${'\\"'.repeat(SIZE)}"`).labels, 2);
+  assert.equal(run("| json", `{${keys.join(",")}}`).labelCount, 20_001);
+  assert.equal(run("| logfmt", `${"k".repeat(SIZE)}=1`).labelCount, 2);
+  assert.equal(run("| logfmt", `a="${'\\"'.repeat(SIZE)}"`).labelCount, 2);
 });
 
 test("decolorize handles repeated incomplete escapes", () => {
@@ -53,7 +53,7 @@ test("decolorize handles repeated incomplete escapes", () => {
 });
 
 test("logfmt handles long runs of quotes and equals signs", () => {
-  assert.equal(run("| logfmt", 'a="'.repeat(SIZE)).labels, 2);
+  assert.equal(run("| logfmt", 'a="'.repeat(SIZE)).labelCount, 2);
   for (const line of ['"'.repeat(SIZE), "=".repeat(SIZE), "a=b".repeat(SIZE)]) {
     assert.equal(run("| logfmt", line).error, "");
     assert.equal(run("| logfmt --strict", line).error, "LogfmtParserErr");

@@ -3,30 +3,28 @@
  * argument is an extraction, and the paths of all extractions are merged into a trie. The stage
  * makes one lenient pass over the line and descends only along the trie, so malformed JSON
  * elsewhere is ignored.
- *
- * `stringEnd` returns the offset of a closing quote, as its bitwise complement if the string has
- * escapes.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";
-import { cleanText, decodeClean } from "./decode-text.ts";
+import { decodeSanitized, sanitizeText } from "./decode-text.ts";
 import {
   CLOSE_ARRAY,
   CLOSE_OBJECT,
   COLON,
   COMMA,
   findContainerEnd,
-  JSON_DETAILS,
   JSON_ERROR,
-  NO_END,
+  JSON_ERROR_DETAILS,
   OPEN_ARRAY,
   OPEN_OBJECT,
   QUOTE,
+  quoteOffset,
   skipSpace,
   stringEnd,
   TOKEN_NULL,
   TOKEN_UNKNOWN,
   tokenEnd,
   tokenKind,
+  UNTERMINATED,
 } from "./json-scan.ts";
 import { unescapeText } from "./json-unescape.ts";
 import type { LabelBuilder } from "./label-builder.ts";
@@ -105,8 +103,8 @@ export class JsonExpressionStage implements RowStage {
         continue;
       }
       const closingQuote = stringEnd(text, offset + 1, end);
-      if (closingQuote === NO_END) return end;
-      const keyEnd = closingQuote < 0 ? ~closingQuote : closingQuote;
+      if (closingQuote === UNTERMINATED) return end;
+      const keyEnd = quoteOffset(closingQuote);
       const key = node.fields.size === 0 ? undefined : unescapeText(text, offset + 1, keyEnd);
       offset = skipSpace(text, keyEnd + 1, end);
       if (offset >= end || text[offset] !== COLON) continue;
@@ -143,7 +141,7 @@ export class JsonExpressionStage implements RowStage {
   #visitValue(node: PathNode, offset: number): number {
     const isWanted = node.targets.some((target) => this.#values[target] === undefined);
     if (offset >= this.#end) {
-      if (isWanted) this.#fail(JSON_DETAILS.malformed);
+      if (isWanted) this.#fail(JSON_ERROR_DETAILS.malformed);
       return offset;
     }
     if (isWanted) this.#capture(node.targets, offset);
@@ -155,7 +153,7 @@ export class JsonExpressionStage implements RowStage {
 
   #isValue(offset: number): boolean {
     const first = this.#text[offset];
-    if (first === QUOTE) return stringEnd(this.#text, offset + 1, this.#end) !== NO_END;
+    if (first === QUOTE) return stringEnd(this.#text, offset + 1, this.#end) !== UNTERMINATED;
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
       return findContainerEnd(this.#text, offset, this.#end) >= 0;
     }
@@ -171,8 +169,8 @@ export class JsonExpressionStage implements RowStage {
     const first = this.#text[offset];
     if (first === QUOTE) {
       const closingQuote = stringEnd(this.#text, offset + 1, this.#end);
-      if (closingQuote === NO_END) return this.#end;
-      return (closingQuote < 0 ? ~closingQuote : closingQuote) + 1;
+      if (closingQuote === UNTERMINATED) return this.#end;
+      return quoteOffset(closingQuote) + 1;
     }
     if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) return offset;
     const valueEnd = findContainerEnd(this.#text, offset, this.#end);
@@ -196,23 +194,25 @@ export class JsonExpressionStage implements RowStage {
     const first = text[offset];
     if (first === QUOTE) {
       const closingQuote = stringEnd(text, offset + 1, end);
-      if (closingQuote === NO_END) return this.#fail(JSON_DETAILS.string);
-      if (closingQuote >= 0) return decodeClean(text, offset + 1, closingQuote);
-      return cleanText(unescapeText(text, offset + 1, ~closingQuote) ?? "");
+      if (closingQuote === UNTERMINATED) return this.#fail(JSON_ERROR_DETAILS.string);
+      const hasEscapes = closingQuote < 0;
+      if (!hasEscapes) return decodeSanitized(text, offset + 1, closingQuote);
+      return sanitizeText(unescapeText(text, offset + 1, quoteOffset(closingQuote)) ?? "");
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
       const valueEnd = findContainerEnd(text, offset, end);
       const isObject = first === OPEN_OBJECT;
-      if (valueEnd < 0) return this.#fail(isObject ? JSON_DETAILS.object : JSON_DETAILS.array);
+      if (valueEnd < 0)
+        return this.#fail(isObject ? JSON_ERROR_DETAILS.object : JSON_ERROR_DETAILS.array);
       // Both keep their JSON text, but escapes are decoded only in an array.
       return isObject
-        ? decodeClean(text, offset, valueEnd)
-        : cleanText(unescapeText(text, offset, valueEnd) ?? "");
+        ? decodeSanitized(text, offset, valueEnd)
+        : sanitizeText(unescapeText(text, offset, valueEnd) ?? "");
     }
     const valueEnd = tokenEnd(text, offset, end);
     const kind = tokenKind(text, offset, valueEnd);
-    if (kind === TOKEN_UNKNOWN) return this.#fail(JSON_DETAILS.unknown);
-    return kind === TOKEN_NULL ? "" : decodeClean(text, offset, valueEnd);
+    if (kind === TOKEN_UNKNOWN) return this.#fail(JSON_ERROR_DETAILS.unknown);
+    return kind === TOKEN_NULL ? "" : decodeSanitized(text, offset, valueEnd);
   }
 
   #fail(details: string): string {

@@ -15,7 +15,7 @@ const BACKSLASH = 0x5c;
 export const JSON_ERROR = "JSONParserErr";
 
 /** The values of `__error_details__`. */
-export const JSON_DETAILS = {
+export const JSON_ERROR_DETAILS = {
   object: "Value looks like object, but can't find closing '}' symbol",
   array: "Value is array, but can't find closing ']' symbol",
   malformed: "Malformed JSON error",
@@ -36,8 +36,8 @@ export function skipSpace(text: Uint8Array, offset: number, end: number): number
 
 /**
  * Returns the offset of the closing quote of the string whose content starts at `offset`. If the string
- * contains escapes, the offset is returned as its bitwise complement. Returns NO_END if the string
- * is unterminated.
+ * contains escapes, the offset is returned as its bitwise complement. Returns UNTERMINATED if there
+ * is no closing quote.
  */
 export function stringEnd(text: Uint8Array, offset: number, end: number): number {
   while (offset < end) {
@@ -46,14 +46,19 @@ export function stringEnd(text: Uint8Array, offset: number, end: number): number
     if (byte === BACKSLASH) return escapedEnd(text, offset, end);
     offset++;
   }
-  return NO_END;
+  return UNTERMINATED;
 }
 
 /**
  * Marks an unterminated string. It is not -1, because a negative result means that the string has
  * escapes.
  */
-export const NO_END = 0x7fff_ffff;
+export const UNTERMINATED = 0x7fff_ffff;
+
+/** Returns the offset of the closing quote from a result of `stringEnd`, with or without escapes. */
+export function quoteOffset(stringEndResult: number): number {
+  return stringEndResult < 0 ? ~stringEndResult : stringEndResult;
+}
 
 function escapedEnd(text: Uint8Array, offset: number, end: number): number {
   while (offset < end) {
@@ -61,7 +66,7 @@ function escapedEnd(text: Uint8Array, offset: number, end: number): number {
     if (byte === QUOTE) return ~offset;
     offset += byte === BACKSLASH ? 2 : 1;
   }
-  return NO_END;
+  return UNTERMINATED;
 }
 
 /**
@@ -76,7 +81,7 @@ export function findContainerEnd(text: Uint8Array, offset: number, end: number):
     const byte = text[offset]!;
     if (byte === QUOTE) {
       const closing = stringEnd(text, offset + 1, end);
-      if (closing === NO_END) return -1;
+      if (closing === UNTERMINATED) return -1;
       offset = closing < 0 ? ~closing : closing;
     } else if (byte === open) depth++;
     else if (byte === close && --depth === 0) return offset + 1;
@@ -112,9 +117,10 @@ export function tokenKind(text: Uint8Array, offset: number, end: number): number
   return isWord(text, offset, end, NULL) ? TOKEN_NULL : TOKEN_UNKNOWN;
 }
 
-const TRUE = [0x74, 0x72, 0x75, 0x65];
-const FALSE = [0x66, 0x61, 0x6c, 0x73, 0x65];
-const NULL = [0x6e, 0x75, 0x6c, 0x6c];
+const toCharCodes = (word: string) => Array.from(word, (char) => char.charCodeAt(0));
+const TRUE = toCharCodes("true");
+const FALSE = toCharCodes("false");
+const NULL = toCharCodes("null");
 
 function isWord(text: Uint8Array, offset: number, end: number, word: readonly number[]): boolean {
   if (end - offset !== word.length) return false;

@@ -9,16 +9,15 @@
  * has escapes.
  */
 
-import { CLEAN, JSON_ESCAPED, type ValueForm } from "./added-labels.ts";
+import { JSON_ESCAPED, RAW_SANITIZED, type ValueForm } from "./added-labels.ts";
 import {
   CLOSE_ARRAY,
   CLOSE_OBJECT,
   COLON,
   COMMA,
   findContainerEnd,
-  JSON_DETAILS,
   JSON_ERROR,
-  NO_END,
+  JSON_ERROR_DETAILS,
   OPEN_ARRAY,
   OPEN_OBJECT,
   QUOTE,
@@ -28,6 +27,7 @@ import {
   TOKEN_VALUE,
   tokenEnd,
   tokenKind,
+  UNTERMINATED,
 } from "./json-scan.ts";
 import { unescapeText } from "./json-unescape.ts";
 import { type Key, type KeyBudget, KeyTable, newKeyBudget } from "./key-cache.ts";
@@ -36,7 +36,7 @@ import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
 import { wantsName, wantsNestedFields } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
-import { joinNames } from "./sanitize.ts";
+import { nestedLabelName } from "./sanitize.ts";
 
 export interface JsonOptions {
   /** An extension to Loki: array elements become labels with the suffixes `_0`, `_1`, … */
@@ -53,12 +53,12 @@ export const MAX_DEPTH = 128;
 const DONE = -100;
 const DROPPED = -101;
 const FAILURES = [
-  JSON_DETAILS.object,
-  JSON_DETAILS.array,
-  JSON_DETAILS.malformed,
-  JSON_DETAILS.string,
-  JSON_DETAILS.unknown,
-  JSON_DETAILS.escape,
+  JSON_ERROR_DETAILS.object,
+  JSON_ERROR_DETAILS.array,
+  JSON_ERROR_DETAILS.malformed,
+  JSON_ERROR_DETAILS.string,
+  JSON_ERROR_DETAILS.unknown,
+  JSON_ERROR_DETAILS.escape,
 ];
 const BAD_OBJECT = -1;
 const BAD_ARRAY = -2;
@@ -167,7 +167,7 @@ export class JsonStage implements RowStage {
     let key = this.#table.predict(text, start, end, QUOTE);
     if (key === undefined) {
       const closing = stringEnd(text, start, end);
-      if (closing === NO_END) return MALFORMED;
+      if (closing === UNTERMINATED) return MALFORMED;
       key = this.#table.find(text, start, closing < 0 ? ~closing : closing);
     }
     if (key.isInvalid) return BAD_ESCAPE;
@@ -180,10 +180,10 @@ export class JsonStage implements RowStage {
 
   #readString(text: Uint8Array, start: number, end: number): number {
     const closing = stringEnd(text, start, end);
-    if (closing === NO_END) return BAD_STRING;
+    if (closing === UNTERMINATED) return BAD_STRING;
     const valueEnd = closing < 0 ? ~closing : closing;
     if (!this.#key.isNeeded) return valueEnd + 1;
-    return this.#extract(closing < 0 ? JSON_ESCAPED : CLEAN, start, valueEnd, valueEnd + 1);
+    return this.#extract(closing < 0 ? JSON_ESCAPED : RAW_SANITIZED, start, valueEnd, valueEnd + 1);
   }
 
   #readScalar(text: Uint8Array, start: number, end: number): number {
@@ -192,7 +192,7 @@ export class JsonStage implements RowStage {
     if (kind === TOKEN_UNKNOWN) return UNKNOWN_VALUE;
     // A `null` yields no label.
     if (kind !== TOKEN_VALUE || !this.#key.isNeeded) return valueEnd;
-    return this.#extract(CLEAN, start, valueEnd, valueEnd);
+    return this.#extract(RAW_SANITIZED, start, valueEnd, valueEnd);
   }
 
   #extract(form: ValueForm, start: number, end: number, nextOffset: number): number {
@@ -239,7 +239,7 @@ export class JsonStage implements RowStage {
 
   #newKey(prefix: string, bytes: Uint8Array, depth: number): Key {
     const text = unescapeKey(bytes);
-    const name = joinNames(prefix, text ?? "");
+    const name = nestedLabelName(prefix, text ?? "");
     const isField = name !== "" && wantsName(this.#hints, name);
     const shouldDescend = depth < MAX_DEPTH - 1 && wantsNestedFields(this.#hints, name);
     return {

@@ -1,9 +1,10 @@
 /**
- * Builds the labels of the current row while the pipeline's stages run. The result is the stream's
- * labels (the base), plus those that structured metadata and stages add, minus the deleted ones.
- * Label names are passed as the integer IDs of a NameTable. When a parser extracts a label, the
- * builder immediately applies the query's filter on that label (an early filter), so that the
- * parser can abandon a rejected line.
+ * Holds the labels of one log entry (row) while the stages of a pipeline read and change them. They
+ * are the stream's labels (the base), plus those that structured metadata and stages add, minus the
+ * deleted ones. One builder is reused for all rows, and names are the integer IDs of a NameTable.
+ *
+ * When a parser extracts a label, the builder immediately applies the query's filter on that label
+ * (an early filter), so that the parser can abandon a rejected line.
  */
 
 import { AddedLabels, METADATA, type ValueForm } from "./added-labels.ts";

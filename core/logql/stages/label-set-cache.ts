@@ -1,15 +1,14 @@
 /**
- * Converts the labels of a processed row to an interned LabelSet, with one cache per stream. The
- * cache key is the row's difference from its stream: the labels that were added or deleted, each
- * with its name ID, value and origin (stream, metadata or parsed). A deleted name is stored as the
- * bitwise complement of its ID.
+ * After the pipeline stages have run on a log entry (row), its labels must become a sorted, shared
+ * LabelSet. Doing that from scratch for every row would dominate a query, so each stream has this
+ * cache. Its key is the row's difference from the stream: the labels that were added or deleted.
  *
- * There are two levels. A Shape is shared by the rows that differ in the same names, and holds the
- * sorted final names and where each value comes from. An Entry adds the values and holds the
- * finished set. A row with new values therefore needs no sorting.
+ * The cache has two levels. In the stream {app="x"}, `| logfmt` gives the lines `level=info` and
+ * `level=warn`:
  *
- * For example, in the stream {app="x"}, `| logfmt` gives the lines `level=info` and `level=warn` one
- * Shape (`app` from the stream, then `level` from the first added label) and an Entry each.
+ *   - one Shape, with the sorted names and where each value comes from (`app` from the stream,
+ *     `level` from the first added label), so that a row with new values needs no sorting;
+ *   - an Entry each, with the values and the finished set.
  */
 
 import { growArray } from "../../lib/bytes/copy.ts";
@@ -50,7 +49,7 @@ export class LabelSetCache {
   #lastEntry: Entry | undefined;
   #unchangedSet: LabelSet | undefined;
 
-  /** The current row's difference: added labels, and deleted names as complemented IDs. */
+  /** The current row's difference. A deleted name is stored as `~id`, which is negative. */
   #ids = new Int32Array(64);
   #hashes = new Int32Array(64);
   #origins = new Uint8Array(64);
@@ -253,6 +252,7 @@ export type Projection =
   | { readonly kind: "by"; readonly ids: readonly number[] }
   | { readonly kind: "without"; readonly ids: ReadonlySet<number> };
 
+/** Groups rows by their label names and by where each came from (stream, metadata or a parser). */
 export const SOURCES_GROUPING: Grouping = { without: true, names: [], bySource: true };
 
 /** Applies the "sources" projection to the labels of a stream. */

@@ -1,9 +1,11 @@
 /**
- * Compiles line filters into predicates on the bytes of a line. A filter matches a substring (`|=
- * "a"`), a regex (`|~ "b|c"`), a pattern (`|> "<_> d"`) or an address (`|= ip("10.0.0.0/8")`), and
- * may be negated. Simple regexes are reduced to substring searches. Other regexes and patterns get
- * prefilters: fast searches for literals that every matching line must contain. On large blocks, a
- * kernel runs first (see needle-search.ts).
+ * Compiles LogQL's line filters, and their negations, into predicates on the bytes of a line:
+ *
+ *     |= "a"  substring      |~ "b|c"  regex      |> "<_> d"  pattern      |= ip("10.0.0.0/8")
+ *
+ * Simple regexes are reduced to substring searches. Other regexes and patterns get prefilters: fast
+ * searches for literals that every matching line must contain. On large blocks of lines, a
+ * WebAssembly search runs first (see needle-search.ts).
  */
 
 import { rawBytes } from "../../lib/bytes/raw-text.ts";

@@ -20,11 +20,11 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const contains = (needle: string): LinePredicate =>
   new ContainsPredicate(portableSearch, utf8(needle));
 
-/** Returns the rows that match the predicate, or those that do not if `wanted` is false. */
-function selectRows(test: LinePredicate, block: Block, wanted = true): number[] {
+/** Returns the rows that match the predicate, or those that do not if `keepsMatches` is false. */
+function selectRows(test: LinePredicate, block: Block, keepsMatches = true): number[] {
   const selection = new Selection();
   selection.fill(0, block.rows);
-  selection.narrow(block, test, wanted);
+  selection.narrow(block, test, keepsMatches);
   return [...selection.copy()];
 }
 
@@ -50,10 +50,12 @@ test("block search matches line-by-line search", () => {
   const lines = fc.array(text, { minLength: 1, maxLength: 40 });
   const needle = fc.string({ unit: fc.constantFrom("a", "b"), minLength: 1, maxLength: 3 });
   fc.assert(
-    fc.property(lines, needle, text, fc.boolean(), (rows, wanted, filler, keep) => {
+    fc.property(lines, needle, text, fc.boolean(), (rows, substring, filler, keepsMatches) => {
       const block = blockOfLines(rows, filler);
-      const found = rows.flatMap((row, index) => (row.includes(wanted) === keep ? [index] : []));
-      assert.deepEqual(selectRows(contains(wanted), block, keep), found);
+      const expected = rows.flatMap((row, index) =>
+        row.includes(substring) === keepsMatches ? [index] : [],
+      );
+      assert.deepEqual(selectRows(contains(substring), block, keepsMatches), expected);
     }),
     { seed: 1, numRuns: 3000 },
   );

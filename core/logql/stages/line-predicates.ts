@@ -12,7 +12,7 @@
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
-import { findBytes, findFolded } from "./find-bytes.ts";
+import { findBytes, findBytesIgnoringCase } from "./find-bytes.ts";
 import type { BlockPredicate } from "./selection.ts";
 
 export interface LinePredicate extends BlockPredicate {
@@ -109,7 +109,7 @@ export class ContainsIgnoreCasePredicate implements LinePredicate {
   }
 
   test(text: Uint8Array, start: number, end: number): boolean {
-    return findFolded(text, this.needle, start, end) >= 0;
+    return findBytesIgnoringCase(text, this.needle, start, end) >= 0;
   }
 
   mark(block: Block, rows: Uint32Array, marks: Uint8Array): void {

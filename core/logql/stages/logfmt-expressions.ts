@@ -3,7 +3,7 @@
  * the listed keys under the given label names.
  */
 import type { Extraction } from "../syntax/ast-stages.ts";
-import { cleanText, decodeClean } from "./decode-text.ts";
+import { decodeSanitized, sanitizeText } from "./decode-text.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { decodeLogfmtKey, LOGFMT_ERROR } from "./logfmt.ts";
@@ -68,8 +68,8 @@ export class LogfmtExpressionStage implements RowStage {
 
   #extract({ text, labels }: Row, id: number): void {
     const { escaped, valueStart, valueEnd } = this.#scanner;
-    const value = escaped ? this.#scanner.unescape() : decodeClean(text, valueStart, valueEnd);
-    if (value !== undefined) labels.set(labels.resolveName(id), cleanText(value));
+    const value = escaped ? this.#scanner.unescape() : decodeSanitized(text, valueStart, valueEnd);
+    if (value !== undefined) labels.set(labels.resolveName(id), sanitizeText(value));
   }
 
   #createKey(bytes: Uint8Array): Key {

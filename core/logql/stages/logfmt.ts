@@ -3,8 +3,8 @@
  * labels.
  */
 
-import { CLEAN } from "./added-labels.ts";
-import { cleanText, decodeText } from "./decode-text.ts";
+import { RAW_SANITIZED } from "./added-labels.ts";
+import { decodeText, sanitizeText } from "./decode-text.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
 import { LogfmtScanner } from "./logfmt-scan.ts";
 import type { NameTable } from "./name-table.ts";
@@ -77,10 +77,10 @@ export class LogfmtStage implements RowStage {
     const { escaped, valueStart, valueEnd } = this.#scanner;
     if (escaped) {
       const text = this.#scanner.unescape();
-      return text === undefined || labels.extractText(id, cleanText(text));
+      return text === undefined || labels.extractText(id, sanitizeText(text));
     }
     if (valueStart === valueEnd && !this.#options.keepEmpty) return true;
-    return labels.extract(id, CLEAN, valueStart, valueEnd);
+    return labels.extract(id, RAW_SANITIZED, valueStart, valueEnd);
   }
 
   #createKeyTable(): KeyTable {

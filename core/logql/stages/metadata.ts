@@ -1,8 +1,13 @@
 /**
- * Adds a row's structured metadata to its labels. A block stores its metadata strings once, in
- * `symbols`, and refers to them by index. Pair p has its name index at `pairs[2 * p]` and its value
- * index at `pairs[2 * p + 1]`. Row r owns the pairs from `firsts[r]` up to, but excluding,
- * `firsts[r + 1]`. A name that the stream already has is renamed with the suffix `_extracted`.
+ * Makes a log entry's structured metadata visible to a query, by adding it to the entry's labels
+ * before the pipeline stages run. A name that the stream already has gets the suffix `_extracted`.
+ *
+ * A block stores metadata in columns. Two entries (rows) with `{a="x"}` and `{a="y"}` look like
+ * this:
+ *
+ *     symbols: ["a", "x", "y"]
+ *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
+ *     firsts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
 import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
@@ -11,14 +16,11 @@ import { hashText } from "./decode-text.ts";
 import { DETAILS, ERROR } from "./error-labels.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 
-/**
- * Sentinels used instead of a name ID. In order, they mean: not looked up yet, ignored, `__error__`
- * and `__error_details__`.
- */
+/** These stand in for the ID of a label name, which is never negative. */
 const UNRESOLVED = -1;
-const NO_LABEL = -2;
-const IS_ERROR = -3;
-const IS_DETAILS = -4;
+const IGNORED_NAME = -2;
+const ERROR_NAME = -3;
+const ERROR_DETAILS_NAME = -4;
 
 /** `group()` stores each group's number plus one in a byte. */
 export const MAX_GROUPS = 255;
@@ -56,7 +58,7 @@ export class MetadataReader {
     const pairsEnd = firsts[index + 1]!;
     let isAnyRenamed = false;
     for (let pair = firsts[index]!; pair < pairsEnd; pair++) {
-      if (this.#resolveId(pairs[2 * pair]!, labels) === NO_LABEL) continue;
+      if (this.#resolveId(pairs[2 * pair]!, labels) === IGNORED_NAME) continue;
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
     }
@@ -93,7 +95,7 @@ export class MetadataReader {
       for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
         const name = pairs[2 * pair]!;
         if (name !== onlyName) {
-          if (this.#resolveId(name, labels) === NO_LABEL) continue;
+          if (this.#resolveId(name, labels) === IGNORED_NAME) continue;
           if (onlyName >= 0) return undefined;
           onlyName = name;
         }
@@ -120,22 +122,22 @@ export class MetadataReader {
     const id = this.#resolveId(name, labels);
     const text = this.#symbols[value] ?? "";
     if (id >= 0) labels.setMetadata(id, text, this.#getHash(value, text));
-    else if (id === IS_ERROR) labels.error = text;
-    else if (id === IS_DETAILS) labels.details = text;
+    else if (id === ERROR_NAME) labels.error = text;
+    else if (id === ERROR_DETAILS_NAME) labels.details = text;
   }
 
   #resolveId(symbol: number, labels: LabelBuilder): number {
     // An out-of-range index reads as "", which is not a name.
-    if (symbol >= this.#symbols.length) return NO_LABEL;
+    if (symbol >= this.#symbols.length) return IGNORED_NAME;
     let id = this.#ids[symbol]!;
     if (id === UNRESOLVED) {
       const stored = this.#symbols[symbol]!;
       // Older versions of Loki stored names such as `http.method` as they were sent.
       const name = metadataName(stored);
-      if (stored === "") id = NO_LABEL;
-      else if (name === ERROR) id = IS_ERROR;
-      else if (name === DETAILS) id = IS_DETAILS;
-      else id = this.#wantedNames?.has(name) === false ? NO_LABEL : labels.names.id(name);
+      if (stored === "") id = IGNORED_NAME;
+      else if (name === ERROR) id = ERROR_NAME;
+      else if (name === DETAILS) id = ERROR_DETAILS_NAME;
+      else id = this.#wantedNames?.has(name) === false ? IGNORED_NAME : labels.names.id(name);
       this.#ids[symbol] = id;
     }
     return id;

@@ -1,4 +1,7 @@
-/** Tests the single-pass search for any of several literals in a line. */
+/**
+ * Tests `anyOf`, which runs a line filter with many alternatives, such as `|= "a" or "b" or …`, in
+ * one pass over the line instead of one pass for each.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
@@ -20,7 +23,7 @@ function passes(test: LinePredicate, line: string, padding = "ab"): boolean {
 }
 
 test("a multi-string search matches exactly when one of its strings does", () => {
-  const seen = new Set<boolean>();
+  const seenOutcomes = new Set<boolean>();
   for (let seed = 1; seed <= 400; seed++) {
     const random = new Random(seed);
     const word = (letters: string, size: number) =>
@@ -28,35 +31,35 @@ test("a multi-string search matches exactly when one of its strings does", () =>
     const shortest = random.int(1, 7);
     const words = (letters: string, count: number) =>
       Array.from({ length: count }, () => word(letters, shortest + random.int(0, 4)));
-    const exact = words("abBé\0", random.int(0, 60));
-    const folded = words("abc", random.int(1, 5));
+    const caseSensitive = words("abBé\0", random.int(0, 60));
+    const caseInsensitive = words("abc", random.int(1, 5));
     const combined = anyOf([
-      ...exact.map(contains),
-      ...folded.map((text) => new ContainsIgnoreCasePredicate(text)),
+      ...caseSensitive.map(contains),
+      ...caseInsensitive.map((text) => new ContainsIgnoreCasePredicate(text)),
     ]);
     for (let round = 0; round < 20; round++) {
       const line = word("abcABé\0", random.int(0, 30));
-      const want =
-        exact.some((text) => line.includes(text)) ||
-        folded.some((text) => line.toLowerCase().includes(text));
-      assert.equal(passes(combined, line), want, `seed ${seed}: ${line}`);
-      seen.add(want);
+      const expected =
+        caseSensitive.some((text) => line.includes(text)) ||
+        caseInsensitive.some((text) => line.toLowerCase().includes(text));
+      assert.equal(passes(combined, line), expected, `seed ${seed}: ${line}`);
+      seenOutcomes.add(expected);
     }
   }
   // Both matching and non-matching lines were generated.
-  assert.equal(seen.size, 2);
+  assert.equal(seenOutcomes.size, 2);
 });
 
 test("strings are tried individually only after many long partial matches", () => {
   let tries = 0;
-  class Counted extends ContainsPredicate {
+  class CountingPredicate extends ContainsPredicate {
     override test(text: Uint8Array, start: number, end: number): boolean {
       tries++;
       return super.test(text, start, end);
     }
   }
   const texts = Array.from({ length: 100 }, (_, number) => `${"a".repeat(500)}${number}!`);
-  const combined = anyOf(texts.map((text) => new Counted(portableSearch, utf8(text))));
+  const combined = anyOf(texts.map((text) => new CountingPredicate(portableSearch, utf8(text))));
   assert.deepEqual(
     [passes(combined, `x ${texts[42]} y`), passes(combined, "aaaa 7!"), tries],
     [true, false, 0],

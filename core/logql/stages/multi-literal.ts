@@ -6,7 +6,7 @@
  * case-insensitive search.
  */
 import type { Block } from "../../model/block.ts";
-import { FOLD } from "./find-bytes.ts";
+import { ASCII_LOWERCASE } from "./find-bytes.ts";
 import {
   AnyOfPredicate,
   ContainsIgnoreCasePredicate,
@@ -39,7 +39,7 @@ class MultiLiteralPredicate implements LinePredicate {
 
   /** Combines the given single-literal searches, whose needles must be non-empty. */
   constructor(predicates: readonly ContainsPredicate[] | readonly ContainsIgnoreCasePredicate[]) {
-    this.#fold = predicates[0] instanceof ContainsIgnoreCasePredicate ? FOLD : IDENTITY;
+    this.#fold = predicates[0] instanceof ContainsIgnoreCasePredicate ? ASCII_LOWERCASE : IDENTITY;
     this.#fallback = new AnyOfPredicate(predicates);
     for (const needle of predicates.map(({ needle }) => needle).sort(compareBytes)) {
       const last = this.#needles.at(-1);

@@ -1,4 +1,8 @@
-/** Compares the search kernels with the TypeScript predicates, on random regexes and lines. */
+/**
+ * Tests the WebAssembly fast path of regex line filters against plain TypeScript, on random regexes
+ * and lines. The fast path searches for needles, short patterns of which every match contains one.
+ * Exact needles decide the filter alone, and others only find candidate lines.
+ */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { searchLines } from "../../lib/bytes/scan-kernel.ts";

@@ -1,8 +1,11 @@
 /**
- * Runs line filters with the SIMD search kernels. A filter is reduced to needles (see
- * lib/bytes/needles.ts), of which every matching line contains one. If they are exact, the kernel
- * decides the filter. Otherwise it finds candidates for the filter's TypeScript predicate, which also
- * takes over wherever the kernel cannot run.
+ * Speeds up line filters such as `|~ "(?i)error.*timeout"` with a WebAssembly SIMD search (the
+ * kernel) over many lines at once.
+ *
+ * A filter is reduced to needles: short fixed-length patterns of which every matching line contains
+ * one, here `timeout` in any case. If the needles match exactly what the filter does, the kernel
+ * decides the filter. Otherwise it finds candidates for the filter's TypeScript predicate, which
+ * also takes over wherever the kernel cannot run.
  */
 import { encodeNeedles } from "../../lib/bytes/needles.ts";
 import { rawBytes } from "../../lib/bytes/raw-text.ts";

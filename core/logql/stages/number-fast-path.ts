@@ -15,34 +15,34 @@ const MAX_DIGITS = 15;
 const POWERS_OF_TEN = Array.from({ length: MAX_DIGITS + 1 }, (_, power) => 10 ** power);
 
 /**
- * The result of the last scan. For `59.08ms`, `digits` is 5908, `wholePart` is 59, `places` is 2
+ * The result of the last scan. For `59.08ms`, `digits` is 5908, `wholePart` is 59, `decimalPlaces` is 2
  * and `unitStart` is the offset of `ms`.
  */
 let digits = 0;
 let wholePart = 0;
-let places = 0;
+let decimalPlaces = 0;
 let unitStart = 0;
 
 /**
  * Scans a decimal number into the variables above. Returns false if it has no digits or too many.
  */
-function scan(bytes: Uint8Array, start: number, end: number): boolean {
+function scanDecimal(bytes: Uint8Array, start: number, end: number): boolean {
   let value = 0;
-  let point = -1;
+  let pointOffset = -1;
   let offset = start;
   for (; offset < end; offset++) {
     const byte = bytes[offset]!;
     if (byte >= 0x30 && byte <= 0x39) value = value * 10 + (byte - 0x30);
-    else if (byte === DOT && point < 0) {
-      point = offset;
+    else if (byte === DOT && pointOffset < 0) {
+      pointOffset = offset;
       wholePart = value;
     } else break;
   }
-  const hasPoint = point >= 0;
+  const hasPoint = pointOffset >= 0;
   const count = offset - start - (hasPoint ? 1 : 0);
   if (count === 0 || count > MAX_DIGITS) return false;
   digits = value;
-  places = hasPoint ? offset - point - 1 : 0;
+  decimalPlaces = hasPoint ? offset - pointOffset - 1 : 0;
   if (!hasPoint) wholePart = value;
   unitStart = offset;
   return true;
@@ -51,8 +51,8 @@ function scan(bytes: Uint8Array, start: number, end: number): boolean {
 export function parseFloatFast(bytes: Uint8Array, start: number, end: number): number {
   const isNegative = bytes[start] === MINUS;
   const first = isNegative ? start + 1 : start;
-  if (!scan(bytes, first, end) || unitStart !== end) return Number.NaN;
-  const value = digits / POWERS_OF_TEN[places]!;
+  if (!scanDecimal(bytes, first, end) || unitStart !== end) return Number.NaN;
+  const value = digits / POWERS_OF_TEN[decimalPlaces]!;
   return isNegative ? -value : value;
 }
 
@@ -65,10 +65,10 @@ const MAX_WHOLE = 1e9;
 
 /** Parses a duration with a single unit, such as `59.08ms`, into seconds. */
 export function parseSecondsFast(bytes: Uint8Array, start: number, end: number): number {
-  if (!scan(bytes, start, end)) return Number.NaN;
+  if (!scanDecimal(bytes, start, end)) return Number.NaN;
   const unit = parseDurationUnit(bytes, unitStart, end);
-  if (unit === 0 || wholePart >= MAX_WHOLE || places > 9) return Number.NaN;
-  const scale = POWERS_OF_TEN[places]!;
+  if (unit === 0 || wholePart >= MAX_WHOLE || decimalPlaces > 9) return Number.NaN;
+  const scale = POWERS_OF_TEN[decimalPlaces]!;
   const fraction = digits - wholePart * scale;
   // As in Go's time package, fractions of a nanosecond are truncated.
   const ns = wholePart * unit + Math.trunc(fraction * (unit / scale));
@@ -105,9 +105,9 @@ const LOWER_CASE_BIT = 0x20;
 
 /** Parses a size such as `347MB` into bytes. */
 export function parseSizeFast(bytes: Uint8Array, start: number, end: number): number {
-  if (!scan(bytes, start, end)) return Number.NaN;
+  if (!scanDecimal(bytes, start, end)) return Number.NaN;
   const unit = parseSizeUnit(bytes, unitStart, end);
-  const size = Math.trunc((digits / POWERS_OF_TEN[places]!) * unit);
+  const size = Math.trunc((digits / POWERS_OF_TEN[decimalPlaces]!) * unit);
   return unit === 0 || size >= 2 ** 64 ? Number.NaN : size;
 }
 

@@ -3,7 +3,7 @@
  * to the next literal and becomes a label.
  */
 
-import { EXACT } from "./added-labels.ts";
+import { RAW_VERBATIM } from "./added-labels.ts";
 import { ValueCache } from "./decode-text.ts";
 import { findBytes, matchesAt } from "./find-bytes.ts";
 import { extendLineKey } from "./line-grouper.ts";
@@ -47,7 +47,7 @@ export class PatternStage implements RowStage {
       const { id, terminator } = this.#steps[index]!;
       const found = terminator === undefined ? -1 : findBytes(text, terminator, offset, end);
       if (id >= 0)
-        key = extendLineKey(key, this.#values.exact(text, offset, found < 0 ? end : found));
+        key = extendLineKey(key, this.#values.getVerbatim(text, offset, found < 0 ? end : found));
       if (found < 0) break;
       offset = found + terminator!.length;
     }
@@ -66,7 +66,7 @@ export class PatternStage implements RowStage {
       // If the literal is missing, the capture takes the rest of the line.
       const valueEnd = found < 0 ? end : found;
       if (id >= 0) {
-        if (!labels.extract(id, EXACT, offset, valueEnd)) return false;
+        if (!labels.extract(id, RAW_VERBATIM, offset, valueEnd)) return false;
         if (labels.isComplete) return true;
       }
       if (found < 0) return true;

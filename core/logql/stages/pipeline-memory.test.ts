@@ -6,12 +6,12 @@ import { parseLogQuery } from "../syntax/parse.ts";
 import { compilePipeline } from "./pipeline.ts";
 import { blockOf, streamOf } from "./testing/blocks.ts";
 
-const OUTPUTS = {
+const OUTPUT_GROUPING_BY_SITUATION = {
   "every line has labels of its own": undefined,
   "all streams repeat the same label sets": { without: false, names: ["n"] },
 };
 
-for (const [situation, output] of Object.entries(OUTPUTS)) {
+for (const [situation, output] of Object.entries(OUTPUT_GROUPING_BY_SITUATION)) {
   test(`the caches of earlier streams are dropped if ${situation}`, () => {
     const log = parseLogQuery('{pod=~".+"} | logfmt');
     const pipeline = compilePipeline(log, { search: portableSearch, output });

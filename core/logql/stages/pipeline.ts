@@ -1,6 +1,11 @@
 /**
- * Runs a log query's stages over blocks, synchronously. Line filters process a whole block; the
- * remaining rows go through the other stages one by one.
+ * The entry point for running a log query's pipeline, such as `|= "GET" | json | status >= 500`, on
+ * blocks of stored log entries (rows):
+ *
+ *     const matched = compilePipeline(query, options).forStream(stream).run(block, rowRange);
+ *
+ * Line filters process a whole block, and the remaining rows go through the other stages one by
+ * one. Metric queries use sample-extractor.ts instead.
  */
 
 import { truncateArray } from "../../lib/bytes/copy.ts";

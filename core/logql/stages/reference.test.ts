@@ -1,6 +1,8 @@
 /**
- * Compares the block pipeline with the reference implementation on random, often malformed lines
- * and random stages. Results must not depend on block splits, direction or hints.
+ * Compares the optimized LogQL pipeline with a simple line-by-line implementation
+ * (testing/reference.ts), on random stages and random, often malformed lines. Results must not
+ * depend on how rows are split into blocks, on the direction, or on parsers skipping unneeded
+ * fields.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +32,7 @@ const STREAM_ID = { labels: STREAM, fingerprint: 1n };
  * Keys for JSON and logfmt. `p` collides with a stream label, `a` and `sm` collide with metadata,
  * and `_entry` is special to `unpack`.
  */
-const word = fc.constantFrom(
+const fieldKey = fc.constantFrom(
   "a",
   "b",
   "c",
@@ -47,7 +49,7 @@ const word = fc.constantFrom(
   "_entry",
 );
 /** Field values, including quantities, addresses, and valid and invalid escapes. */
-const text = fc.constantFrom(
+const fieldText = fc.constantFrom(
   ...'error info x xerr é 서울 12 -3.5 1e3 250ms 1.5KB 10.0.0.7 \\n \\u00e9 \\ud83d\\ude00 \\ud83d \\q \\" a=b'.split(
     " ",
   ),
@@ -61,10 +63,10 @@ const text = fc.constantFrom(
   "::1",
 );
 
-const value: fc.Arbitrary<string> = fc.letrec<{ value: string }>((tie) => ({
+const jsonValue: fc.Arbitrary<string> = fc.letrec<{ value: string }>((tie) => ({
   value: fc.oneof(
     { depthSize: "small" },
-    text.map((content) => `"${content}"`),
+    fieldText.map((content) => `"${content}"`),
     fc.constantFrom("1", "-2.50", "true", "false", "null", "tru", "0x1", ""),
     fc.array(tie("value"), { maxLength: 3 }).map((items) => `[${items.join(",")}]`),
     jsonObject(tie("value")),
@@ -73,18 +75,18 @@ const value: fc.Arbitrary<string> = fc.letrec<{ value: string }>((tie) => ({
 
 function jsonObject(member: fc.Arbitrary<string>): fc.Arbitrary<string> {
   return fc
-    .array(fc.tuple(word, fc.constantFrom(":", " : ", ":"), member), { maxLength: 5 })
+    .array(fc.tuple(fieldKey, fc.constantFrom(":", " : ", ":"), member), { maxLength: 5 })
     .map((members) => `{${members.map(([k, colon, v]) => `"${k}"${colon}${v}`).join(", ")}}`);
 }
 
-const logfmt = fc
+const logfmtLine = fc
   .array(
     fc.tuple(
-      word,
+      fieldKey,
       fc.constantFrom("=", "=", "=", "", "=="),
       fc.oneof(
-        text.map((content) => `"${content}"`),
-        text,
+        fieldText.map((content) => `"${content}"`),
+        fieldText,
       ),
       fc.constantFrom(" ", " ", "", '"'),
     ),
@@ -93,7 +95,7 @@ const logfmt = fc
   .map((pairs) => pairs.map((parts) => parts.join("")).join(""));
 
 /** Fragments of ANSI escape sequences, for `decolorize`. */
-const ansi = fc
+const ansiLine = fc
   .array(
     fc.constantFrom(
       "\u001b",
@@ -114,20 +116,20 @@ const ansi = fc
   .map((parts) => parts.join(""));
 
 /** Input for `unpack`, which takes the new line from `_entry`. */
-const packed = fc
-  .tuple(jsonObject(text.map((content) => `"${content}"`)), fc.boolean())
+const unpackLine = fc
+  .tuple(jsonObject(fieldText.map((content) => `"${content}"`)), fc.boolean())
   .map(([object, hasEntry]) =>
     hasEntry ? object.replace("{", '{"_entry":"a=1 b=error",') : object,
   );
 
 /** Generates a line, sometimes truncated or with one character removed. */
 const line = fc
-  .tuple(fc.oneof(jsonObject(value), logfmt, ansi, packed), fc.nat(9), fc.nat(200))
-  .map(([whole, damage, position]) => {
+  .tuple(fc.oneof(jsonObject(jsonValue), logfmtLine, ansiLine, unpackLine), fc.nat(9), fc.nat(200))
+  .map(([whole, corruptionKind, position]) => {
     const chars = [...whole];
     const offset = position % (chars.length + 1);
-    if (damage === 0) return chars.slice(0, offset).join("");
-    if (damage === 1) return chars.toSpliced(offset, 1).join("");
+    if (corruptionKind === 0) return chars.slice(0, offset).join("");
+    if (corruptionKind === 1) return chars.toSpliced(offset, 1).join("");
     return whole;
   });
 
@@ -185,18 +187,18 @@ const stage = fc.constantFrom(
   "| keep a, b, app",
 );
 
-const log: fc.Arbitrary<LogExpr> = fc
+const logQuery: fc.Arbitrary<LogExpr> = fc
   .array(stage, { maxLength: 5 })
   .map((stages) => parseQuery(`{app="x"} ${stages.join(" ")}`) as LogExpr);
 
 test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, () => {
   fc.assert(
-    fc.property(log, entries, (expr, rows) => {
+    fc.property(logQuery, entries, (expr, rows) => {
       const expected = rows.flatMap((row, index) => {
         const kept = evaluate(expr, STREAM, row);
         return kept === undefined ? [] : [formatRow(index, kept.labels(), kept.line)];
       });
-      assert.deepEqual(run(expr, blockOf(rows)), expected);
+      assert.deepEqual(runPipeline(expr, blockOf(rows)), expected);
     }),
     { seed: SEED, numRuns: rounds(2000) },
   );
@@ -204,19 +206,19 @@ test("the block pipeline matches the line-by-line reference", LONG_TIMEOUT, () =
 
 test("results are the same for split, backward and scattered rows", LONG_TIMEOUT, () => {
   fc.assert(
-    fc.property(log, entries, fc.nat(20), (expr, rows, cut) => {
+    fc.property(logQuery, entries, fc.nat(20), (expr, rows, cut) => {
       const block = blockOf(rows);
-      const all = run(expr, block);
+      const all = runPipeline(expr, block);
       const middle = Math.min(cut, rows.length);
       const pieces = [
-        ...run(expr, block, { first: 0, end: middle }),
-        ...run(expr, block, { first: middle, end: rows.length }),
+        ...runPipeline(expr, block, { first: 0, end: middle }),
+        ...runPipeline(expr, block, { first: middle, end: rows.length }),
       ];
       assert.deepEqual(pieces, all);
-      assert.deepEqual(run(expr, toScatteredBlock(block)), all);
+      assert.deepEqual(runPipeline(expr, toScatteredBlock(block)), all);
       const range = { first: 0, end: rows.length };
-      assert.deepEqual(run(expr, block, range, { limit: 3 }), all.slice(0, 3));
-      const last = run(expr, block, range, { limit: 3, backward: true });
+      assert.deepEqual(runPipeline(expr, block, range, { limit: 3 }), all.slice(0, 3));
+      const last = runPipeline(expr, block, range, { limit: 3, backward: true });
       assert.deepEqual(last, all.slice(-3));
     }),
     { seed: SEED, numRuns: rounds(300) },
@@ -228,7 +230,7 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, (
     fc.record({
       time: fc.constant(0n),
       line: fc
-        .array(fc.tuple(fc.constantFrom("a", "b", "c", "p", "d"), text), { maxLength: 6 })
+        .array(fc.tuple(fc.constantFrom("a", "b", "c", "p", "d"), fieldText), { maxLength: 6 })
         .map((pairs) => {
           const members = pairs.map(
             ([key, content]) => `${JSON.stringify(key)}: {"v":"${content}"}`,
@@ -247,9 +249,9 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, (
     '| a_v="12" and c_v="x"',
   );
   fc.assert(
-    fc.property(wellFormed, filter, fc.boolean(), (rows, stages, wide) => {
+    fc.property(wellFormed, filter, fc.boolean(), (rows, stages, groupsByMany) => {
       const query = `{app="x"} | json ${stages}`;
-      const names = wide ? ["a_v", "p_v", "sm", "app"] : ["c_v"];
+      const names = groupsByMany ? ["a_v", "p_v", "sm", "app"] : ["c_v"];
       const sum = parseQuery(`sum by (${names}) (count_over_time(${query} [1m]))`);
       assert.ok(sum.kind === "vector-aggregation");
       const samples = compileExtractor(pushGrouping(sum)!, { search: portableSearch })
@@ -272,7 +274,7 @@ test("parser hints do not change results for well-formed lines", LONG_TIMEOUT, (
   );
 });
 
-function run(
+function runPipeline(
   expr: LogExpr,
   block: Block,
   range = { first: 0, end: block.rows },

@@ -5,7 +5,7 @@
 import { getGroupNames, parseRegex } from "../../lib/regex/parse.ts";
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import { SequenceMatcher } from "../../lib/regex/sequence-matcher.ts";
-import { EXACT } from "./added-labels.ts";
+import { RAW_VERBATIM } from "./added-labels.ts";
 import { decodeText, ValueCache } from "./decode-text.ts";
 import { extendLineKey } from "./line-grouper.ts";
 import type { NameTable } from "./name-table.ts";
@@ -41,7 +41,7 @@ export class RegexpStage implements RowStage {
     let key: string | undefined;
     if (sequence !== undefined && result === "match") {
       for (const { group } of this.#captures) {
-        const value = this.#values.exact(
+        const value = this.#values.getVerbatim(
           text,
           sequence.groupStart(group),
           sequence.groupEnd(group),
@@ -65,7 +65,7 @@ export class RegexpStage implements RowStage {
     if (result === "no match") return true;
     if (sequence !== undefined && result === "match") {
       for (const { group, id } of this.#captures) {
-        if (!labels.extract(id, EXACT, sequence.groupStart(group), sequence.groupEnd(group)))
+        if (!labels.extract(id, RAW_VERBATIM, sequence.groupStart(group), sequence.groupEnd(group)))
           return false;
       }
       return true;

@@ -9,7 +9,7 @@ import { TRAITS } from "./traits.ts";
 /** A stage that Loki also has, as opposed to an extension such as `sort`. */
 export type LokiStage = Exclude<Stage, ExtensionStage>;
 /** Any Loki stage other than a line filter. */
-export type WorkStage = Exclude<LokiStage, LineFilterStage>;
+export type NonLineFilterStage = Exclude<LokiStage, LineFilterStage>;
 
 /**
  * A part of a pipeline that ends where the line is replaced. Its line filters run first, followed
@@ -17,7 +17,7 @@ export type WorkStage = Exclude<LokiStage, LineFilterStage>;
  */
 export interface StageGroup {
   readonly filters: readonly LineFilterStage[];
-  readonly rowStages: readonly WorkStage[];
+  readonly rowStages: readonly NonLineFilterStage[];
 }
 
 /**
@@ -25,8 +25,8 @@ export interface StageGroup {
  * as `line_format`.
  */
 export function reorder(stages: readonly LokiStage[]): StageGroup[] {
-  const groups: { filters: LineFilterStage[]; rowStages: WorkStage[] }[] = [];
-  let current = { filters: [] as LineFilterStage[], rowStages: [] as WorkStage[] };
+  const groups: { filters: LineFilterStage[]; rowStages: NonLineFilterStage[] }[] = [];
+  let current = { filters: [] as LineFilterStage[], rowStages: [] as NonLineFilterStage[] };
   for (const stage of stages) {
     if (stage.kind === "line-filter") current.filters.push(stage);
     else current.rowStages.push(stage);

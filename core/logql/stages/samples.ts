@@ -1,4 +1,8 @@
-/** The samples that a metric query extracts from a block. */
+/**
+ * The result of running a metric query's pipeline on a block of log entries: one numeric sample,
+ * with its labels, for each entry (row) that passed. `count_over_time` gives each sample the value
+ * 1, and `bytes_over_time` the size of its line.
+ */
 import type { Block } from "../../model/block.ts";
 import type { LabelSet } from "./label-set.ts";
 import { concatLabelSets, concatRowIndexes, NO_ROWS } from "./matched-rows.ts";

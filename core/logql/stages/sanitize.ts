@@ -8,7 +8,7 @@ const VALID_NAME = /^[A-Za-z_][A-Za-z0-9_]*$/;
 /** Returns "" for a name that is only whitespace. */
 export function sanitizeName(name: string): string {
   if (VALID_NAME.test(name)) return name;
-  return joinNames("", name);
+  return nestedLabelName("", name);
 }
 
 /**
@@ -16,7 +16,7 @@ export function sanitizeName(name: string): string {
  * `_`. A blank name is skipped, as in Loki 3. A result that would start with a digit gets a leading
  * `_`.
  */
-export function joinNames(prefix: string, name: string): string {
+export function nestedLabelName(prefix: string, name: string): string {
   const trimmed = trimSpace(name);
   if (trimmed === "") return prefix;
   const clean = trimmed.replace(INVALID_CHARS, "_");

@@ -50,7 +50,7 @@ export interface RowRange {
 
 const ERROR_LABELS = [ERROR, DETAILS];
 const MAX_LABEL_BYTES = 256 * 1024 * 1024;
-const NO_STREAM = new BaseLabels([], new NameTable());
+const EMPTY_STREAM_LABELS = new BaseLabels([], new NameTable());
 
 export class StageRunner {
   readonly names: NameTable;
@@ -98,7 +98,9 @@ export class StageRunner {
     ];
     // Register the error labels before `pinAll`, because each stream's cache keeps their IDs.
     for (const name of ERROR_LABELS) names.id(name);
-    this.row = new Row(new LabelBuilder(names, NO_STREAM, createBuilderHints(hints, names)));
+    this.row = new Row(
+      new LabelBuilder(names, EMPTY_STREAM_LABELS, createBuilderHints(hints, names)),
+    );
     this.sets = new LabelSetInterner({
       maxBytes: options.maxLabelBytes ?? MAX_LABEL_BYTES,
       categorize: options.categorize ?? false,

@@ -16,6 +16,7 @@ interface TrieNode<State> {
   state: State | undefined;
 }
 
+/** Maps each stream to the state that its class shares. */
 export class StreamClasses<State> {
   readonly #usedNames: NameSet;
   readonly #inspectedNames: NameSet;

@@ -3,23 +3,24 @@
  * whose `_entry` member is the original line, and whose other string members become labels.
  */
 
-import { cleanText, decodeClean } from "./decode-text.ts";
+import { decodeSanitized, sanitizeText } from "./decode-text.ts";
 import {
   CLOSE_OBJECT,
   COLON,
   COMMA,
   findContainerEnd,
-  JSON_DETAILS,
   JSON_ERROR,
-  NO_END,
+  JSON_ERROR_DETAILS,
   OPEN_ARRAY,
   OPEN_OBJECT,
   QUOTE,
+  quoteOffset,
   skipSpace,
   stringEnd,
   TOKEN_UNKNOWN,
   tokenEnd,
   tokenKind,
+  UNTERMINATED,
 } from "./json-scan.ts";
 import { unescapeText } from "./json-unescape.ts";
 import { type Key, KeyTable, newKeyBudget } from "./key-cache.ts";
@@ -29,13 +30,13 @@ import { wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
 
-const ENTRY = "_entry";
+const ENTRY_KEY = "_entry";
 /**
  * Used in place of a name ID for the exact key `_entry`. A key such as `@entry` is an ordinary
  * label, even though it is sanitized to the same name.
  */
 const ENTRY_ID = -2;
-const NO_OBJECT = "expecting json object(6), but it is not";
+const NOT_AN_OBJECT_ERROR = "expecting json object(6), but it is not";
 
 export class UnpackStage implements RowStage {
   readonly labelsOnly = false;
@@ -62,7 +63,7 @@ export class UnpackStage implements RowStage {
     const { text, start, end, labels } = row;
     if (start === end) return true;
     if (text[start] !== OPEN_OBJECT) {
-      labels.fail(JSON_ERROR, NO_OBJECT);
+      labels.fail(JSON_ERROR, NOT_AN_OBJECT_ERROR);
       return true;
     }
     const error = this.#walk(text, start, end);
@@ -85,31 +86,30 @@ export class UnpackStage implements RowStage {
     this.#values.length = 0;
     this.#keys.restart();
     let offset = skipSpace(text, start + 1, end);
-    if (offset >= end) return JSON_DETAILS.malformed;
+    if (offset >= end) return JSON_ERROR_DETAILS.malformed;
     for (;;) {
       if (text[offset] === CLOSE_OBJECT) return undefined;
-      if (text[offset] !== QUOTE) return JSON_DETAILS.object;
+      if (text[offset] !== QUOTE) return JSON_ERROR_DETAILS.object;
       const closing = stringEnd(text, offset + 1, end);
-      if (closing === NO_END) return JSON_DETAILS.malformed;
-      // `stringEnd` returns the complement of the offset if the string has escapes.
-      const keyEnd = closing < 0 ? ~closing : closing;
+      if (closing === UNTERMINATED) return JSON_ERROR_DETAILS.malformed;
+      const keyEnd = quoteOffset(closing);
       const key = this.#keys.find(text, offset + 1, keyEnd);
-      if (key.isInvalid) return JSON_DETAILS.escape;
+      if (key.isInvalid) return JSON_ERROR_DETAILS.escape;
       offset = skipSpace(text, keyEnd + 1, end);
-      if (offset >= end || text[offset] !== COLON) return JSON_DETAILS.malformed;
+      if (offset >= end || text[offset] !== COLON) return JSON_ERROR_DETAILS.malformed;
       offset = skipSpace(text, offset + 1, end);
-      if (offset >= end) return JSON_DETAILS.malformed;
+      if (offset >= end) return JSON_ERROR_DETAILS.malformed;
 
       const valueEnd = this.#readValue(key, text, offset, end);
       if (typeof valueEnd === "string") return valueEnd;
       offset = skipSpace(text, valueEnd, end);
       // As in the `json` stage, an object that is cut off after a member gets the error message for
       // arrays.
-      if (offset >= end) return JSON_DETAILS.array;
+      if (offset >= end) return JSON_ERROR_DETAILS.array;
       if (text[offset] === CLOSE_OBJECT) return undefined;
-      if (text[offset] !== COMMA) return JSON_DETAILS.object;
+      if (text[offset] !== COMMA) return JSON_ERROR_DETAILS.object;
       offset = skipSpace(text, offset + 1, end);
-      if (offset >= end) return JSON_DETAILS.array;
+      if (offset >= end) return JSON_ERROR_DETAILS.array;
     }
   }
 
@@ -118,20 +118,22 @@ export class UnpackStage implements RowStage {
     const first = text[offset];
     if (first === QUOTE) {
       const closing = stringEnd(text, offset + 1, end);
-      if (closing === NO_END) return JSON_DETAILS.string;
+      if (closing === UNTERMINATED) return JSON_ERROR_DETAILS.string;
       const value = key.isNeeded ? decodeString(text, offset + 1, closing) : "";
       // An invalid escape empties a label value, but is an error in the entry.
-      if (value === undefined && key.id === ENTRY_ID) return JSON_DETAILS.escape;
+      if (value === undefined && key.id === ENTRY_ID) return JSON_ERROR_DETAILS.escape;
       if (key.isNeeded) this.#collect(key.id, value ?? "");
-      return (closing < 0 ? ~closing : closing) + 1;
+      return quoteOffset(closing) + 1;
     }
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) {
       const valueEnd = findContainerEnd(text, offset, end);
       if (valueEnd >= 0) return valueEnd;
-      return first === OPEN_OBJECT ? JSON_DETAILS.object : JSON_DETAILS.array;
+      return first === OPEN_OBJECT ? JSON_ERROR_DETAILS.object : JSON_ERROR_DETAILS.array;
     }
     const valueEnd = tokenEnd(text, offset, end);
-    return tokenKind(text, offset, valueEnd) === TOKEN_UNKNOWN ? JSON_DETAILS.unknown : valueEnd;
+    return tokenKind(text, offset, valueEnd) === TOKEN_UNKNOWN
+      ? JSON_ERROR_DETAILS.unknown
+      : valueEnd;
   }
 
   #collect(id: number, value: string): void {
@@ -149,7 +151,7 @@ export class UnpackStage implements RowStage {
   #createKey(bytes: Uint8Array): Key {
     const text = unescapeText(bytes, 0, bytes.length);
     const isInvalid = text === undefined;
-    if (text === ENTRY)
+    if (text === ENTRY_KEY)
       return { bytes, id: ENTRY_ID, isNeeded: true, isInvalid, nestedKeys: undefined };
     const name = sanitizeName(text ?? "");
     const isNeeded = name !== "" && wantsName(this.#hints, name);
@@ -168,7 +170,7 @@ export class UnpackStage implements RowStage {
  * closing quote, or its bitwise complement if the string has escapes.
  */
 function decodeString(text: Uint8Array, start: number, closing: number): string | undefined {
-  if (closing >= 0) return decodeClean(text, start, closing);
+  if (closing >= 0) return decodeSanitized(text, start, closing);
   const unescaped = unescapeText(text, start, ~closing);
-  return unescaped === undefined ? undefined : cleanText(unescaped);
+  return unescaped === undefined ? undefined : sanitizeText(unescaped);
 }

@@ -1,6 +1,8 @@
 /**
- * Builds the AST of matchers and label filters from the Ohm parse tree. A node's children are the
- * terms of its rule in grammar.ohm, in order and including punctuation.
+ * The part of the LogQL parser that builds the AST of stream matchers (`{app="x"}`) and label
+ * filters (`status >= 500 or level="error"`). Its input is the parse tree from Ohm, the parser
+ * generator. A node's children are the terms of its rule in grammar.ohm, in order and including
+ * punctuation.
  */
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
 import type { CompareOp, LabelFilter } from "./ast-stages.ts";
@@ -9,9 +11,9 @@ import {
   getChild,
   getChildren,
   getItems,
+  getOptionalChild,
   getRule,
   getText,
-  optional,
   type ParseNode,
 } from "./parse-tree.ts";
 import { type Connector, foldFilters } from "./precedence.ts";
@@ -33,7 +35,7 @@ export function buildFilter(filter: ParseNode): LabelFilter {
   return foldFilters(
     [first, ...getChildren(others)].map(buildCondition),
     getChildren(connectors).map((connector) => {
-      const present = optional(connector);
+      const present = getOptionalChild(connector);
       return present === undefined ? "" : (getText(present).toLowerCase() as Connector);
     }),
   );
@@ -41,22 +43,26 @@ export function buildFilter(filter: ParseNode): LabelFilter {
 
 function buildCondition(condition: ParseNode): LabelFilter {
   const alternative = getChild(condition, 0);
-  const [first, second, third] = getChildren(alternative) as [ParseNode, ParseNode, ParseNode];
   switch (getRule(alternative)) {
-    case "condition_group":
-      return buildFilter(second);
-    case "condition_ip":
+    case "condition_group": {
+      const [_openParenthesis, filter] = getChildren(alternative);
+      return buildFilter(filter!);
+    }
+    case "condition_ip": {
+      const [name, op, _ipKeyword, _openParenthesis, pattern] = getChildren(alternative);
       return {
         kind: "ip",
-        name: getText(first),
-        op: getText(second) as "=" | "!=",
-        // Child 4 is the string in `name = ip("…")`.
-        pattern: getText(getChild(alternative, 4)),
+        name: getText(name!),
+        op: getText(op!) as "=" | "!=",
+        pattern: getText(pattern!),
       };
+    }
     case "condition_matcher":
-      return { kind: "string", matcher: buildMatcher(first) };
-    default:
-      return buildComparison(getText(first), getText(second), getChild(third, 0));
+      return { kind: "string", matcher: buildMatcher(getChild(alternative, 0)) };
+    default: {
+      const [name, op, quantity] = getChildren(alternative);
+      return buildComparison(getText(name!), getText(op!), getChild(quantity!, 0));
+    }
   }
 }
 
@@ -80,6 +86,6 @@ function buildComparison(name: string, opText: string, quantity: ParseNode): Lab
 export function buildNumber(number: ParseNode, description: string): number {
   const [sign, digits] = getChildren(number) as [ParseNode, ParseNode];
   const value = readNumber(getText(digits), description);
-  const minus = optional(sign);
+  const minus = getOptionalChild(sign);
   return minus !== undefined && getText(minus) === "-" ? -value : value;
 }

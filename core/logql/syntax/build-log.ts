@@ -17,10 +17,10 @@ import {
   getChild,
   getChildren,
   getItems,
+  getOptionalChild,
   getRawText,
   getRule,
   getText,
-  optional,
   type ParseNode,
 } from "./parse-tree.ts";
 import { checkPatternParser, checkRegexpParser, parseLimitCount } from "./validate-patterns.ts";
@@ -65,16 +65,16 @@ function buildFilterText(text: ParseNode, op: LineFilterOp): { match: string; ip
 function buildPipe(pipe: ParseNode): Stage {
   // The term after the keyword. A stage with only one term never reads it, so `pipe` is a
   // placeholder.
-  const second = pipe.node.numChildren > 1 ? getChild(pipe, 1) : pipe;
+  const firstArgument = pipe.node.numChildren > 1 ? getChild(pipe, 1) : pipe;
   switch (getRule(pipe)) {
     case "pipe_json": {
       const extractions = getItems(getChild(pipe, 2)).map(buildExtraction);
       // The only flag of `json` is `--arrays`.
-      const hasFlag = optional(second) !== undefined;
+      const hasFlag = getOptionalChild(firstArgument) !== undefined;
       return hasFlag ? { kind: "json", extractions, arrays: true } : { kind: "json", extractions };
     }
     case "pipe_logfmt": {
-      const flags = getChildren(second).map(getText);
+      const flags = getChildren(firstArgument).map(getText);
       return {
         kind: "logfmt",
         strict: flags.includes("--strict"),
@@ -83,30 +83,30 @@ function buildPipe(pipe: ParseNode): Stage {
       };
     }
     case "pipe_regexp":
-      return { kind: "regexp", pattern: checkRegexpParser(getText(second)) };
+      return { kind: "regexp", pattern: checkRegexpParser(getText(firstArgument)) };
     case "pipe_pattern":
-      return { kind: "pattern", pattern: checkPatternParser(getText(second)) };
+      return { kind: "pattern", pattern: checkPatternParser(getText(firstArgument)) };
     case "pipe_unpack":
       return { kind: "unpack" };
     case "pipe_lineFormat":
-      return { kind: "line-format", template: getText(second) };
+      return { kind: "line-format", template: getText(firstArgument) };
     case "pipe_labelFormat":
-      return { kind: "label-format", formats: getItems(second).map(buildFormat) };
+      return { kind: "label-format", formats: getItems(firstArgument).map(buildFormat) };
     case "pipe_decolorize":
       return { kind: "decolorize" };
     case "pipe_names":
       return {
         kind: getText(pipe).toLowerCase() as "drop" | "keep",
-        names: getItems(second).map(buildDropOrKeepItem),
+        names: getItems(firstArgument).map(buildDropOrKeepItem),
       };
     case "pipe_distinct":
-      return { kind: "distinct", names: getItems(second).map(getText) };
+      return { kind: "distinct", names: getItems(firstArgument).map(getText) };
     case "pipe_sort":
       return { kind: "sort", by: getItems(getChild(pipe, 2)).map(buildSortKey) };
     case "pipe_limit":
       return {
         kind: getText(pipe).toLowerCase() as "first" | "last",
-        count: parseLimitCount(getText(pipe).toLowerCase(), getText(second)),
+        count: parseLimitCount(getText(pipe).toLowerCase(), getText(firstArgument)),
       };
     default:
       return { kind: "label-filter", filter: buildFilter(getChild(pipe, 0)) };
@@ -115,7 +115,7 @@ function buildPipe(pipe: ParseNode): Stage {
 
 function buildExtraction(extraction: ParseNode): Extraction {
   const [name, , path] = getChildren(extraction) as [ParseNode, ParseNode, ParseNode];
-  const pathNode = optional(path);
+  const pathNode = getOptionalChild(path);
   return { name: getText(name), path: getText(pathNode ?? name) };
 }
 
@@ -135,7 +135,7 @@ function buildDropOrKeepItem(selected: ParseNode): NamesStage["names"][number] {
 
 function buildSortKey(key: ParseNode): { name: string; descending: boolean } {
   const [name, order] = getChildren(key) as [ParseNode, ParseNode];
-  const orderNode = optional(order);
+  const orderNode = getOptionalChild(order);
   return {
     name: getText(name),
     descending: orderNode !== undefined && getText(orderNode).toLowerCase() === "desc",

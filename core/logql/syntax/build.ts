@@ -27,9 +27,9 @@ import {
   getChild,
   getChildren,
   getItems,
+  getOptionalChild,
   getRule,
   getText,
-  optional,
   type ParseNode,
 } from "./parse-tree.ts";
 import { foldOperators, type Operator } from "./precedence.ts";
@@ -107,7 +107,7 @@ function buildRangeAggregation(call: ParseNode): MetricExpr {
     op,
     range: buildRange(range!),
     ...parseRangeParameter(op, parameterText(parameter!)),
-    ...buildGrouping(optional(grouping!)),
+    ...buildGrouping(getOptionalChild(grouping!)),
   };
 }
 
@@ -121,7 +121,7 @@ function buildVectorAggregation(call: ParseNode): MetricExpr {
   const grouping =
     getRule(call) === "vectorAggregation_before"
       ? children.splice(1, 1)[0]
-      : optional(children.at(-1)!);
+      : getOptionalChild(children.at(-1)!);
   const [name, , parameter, inner] = children;
   const op = getText(name!).toLowerCase() as VectorOp;
   return {
@@ -140,7 +140,7 @@ function buildVectorAggregation(call: ParseNode): MetricExpr {
 function buildDistinctCount(call: ParseNode): MetricExpr {
   const name = getText(getChild(call, 2));
   const range = buildRange(getChild(call, 4));
-  const { grouping } = buildGrouping(optional(getChild(call, 6)));
+  const { grouping } = buildGrouping(getOptionalChild(getChild(call, 6)));
   if (range.unwrap)
     throw new ParseError("approx_count_distinct counts the values of a label and takes no unwrap");
   if (grouping?.without)
@@ -165,7 +165,7 @@ function buildDistinctCount(call: ParseNode): MetricExpr {
 }
 
 function parameterText(parameter: ParseNode): string | undefined {
-  const node = optional(parameter);
+  const node = getOptionalChild(parameter);
   return node && getText(node);
 }
 
@@ -222,8 +222,8 @@ function buildSelectorOnlyLog(selector: ParseNode): LogExpr {
 
 function createLogRange(log: LogExpr, window: ParseNode, unwrap: ParseNode): LogRange {
   const [range, offset] = getChildren(window) as [ParseNode, ParseNode];
-  const offsetNode = optional(offset);
-  const node = optional(unwrap);
+  const offsetNode = getOptionalChild(offset);
+  const node = getOptionalChild(unwrap);
   return {
     log,
     ...(node && { unwrap: buildUnwrap(node) }),
@@ -246,10 +246,10 @@ function buildUnwrap(unwrap: ParseNode): Unwrap {
 
 function buildOperator(operator: ParseNode): Operator {
   const [op, bool, matching] = getChildren(operator) as [ParseNode, ParseNode, ParseNode];
-  const node = optional(matching);
+  const node = getOptionalChild(matching);
   return {
     op: getText(op).toLowerCase() as BinaryOp,
-    bool: optional(bool) !== undefined,
+    bool: getOptionalChild(bool) !== undefined,
     ...(node && { matching: buildMatching(node) }),
   };
 }
@@ -257,7 +257,7 @@ function buildOperator(operator: ParseNode): Operator {
 function buildMatching(matching: ParseNode): VectorMatching {
   const [word, names, group] = getChildren(matching) as [ParseNode, ParseNode, ParseNode];
   const base = { on: getText(word).toLowerCase() === "on", names: buildNames(names) };
-  const node = optional(group);
+  const node = getOptionalChild(group);
   if (node === undefined) return { ...base, card: "one-to-one", include: [] };
   const isLeft = getText(node).toLowerCase() === "group_left";
   const included = getChild(getChild(node, 1), 0);

@@ -41,8 +41,8 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".test")))
   test(`parseQuery() passes the ${cases.length} cases of ${name}`, () => {
     assert.ok(cases.length > 0);
     for (const testCase of cases) {
-      const check = CHECKS[testCase.word];
-      assert.ok(check, `${name}:${testCase.line}: no check is named ${testCase.word}`);
+      const check = CHECKS[testCase.keyword];
+      assert.ok(check, `${name}:${testCase.line}: no check is named ${testCase.keyword}`);
       try {
         check(testCase);
       } catch (error) {

@@ -13,7 +13,7 @@ import { MessageTable } from "./message-table.ts";
 import { OUR_TABLE } from "./messages.gen.ts";
 import { parseQuery } from "./parse.ts";
 import { printExpr } from "./print.ts";
-import { exprs } from "./testing/trees.ts";
+import { queryTreeArbitrary } from "./testing/trees.ts";
 
 const RUNS = rounds(1500);
 
@@ -28,8 +28,7 @@ test("parseQuery() handles any sequence of tokens", () => {
   const words = fc.array(fc.constantFrom(...WORDS, "\n"), { maxLength: 14 });
   fuzz(
     fc.tuple(words, fc.constantFrom("", " ")).map(([list, blank]) => list.join(blank)),
-    // The random seed.
-    3,
+    { seed: 3 },
   );
 });
 
@@ -37,27 +36,26 @@ test("parseQuery() handles mutated queries", () => {
   const position = fc.nat(10_000);
   fuzz(
     fc
-      .tuple(exprs, position, fc.nat(6), fc.constantFrom("", "", ...WORDS))
+      .tuple(queryTreeArbitrary, position, fc.nat(6), fc.constantFrom("", "", ...WORDS))
       .map(([tree, offset, size, word]) => {
         const text = printExpr(tree);
         const index = offset % (text.length + 1);
         return text.slice(0, index) + word + text.slice(index + size);
       }),
-    // The random seed.
-    4,
+    { seed: 4 },
   );
 });
 
 test("parseQuery() handles arbitrary text", () => {
-  fuzz(fc.string({ unit: "binary", maxLength: 40 }), 5);
-  fuzz(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), 6);
+  fuzz(fc.string({ unit: "binary", maxLength: 40 }), { seed: 5 });
+  fuzz(fc.string({ unit: "grapheme-ascii", maxLength: 40 }), { seed: 6 });
 });
 
-function fuzz(texts: Arbitrary<string>, seed: number): void {
-  fc.assert(fc.property(texts, checkOne), { numRuns: RUNS, seed });
+function fuzz(texts: Arbitrary<string>, { seed }: { seed: number }): void {
+  fc.assert(fc.property(texts, assertParsersAgree), { numRuns: RUNS, seed });
 }
 
-function checkOne(text: string): void {
+function assertParsersAgree(text: string): void {
   const message = getParseError(text);
   const { tokens, error } = lex(text);
   if (error !== undefined) {

@@ -31,12 +31,14 @@ test("parseQuery() agrees with every recorded response", () => {
   assert.ok(withQuery.length > 300);
   for (const recording of withQuery) {
     const query = recording.params["query"] as string;
-    const got = getParseError(query);
+    const actualError = getParseError(query);
     const expected = [recording, ...(recording.alt ? [recording.alt] : [])].map(getRecordedError);
     const isNul = query.startsWith("\0"); // Loki reports a stale column for this error.
-    const same = isNul ? got?.endsWith("invalid character NUL") : expected.includes(got);
-    assert.ok(same, `${recording.id}: got ${got}, want ${expected.join(" or ")}`);
-    if (got === undefined)
+    const matchesLoki = isNul
+      ? actualError?.endsWith("invalid character NUL")
+      : expected.includes(actualError);
+    assert.ok(matchesLoki, `${recording.id}: got ${actualError}, want ${expected.join(" or ")}`);
+    if (actualError === undefined)
       assert.deepEqual(parseQuery(printExpr(parseQuery(query))), parseQuery(query));
   }
 });

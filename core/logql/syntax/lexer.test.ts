@@ -25,28 +25,29 @@ function formatTokens(text: string, options: LexOptions = {}): string {
     .join(" ");
 }
 
-const check = (text: string, expected: string) => assert.equal(formatTokens(text), expected, text);
+const assertTokens = (text: string, expected: string) =>
+  assert.equal(formatTokens(text), expected, text);
 
 test("lex() distinguishes functions from identifiers by lookahead", () => {
-  check("rate", "IDENTIFIER:rate");
-  check("rate(", "RATE (");
-  check("rate  (", "RATE (");
-  check("sum by (", "SUM by (");
-  check("sum without(", "SUM without (");
-  check("sum bypass (", "IDENTIFIER:sum IDENTIFIER:bypass (");
-  check(
+  assertTokens("rate", "IDENTIFIER:rate");
+  assertTokens("rate(", "RATE (");
+  assertTokens("rate  (", "RATE (");
+  assertTokens("sum by (", "SUM by (");
+  assertTokens("sum without(", "SUM without (");
+  assertTokens("sum bypass (", "IDENTIFIER:sum IDENTIFIER:bypass (");
+  assertTokens(
     "bytes( duration ( duration_seconds(",
     "BYTES_CONV ( DURATION_CONV ( DURATION_SECONDS_CONV (",
   );
-  check("ip ip(", "IDENTIFIER:ip ip (");
-  check("json(", "json (");
-  check("sum # by\n(", "SUM (");
-  check("COUNT_over_time(", "COUNT_OVER_TIME (");
+  assertTokens("ip ip(", "IDENTIFIER:ip ip (");
+  assertTokens("json(", "json (");
+  assertTokens("sum # by\n(", "SUM (");
+  assertTokens("COUNT_over_time(", "COUNT_OVER_TIME (");
 });
 
 test("lex() ignores keyword case, except in Loki 2.9.1 mode", () => {
-  check("JSON By", "json by");
-  check("Json=", "IDENTIFIER:Json =");
+  assertTokens("JSON By", "json by");
+  assertTokens("Json=", "IDENTIFIER:Json =");
   assert.equal(
     formatTokens("JSON By Rate(", { loki2Syntax: true }),
     "IDENTIFIER:JSON IDENTIFIER:By IDENTIFIER:Rate (",
@@ -54,62 +55,62 @@ test("lex() ignores keyword case, except in Loki 2.9.1 mode", () => {
 });
 
 test("lex() recognizes extension keywords only where Loki would fail", () => {
-  check("| distinct a", "| distinct IDENTIFIER:a");
-  check("| distinct=1", "| IDENTIFIER:distinct = NUMBER:1");
-  check("| sort by a desc, b asc", "| sort by IDENTIFIER:a desc , IDENTIFIER:b asc");
-  check("| sort by(", "| SORT by (");
-  check("| first 5", "| first NUMBER:5");
-  check("| last>5", "| IDENTIFIER:last > NUMBER:5");
-  check("count_distinct(", "COUNT_DISTINCT (");
-  check("of variants", "IDENTIFIER:of IDENTIFIER:variants");
-  check("variants() of (", "VARIANTS ( ) of (");
+  assertTokens("| distinct a", "| distinct IDENTIFIER:a");
+  assertTokens("| distinct=1", "| IDENTIFIER:distinct = NUMBER:1");
+  assertTokens("| sort by a desc, b asc", "| sort by IDENTIFIER:a desc , IDENTIFIER:b asc");
+  assertTokens("| sort by(", "| SORT by (");
+  assertTokens("| first 5", "| first NUMBER:5");
+  assertTokens("| last>5", "| IDENTIFIER:last > NUMBER:5");
+  assertTokens("count_distinct(", "COUNT_DISTINCT (");
+  assertTokens("of variants", "IDENTIFIER:of IDENTIFIER:variants");
+  assertTokens("variants() of (", "VARIANTS ( ) of (");
   const plain = formatTokens("| first 5 |> --arrays", { loki2Syntax: true });
   assert.equal(plain, "| IDENTIFIER:first NUMBER:5 | > - - IDENTIFIER:arrays");
 });
 
 test("lex() recognizes approx_topk when enabled", () => {
-  check("approx_topk(", "IDENTIFIER:approx_topk (");
+  assertTokens("approx_topk(", "IDENTIFIER:approx_topk (");
   assert.equal(formatTokens("approx_topk(", { approxTopk: true }), "APPROX_TOPK (");
 });
 
 test("lex() joins a number with a unit", () => {
-  check(
+  assertTokens(
     "5m 1.5h 1d12h 1s30ms 1ns",
     "DURATION:5m DURATION:1.5h DURATION:1d12h DURATION:1s30ms DURATION:1ns",
   );
-  check("5KB 1.5MiB 1k 10B", "BYTES:5KB BYTES:1.5MiB BYTES:1k BYTES:10B");
-  check("5mm", "NUMBER:5 IDENTIFIER:mm");
-  check("1kb", "BYTES:1k IDENTIFIER:b");
-  check("5m3", "NUMBER:5 IDENTIFIER:m3");
-  check(
+  assertTokens("5KB 1.5MiB 1k 10B", "BYTES:5KB BYTES:1.5MiB BYTES:1k BYTES:10B");
+  assertTokens("5mm", "NUMBER:5 IDENTIFIER:mm");
+  assertTokens("1kb", "BYTES:1k IDENTIFIER:b");
+  assertTokens("5m3", "NUMBER:5 IDENTIFIER:m3");
+  assertTokens(
     ".5 5. 1e3 0x1F 1_000 017",
     "NUMBER:.5 NUMBER:5. NUMBER:1e3 NUMBER:0x1F NUMBER:1_000 NUMBER:017",
   );
-  check("Inf NaN", "IDENTIFIER:Inf IDENTIFIER:NaN");
+  assertTokens("Inf NaN", "IDENTIFIER:Inf IDENTIFIER:NaN");
 });
 
 test("lex() reads a minus as part of a duration, a flag or an operator", () => {
-  check("1-5", "NUMBER:1 - NUMBER:5");
-  check("1-5m", "NUMBER:1 DURATION:-5m");
-  check("-1h30m", "DURATION:-1h30m");
-  check("1 -0", "NUMBER:1 - NUMBER:0");
-  check("--strict --keep-empty", "PARSER_FLAG PARSER_FLAG");
-  check("--strictt", "- - IDENTIFIER:strictt");
-  check("--arrays", "ARRAYS_FLAG");
+  assertTokens("1-5", "NUMBER:1 - NUMBER:5");
+  assertTokens("1-5m", "NUMBER:1 DURATION:-5m");
+  assertTokens("-1h30m", "DURATION:-1h30m");
+  assertTokens("1 -0", "NUMBER:1 - NUMBER:0");
+  assertTokens("--strict --keep-empty", "PARSER_FLAG PARSER_FLAG");
+  assertTokens("--strictt", "- - IDENTIFIER:strictt");
+  assertTokens("--arrays", "ARRAYS_FLAG");
 });
 
 test("lex() prefers two-character operators", () => {
-  check("|=|~||>!>", "|= |~ | |> !>");
-  check("===~=", "== =~ =");
-  check("!=!~!", "!= !~ IDENTIFIER:!");
-  check("'b' @", "IDENTIFIER:'b' IDENTIFIER:@");
+  assertTokens("|=|~||>!>", "|= |~ | |> !>");
+  assertTokens("===~=", "== =~ =");
+  assertTokens("!=!~!", "!= !~ IDENTIFIER:!");
+  assertTokens("'b' @", "IDENTIFIER:'b' IDENTIFIER:@");
 });
 
 test("lex() skips comments and blanks", () => {
-  check("a # b\n c // d\r\n /* e\n */ f\t#", "IDENTIFIER:a IDENTIFIER:c IDENTIFIER:f");
-  check('"#" `//`', "STRING:# STRING://");
-  check("\ufeffa", "IDENTIFIER:a");
-  check("[5m]", "RANGE:5m");
+  assertTokens("a # b\n c // d\r\n /* e\n */ f\t#", "IDENTIFIER:a IDENTIFIER:c IDENTIFIER:f");
+  assertTokens('"#" `//`', "STRING:# STRING://");
+  assertTokens("\ufeffa", "IDENTIFIER:a");
+  assertTokens("[5m]", "RANGE:5m");
 });
 
 test("lex() unquotes strings", () => {

@@ -1,6 +1,7 @@
 /**
- * Runs an LALR(1) parser over tokens to find the first unexpected token and the expected
- * alternatives, for error messages. It builds no tree.
+ * Finds what Loki's "unexpected X, expecting A or B" would say about an invalid query. The main
+ * parser cannot tell, so this file runs a second, table-driven LALR(1) parser like Loki's over the
+ * tokens. It builds no tree.
  *
  * The generated table is text. Its second line lists the productions as `nonterminal:length`. Each
  * later line is one state, in the form `shifts;gotos;default reduction;reductions`. Shifts and

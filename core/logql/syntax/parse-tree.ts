@@ -20,7 +20,7 @@ export function getChild(parsed: ParseNode, index: number): ParseNode {
 }
 
 /** Returns the child of an optional (`x?`) node, or undefined if it is absent. */
-export function optional(parsed: ParseNode): ParseNode | undefined {
+export function getOptionalChild(parsed: ParseNode): ParseNode | undefined {
   return parsed.node.children.length === 0 ? undefined : getChild(parsed, 0);
 }
 

@@ -1,4 +1,8 @@
-/** Folds operator chains into trees by precedence, iteratively, since chains may be long. */
+/**
+ * The LogQL grammar reads `a + b * c` as a flat list of operands and operators. This file turns
+ * such a list into a tree by precedence, for metric operators and for label filters. It does not
+ * recurse, since chains may be long.
+ */
 import { calculate, isSetOp } from "./arithmetic.ts";
 import type { BinaryOp, Expr, MetricExpr, VectorMatching } from "./ast.ts";
 import type { LabelFilter } from "./ast-stages.ts";

@@ -8,11 +8,11 @@ import { rounds } from "../../../fixtures/rounds.ts";
 import { parseQuery } from "./parse.ts";
 import { prettyExpr } from "./pretty.ts";
 import { printExpr, printStage } from "./print.ts";
-import { exprs } from "./testing/trees.ts";
+import { queryTreeArbitrary } from "./testing/trees.ts";
 
 test("parseQuery() of printExpr() is the same tree", () => {
   fc.assert(
-    fc.property(exprs, (tree) => {
+    fc.property(queryTreeArbitrary, (tree) => {
       assert.deepEqual(parseQuery(printExpr(tree)), tree);
     }),
     { numRuns: rounds(1000), seed: 1 },
@@ -21,7 +21,7 @@ test("parseQuery() of printExpr() is the same tree", () => {
 
 test("parseQuery() of prettyExpr() is the same tree", () => {
   fc.assert(
-    fc.property(exprs, (tree) => {
+    fc.property(queryTreeArbitrary, (tree) => {
       assert.equal(printExpr(parseQuery(prettyExpr(tree))), printExpr(tree));
     }),
     { numRuns: rounds(300), seed: 2 },

@@ -86,7 +86,7 @@ export class TextScanner {
       while (LETTER_OR_DIGIT.test(this.char)) this.advance();
       return "word";
     }
-    if (isDigit(char)) return scanNumber(this, false);
+    if (isDigit(char)) return scanNumber(this, { startsWithDot: false });
     this.advance();
     switch (char) {
       case '"':
@@ -99,7 +99,7 @@ export class TextScanner {
         this.#scanRaw();
         return "raw-string";
       case ".":
-        return isDigit(this.char) ? scanNumber(this, true) : "other";
+        return isDigit(this.char) ? scanNumber(this, { startsWithDot: true }) : "other";
       default:
         return "other";
     }
@@ -210,9 +210,13 @@ interface NumberScanner {
 
 /**
  * Scans a number in Go syntax, with an optional base prefix, underscores, fraction and exponent.
- * `isFraction` means that the caller has already consumed a leading `.`.
+ * `startsWithDot` means that the caller has already consumed a leading `.`.
  */
-function scanNumber(scanner: NumberScanner, isFraction: boolean): "number" {
+function scanNumber(
+  scanner: NumberScanner,
+  { startsWithDot }: { startsWithDot: boolean },
+): "number" {
+  let isFraction = startsWithDot;
   // The base prefix: "x", "o" or "b", "0" for a plain leading zero, or "" for none.
   let prefix = "";
   if (!isFraction && scanner.char === "0") {

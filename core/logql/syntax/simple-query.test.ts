@@ -11,7 +11,7 @@ import { parseSimpleQuery } from "./simple-query.ts";
 
 test("the fast path and the full grammar parse simple queries identically", () => {
   const random = new Random(3);
-  const text = () =>
+  const randomOperand = () =>
     random.pick(['"a"', '""', "`.+`", '"é\\n"', '"("', '"\\xff"', '"a" or "b"', "1"]);
   const tryParse = (query: string) => {
     try {
@@ -24,9 +24,11 @@ test("the fast path and the full grammar parse simple queries identically", () =
   for (let round = 0; round < 150; round++) {
     const filters = Array.from(
       { length: random.int(0, 2) },
-      () => `${random.pick(["|=", "!=", "|~", "!~", "|>"])} ${text()}`,
+      () => `${random.pick(["|=", "!=", "|~", "!~", "|>"])} ${randomOperand()}`,
     );
-    const query = `{${random.pick(["a", "filename", "by", "sum"])}${random.pick(["=", "=~", "!="])}${text()}} ${filters.join(" ")}`;
+    const name = random.pick(["a", "filename", "by", "sum"]);
+    const operator = random.pick(["=", "=~", "!="]);
+    const query = `{${name}${operator}${randomOperand()}} ${filters.join(" ")}`;
     assert.deepEqual(tryParse(query), tryParse(`(${query})`), query);
   }
 });

@@ -22,13 +22,14 @@ const MAX_FILTERS = 4;
 
 /** Returns the AST, or undefined if the query needs the full parser. */
 export function parseSimpleQuery(tokens: readonly Token[]): LogExpr | undefined {
-  // Token 1 is the label name. The lexer also passes stray characters on as identifiers, so unusual
-  // names are left to the full parser.
-  if (
-    !SELECTOR.every((kinds, index) => kinds.includes(tokens[index]?.kind ?? END)) ||
-    !/^[a-z]\w*$/.test(tokens[1]!.text)
-  )
-    return undefined;
+  const hasOneMatcher = SELECTOR.every((kinds, index) =>
+    kinds.includes(tokens[index]?.kind ?? END),
+  );
+  if (!hasOneMatcher) return undefined;
+  const [_openBrace, name, matchOp, value] = tokens;
+  // The lexer also passes stray characters on as identifiers, so unusual names are left to the full
+  // parser.
+  if (!/^[a-z]\w*$/.test(name!.text)) return undefined;
   const stages: LineFilterStage[] = [];
   for (let offset = SELECTOR.length; tokens[offset]!.kind !== END; offset += 2) {
     const op = tokens[offset]!;
@@ -49,9 +50,9 @@ export function parseSimpleQuery(tokens: readonly Token[]): LogExpr | undefined 
     });
   }
   const matcher = {
-    name: tokens[1]!.text,
-    op: tokens[2]!.text as MatchOp,
-    value: tokens[3]!.text.toWellFormed(),
+    name: name!.text,
+    op: matchOp!.text as MatchOp,
+    value: value!.text.toWellFormed(),
   };
   checkMatcher(matcher);
   return { kind: "log", matchers: [matcher], stages };

@@ -35,9 +35,10 @@ export function* walk(expr: Expr): Generator<Expr> {
 
 /** The ranges of all range aggregations and of `variants`, from left to right. */
 export function collectRanges(expr: Expr): LogRange[] {
-  return [...walk(expr)].flatMap((node) =>
-    node.kind === "range" ? [node.range] : node.kind === "variants" ? [node.of] : [],
-  );
+  return [...walk(expr)].flatMap((node) => {
+    if (node.kind === "range") return [node.range];
+    return node.kind === "variants" ? [node.of] : [];
+  });
 }
 
 /** Returns the log queries inside an expression, from left to right. A log query returns itself. */
@@ -76,12 +77,12 @@ function largest(values: readonly bigint[]): bigint {
 export function measureDepth(expr: Expr): number {
   type NestedNode = MetricExpr | LabelFilter;
   let deepest = 1;
-  const stack: { part: NestedNode; depth: number }[] = [];
-  const push = (node: NestedNode, depth: number) => stack.push({ part: node, depth });
+  const stack: { node: NestedNode; depth: number }[] = [];
+  const push = (node: NestedNode, depth: number) => stack.push({ node, depth });
   for (const filter of collectLabelFilters(expr)) push(filter, 1);
   if (expr.kind !== "log") push(expr, 1);
   for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
-    const { part: node, depth } = next;
+    const { node, depth } = next;
     deepest = Math.max(deepest, depth);
     for (const child of getNestedNodes(node)) push(child, depth + 1);
   }

@@ -9,7 +9,7 @@ import { deflateRawSync, gzipSync } from "node:zlib";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { ProtoReader, ProtoWriter } from "../../lib/bytes/proto.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { lz4Frame } from "../../lib/compress/lz4.ts";
+import { lz4EncodeFrame } from "../../lib/compress/lz4.ts";
 import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Limits } from "../../model/limits.ts";
@@ -346,7 +346,7 @@ test("size limits apply to compressed and decompressed bodies in every encoding"
     { body: deflateRawSync(body), encoding: "deflate", size: body.length },
     { ...otlp, body: gzipSync(body), encoding: "gzip", size: body.length },
     // The 4 selects LZ4 blocks of 64 KiB.
-    { ...otlp, body: lz4Frame(utf8(body), 4), encoding: "lz4", size: body.length },
+    { ...otlp, body: lz4EncodeFrame(utf8(body), 4), encoding: "lz4", size: body.length },
   ];
   for (const { size, ...input } of cases) {
     const atLimit = await createPushApp({ maxDecompressedPushBytes: size }).push(input);

@@ -8,7 +8,7 @@ import { deflateRawSync, gzipSync } from "node:zlib";
 import { testServices } from "../../../fixtures/http/fakes.ts";
 import { ProtoWriter } from "../../lib/bytes/proto.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
-import { lz4Frame } from "../../lib/compress/lz4.ts";
+import { lz4EncodeFrame } from "../../lib/compress/lz4.ts";
 import { snappyEncodeBlock } from "../../lib/compress/snappy.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -159,7 +159,7 @@ const FORMATS: Readonly<Record<string, BodyFormat>> = {
     Object.entries(BASE_FORMATS).flatMap(([name, format]) => [
       [`gzip of ${name}`, withEncoding(format, "gzip", gzipSync(format.bytes))],
       format.path === OTLP_PATH
-        ? [`lz4 of ${name}`, withEncoding(format, "lz4", lz4Frame(format.bytes, 4))]
+        ? [`lz4 of ${name}`, withEncoding(format, "lz4", lz4EncodeFrame(format.bytes, 4))]
         : [`deflate of ${name}`, withEncoding(format, "deflate", deflateRawSync(format.bytes))],
     ]),
   ),

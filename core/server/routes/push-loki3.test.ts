@@ -10,7 +10,7 @@ import { test } from "node:test";
 import { createPushServer, SECOND, START, stream } from "../../../fixtures/http/push-server.ts";
 import { pushStream, toRowTuples } from "../../../fixtures/push/rows.ts";
 import { withLevels } from "../../ingest/distributor/detect-level.ts";
-import { withFields } from "../../ingest/distributor/discover-fields.ts";
+import { addDiscoveredFields } from "../../ingest/distributor/discover-fields.ts";
 import { shardByTime } from "../../ingest/distributor/shard-streams.ts";
 import { runStepsSync } from "../../lib/concurrency/steps.ts";
 import type { Limits, StreamPolicies, StreamPolicy } from "../../model/limits.ts";
@@ -193,7 +193,7 @@ test("discover_generic_fields extracts a field from labels, metadata, JSON or lo
     expected: Record<string, string> | undefined,
   ) => {
     const pushed = pushStream(labels, [[1n, line, metadata]]);
-    const rows = runStepsSync(withFields(pushed.rows, pushed.labels, fields));
+    const rows = runStepsSync(addDiscoveredFields(pushed.rows, pushed.labels, fields));
     const [_time, _line, storedMetadata] = toRowTuples({ ...pushed, rows })[0]!;
     assert.deepEqual(storedMetadata, expected, line);
   };

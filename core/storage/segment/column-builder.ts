@@ -10,7 +10,7 @@
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
-import { cleanText, decodeText } from "../../logql/stages/decode-text.ts";
+import { decodeText, sanitizeText } from "../../logql/stages/decode-text.ts";
 import { unescapeText } from "../../logql/stages/json-unescape.ts";
 import { type Column, FIRST_VALUE, UNKNOWN } from "../../ports/chunk-index.ts";
 import { encodeColumn, NEXT_VALUE } from "./column.ts";
@@ -326,9 +326,11 @@ function writeValue(out: ByteWriter, { bytes, offsets, hashes }: Interner, id: n
   if (form === VERBATIM || (form === UNESCAPED && isAscii(bytes, start, end))) {
     out.slice(bytes, start, end);
   } else if (form === UNESCAPED) {
-    out.text(cleanText(decodeText(bytes, start, end)));
+    out.text(sanitizeText(decodeText(bytes, start, end)));
   } else {
-    out.text(cleanText(unescapeText(bytes, start, end, { logfmt: form === LOGFMT_ESCAPES }) ?? ""));
+    out.text(
+      sanitizeText(unescapeText(bytes, start, end, { logfmt: form === LOGFMT_ESCAPES }) ?? ""),
+    );
   }
 }
 

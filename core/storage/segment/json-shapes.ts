@@ -9,8 +9,7 @@ import {
   COLON,
   COMMA,
   findContainerEnd,
-  JSON_DETAILS,
-  NO_END,
+  JSON_ERROR_DETAILS,
   OPEN_ARRAY,
   OPEN_OBJECT,
   QUOTE,
@@ -20,6 +19,7 @@ import {
   TOKEN_UNKNOWN,
   tokenEnd,
   tokenKind,
+  UNTERMINATED,
 } from "../../logql/stages/json-scan.ts";
 import { hasRareEscape, unescapeText } from "../../logql/stages/json-unescape.ts";
 import { type Key, KeyTable, newKeyBudget } from "../../logql/stages/key-cache.ts";
@@ -48,12 +48,12 @@ const ARRAY_LINE = defineVariant("array");
 const STRING_LINE = defineVariant("string");
 const EMPTY_LINE = defineVariant("empty");
 const OTHER_LINE = defineVariant("other");
-const OBJECT_ERROR = defineVariant("object", JSON_DETAILS.object);
-const ARRAY_ERROR = defineVariant("object", JSON_DETAILS.array);
-const MALFORMED = defineVariant("object", JSON_DETAILS.malformed);
-const STRING_ERROR = defineVariant("object", JSON_DETAILS.string);
-const TOKEN_ERROR = defineVariant("object", JSON_DETAILS.unknown);
-const ESCAPE_ERROR = defineVariant("object", JSON_DETAILS.escape);
+const OBJECT_ERROR = defineVariant("object", JSON_ERROR_DETAILS.object);
+const ARRAY_ERROR = defineVariant("object", JSON_ERROR_DETAILS.array);
+const MALFORMED = defineVariant("object", JSON_ERROR_DETAILS.malformed);
+const STRING_ERROR = defineVariant("object", JSON_ERROR_DETAILS.string);
+const TOKEN_ERROR = defineVariant("object", JSON_ERROR_DETAILS.unknown);
+const ESCAPE_ERROR = defineVariant("object", JSON_ERROR_DETAILS.escape);
 
 const TYPES = ["scalar", "null", "object", "array"] as const;
 const SCALAR = 0;
@@ -152,7 +152,7 @@ export class JsonShapes {
     let key = keys.predict(text, quoteOffset + 1, end, QUOTE);
     if (key === undefined) {
       const closing = stringEnd(text, quoteOffset + 1, end);
-      if (closing === NO_END) return MALFORMED;
+      if (closing === UNTERMINATED) return MALFORMED;
       key = keys.find(text, quoteOffset + 1, closing < 0 ? ~closing : closing);
     }
     if (key.isInvalid) return ESCAPE_ERROR;
@@ -196,7 +196,7 @@ export class JsonShapes {
   /** `start` is the offset after the opening quote. */
   #scanString(path: Path, text: Uint8Array, start: number, end: number): number {
     const closing = stringEnd(text, start, end);
-    if (closing === NO_END) return STRING_ERROR;
+    if (closing === UNTERMINATED) return STRING_ERROR;
     const hasEscapes = closing < 0;
     const contentEnd = hasEscapes ? ~closing : closing;
     this.#valueEnd = contentEnd + 1;

@@ -1,6 +1,7 @@
 /**
- * Reusable columns for the chunk references of one series, so that ten million chunks can be
- * written without an object for each.
+ * The list of chunks that a TSDB index holds for one series (log stream): the time range, checksum,
+ * size and entry count of each. Every field is a typed array that is reused for the next series, so
+ * that an index with ten million chunks can be written without an object for each.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";

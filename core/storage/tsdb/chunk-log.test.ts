@@ -53,15 +53,15 @@ const stepsArbitrary = fc.array(
 
 test("take() returns a series' chunks sorted and deduplicated, regardless of when the log was compacted", () => {
   fc.assert(
-    fc.property(stepsArbitrary, fc.integer({ min: 1, max: 400 }), (steps, maxOpenBytes) => {
-      const log = new ChunkLog(maxOpenBytes);
+    fc.property(stepsArbitrary, fc.integer({ min: 1, max: 400 }), (steps, maxAppendBytes) => {
+      const log = new ChunkLog(maxAppendBytes);
       const newestRecords = new Float64Array(SERIES_COUNT).fill(NO_RECORD);
       const expected = Array.from({ length: SERIES_COUNT }, () => new Map<string, ChunkRef>());
       const compact = () => {
-        const open = [...newestRecords.keys()].filter((series) =>
-          log.isOpen(newestRecords[series]!),
+        const uncompacted = [...newestRecords.keys()].filter((series) =>
+          log.isUncompacted(newestRecords[series]!),
         );
-        log.compact(Uint32Array.from(open), newestRecords);
+        log.compact(Uint32Array.from(uncompacted), newestRecords);
       };
       for (const [series, chunks, shouldCompact] of steps) {
         newestRecords[series] = log.append(newestRecords[series]!, encodeSeries(chunks));
@@ -106,7 +106,8 @@ test("releasing consumed pages leaves other pages intact", () => {
   const columns = new ChunkColumns();
   // Take series alternately from both ends, so that the middle pages are released last.
   for (let taken = 0; taken < seriesCount; taken++) {
-    const series = taken % 2 === 0 ? taken / 2 : seriesCount - (taken + 1) / 2;
+    const distanceFromEnd = Math.floor(taken / 2);
+    const series = taken % 2 === 0 ? distanceFromEnd : seriesCount - 1 - distanceFromEnd;
     log.take(newestRecords[series]!, columns);
     // Checking a sample keeps the test fast.
     if (taken % 97 > 0) continue;

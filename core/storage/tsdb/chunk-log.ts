@@ -2,7 +2,7 @@
  * Holds the chunk references of many series during an index merge. Ten million take about 140 MB
  * here, against 1 GB as objects.
  *
- * Each series is a linked list of records, newest first. New records go to the "open buffer". When
+ * Each series is a linked list of records, newest first. New records go to an append buffer. When
  * that is full, it is compacted into immutable pages, with one record per series. The series are
  * laid out in the order in which they will be read, so pages can be freed one after another.
  *
@@ -17,8 +17,8 @@ import { readChunkColumns, writeChunkColumns } from "./chunk-list.ts";
 import type { RawSeries } from "./series-walk.ts";
 
 const PAGE_BYTES = 256 * 1024;
-/** The open buffer doubles when it grows, so this limit keeps it within 8 MiB. */
-const DEFAULT_MAX_OPEN_BYTES = 7.5 * 1024 * 1024;
+/** The append buffer doubles when it grows, so this limit keeps it within 8 MiB. */
+const DEFAULT_MAX_APPEND_BYTES = 7.5 * 1024 * 1024;
 
 /** The offset that stands for "no record". */
 export const NO_RECORD = 0;
@@ -33,18 +33,18 @@ interface Page {
 const NO_BYTES = new Uint8Array(0);
 
 export class ChunkLog {
-  readonly #maxOpenBytes: number;
+  readonly #maxAppendBytes: number;
   readonly #pages: Page[] = [];
-  readonly #openBuffer = new ByteWriter();
-  /** The log offset of the open buffer. Offsets start at 1, because 0 is NO_RECORD. */
-  #openBufferStart = 1;
+  readonly #appendBuffer = new ByteWriter();
+  /** The log offset of the append buffer. Offsets start at 1, because 0 is NO_RECORD. */
+  #appendBufferStart = 1;
   readonly #columns = new ChunkColumns();
   /** Scratch space for the record offsets of the series being read. */
   readonly #offsets: number[] = [];
 
-  /** `maxOpenBytes` is the size at which the open buffer needs compacting. */
-  constructor(maxOpenBytes = DEFAULT_MAX_OPEN_BYTES) {
-    this.#maxOpenBytes = maxOpenBytes;
+  /** `maxAppendBytes` is the size at which the append buffer needs compacting. */
+  constructor(maxAppendBytes = DEFAULT_MAX_APPEND_BYTES) {
+    this.#maxAppendBytes = maxAppendBytes;
   }
 
   /**
@@ -53,34 +53,34 @@ export class ChunkLog {
    */
   append(previousRecord: number, { bytes, chunksStart, chunksEnd, chunkCount }: RawSeries): number {
     if (chunkCount === 0) return previousRecord;
-    const offset = this.#openBufferStart + this.#openBuffer.size;
-    this.#openBuffer.uvarint(previousRecord === NO_RECORD ? 0 : offset - previousRecord);
-    this.#openBuffer.uvarint(chunkCount);
-    this.#openBuffer.slice(bytes, chunksStart, chunksEnd);
+    const offset = this.#appendBufferStart + this.#appendBuffer.size;
+    this.#appendBuffer.uvarint(previousRecord === NO_RECORD ? 0 : offset - previousRecord);
+    this.#appendBuffer.uvarint(chunkCount);
+    this.#appendBuffer.slice(bytes, chunksStart, chunksEnd);
     return offset;
   }
 
   get isFull(): boolean {
-    return this.#openBuffer.size >= this.#maxOpenBytes;
+    return this.#appendBuffer.size >= this.#maxAppendBytes;
   }
 
   get isCompacted(): boolean {
-    return this.#openBuffer.size === 0;
+    return this.#appendBuffer.size === 0;
   }
 
-  /** Whether the record at this offset is still in the open buffer. */
-  isOpen(record: number): boolean {
-    return record >= this.#openBufferStart;
+  /** Whether the record at this offset is still in the append buffer. */
+  isUncompacted(record: number): boolean {
+    return record >= this.#appendBufferStart;
   }
 
   /**
-   * Moves the open buffer into pages, combining each series' open records into one. `series` lists
+   * Moves the append buffer into pages, combining each series' uncompacted records into one. `series` lists
    * the series numbers in the order to write them. `newestRecords` maps a series number to the offset of
    * its newest record, and is updated in place.
    */
   compact(series: Uint32Array, newestRecords: Float64Array): void {
-    // New pages start after the open buffer, whose offsets the chains still use.
-    let pageStart = this.#openBufferStart + this.#openBuffer.size;
+    // New pages start after the append buffer, whose offsets the chains still use.
+    let pageStart = this.#appendBufferStart + this.#appendBuffer.size;
     const page = new ByteWriter(PAGE_BYTES);
     let recordsInPage = 0;
     const flushPage = () => {
@@ -90,10 +90,10 @@ export class ChunkLog {
       page.reset();
     };
     // The cursor is reused, since one per series would double the work.
-    const cursor = new ByteCursor(this.#openBuffer.view());
+    const cursor = new ByteCursor(this.#appendBuffer.view());
     for (const seriesNumber of series) {
       const offset = pageStart + page.size;
-      const previousRecord = this.#readOpen(newestRecords[seriesNumber]!, cursor);
+      const previousRecord = this.#readUncompacted(newestRecords[seriesNumber]!, cursor);
       page.uvarint(previousRecord === NO_RECORD ? 0 : offset - previousRecord);
       page.uvarint(this.#columns.count);
       writeChunkColumns(page, this.#columns);
@@ -102,8 +102,8 @@ export class ChunkLog {
       if (page.size >= PAGE_BYTES) flushPage();
     }
     if (recordsInPage > 0) flushPage();
-    this.#openBufferStart = pageStart;
-    this.#openBuffer.reset();
+    this.#appendBufferStart = pageStart;
+    this.#appendBuffer.reset();
   }
 
   /**
@@ -132,12 +132,12 @@ export class ChunkLog {
     }
   }
 
-  /** Reads a series' open records into the columns and returns the preceding compacted record. */
-  #readOpen(record: number, cursor: ByteCursor): number {
+  /** Reads a series' uncompacted records into the columns and returns the preceding compacted record. */
+  #readUncompacted(record: number, cursor: ByteCursor): number {
     const offsets = this.#offsets;
     let offset = record;
-    while (this.isOpen(offset)) {
-      cursor.offset = offset - this.#openBufferStart;
+    while (this.isUncompacted(offset)) {
+      cursor.offset = offset - this.#appendBufferStart;
       offset = readPreviousOffset(cursor, offset);
       offsets.push(cursor.offset);
     }

@@ -1,6 +1,7 @@
 /**
- * Every truncation and bit flip of a small index must throw Corrupt or leave results unchanged.
- * Also tests reading version 1, which has no writer.
+ * Tests how the reader of TSDB index files handles damage: every truncation and bit flip of a small
+ * file must throw Corrupt or leave all results unchanged. Also tests reading format version 1, for
+ * which there is no writer.
  */
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

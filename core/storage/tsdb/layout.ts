@@ -1,4 +1,7 @@
-/** Constants of the TSDB index file format. See FORMAT.md. */
+/**
+ * Constants of Loki's TSDB index file, which maps the labels of each series (log stream) to its
+ * chunks. The reader and the writer share them. FORMAT.md in this folder describes the format.
+ */
 
 export const MAGIC = 0xbaaad700;
 /** Magic and version. The version byte is the only one that no checksum covers. */

@@ -79,7 +79,7 @@ export class MergedTenant {
     const changedSeries = new Uint32Array(this.#seriesCount);
     let changedCount = 0;
     for (let series = 0; series < this.#seriesCount; series++) {
-      const hasNewChunks = this.#chunkLog.isOpen(this.#chunkListHeads[series]!);
+      const hasNewChunks = this.#chunkLog.isUncompacted(this.#chunkListHeads[series]!);
       if (hasNewChunks) changedSeries[changedCount++] = series;
     }
     const high = this.#fingerprintHigh;

@@ -4,17 +4,17 @@ import { ProtoWriter } from "../../../lib/bytes/proto.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { runStepsSync, type Steps } from "../../../lib/concurrency/steps.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
-import { jsonSteps } from "../../codec/decode-json.ts";
+import { decodeJsonInSteps } from "../../codec/decode-json.ts";
 import { decodeProto } from "../../codec/decode-proto.ts";
-import { otlpJsonSteps } from "../../codec/otlp-json.ts";
-import { otlpProtoSteps } from "../../codec/otlp-proto.ts";
+import { decodeOtlpJsonInSteps } from "../../codec/otlp-json.ts";
+import { decodeOtlpProtoInSteps } from "../../codec/otlp-proto.ts";
 import { compileOtlpRules } from "../../codec/otlp-rules.ts";
-import { OtlpStreams } from "../../codec/otlp-streams.ts";
+import { OtlpStreamsBuilder } from "../../codec/otlp-streams.ts";
 
-export const decodeJson = (body: Uint8Array) => runStepsSync(jsonSteps(body));
+export const decodeJson = (body: Uint8Array) => runStepsSync(decodeJsonInSteps(body));
 const createOtlpDecoder =
-  (decode: (bytes: Uint8Array, builder: OtlpStreams) => Steps) => (bytes: Uint8Array) => {
-    const builder = new OtlpStreams(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
+  (decode: (bytes: Uint8Array, builder: OtlpStreamsBuilder) => Steps) => (bytes: Uint8Array) => {
+    const builder = new OtlpStreamsBuilder(compileOtlpRules(DEFAULT_LIMITS.otlp), 7n);
     runStepsSync(decode(bytes, builder));
     return builder.take();
   };
@@ -24,8 +24,8 @@ const createOtlpDecoder =
 export const DECODERS = {
   json: decodeJson,
   proto: decodeProto,
-  "otlp json": createOtlpDecoder(otlpJsonSteps),
-  "otlp proto": createOtlpDecoder(otlpProtoSteps),
+  "otlp json": createOtlpDecoder(decodeOtlpJsonInSteps),
+  "otlp proto": createOtlpDecoder(decodeOtlpProtoInSteps),
 };
 export type BodyFormat = keyof typeof DECODERS;
 
@@ -48,17 +48,17 @@ export function surround(before: string, middle: Uint8Array | string, after: str
 }
 
 /** Encodes the bytes as a length-delimited protobuf field. */
-export const message = (field: number, bytes: Uint8Array) =>
+export const protoField = (field: number, bytes: Uint8Array) =>
   new ProtoWriter().bytes(field, bytes).take();
 /** Wraps `inner` in one message per field number, outermost first. */
-export function nested(fields: readonly number[], inner: Uint8Array): Uint8Array {
-  return fields.reduceRight((bytes, field) => message(field, bytes), inner);
+export function nestedProtoFields(fields: readonly number[], inner: Uint8Array): Uint8Array {
+  return fields.reduceRight((bytes, field) => protoField(field, bytes), inner);
 }
 /** Wraps comma-separated JSON log records in an OTLP request. */
-export const records = (record: string) =>
+export const otlpJsonRequest = (record: string) =>
   `{"resourceLogs":[{"scopeLogs":[{"logRecords":[${record}]}]}]}`;
 /** Wraps a protobuf log record in an OTLP request. */
-export const otlpRecord = (record: Uint8Array) => nested([1, 2, 2], record);
+export const otlpProtoRequest = (record: Uint8Array) => nestedProtoFields([1, 2, 2], record);
 /** Encodes one attribute of a protobuf log record. */
-export const attribute = (key: string, value: Uint8Array) =>
-  message(6, new ProtoWriter().string(1, key).bytes(2, value).take());
+export const otlpProtoAttribute = (key: string, value: Uint8Array) =>
+  protoField(6, new ProtoWriter().string(1, key).bytes(2, value).take());

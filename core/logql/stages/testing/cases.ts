@@ -1,4 +1,11 @@
-/** Parses the test case files in fixtures/logql/stages, where the format is documented. */
+/**
+ * Parses the table-driven tests of pipeline stages in fixtures/logql/stages, which cases.test.ts
+ * runs. A case is a query followed by input lines, each with its expected outcome:
+ *
+ *     eval | logfmt | level="error"
+ *     in level=info
+ *     dropped
+ */
 import { createLabels } from "../../../lib/labels/labels.ts";
 import type { Label, Labels } from "../../../model/labels.ts";
 
@@ -15,16 +22,16 @@ export type Outcome =
 
 export interface CaseLine {
   /** The source location, such as `json.test:12`. */
-  readonly place: string;
+  readonly location: string;
   readonly line: string;
   readonly metadata: Labels;
   readonly outcome: Outcome;
 }
 
 export interface Case {
-  readonly place: string;
+  readonly location: string;
   /** The description from the comment line above the case. */
-  readonly about: string;
+  readonly description: string;
   /** `eval` runs the stages of a log query. `samples` extracts the samples of a metric query. */
   readonly kind: "eval" | "samples";
   readonly stream: Labels;
@@ -32,50 +39,59 @@ export interface Case {
   readonly text: string;
   readonly lines: readonly CaseLine[];
   /** The expected error if the query cannot be compiled. */
-  readonly fails: string | undefined;
+  readonly compileError: string | undefined;
 }
 
-interface Draft extends Omit<Case, "lines" | "fails"> {
+interface Draft extends Omit<Case, "lines" | "compileError"> {
   readonly lines: CaseLine[];
-  fails: string | undefined;
+  compileError: string | undefined;
 }
 
 export function parseCases(file: string, text: string): Case[] {
   const cases: Draft[] = [];
   let stream: Labels = [];
   let metadata: Labels = [];
-  let about: string = "";
+  let description: string = "";
   let input: string | undefined;
   for (const [index, row] of text.split("\n").entries()) {
-    const place = `${file}:${index + 1}`;
+    const location = `${file}:${index + 1}`;
     // Split the row into its first word and the remainder.
     const [, keyword = "", rest = ""] = /^(\S+) ?(.*)$/.exec(row) ?? [];
     const current = cases.at(-1);
     if (keyword === "") continue;
-    else if (keyword === "#") about = rest;
+    else if (keyword === "#") description = rest;
     else if (keyword === "stream") stream = readLabels(rest);
     else if (keyword === "metadata") metadata = readLabels(rest);
     else if (keyword === "in") input = rest.startsWith('"') ? JSON.parse(rest) : rest;
     else if (keyword === "eval" || keyword === "samples") {
-      cases.push({ place, about, kind: keyword, stream, text: rest, lines: [], fails: undefined });
-      about = "";
+      cases.push({
+        location,
+        description,
+        kind: keyword,
+        stream,
+        text: rest,
+        lines: [],
+        compileError: undefined,
+      });
+      description = "";
       input = undefined;
     } else if (current !== undefined && input === undefined && keyword === "fails")
-      current.fails = rest;
+      current.compileError = rest;
     else if (current !== undefined && input !== undefined) {
       current.lines.push({
-        place,
+        location,
         line: input,
         metadata,
-        outcome: readOutcome(keyword, rest, place),
+        outcome: readOutcome(keyword, rest, location),
       });
-      [input, metadata] = [undefined, []];
-    } else throw new Error(`${place}: ${keyword} is out of place`);
+      input = undefined;
+      metadata = [];
+    } else throw new Error(`${location}: ${keyword} is out of place`);
   }
   return cases;
 }
 
-function readOutcome(keyword: string, rest: string, place: string): Outcome {
+function readOutcome(keyword: string, rest: string, location: string): Outcome {
   switch (keyword) {
     case "dropped":
       return { kind: "dropped" };
@@ -94,7 +110,7 @@ function readOutcome(keyword: string, rest: string, place: string): Outcome {
       return { kind: keyword, labels: readLabels(labels), line: expectedLine };
     }
     default:
-      throw new Error(`${place}: ${keyword} is not an outcome`);
+      throw new Error(`${location}: ${keyword} is not an outcome`);
   }
 }
 

@@ -9,12 +9,24 @@ const KEYS = ["status", "status", "a", "a", "b", "a_b", "a.b", "level", "msg", "
 const ODD_KEYS = ["", " ", " status", "status ", "st\\u0061tus", "aéb", "\u00a0a", "a b", "\\q"];
 const VALUES = ["200", "200", "404", "500", '"503"', '"info"', '"error"', '"2s"', '"3kB"', "-1.5"];
 const ODD_VALUES = [
-  ...["null", "true", "nope", "5e2", "5x", '""', '"\\u003500"', '"err\\u006fr"', '"a\\\\"'],
-  ...['"\\",\\"status\\":200"', '[{"status":500},"]"]', "[}]", "{}", '"took 1234ms or longer"'],
+  "null",
+  "true",
+  "nope",
+  "5e2",
+  "5x",
+  '""',
+  '"\\u003500"',
+  '"err\\u006fr"',
+  '"a\\\\"',
+  '"\\",\\"status\\":200"',
+  '[{"status":500},"]"]',
+  "[}]",
+  "{}",
+  '"took 1234ms or longer"',
 ];
 
 export function generateJsonLine(random: Random): Uint8Array {
-  return damage(random, generateObject(random, 0));
+  return corruptSometimes(random, generateObject(random, 0));
 }
 
 function generateObject(random: Random, depth: number): string {
@@ -33,7 +45,7 @@ function generateObject(random: Random, depth: number): string {
 const NOISE = [...utf8('"\\{}[],:. \t\r\x1b\x000139TZ+-^a'), 0xff];
 
 /** Replaces, inserts or removes bytes in about a quarter of the lines. */
-export function damage(random: Random, line: string): Uint8Array {
+export function corruptSometimes(random: Random, line: string): Uint8Array {
   const bytes = [...utf8(line)];
   while (random.chance(0.25)) {
     const inserted = random.chance(0.7) ? [random.pick(NOISE)] : [];

@@ -63,10 +63,19 @@ function passesQuantity(
   const value = parse(text);
   const threshold = Number(filter.value) / (filter.kind === "duration" ? 1e9 : 1);
   if (value !== undefined) {
-    const order = { ">": value > threshold, ">=": value >= threshold, "<": value < threshold };
-    const rest = { "<=": value <= threshold, "==": value === threshold, "!=": value !== threshold };
-    return { ...order, ...rest }[filter.op];
+    const resultByOperator = {
+      ">": value > threshold,
+      ">=": value >= threshold,
+      "<": value < threshold,
+      "<=": value <= threshold,
+      "==": value === threshold,
+      "!=": value !== threshold,
+    };
+    return resultByOperator[filter.op];
   }
-  if (row.error === "") [row.error, row.details] = ["LabelFilterErr", describeError(text)];
+  if (row.error === "") {
+    row.error = "LabelFilterErr";
+    row.details = describeError(text);
+  }
   return true;
 }

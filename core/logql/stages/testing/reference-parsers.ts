@@ -10,20 +10,20 @@ export interface Parsed {
 }
 
 const SPACE = " \n\r\t";
-const E_OBJECT = "Value looks like object, but can't find closing '}' symbol";
-const E_ARRAY = "Value is array, but can't find closing ']' symbol";
-const E_STRING = "Value is string, but can't find closing '\"' symbol";
+const UNCLOSED_OBJECT_ERROR = "Value looks like object, but can't find closing '}' symbol";
+const UNCLOSED_ARRAY_ERROR = "Value is array, but can't find closing ']' symbol";
+const UNCLOSED_STRING_ERROR = "Value is string, but can't find closing '\"' symbol";
 
 const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-const E_ESCAPE = "Encountered an invalid escape sequence in a string";
+const INVALID_ESCAPE_ERROR = "Encountered an invalid escape sequence in a string";
 
 export class ParseFailure extends Error {}
 
 /** Calls back for each member of the object at the start of the text. */
 function forEachMember(
   text: string,
-  member: (key: string, kind: string, raw: string) => void,
+  onMember: (key: string, kind: string, raw: string) => void,
 ): void {
   let offset = 0;
   const skipSpace = (): void => {
@@ -33,29 +33,29 @@ function forEachMember(
     skipSpace();
     if (offset >= text.length) throw new ParseFailure(message);
   };
-  expectMore(E_OBJECT);
-  if (text[offset] !== "{") throw new ParseFailure(E_OBJECT);
+  expectMore(UNCLOSED_OBJECT_ERROR);
+  if (text[offset] !== "{") throw new ParseFailure(UNCLOSED_OBJECT_ERROR);
   offset++;
   expectMore("Malformed JSON error");
   while (text[offset] !== "}") {
-    if (text[offset] !== '"') throw new ParseFailure(E_OBJECT);
+    if (text[offset] !== '"') throw new ParseFailure(UNCLOSED_OBJECT_ERROR);
     const end = stringEnd(text, offset);
     if (end < 0) throw new ParseFailure("Malformed JSON error");
     const key = unescapeJson(text.slice(offset + 1, end));
-    if (key === undefined) throw new ParseFailure(E_ESCAPE);
+    if (key === undefined) throw new ParseFailure(INVALID_ESCAPE_ERROR);
     offset = end + 1;
     expectMore("Malformed JSON error");
     if (text[offset] !== ":") throw new ParseFailure("Malformed JSON error");
     offset++;
     expectMore("Malformed JSON error");
     const [kind, valueEnd] = scanValue(text, offset);
-    member(key, kind, text.slice(offset, valueEnd));
+    onMember(key, kind, text.slice(offset, valueEnd));
     offset = valueEnd;
-    expectMore(E_ARRAY);
+    expectMore(UNCLOSED_ARRAY_ERROR);
     if (text[offset] === "}") return;
-    if (text[offset] !== ",") throw new ParseFailure(E_OBJECT);
+    if (text[offset] !== ",") throw new ParseFailure(UNCLOSED_OBJECT_ERROR);
     offset++;
-    expectMore(E_ARRAY);
+    expectMore(UNCLOSED_ARRAY_ERROR);
   }
 }
 
@@ -67,12 +67,13 @@ export function scanValue(text: string, offset: number): [kind: string, past: nu
   const first = text[offset]!;
   if (first === '"') {
     const end = stringEnd(text, offset);
-    if (end < 0) throw new ParseFailure(E_STRING);
+    if (end < 0) throw new ParseFailure(UNCLOSED_STRING_ERROR);
     return ["string", end + 1];
   }
   if (first === "{" || first === "[") {
     const valueEnd = findContainerEnd(text, offset);
-    if (valueEnd < 0) throw new ParseFailure(first === "{" ? E_OBJECT : E_ARRAY);
+    if (valueEnd < 0)
+      throw new ParseFailure(first === "{" ? UNCLOSED_OBJECT_ERROR : UNCLOSED_ARRAY_ERROR);
     return [first === "{" ? "object" : "array", valueEnd];
   }
   let valueEnd = offset;
@@ -114,7 +115,7 @@ export function unescapeJson(raw: string): string | undefined {
 }
 
 /** Replaces U+FFFD with a space, as Loki's parsers do. */
-export function clean(text: string | undefined): string {
+export function sanitizeValue(text: string | undefined): string {
   return (text ?? "").replaceAll("\ufffd", " ");
 }
 
@@ -124,33 +125,37 @@ export function sanitizeSegment(name: string, isFirst: boolean): string {
 }
 
 /**
- * Parses a line for `json`. A nested object is read only if `enters` returns true for its flattened
+ * Parses a line for `json`. A nested object is read only if `shouldEnter` returns true for its flattened
  * name, such as `a_b`.
  */
-export function parseJson(line: string, enters: (name: string) => boolean = () => true): Parsed {
+export function parseJson(
+  line: string,
+  shouldEnter: (name: string) => boolean = () => true,
+): Parsed {
   const fields: [string, string][] = [];
   const walk = (text: string, prefix: string): void =>
     forEachMember(text, (key, kind, raw) => {
       const segment = sanitizeSegment(key, prefix === "");
       const name = [prefix, segment].filter((part) => part !== "").join("_");
       if (kind === "object") {
-        if (enters(name)) walk(raw, name);
-      } else if (kind === "string") fields.push([name, clean(unescapeJson(raw.slice(1, -1)))]);
-      else if (kind === "plain") fields.push([name, clean(raw)]);
+        if (shouldEnter(name)) walk(raw, name);
+      } else if (kind === "string")
+        fields.push([name, sanitizeValue(unescapeJson(raw.slice(1, -1)))]);
+      else if (kind === "plain") fields.push([name, sanitizeValue(raw)]);
     });
   return catchFailure(fields, () => walk(line, ""));
 }
 
 /** Parses a line for `unpack`. It returns only string members, with their keys unsanitized. */
-export function parsePacked(line: string): Parsed {
+export function parseUnpack(line: string): Parsed {
   const fields: [string, string][] = [];
   if (!line.startsWith("{")) return { fields, error: "expecting json object(6), but it is not" };
   return catchFailure(fields, () =>
     forEachMember(line, (key, kind, raw) => {
       if (kind !== "string") return;
       const text = unescapeJson(raw.slice(1, -1));
-      if (key === "_entry" && text === undefined) throw new ParseFailure(E_ESCAPE);
-      fields.push([key, clean(text)]);
+      if (key === "_entry" && text === undefined) throw new ParseFailure(INVALID_ESCAPE_ERROR);
+      fields.push([key, sanitizeValue(text)]);
     }),
   );
 }
@@ -184,12 +189,18 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
     let value: string = "";
     const after = line[next];
     if (equals === undefined && after === '"') error = `unexpected '"'`;
-    else if (equals !== undefined && key === "") [error, errorOffset] = ["unexpected '='", offset];
-    else if (open !== undefined) [error, errorOffset] = ["unterminated quoted value", line.length];
-    else if (bare !== undefined && (after === "=" || after === '"'))
+    else if (equals !== undefined && key === "") {
+      error = "unexpected '='";
+      errorOffset = offset;
+    } else if (open !== undefined) {
+      error = "unterminated quoted value";
+      errorOffset = line.length;
+    } else if (bare !== undefined && (after === "=" || after === '"'))
       error = `unexpected '${after}'`;
-    else if (key.includes("\ufffd")) [error, errorOffset] = ["invalid key", offset + key.length];
-    else if (quoted === undefined) value = bare ?? "";
+    else if (key.includes("\ufffd")) {
+      error = "invalid key";
+      errorOffset = offset + key.length;
+    } else if (quoted === undefined) value = bare ?? "";
     else {
       const text = unescapeLogfmt(quoted);
       if (text === undefined) error = "invalid quoted value";
@@ -199,7 +210,7 @@ export function parseLogfmt(line: string, options: { strict: boolean }): Parsed 
     // skip to the next space.
     const isRecoverable = error === undefined || error === "invalid quoted value";
     offset = isRecoverable ? next : errorOffset;
-    if (error === undefined) fields.push([sanitizeSegment(key, true), clean(value)]);
+    if (error === undefined) fields.push([sanitizeSegment(key, true), sanitizeValue(value)]);
     else {
       const reason = `logfmt syntax error at pos ${size(line.slice(0, errorOffset)) + 1} : ${error}`;
       if (options.strict) return { fields, error: reason };

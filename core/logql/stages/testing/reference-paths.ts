@@ -5,9 +5,9 @@
 import type { Extraction } from "../../syntax/ast-stages.ts";
 import { parseJsonPath, parseLogfmtKey } from "../path-parser.ts";
 import {
-  clean,
   type ParseFailure,
   sanitizeSegment,
+  sanitizeValue,
   scanValue,
   stringEnd,
   unescapeJson,
@@ -16,17 +16,17 @@ import {
 export interface FoundValue {
   readonly value: string | undefined;
   /** The offset of the value, even if it is malformed. */
-  readonly at: number | undefined;
-  readonly errors: readonly { readonly at: number; readonly details: string }[];
+  readonly offset: number | undefined;
+  readonly errors: readonly { readonly offset: number; readonly details: string }[];
 }
 
 /** Finds the value at a path, skipping everything else without validation. */
 export function findPath(line: string, path: string): FoundValue {
-  const errors: { at: number; details: string }[] = [];
-  let found: { value: string; at: number } | undefined;
+  const errors: { offset: number; details: string }[] = [];
+  let found: { value: string; offset: number } | undefined;
 
   const fail = (offset: number, details: string): string => {
-    errors.push({ at: offset, details });
+    errors.push({ offset, details });
     return "";
   };
   // Skips a string, object or array. For any other value, it returns `offset` unchanged.
@@ -46,9 +46,9 @@ export function findPath(line: string, path: string): FoundValue {
     try {
       const [kind, end] = scanValue(line, offset);
       const raw = line.slice(offset, end);
-      if (kind === "string") return clean(unescapeJson(raw.slice(1, -1)));
+      if (kind === "string") return sanitizeValue(unescapeJson(raw.slice(1, -1)));
       if (kind === "null") return "";
-      return clean(kind === "array" ? unescapeJson(raw) : raw);
+      return sanitizeValue(kind === "array" ? unescapeJson(raw) : raw);
     } catch (error) {
       return fail(offset, (error as ParseFailure).message);
     }
@@ -63,7 +63,7 @@ export function findPath(line: string, path: string): FoundValue {
       return offset;
     }
     if (steps.length === 0) {
-      found ??= { value: read(offset), at: offset };
+      found ??= { value: read(offset), offset };
       return skipValue(offset);
     }
     if (line[offset] === "{" && typeof steps[0] === "string")
@@ -85,8 +85,8 @@ export function findPath(line: string, path: string): FoundValue {
       offset = skipSpace(end + 1);
       if (line[offset] !== ":") continue;
       offset = skipSpace(offset + 1);
-      offset =
-        key === step ? visit(offset, rest) : offset < line.length ? skipValue(offset) : offset;
+      if (key === step) offset = visit(offset, rest);
+      else if (offset < line.length) offset = skipValue(offset);
     }
     return offset;
   };
@@ -108,7 +108,7 @@ export function findPath(line: string, path: string): FoundValue {
     return offset;
   };
   visit(0, parseJsonPath(path));
-  return { value: found?.value, at: found?.at, errors };
+  return { value: found?.value, offset: found?.offset, errors };
 }
 
 function isReadable(line: string, offset: number): boolean {
@@ -121,7 +121,7 @@ function isReadable(line: string, offset: number): boolean {
 }
 
 /** Maps each key to its label. The last expression for a key wins. */
-export function logfmtNames(extractions: readonly Extraction[]): Map<string, string> {
+export function mapLogfmtKeysToLabels(extractions: readonly Extraction[]): Map<string, string> {
   return new Map([
     ...extractions.map(({ name }) => [name, name] as const),
     ...extractions.map(

@@ -1,6 +1,7 @@
 /**
- * The reference implementation of the stages: one line at a time, with strings and maps, and no
- * shortcuts or caches. The block pipeline must produce the same results.
+ * A deliberately simple implementation of LogQL's pipeline stages, for tests: one line at a time,
+ * with strings and maps, and no shortcuts or caches. The optimized pipeline must give the same
+ * results.
  */
 
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
@@ -13,11 +14,11 @@ import {
   type Parsed,
   parseJson,
   parseLogfmt,
-  parsePacked,
   parsePattern,
+  parseUnpack,
   sanitizeSegment,
 } from "./reference-parsers.ts";
-import { findPath, logfmtNames } from "./reference-paths.ts";
+import { findPath, mapLogfmtKeysToLabels } from "./reference-paths.ts";
 
 /** The labels that a metric query needs, or undefined if it needs all of them. */
 export type NeededLabels = ReadonlySet<string> | undefined;
@@ -27,16 +28,16 @@ const ANSI_ESCAPES =
 
 /**
  * Returns the processed row, or undefined if it is dropped. A metric query extracts only the
- * `wanted` names.
+ * `neededLabels` names.
  */
 export function evaluate(
   log: LogExpr,
   stream: Labels,
   entry: { line: string; time: bigint; metadata: Labels },
-  wanted?: NeededLabels,
+  neededLabels?: NeededLabels,
 ): Row | undefined {
   const stages = reorderStages(log.stages);
-  const row = new Row(stream, entry, { stages, wanted });
+  const row = new Row(stream, entry, { stages, neededLabels });
   for (const [index, stage] of stages.entries()) if (!row.run(stage, index)) return undefined;
   return row;
 }
@@ -50,7 +51,8 @@ function reorderStages(stages: readonly Stage[]): Stage[] {
     (stage.kind === "line-filter" ? filters : others).push(stage);
     if (stage.kind === "line-format" || stage.kind === "unpack") {
       done.push(...filters, ...others);
-      [filters, others] = [[], []];
+      filters = [];
+      others = [];
     }
   }
   return [...done, ...filters, ...others];
@@ -95,9 +97,9 @@ class Row {
   readonly parsed = new Map<string, string>();
   readonly deleted = new Set<string>();
   readonly stages: readonly Stage[];
-  readonly wanted: NeededLabels;
+  readonly neededLabels: NeededLabels;
   /** The number of wanted labels that parsers have found so far. */
-  found = 0;
+  foundCount = 0;
   readonly time: bigint;
   line: string;
   error = "";
@@ -106,10 +108,10 @@ class Row {
   constructor(
     stream: Labels,
     entry: { line: string; time: bigint; metadata: Labels },
-    { stages, wanted }: { stages: readonly Stage[]; wanted: NeededLabels },
+    { stages, neededLabels }: { stages: readonly Stage[]; neededLabels: NeededLabels },
   ) {
     this.stages = stages;
-    this.wanted = wanted;
+    this.neededLabels = neededLabels;
     this.base = new Map(stream);
     this.line = entry.line;
     this.time = entry.time;
@@ -153,15 +155,16 @@ class Row {
   /** Applies the stage at position `index` of the pipeline. Returns false to drop the row. */
   run(stage: Stage, index: number): boolean {
     const isParser = PARSERS.has(stage.kind);
-    if (isParser && this.wanted?.size === 0) return true;
+    if (isParser && this.neededLabels?.size === 0) return true;
     switch (stage.kind) {
       case "line-filter":
         return passesLineFilter(this.line, stage);
       case "json": {
         if (stage.extractions.length > 0) return this.extractJsonPaths(stage);
-        const enters = (prefix: string) =>
-          this.wanted === undefined || [...this.wanted].some((name) => name.startsWith(prefix));
-        return this.applyParsed(parseJson(this.line, enters), "JSONParserErr", index);
+        const shouldEnter = (prefix: string) =>
+          this.neededLabels === undefined ||
+          [...this.neededLabels].some((name) => name.startsWith(prefix));
+        return this.applyParsed(parseJson(this.line, shouldEnter), "JSONParserErr", index);
       }
       case "logfmt": {
         const parsed = parseLogfmt(this.line, stage);
@@ -208,18 +211,23 @@ class Row {
   applyParsed({ fields, error }: Parsed, kind: string, index: number): boolean {
     const isUnpack = this.stages[index]!.kind === "unpack";
     for (const [field, value] of fields) {
-      const isWanted = field !== "" && (this.wanted?.has(field) ?? true);
+      const isWanted = field !== "" && (this.neededLabels?.has(field) ?? true);
       if (isWanted && value !== undefined) {
         const name = this.resolveName(field);
         const isNew = !this.parsed.has(name);
         if (isNew || isUnpack) this.set(name, value);
-        if (isNew && this.wanted?.has(name)) this.found++;
-        if ((isNew || isUnpack) && !this.passesEarly(name, index)) return false;
+        if (isNew && this.neededLabels?.has(name)) this.foundCount++;
+        if ((isNew || isUnpack) && !this.passesEarlyFilter(name, index)) return false;
       }
       // Once all wanted labels are found, the rest of the line is ignored, including its errors.
       // `logfmt` checks this after every pair, and other parsers only after a wanted field.
       const checksCompletion = isWanted || kind === "LogfmtParserErr";
-      if (checksCompletion && this.found > 0 && this.found === this.wanted?.size && !isUnpack)
+      if (
+        checksCompletion &&
+        this.foundCount > 0 &&
+        this.foundCount === this.neededLabels?.size &&
+        !isUnpack
+      )
         return true;
     }
     if (error !== undefined) this.fail(kind, error);
@@ -227,8 +235,9 @@ class Row {
   }
 
   fail(kind: string, details: string): void {
-    [this.error, this.details] = [kind, details];
-    if (this.wanted?.has("__error__")) this.set("__preserve_error__", "true");
+    this.error = kind;
+    this.details = details;
+    if (this.neededLabels?.has("__error__")) this.set("__preserve_error__", "true");
   }
 
   /** Adds `_extracted` if the stream or metadata has the name. */
@@ -241,8 +250,8 @@ class Row {
    * later filter on it, unless a stage in between may change the label. This affects results only
    * in queries that extract all labels.
    */
-  passesEarly(name: string, index: number): boolean {
-    if (this.wanted !== undefined) return true;
+  passesEarlyFilter(name: string, index: number): boolean {
+    if (this.neededLabels !== undefined) return true;
     for (const stage of this.stages.slice(index + 1)) {
       if (stage.kind === "label-filter" && getLabelName(stage.filter) === name) {
         return passesFilter(this, stage.filter);
@@ -254,7 +263,7 @@ class Row {
 
   unpack(index: number): boolean {
     if (this.line === "") return true;
-    const { fields, error } = parsePacked(this.line);
+    const { fields, error } = parseUnpack(this.line);
     if (error !== undefined) return this.applyParsed({ fields: [], error }, "JSONParserErr", index);
     const entry = fields.findLast(([name]) => name === "_entry");
     if (entry === undefined) return true;
@@ -274,15 +283,13 @@ class Row {
       return true;
     }
     const results = extractions.map(({ path }) => findPath(this.line, path));
-    const ends = results.map(({ at: offset }) => offset);
+    const ends = results.map(({ offset }) => offset);
     // Once all are found, the rest of the line is not read.
     const end = ends.includes(undefined)
       ? Number.POSITIVE_INFINITY
       : Math.max(...(ends as number[]));
-    const failures = results
-      .flatMap(({ errors }) => errors)
-      .filter(({ at: offset }) => offset <= end);
-    const last = failures.sort((a, b) => a.at - b.at).at(-1);
+    const failures = results.flatMap(({ errors }) => errors).filter(({ offset }) => offset <= end);
+    const last = failures.sort((a, b) => a.offset - b.offset).at(-1);
     if (last !== undefined) this.fail("JSONParserErr", last.details);
     for (const [index, { name }] of extractions.entries()) {
       const { value } = results[index]!;
@@ -295,7 +302,7 @@ class Row {
   extractLogfmtKeys(stage: Extract<Stage, { kind: "logfmt" }>, { fields, error }: Parsed): boolean {
     for (const { name } of stage.extractions)
       if (this.resolveName(name) === name) this.set(name, "");
-    const names = logfmtNames(stage.extractions);
+    const names = mapLogfmtKeysToLabels(stage.extractions);
     for (const [field, value] of fields) {
       const name = names.get(field);
       if (name !== undefined) this.set(this.resolveName(name), value ?? "");
@@ -329,7 +336,8 @@ class Row {
     try {
       return compileTemplate(name, text).execute(data, { line: this.line, timeNs: this.time });
     } catch (error) {
-      [this.error, this.details] = ["TemplateFormatErr", (error as Error).message];
+      this.error = "TemplateFormatErr";
+      this.details = (error as Error).message;
       return undefined;
     }
   }

@@ -2,7 +2,7 @@
 
 export interface Case {
   /** The kind of check, such as `tree` or `print`. */
-  readonly word: string;
+  readonly keyword: string;
   readonly query: string;
   readonly expected: string;
   /** The case's line number, for failure messages. */
@@ -20,7 +20,7 @@ export function readCases(text: string): Case[] {
     const end = lines.findIndex((next, offset) => offset > index && !next.startsWith("  "));
     const body = lines.slice(index + 1, end < 0 ? undefined : end);
     cases.push({
-      word: match[1]!,
+      keyword: match[1]!,
       query: unescapeWhitespace(match[2]!),
       expected: unescapeWhitespace(body.map((part) => part.slice(2)).join("\n")),
       line: index + 1,

@@ -1,7 +1,7 @@
 /**
  * Generators (fast-check arbitraries) of random LogQL ASTs, for the fuzz and round-trip tests. They
  * produce only trees that `parseQuery` could return. Each generator is named after the node that it
- * produces, and `exprs` generates whole queries.
+ * produces, and `queryTreeArbitrary` generates whole queries.
  */
 import fc, { type Arbitrary } from "fast-check";
 import type { Matcher } from "../../../model/matcher.ts";
@@ -50,9 +50,9 @@ const matchers = fc
 
 const compareOp = fc.constantFrom(">", ">=", "<", "<=", "==", "!=");
 const finite = fc.double({ noNaN: true, noDefaultInfinity: true });
-const positive = fc.double({ min: 0, max: 1e300, noNaN: true }).map((value) => value || 0);
+const nonNegative = fc.double({ min: 0, max: 1e300, noNaN: true }).map((value) => value || 0);
 const int64 = fc.bigInt({ min: -MAX_INT64 - 1n, max: MAX_INT64 });
-const size = fc.oneof(
+const byteSize = fc.oneof(
   fc.bigInt({ min: 0n, max: 2n ** 53n }),
   // Whole exabytes, which the printer must not write as `1EB`.
   fc.integer({ min: 1, max: 16 }).map((count) => BigInt(count) * 10n ** 18n),
@@ -64,7 +64,7 @@ const { filter } = fc.letrec<{ filter: LabelFilter }>((tie) => ({
     matcher.map((generated): LabelFilter => ({ kind: "string", matcher: generated })),
     fc.record({ kind: fc.constant("number"), name, op: compareOp, value: finite }),
     fc.record({ kind: fc.constant("duration"), name, op: compareOp, value: int64 }),
-    fc.record({ kind: fc.constant("bytes"), name, op: compareOp, value: size }),
+    fc.record({ kind: fc.constant("bytes"), name, op: compareOp, value: byteSize }),
     fc.record({ kind: fc.constant("ip"), name, op: fc.constantFrom("=", "!="), pattern: text }),
     fc.record({
       kind: fc.constantFrom("and", "or"),
@@ -172,17 +172,17 @@ const unwrap: Arbitrary<Unwrap> = fc
     ),
   );
 
-function logRange(unwrapped: Arbitrary<{ unwrap?: Unwrap }>): Arbitrary<LogRange> {
+function logRange(unwrapField: Arbitrary<{ unwrap?: Unwrap }>): Arbitrary<LogRange> {
   const plain = fc.record({
     log,
     range: fc.bigInt({ min: 0n, max: MAX_INT64 / NS_PER_MS }).map((ms) => ms * NS_PER_MS),
     offset: fc.oneof(fc.constant(0n), int64),
   });
-  return fc.tuple(plain, unwrapped).map(([range, generated]) => ({ ...range, ...generated }));
+  return fc.tuple(plain, unwrapField).map(([range, generated]) => ({ ...range, ...generated }));
 }
 
 const rangeWithoutUnwrap = logRange(fc.constant({}));
-const unwrapped = logRange(unwrap.map((generated) => ({ unwrap: generated })));
+const rangeWithUnwrap = logRange(unwrap.map((generated) => ({ unwrap: generated })));
 const anyRange = logRange(optional("unwrap", unwrap));
 
 const rangeAggregation: Arbitrary<MetricExpr> = fc.oneof(
@@ -192,16 +192,16 @@ const rangeAggregation: Arbitrary<MetricExpr> = fc.oneof(
     fc.constant({}),
   ),
   rangeCall(["rate", "absent_over_time"], anyRange, fc.constant({})),
-  rangeCall(["sum_over_time", "rate_counter"], unwrapped, fc.constant({})),
+  rangeCall(["sum_over_time", "rate_counter"], rangeWithUnwrap, fc.constant({})),
   rangeCall(
     ["avg_over_time", "min_over_time", "max_over_time", "first_over_time", "last_over_time"],
-    unwrapped,
+    rangeWithUnwrap,
     maybeGrouped,
   ),
   rangeCall(
     ["quantile_over_time"],
-    unwrapped,
-    fc.tuple(positive, maybeGrouped).map(([parameter, grouped]) => ({ parameter, ...grouped })),
+    rangeWithUnwrap,
+    fc.tuple(nonNegative, maybeGrouped).map(([parameter, grouped]) => ({ parameter, ...grouped })),
   ),
 );
 
@@ -244,7 +244,7 @@ const { metric } = fc.letrec<{ metric: MetricExpr }>((tie) => ({
   metric: fc.oneof(
     { maxDepth: 3, depthSize: "small" },
     rangeAggregation,
-    fc.record({ kind: fc.constant("vector" as const), value: positive }),
+    fc.record({ kind: fc.constant("vector" as const), value: nonNegative }),
     literal,
     aggregation(GROUPED, tie("metric"), vectorGrouped),
     aggregation(["sort", "sort_desc"], tie("metric"), fc.constant({})),
@@ -306,7 +306,7 @@ const variants: Arbitrary<VariantsExpr> = fc.record({
   of: anyRange,
 });
 
-export const exprs: Arbitrary<Expr> = fc
+export const queryTreeArbitrary: Arbitrary<Expr> = fc
   .oneof(
     { weight: 3, arbitrary: log as Arbitrary<Expr> },
     { weight: 5, arbitrary: metric },

@@ -6,7 +6,7 @@
 import assert from "node:assert/strict";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
-import { joinNames } from "../../../logql/stages/sanitize.ts";
+import { nestedLabelName } from "../../../logql/stages/sanitize.ts";
 import { blockOf, streamOf, type TestEntry } from "../../../logql/stages/testing/blocks.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
@@ -86,7 +86,7 @@ export async function compareFields(group: RowGroup, entries: readonly TestEntry
     const scalars = shape.fields.filter(({ type }) => type === "scalar");
     await compare(
       row,
-      scalars.map(({ path, column }) => ({ name: path.reduce(joinNames, ""), column })),
+      scalars.map(({ path, column }) => ({ name: path.reduce(nestedLabelName, ""), column })),
       labels,
     );
   }

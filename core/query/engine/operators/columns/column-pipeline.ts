@@ -259,7 +259,8 @@ export class ColumnPipeline implements FieldReader {
   #readValue(column: Column): string | undefined {
     const { text, offsets } = column;
     const code = readCode(column, this.#row);
-    if (code >= FIRST_VALUE) return this.#strings.exact(text, offsets[code]!, offsets[code + 1]!);
+    if (code >= FIRST_VALUE)
+      return this.#strings.getVerbatim(text, offsets[code]!, offsets[code + 1]!);
     this.#deferToText(REASON_NOT_INDEXED);
     return undefined;
   }

@@ -10,7 +10,7 @@
  */
 
 import { MAX_DEPTH } from "../../../../logql/stages/json.ts";
-import { JSON_DETAILS, JSON_ERROR } from "../../../../logql/stages/json-scan.ts";
+import { JSON_ERROR, JSON_ERROR_DETAILS } from "../../../../logql/stages/json-scan.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
 import type { NameTable } from "../../../../logql/stages/name-table.ts";
 import { type ParserHints, wantsName } from "../../../../logql/stages/parser-hints.ts";
@@ -19,7 +19,7 @@ import {
   parseJsonPath,
   parseLogfmtKey,
 } from "../../../../logql/stages/path-parser.ts";
-import { joinNames, sanitizeName } from "../../../../logql/stages/sanitize.ts";
+import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
 import type { ParserStage } from "../../../../logql/syntax/ast-stages.ts";
 import type {
   Codes,
@@ -164,11 +164,11 @@ function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldRead
 /** Implements `| json` without explicit extractions. */
 function createJsonParser({ arrays }: JsonStage, context: ParserContext): ColumnParser {
   const plan = ({ start, fields, error }: JsonShape): ShapePlan | undefined => {
-    if (start !== "object") return { fields: [], error: JSON_DETAILS.object };
+    if (start !== "object") return { fields: [], error: JSON_ERROR_DETAILS.object };
     if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= MAX_DEPTH))
       return undefined;
     const usedFields = fields.flatMap(({ type, path, column }) =>
-      type === "scalar" ? fieldIfUsed(path.reduce(joinNames, ""), column, context) : [],
+      type === "scalar" ? fieldIfUsed(path.reduce(nestedLabelName, ""), column, context) : [],
     );
     return { fields: usedFields, error };
   };

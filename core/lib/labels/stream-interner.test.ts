@@ -1,12 +1,12 @@
 /**
- * Tests that StreamNumbering gives equal streams the same number and different streams different
- * ones, including after its table is reset.
+ * Tests `StreamNumbering`, which gives each distinct stream a small integer so that queries need
+ * not compare labels. A stream is identified by its labels and their hash, the fingerprint.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { StreamId } from "../../model/block.ts";
 import { createLabels } from "./labels.ts";
-import { MAX_INTERNED_STREAMS, StreamNumbering } from "./stream-numbering.ts";
+import { MAX_INTERNED_STREAMS, StreamInterner } from "./stream-interner.ts";
 
 const REGULAR_FINGERPRINT = 2n ** 63n;
 /** Small fingerprints are replacements that were assigned after a hash collision. */
@@ -17,7 +17,7 @@ function createStream(app: string, fingerprint = REGULAR_FINGERPRINT): StreamId 
 }
 
 test("streams share a number only if labels and fingerprint are equal", () => {
-  const numbering = new StreamNumbering();
+  const numbering = new StreamInterner();
   numbering.prepare(4);
   const one = createStream("x");
   const duplicate = createStream("x");
@@ -35,7 +35,7 @@ test("streams share a number only if labels and fingerprint are equal", () => {
 });
 
 test("a stream with a mapped fingerprint does not cache its number", () => {
-  const numbering = new StreamNumbering();
+  const numbering = new StreamInterner();
   numbering.prepare(2);
   const stream = createStream("x", MAPPED_FINGERPRINT);
   assert.equal(numbering.intern(stream), numbering.intern(createStream("x", MAPPED_FINGERPRINT)));
@@ -43,7 +43,7 @@ test("a stream with a mapped fingerprint does not cache its number", () => {
 });
 
 test("numbers stay distinct while the table grows", () => {
-  const numbering = new StreamNumbering();
+  const numbering = new StreamInterner();
   const count = 20_000;
   numbering.prepare(count);
   // Four streams share each of 5,000 fingerprints, which the multiplier spreads over 64 bits.
@@ -62,7 +62,7 @@ test("numbers stay distinct while the table grows", () => {
 });
 
 test("a full table is reset, which invalidates cached numbers", () => {
-  const numbering = new StreamNumbering();
+  const numbering = new StreamInterner();
   const half = MAX_INTERNED_STREAMS / 2;
   const labels = createLabels({ app: "x" });
   const old = Array.from({ length: half + 1 }, (_, index) => {

@@ -1,10 +1,7 @@
 /**
- * Assigns a number to each distinct stream (by fingerprint, then labels) and caches it on the
- * stream object. Equal streams from different sources can then be compared without reading their
- * labels.
- *
- * The cached value is the number plus `#base`. When the table is full it is reset and `#base` is
- * raised, which invalidates every value cached earlier. The table retains labels but not stream
+ * A query gets the same stream from several sources, such as an ingester and the index, and must
+ * recognize it without comparing labels every time. `StreamNumbering` gives each distinct stream a
+ * small integer and caches it on the stream object. The table retains labels but not stream
  * objects, which would keep their data alive.
  */
 import type { StreamId } from "../../model/block.ts";
@@ -24,8 +21,11 @@ const MAX_MAPPED_FINGERPRINT = 2 ** 20;
 const TWO_POW_32 = 2 ** 32;
 const MIN_SLOTS = 2 ** 10;
 
-export class StreamNumbering {
-  /** Starts at 1, because a cached 0 means that a stream has no number. */
+export class StreamInterner {
+  /**
+   * Added to a number before it is cached. A reset raises it, which invalidates every value cached
+   * earlier. It starts at 1, because a cached 0 means that a stream has no number.
+   */
   #base = 1;
   #labels: Labels[] = [];
   #fingerprints: bigint[] = [];
