@@ -66,15 +66,15 @@ export function otelTracer({ url, serviceName, version, ratio }: OtelOptions): O
 /** How long shutdown waits for the collector. */
 const MAX_CLOSE_MS = 3_000;
 
-/** The W3C traceparent header: version, trace, parent and flags. A malformed one is ignored. */
-const TRACEPARENT = /^[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-|$)/;
+/**
+ * The W3C traceparent header: version (any but ff), trace, parent and flags. A malformed one is
+ * ignored. The SDK itself ignores a parent if either of its IDs is zero.
+ */
+const TRACEPARENT = /^(?!ff)[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(-|$)/;
 
 function parseTraceparent(parent: string | undefined): Context {
   const [, traceId, spanId, flags] = TRACEPARENT.exec(parent ?? "") ?? [];
-  // The W3C format defines IDs of only zeros as invalid.
-  if (traceId === undefined || spanId === undefined || /^0+$/.test(traceId + spanId)) {
-    return ROOT_CONTEXT;
-  }
+  if (traceId === undefined || spanId === undefined) return ROOT_CONTEXT;
   const traceFlags = Number.parseInt(flags!, 16);
   return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags, isRemote: true });
 }
