@@ -69,6 +69,15 @@ export const GOING_AWAY = 1001;
 /** The close code of a connection that ended without a close frame. Grafana resumes a tail only after this one. */
 export const ABNORMAL_CLOSURE = 1006;
 
+/** The WebSocket protocol's size limit for a close reason. */
+const MAX_REASON_BYTES = 123;
+
+/** Returns the longest prefix of whole characters that fits in a close frame. */
+export function truncateCloseReason(reason: string): string {
+  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_BYTES));
+  return reason.slice(0, read);
+}
+
 /** The bytes buffered for a client before `send` applies backpressure. */
 export const MAX_SEND_BUFFER_BYTES = 1 << 20;
 

@@ -156,6 +156,20 @@ export function testListener(listen: Listen): void {
     await server.stop();
   });
 
+  test("a long WebSocket close reason is truncated between characters", async () => {
+    const server = await serve({
+      fetch: (request, env) =>
+        upgrade(request, env, async ({ close }) => close(1011, "é".repeat(100))) ??
+        new Response("no", { status: 400 }),
+    });
+    const { code, reason } = await new Promise<CloseEvent>((resolve) => {
+      new WebSocket(`ws://127.0.0.1:${server.port}/`).onclose = resolve;
+    });
+    await server.stop();
+    // A close reason has at most 123 bytes, and each "é" takes two.
+    assert.deepEqual({ code, reason }, { code: 1011, reason: "é".repeat(61) });
+  });
+
   test("timers run while a long response streams to a fast client", async () => {
     let hasTimerRun = false;
     let pieces = 0;

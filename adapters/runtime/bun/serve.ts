@@ -14,6 +14,7 @@ import {
   MAX_SEND_BUFFER_BYTES,
   rejectInvalidRequest,
   type SocketHandler,
+  truncateCloseReason,
 } from "../../../core/ports/http-server.ts";
 import { systemClock } from "./clock.ts";
 
@@ -170,10 +171,11 @@ async function run(socket: ServerWebSocket<SocketState>): Promise<void> {
   await data.run({
     gone: data.gone.signal,
     ping: () => void socket.ping(),
-    // The protocol forbids sending ABNORMAL_CLOSURE, so that code drops the connection. It also
-    // limits the reason to 123 bytes.
+    // The protocol forbids sending ABNORMAL_CLOSURE, so that code drops the connection.
     close: (code, reason) =>
-      code === ABNORMAL_CLOSURE ? socket.terminate() : socket.close(code, reason.slice(0, 123)),
+      code === ABNORMAL_CLOSURE
+        ? socket.terminate()
+        : socket.close(code, truncateCloseReason(reason)),
     send: async (text) => {
       socket.sendText(text);
       if (socket.getBufferedAmount() < MAX_SEND_BUFFER_BYTES || data.gone.signal.aborted) return;

@@ -13,6 +13,7 @@ import {
   MAX_SEND_BUFFER_BYTES,
   type ServerSocket,
   type SocketHandler,
+  truncateCloseReason,
 } from "../../../core/ports/http-server.ts";
 import { connectionOptions } from "./transport.ts";
 
@@ -47,9 +48,6 @@ export class ServedSockets {
   }
 }
 
-/** The WebSocket protocol's limit on the length of a close reason. */
-const MAX_REASON_BYTES = 123;
-
 function wrapSocket(socket: Ws): ServerSocket {
   const gone = new AbortController();
   socket.on("close", () => gone.abort());
@@ -59,9 +57,7 @@ function wrapSocket(socket: Ws): ServerSocket {
     ping: () => socket.ping(),
     close: (code, reason) => {
       if (code === ABNORMAL_CLOSURE) return socket.terminate();
-      // `read` is the length of the longest prefix whose UTF-8 encoding fits the limit.
-      const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(MAX_REASON_BYTES));
-      socket.close(code, reason.slice(0, read));
+      socket.close(code, truncateCloseReason(reason));
     },
     send: (text) =>
       new Promise((resolve) => {

@@ -9,7 +9,7 @@
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
-import { ABNORMAL_CLOSURE } from "../../ports/http-server.ts";
+import { ABNORMAL_CLOSURE, truncateCloseReason } from "../../ports/http-server.ts";
 import type { DroppedEntry, TailBatch, TailEntry } from "../../ports/tail.ts";
 import { toHttpError } from "./errors.ts";
 import type { TailSocket } from "./tail-socket.ts";
@@ -31,8 +31,6 @@ const PING_MS = 1000;
 
 /** The WebSocket close code for a server error. */
 const SERVER_ERROR = 1011;
-/** The WebSocket protocol's size limit for a close reason. */
-const MAX_REASON_BYTES = 123;
 
 export interface TailFrame {
   readonly entries: readonly TailEntry[];
@@ -72,7 +70,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
     ]);
     if (socket.gone.aborted) return;
     if (reason instanceof TailInterrupted) socket.close(ABNORMAL_CLOSURE, "");
-    else socket.close(SERVER_ERROR, truncateReason(reason));
+    else socket.close(SERVER_ERROR, truncateCloseReason(reason));
   } finally {
     socket.gone.removeEventListener("abort", end);
     end();
@@ -194,14 +192,4 @@ class FrameQueue {
       signal.addEventListener("abort", done, { once: true });
     });
   }
-}
-
-/** Truncates a close reason to the size limit without splitting a UTF-8 character. */
-function truncateReason(text: string): string {
-  const bytes = new TextEncoder().encode(text);
-  if (bytes.length <= MAX_REASON_BYTES) return text;
-  let end = MAX_REASON_BYTES;
-  const isContinuationByte = (byte: number) => (byte & 0xc0) === 0x80;
-  while (isContinuationByte(bytes[end]!)) end--;
-  return new TextDecoder().decode(bytes.subarray(0, end));
 }
