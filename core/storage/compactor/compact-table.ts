@@ -260,7 +260,9 @@ class TableMerger {
   async #addMultiTenant(keys: readonly string[]): Promise<string[]> {
     const maxBytes = limitToShare(Infinity, ROUND_MEMORY_SHARE, this.#options);
     const addedKeys: string[] = [];
-    await mapConcurrent(keys, CONCURRENT_DOWNLOADS, async (key) => {
+    // A file's size is known only once it has arrived, so several at once could overfill the round.
+    const concurrency = Number.isFinite(maxBytes) ? 1 : CONCURRENT_DOWNLOADS;
+    await mapConcurrent(keys, concurrency, async (key) => {
       if (this.#memory.reservedBytes > maxBytes) return;
       addedKeys.push(key);
       await this.#download(key, (bytes) => this.#merge.addMultiTenant(bytes));

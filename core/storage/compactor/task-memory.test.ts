@@ -48,6 +48,14 @@ test("a backlog of index files that exceeds the budget is merged in rounds", asy
   assert.equal((await env.indexedLines()).length, 60);
 });
 
+test("index files that are too large to download together are merged one by one", async () => {
+  const { env, options, storeChunks, assertWithinBudget } = setUp(200 * KIB);
+  await storeChunks(5, { labelBytes: 10 * KIB });
+  assert.deepEqual((await runCompaction(options)).failures, []);
+  assertWithinBudget();
+  assert.equal((await env.indexedLines()).length, 5);
+});
+
 test("an index file that cannot fit is rejected before it is decompressed", async () => {
   const { env, options, storeChunks } = setUp(KIB);
   await storeChunks(1, { labelBytes: KIB });
