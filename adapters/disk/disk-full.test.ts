@@ -146,7 +146,7 @@ const SCHEMA: Schema = [
   },
 ];
 const limits = {
-  of: () => ({
+  forTenant: () => ({
     ...DEFAULT_LIMITS,
     ingestionRateBytes: 1e9,
     ingestionBurstBytes: 1e9,

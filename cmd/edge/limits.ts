@@ -40,8 +40,8 @@ export class EdgeLimits implements LimitsProvider {
     return this.#limits.overridden?.() ?? [];
   }
 
-  of(tenant: Tenant): Limits {
-    const configured = this.#limits.of(tenant);
+  forTenant(tenant: Tenant): Limits {
+    const configured = this.#limits.forTenant(tenant);
     let adjusted = this.#cache.get(configured);
     if (adjusted === undefined) {
       adjusted = {

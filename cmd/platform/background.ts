@@ -25,13 +25,13 @@ const HAS_THREADS = canStartThreads();
 // unindexed chunks would starve the indexing that speeds them up.
 const builderThread = new ThreadPool<BackgroundTask, unknown>({
   role: "background",
-  width: 1,
+  maxThreads: 1,
   niceness: 8,
   getTransferList: listDisposableBuffers,
 });
 const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
   role: "background",
-  width: maxPoolThreads(),
+  maxThreads: maxPoolThreads(),
   niceness: 12,
 });
 let lastBuildId = 0;

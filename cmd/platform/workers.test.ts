@@ -37,7 +37,7 @@ const TASK_BYTES = 2 << 20;
 test("threads that start in the middle of a query do not change its result", async () => {
   const threads: TaskWorkers = new ThreadPool({
     program: fileURLToPath(new URL("../thread.ts", import.meta.url)),
-    width: 2,
+    maxThreads: 2,
     prepareTask: toSharedTask,
   });
   for (let seed = 1; seed <= 30; seed++) {
@@ -50,7 +50,7 @@ test("threads that start in the middle of a query do not change its result", asy
     }));
     const tasks = { mainThread: 0, threads: 0 };
     const withTaskCounter = (where: keyof typeof tasks, workers: TaskWorkers): TaskWorkers => ({
-      width: workers.width,
+      maxThreads: workers.maxThreads,
       run: (task, signal) => {
         tasks[where]++;
         return workers.run(task, signal);
@@ -58,7 +58,7 @@ test("threads that start in the middle of a query do not change its result", asy
     });
     // The threshold lets exactly this many tasks run before the threads start.
     const localTasks = random.int(1, 4);
-    const { width, run } = startOnDemand(
+    const { maxThreads, run } = startOnDemand(
       withTaskCounter("mainThread", inlineExchange(runtime)).run,
       withTaskCounter("threads", threads),
       localTasks * TASK_BYTES,
@@ -73,7 +73,7 @@ test("threads that start in the middle of a query do not change its result", asy
     };
     // Tiny chunks and tasks of 300 bytes split each query into many tasks.
     const querier = await createLayoutQuerier(entries, chunkLayout, 300, () => ({
-      width,
+      maxThreads,
       run: (task, signal) => run({ ...task, lineBytes: TASK_BYTES }, signal),
     }));
     const query = QUERIES[seed % QUERIES.length]!;

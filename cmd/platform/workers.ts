@@ -29,19 +29,19 @@ const NEVER_ABORTED = new AbortController().signal;
 
 /**
  * Creates the runner of query tasks. With one CPU or without thread support, every task runs on the
- * main thread. `width` is the number of tasks that can run in parallel.
+ * main thread. `maxThreads` is the number of tasks that can run in parallel.
  */
 export function queryWorkers(deps: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = NEVER_ABORTED) => runTask(task, deps, signal);
   const threads = canStartThreads()
     ? new ThreadPool<QueryTask, TaskResult>({
-        width: maxPoolThreads(),
+        maxThreads: maxPoolThreads(),
         getTransferList: transferList,
         prepareTask: toSharedTask,
         niceness: QUERY_NICENESS,
       })
     : undefined;
-  if (threads === undefined || threads.width === 1) return { width: 1, run: runInline };
+  if (threads === undefined || threads.maxThreads === 1) return { maxThreads: 1, run: runInline };
   return startOnDemand(runInline, threads, threadStartBytes());
 }
 
@@ -62,7 +62,7 @@ export function startOnDemand(
   const runningInline: AbortSignal[] = [];
   let threadsStarted = false;
   return {
-    width: threads.width,
+    maxThreads: threads.maxThreads,
     run: (task, signal = NEVER_ABORTED) => {
       if (task.lineBytes < MAX_INLINE_BYTES) return runInline(task, signal);
       const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;

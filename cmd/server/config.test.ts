@@ -45,7 +45,7 @@ test("a minimal configuration gives the library defaults, except for zstd chunk 
     "-ingester.wal-replay-memory-ceiling=4GB",
   ]);
   // Level field names have defaults even while level discovery is off.
-  const { logLevelFields, ...loadedLimits } = limits.of(TENANT);
+  const { logLevelFields, ...loadedLimits } = limits.forTenant(TENANT);
   const { logLevelFields: defaultLevelFields, ...defaults } = DEFAULT_LIMITS;
   assert.deepEqual(loadedLimits, defaults);
   assert.ok(logLevelFields.length > 0 && defaultLevelFields.length === 0);
@@ -70,7 +70,8 @@ test("without a configuration file, all data is in one local directory", async (
       tableMs: 86_400_000,
     },
   ]);
-  const { allowStructuredMetadata, rejectOldSamples, volumeEnabled } = settings.limits.of(TENANT);
+  const { allowStructuredMetadata, rejectOldSamples, volumeEnabled } =
+    settings.limits.forTenant(TENANT);
   assert.deepEqual([allowStructuredMetadata, rejectOldSamples, volumeEnabled], [true, false, true]);
 });
 
@@ -89,7 +90,7 @@ test("-verify-config checks the Helm chart's configuration without opening its s
   }
   // The chart sets a ceiling of 800 MiB and a look-back of 48 hours.
   assert.equal(settings.ingester.wal.replayMemoryCeiling, 800 * 2 ** 20);
-  assert.equal(settings.limits.of(TENANT).maxQueryLookbackMs, 48 * 3_600_000);
+  assert.equal(settings.limits.forTenant(TENANT).maxQueryLookbackMs, 48 * 3_600_000);
 });
 
 test("an unsupported or incomplete store is rejected with the reason", async () => {
@@ -223,17 +224,17 @@ test("overrides are reloaded, and an invalid file keeps the previous ones", asyn
     `${SCHEMA}${FILESYSTEM_STORAGE}runtime_config: {file: ${overrides}}\n`,
   );
   const { limits } = await loadSettings([`-config.file=${file}`]);
-  assert.equal(limits.of(TENANT).maxQuerySeries, 7);
+  assert.equal(limits.forTenant(TENANT).maxQuerySeries, 7);
   // A tenant without overrides gets the default.
-  assert.equal(limits.of(checkTenant("b")).maxQuerySeries, 500);
+  assert.equal(limits.forTenant(checkTenant("b")).maxQuerySeries, 500);
 
   await writeFile(overrides, "overrides: {a: {max_query_series: 8}}");
   await limits.reload();
-  assert.equal(limits.of(TENANT).maxQuerySeries, 8);
+  assert.equal(limits.forTenant(TENANT).maxQuerySeries, 8);
 
   await writeFile(overrides, "overrides: {a: {retention_stream: [{selector: '{', period: 24h}]}}");
   await assert.rejects(limits.reload(), /invalid override for tenant a: invalid labels matchers: /);
-  assert.equal(limits.of(TENANT).maxQuerySeries, 8);
+  assert.equal(limits.forTenant(TENANT).maxQuerySeries, 8);
 });
 
 test("a file that is not UTF-8 is rejected with the line number", async () => {

@@ -17,4 +17,4 @@ const LIMITS: Limits = {
 };
 
 /** Gives every tenant the same limits. */
-export const COMMAND_LIMITS: LimitsProvider = { of: () => LIMITS };
+export const COMMAND_LIMITS: LimitsProvider = { forTenant: () => LIMITS };

@@ -43,8 +43,8 @@ export interface MetadataColumn {
    * The UTF-8 size of each symbol, cached in a push because limits and metrics need it repeatedly.
    */
   readonly symbolSizes?: readonly number[];
-  /** Row r has the pairs `firsts[r]` up to, not including, `firsts[r + 1]`; length is rows + 1. */
-  readonly firsts: Uint32Array;
+  /** Row r has the pairs `pairStarts[r]` up to, not including, `pairStarts[r + 1]`; length is rows + 1. */
+  readonly pairStarts: Uint32Array;
   /**
    * Pair p has the name `symbols[pairs[2p]]` and the value `symbols[pairs[2p + 1]]`. An index past
    * the table reads as "".

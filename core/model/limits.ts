@@ -173,7 +173,7 @@ export interface RetentionRule {
 
 /** Looks up a tenant's limits. They can be reloaded at any time, so do not cache the result. */
 export interface LimitsProvider {
-  of(tenant: Tenant): Limits;
+  forTenant(tenant: Tenant): Limits;
   /** The tenants that have overrides, where they can be listed. */
   overridden?(): Iterable<Tenant>;
 }

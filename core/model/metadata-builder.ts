@@ -20,7 +20,7 @@ export class MetadataBuilder {
   build(): MetadataColumn {
     return {
       symbols: [...this.#symbols.keys()],
-      firsts: new Uint32Array(this.#firstPairByRow),
+      pairStarts: new Uint32Array(this.#firstPairByRow),
       pairs: new Uint32Array(this.#pairs),
     };
   }

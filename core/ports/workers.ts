@@ -4,7 +4,7 @@
  */
 export interface Workers<Task, Result> {
   /** The number of tasks that run concurrently. */
-  readonly width: number;
+  readonly maxThreads: number;
   /**
    * Queues and runs a task. Rejects with the task's error (a class of core/model/errors.ts), with
    * the signal's reason on abort, or with Unavailable if the thread exited.
@@ -18,8 +18,8 @@ export type TaskHandler<Task, Result> = (task: Task, signal: AbortSignal) => Pro
 /** Runs each task on the calling thread. */
 export function inlineWorkers<Task, Result>(
   handler: TaskHandler<Task, Result>,
-  width = 1,
+  maxThreads = 1,
 ): Workers<Task, Result> {
   const neverAborted = new AbortController().signal;
-  return { width, run: (task, signal = neverAborted) => handler(task, signal) };
+  return { maxThreads, run: (task, signal = neverAborted) => handler(task, signal) };
 }

@@ -104,7 +104,9 @@ async function runScenario(scenario: string, folder: string): Promise<void> {
     random: systemRandom,
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
-    tenantLimits: { of: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }) },
+    tenantLimits: {
+      forTenant: () => ({ ...DEFAULT_LIMITS, retentionPeriodMs: (DAYS / 2) * DAY_MS }),
+    },
     tableSelection: { skipLatestTables: 0, maxTables: 0, parallelism: 1 },
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
     sweepSettings: { delayMs: 0, workers: 150 },

@@ -34,7 +34,7 @@ console.log(`${bytes.toFixed(0)} bytes a stream of ${lines} lines, over ${stream
  */
 async function measureBytesPerStream(): Promise<number> {
   const clock = new SimClock(START);
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
+  const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, maxGlobalStreamsPerUser: 0 }) };
   const deps = { limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER, meter: NOOP_METER };
   const schema = [
     {

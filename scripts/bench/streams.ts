@@ -50,7 +50,7 @@ const schema: Schema = [
 ];
 const clock = new SimClock(START);
 const limits = {
-  of: () => ({
+  forTenant: () => ({
     ...DEFAULT_LIMITS,
     maxGlobalStreamsPerUser: 0,
     volumeEnabled: true,

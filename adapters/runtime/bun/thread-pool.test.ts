@@ -1,5 +1,5 @@
 /**
- * Tests the worker thread pool, using a worker that sums numbers. `width` is the number of threads,
+ * Tests the worker thread pool, using a worker that sums numbers. `maxThreads` is the number of threads,
  * and tasks that share a signal belong to one query.
  */
 import assert from "node:assert/strict";
@@ -10,7 +10,7 @@ import type { SumTask } from "./testing/adding-thread.ts";
 import { ThreadPool } from "./thread-pool.ts";
 
 const program = join(import.meta.dirname, "testing/adding-thread.ts");
-const threads = new ThreadPool<SumTask, number>({ program, width: 2 });
+const threads = new ThreadPool<SumTask, number>({ program, maxThreads: 2 });
 after(() => threads.stop());
 
 const sharedNumbers = new Uint8Array(new SharedArrayBuffer(3));
@@ -50,7 +50,7 @@ test("a cancelled task frees its thread", async () => {
 });
 
 test("a new query's task runs before those of a query that has already used the thread", async () => {
-  const singleThread = new ThreadPool<SumTask, number>({ program, width: 1 });
+  const singleThread = new ThreadPool<SumTask, number>({ program, maxThreads: 1 });
   after(() => singleThread.stop());
   const longQuery = new AbortController().signal;
   const shortQuery = new AbortController().signal;
@@ -68,7 +68,7 @@ test("a task is prepared for sending only once a thread is free", async () => {
   let prepared = 0;
   // Each preparation drops one more number, so the sums show the order of preparation.
   const prepareTask = ({ numbers }: SumTask) => ({ numbers: numbers.subarray(prepared++) });
-  const singleThread = new ThreadPool<SumTask, number>({ program, width: 1, prepareTask });
+  const singleThread = new ThreadPool<SumTask, number>({ program, maxThreads: 1, prepareTask });
   after(() => singleThread.stop());
   const sums = [1, 2, 3].map(() => singleThread.run({ numbers: sharedNumbers }));
   assert.equal(prepared, 1);

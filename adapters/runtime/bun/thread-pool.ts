@@ -58,7 +58,7 @@ export interface ThreadPoolOptions<Task = unknown> {
   /** Names the code that the thread loads, if that is not the usual code for its role. */
   readonly entry?: string;
   /** The maximum number of threads. It defaults to the number of available CPUs. */
-  readonly width?: number;
+  readonly maxThreads?: number;
   /**
    * Buffers to transfer with a task instead of copying. The caller must not use them afterwards.
    */
@@ -84,7 +84,7 @@ export function mainFile(): string {
 export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   /** The number of threads of all pools together. */
   static runningThreads = 0;
-  readonly width: number;
+  readonly maxThreads: number;
   readonly #getTransferList: (task: Task) => readonly ArrayBuffer[];
   readonly #prepareTask: (task: Task) => Task;
   readonly #program: string;
@@ -97,7 +97,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
 
   constructor({
     program = mainFile(),
-    width = availableParallelism(),
+    maxThreads = availableParallelism(),
     getTransferList = () => [],
     prepareTask = (task) => task,
     niceness = 0,
@@ -110,7 +110,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
     this.#niceness = niceness;
     this.#role = role;
     this.#entry = entry;
-    this.width = width;
+    this.maxThreads = maxThreads;
   }
 
   run(task: Task, signal?: AbortSignal): Promise<Result> {
@@ -167,7 +167,7 @@ export class ThreadPool<Task, Result> implements Workers<Task, Result> {
   }
 
   #spawn(): Thread<Task, Result> | undefined {
-    if (this.#threads.length >= this.width) return undefined;
+    if (this.#threads.length >= this.maxThreads) return undefined;
     const workerData = {
       niceness: this.#niceness,
       role: this.#role,

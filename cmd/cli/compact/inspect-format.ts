@@ -78,14 +78,14 @@ export function* formatBlockLines(
 
 /**
  * Decodes one line's structured metadata. `pairs` holds alternating name and value indexes into
- * `symbols`, and `firsts[row]` is the row's first pair.
+ * `symbols`, and `pairStarts[row]` is the row's first pair.
  */
 function readRowMetadata(
-  { symbols, firsts, pairs }: NonNullable<Block["metadata"]>,
+  { symbols, pairStarts, pairs }: NonNullable<Block["metadata"]>,
   row: number,
 ): [string, string][] {
   const rowMetadata: [string, string][] = [];
-  for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
     rowMetadata.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
   }
   return rowMetadata;

@@ -37,7 +37,9 @@ export async function openBucketQuerier(flags: Flags, location: BucketLocation) 
     mustExist: true,
   });
   const tenant = await resolveBucketTenant(buckets, flags.text("org-id"));
-  const limits = { of: () => ({ ...COMMAND_LIMITS.of(tenant), volumeEnabled: true }) };
+  const limits = {
+    forTenant: () => ({ ...COMMAND_LIMITS.forTenant(tenant), volumeEnabled: true }),
+  };
   const query = new Querier({ sources: [withoutDeletedLines(buckets)], limits, ...runtime });
   return { query, buckets, tenant, limits };
 }

@@ -146,7 +146,7 @@ function createFileQuerier(
   onResult: (result: TextResult) => void = () => {},
 ): Querier {
   const { workers } = runtime;
-  const { maxQueryMemoryBytes: maxMemoryBytes } = COMMAND_LIMITS.of(SINGLE_TENANT);
+  const { maxQueryMemoryBytes: maxMemoryBytes } = COMMAND_LIMITS.forTenant(SINGLE_TENANT);
   return new Querier({
     sources: [createFileSource(inputs)],
     limits: COMMAND_LIMITS,

@@ -65,7 +65,7 @@ export function queryFileLines(
   const clock = systemClock;
   const scan = newScanStats();
   const startMs = clock.ticksMs();
-  const limits = COMMAND_LIMITS.of(SINGLE_TENANT);
+  const limits = COMMAND_LIMITS.forTenant(SINGLE_TENANT);
   const params = {
     start,
     end,

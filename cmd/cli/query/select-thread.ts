@@ -20,7 +20,7 @@ let pool: ThreadPool<SelectTask, Rows> | undefined;
  */
 export async function runOnThread(task: SelectTask): Promise<Rows | undefined> {
   if (pool === undefined && canStartThreads() && maxPoolThreads() > 1)
-    pool = new ThreadPool({ width: 1, entry: "select" });
+    pool = new ThreadPool({ maxThreads: 1, entry: "select" });
   return await pool?.run(task);
 }
 

@@ -70,7 +70,7 @@ async function discoverGateways(
     return (tenant) =>
       ring
         // A shard size of 0 falls back to the replication factor.
-        .shard(tenant, limits.of(tenant).indexGatewayShardSize || replicas)
+        .shard(tenant, limits.forTenant(tenant).indexGatewayShardSize || replicas)
         .healthy("read")
         .map(({ address }) => address);
   }

@@ -97,7 +97,7 @@ async function resubmitMissedRequests(
   const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
     if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
     // A compactor in another process may be processing this request right now.
-    const deletesPhysically = limits.of(tenant).deletionMode === "filter-and-delete";
+    const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
     return isClustered && deletesPhysically && createdMs < processableBeforeMs;
   };
   const requests = await openRequests();

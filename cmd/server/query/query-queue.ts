@@ -121,7 +121,7 @@ function readQueueLimits(config: Config, limitKey: string, limits: LimitsProvide
       // A multi-tenant query gets the lowest limit of its tenants.
       const perTenant = tenants
         .split("|")
-        .map((tenant) => limits.of(tenant as Tenant).maxQueriersPerTenant);
+        .map((tenant) => limits.forTenant(tenant as Tenant).maxQueriersPerTenant);
       // A limit of 0 means unlimited.
       const bounds = perTenant.filter((limit) => limit > 0);
       return bounds.length === 0 ? 0 : Math.min(...bounds);

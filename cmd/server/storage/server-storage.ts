@@ -75,7 +75,7 @@ export class ServerStorage {
     const resyncMs = config.ms(`${indexConfigBlock}.resync_interval`);
     const days = config.number(`${indexConfigBlock}.query_ready_num_days`);
     this.#prefetchDays = {
-      of: (tenant) => Math.max(days, limits.of(tenant as Tenant).queryReadyIndexDays),
+      forTenant: (tenant) => Math.max(days, limits.forTenant(tenant as Tenant).queryReadyIndexDays),
       max: () => Math.max(days, limits.maxQueryReadyIndexDays),
     };
     const indexCacheSettings = storage.stores.map((store) =>

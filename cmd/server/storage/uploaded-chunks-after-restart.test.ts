@@ -67,7 +67,7 @@ function createBucket(schema: typeof SIM_SCHEMA, localIndexFiles: LocalIndexFile
     ...runtime,
     schema,
     objects: new MemoryObjectStore(),
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     logger: NOOP_LOGGER,
     form: "plain",
     indexPrefix: "index/",

@@ -38,8 +38,8 @@ export function entryAt({ times, text, starts, ends, metadata }: Block, row: num
   const labels: Label[] = [];
   if (metadata !== undefined) {
     // Each label is a pair of indexes into the string table `symbols`: its name and its value.
-    const { symbols, firsts, pairs } = metadata;
-    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
+    const { symbols, pairStarts, pairs } = metadata;
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++)
       labels.push([symbols[pairs[2 * pair]!]!, symbols[pairs[2 * pair + 1]!]!]);
   }
   return {

@@ -174,7 +174,7 @@ test("rows that are spilled to disk keep their structured metadata", async () =>
   // The first row has id=ä, the second has no metadata, and the third has id=b.
   const metadata = {
     symbols: ["id", "ä", "b"],
-    firsts: Uint32Array.of(0, 1, 1, 2),
+    pairStarts: Uint32Array.of(0, 1, 1, 2),
     pairs: Uint32Array.of(0, 1, 0, 2),
   };
   const file = await SortedRunsFile.open();

@@ -123,7 +123,7 @@ export class SortedRunsFile {
     for (let row = first; row < end; row++) size += ends[row]! - starts[row]!;
     const column = block.metadata && copyRowRange(block, first, end).metadata;
     const metadataJson = utf8(
-      column ? JSON.stringify([column.symbols, [...column.firsts], [...column.pairs]]) : "",
+      column ? JSON.stringify([column.symbols, [...column.pairStarts], [...column.pairs]]) : "",
     );
     size += metadataJson.length;
     const bytes = new Uint8Array(size);
@@ -159,12 +159,16 @@ export class SortedRunsFile {
     }
     // Any bytes after the last line are the metadata.
     if (start === size) return { rows, times, text, starts, ends };
-    const [symbols, firsts, pairs] = JSON.parse(fromUtf8(text, start)) as [
+    const [symbols, pairStarts, pairs] = JSON.parse(fromUtf8(text, start)) as [
       string[],
       number[],
       number[],
     ];
-    const metadata = { symbols, firsts: Uint32Array.from(firsts), pairs: Uint32Array.from(pairs) };
+    const metadata = {
+      symbols,
+      pairStarts: Uint32Array.from(pairStarts),
+      pairs: Uint32Array.from(pairs),
+    };
     return { rows, times, text, starts, ends, metadata };
   }
 }

@@ -147,8 +147,8 @@ test("WebAssembly and TypeScript extract the same log levels", () => {
       ...decidedRows.map((row) => lines[row]!),
       ...trailingLines,
     ]);
-    const { symbols, firsts, pairs } = new LineLabels().column(part, split(part));
-    assert.equal(firsts.at(-1), decidedRows.length + 1);
+    const { symbols, pairStarts, pairs } = new LineLabels().column(part, split(part));
+    assert.equal(pairStarts.at(-1), decidedRows.length + 1);
     assert.deepEqual(
       Array.from(pairs, (symbol) => symbols[symbol]),
       ["info", ...expected].flatMap((level) => [DETECTED_LEVEL, level]),

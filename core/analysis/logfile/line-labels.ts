@@ -133,13 +133,13 @@ export class LineLabels {
 }
 
 const LEVEL_SYMBOLS = [DETECTED_LEVEL, ...LEVELS];
-/** The cached sequence 0, 1, 2, …, which serves as `firsts` when each row has exactly one label. */
+/** The cached sequence 0, 1, 2, …, which serves as `pairStarts` when each row has exactly one label. */
 let sequence = new Uint32Array(0);
 
 /**
  * Builds the metadata column for rows whose only label is the level. `codes` holds [index into
  * LEVEL_SYMBOLS, 0] for each row. In the result, `pairs` holds [name, value] indexes into
- * `symbols`, and `firsts[row]` is the row's first pair.
+ * `symbols`, and `pairStarts[row]` is the row's first pair.
  */
 function levelColumn(codes: Int32Array): MetadataColumn {
   const rows = codes.length / 2;
@@ -147,7 +147,7 @@ function levelColumn(codes: Int32Array): MetadataColumn {
   const pairs = new Uint32Array(codes.length);
   // Shifting by one turns each [level, 0] into [0, level], and symbol 0 is the label's name.
   pairs.set(codes.subarray(0, -1), 1);
-  return { symbols: LEVEL_SYMBOLS, firsts: sequence.subarray(0, rows + 1), pairs };
+  return { symbols: LEVEL_SYMBOLS, pairStarts: sequence.subarray(0, rows + 1), pairs };
 }
 
 /** Adds the innermost open step as the `step` label, unless the line's prefix already set one. */

@@ -121,7 +121,7 @@ test("patterns are split by level, taken from metadata, then the line, then the 
     // The name is listed twice, as happens when the client also sent it.
     symbols: ["detected_level", "fatal", "other", "detected_level"],
     // Line a has the first pair, and line b the second.
-    firsts: Uint32Array.of(0, 1, 2, 2),
+    pairStarts: Uint32Array.of(0, 1, 2, 2),
     // Indexes into `symbols`: detected_level=fatal and detected_level=other.
     pairs: Uint32Array.of(3, 1, 0, 2),
   };

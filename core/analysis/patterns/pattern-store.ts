@@ -301,8 +301,8 @@ class LevelReader {
 
   read(row: number, lineLevel: string | undefined): string {
     if (this.#metadata !== undefined) {
-      const { symbols, firsts, pairs } = this.#metadata;
-      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+      const { symbols, pairStarts, pairs } = this.#metadata;
+      for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
         // Compare names and not symbol indexes: the name is in the table twice if the client also
         // sent it.
         if (symbols[pairs[2 * pair]!] !== DETECTED_LEVEL) continue;

@@ -241,9 +241,9 @@ function toRows({ rows, times, text, starts, ends, metadata }: RawStream["rows"]
     assert.ok(starts[index]! <= ends[index]! && ends[index]! <= text.length);
     const line = fromUtf8(text, starts[index], ends[index]);
     if (metadata === undefined) return [times[index]!, line];
-    const { symbols, firsts, pairs } = metadata;
+    const { symbols, pairStarts, pairs } = metadata;
     const object: Metadata = {};
-    for (let pair = firsts[index]!; pair < firsts[index + 1]!; pair++) {
+    for (let pair = pairStarts[index]!; pair < pairStarts[index + 1]!; pair++) {
       object[symbols[pairs[2 * pair]!]!] = symbols[pairs[2 * pair + 1]!]!;
     }
     return Object.keys(object).length === 0 ? [times[index]!, line] : [times[index]!, line, object];

@@ -118,11 +118,11 @@ function writeTime(out: ByteWriter, low: number, high: number): void {
 
 function writePairs(
   out: ByteWriter,
-  { firsts, pairs }: MetadataColumn,
+  { pairStarts, pairs }: MetadataColumn,
   row: number,
   symbols: EncodedSymbols,
 ): void {
-  for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
     const name = pairs[2 * pair]!;
     const value = pairs[2 * pair + 1]!;
     const nameSize = fieldSize(symbols.sizeOf(name));

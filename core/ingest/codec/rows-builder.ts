@@ -197,13 +197,13 @@ export class RowsBuilder {
     const count = this.#pairs.count - this.#streamFirstPair;
     if (count === 0) return undefined;
     // The end marker and any trailing rows without metadata point past the last pair.
-    const firsts = new Uint32Array(last - first + 1);
-    for (let row = 0; row < firsts.length; row++)
-      firsts[row] = row < this.#rowsWithFirstPair ? this.#firstPairByRow[row]! : count;
+    const pairStarts = new Uint32Array(last - first + 1);
+    for (let row = 0; row < pairStarts.length; row++)
+      pairStarts[row] = row < this.#rowsWithFirstPair ? this.#firstPairByRow[row]! : count;
     return {
       symbols: this.#symbols,
       symbolSizes: this.#symbolSizes,
-      firsts,
+      pairStarts,
       pairs: this.#pairs.viewFrom(this.#streamFirstPair),
     };
   }

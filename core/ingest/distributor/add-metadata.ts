@@ -7,7 +7,7 @@
  *
  *     symbols: ["a", "x", "y"]
  *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
- *     firsts:  [0, 1, 2]         the first pair of each row, then the number of pairs
+ *     pairStarts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
 import { endsStep, type Steps } from "../../lib/concurrency/steps.ts";
 import type { Block, MetadataColumn } from "../../model/block.ts";
@@ -32,7 +32,7 @@ export function* addMetadata(
     return index;
   };
   const pairs = new PairList(clientPairs.count + block.rows);
-  const firsts = new Uint32Array(block.rows + 1);
+  const pairStarts = new Uint32Array(block.rows + 1);
   const lookup: MetadataLookup = (name) => clientPairs.get(name);
   for (let row = 0; row < block.rows; row++) {
     clientPairs.seekRow(row);
@@ -41,16 +41,16 @@ export function* addMetadata(
     clientPairs.copyTo(pairs);
     for (let at = 0; at < derivedPairs.length; at++)
       pairs.add(symbol(derivedPairs[at]![0]), symbol(derivedPairs[at]![1]));
-    firsts[row + 1] = pairs.count;
+    pairStarts[row + 1] = pairs.count;
     if (endsStep(row)) yield;
   }
   if (pairs.count === 0) return block;
-  return { ...block, metadata: { symbols, firsts, pairs: pairs.viewFrom(0) } };
+  return { ...block, metadata: { symbols, pairStarts, pairs: pairs.viewFrom(0) } };
 }
 
 const NO_METADATA: MetadataColumn = {
   symbols: [],
-  firsts: new Uint32Array(0),
+  pairStarts: new Uint32Array(0),
   pairs: new Uint32Array(0),
 };
 
@@ -85,11 +85,11 @@ class ClientPairs {
   }
 
   seekRow(row: number): void {
-    const { firsts, pairs } = this.#column;
-    // A block without metadata has an empty `firsts`.
-    if (row >= firsts.length) return;
-    this.#rowFirstPair = firsts[row]!;
-    this.#rowEndPair = firsts[row + 1]!;
+    const { pairStarts, pairs } = this.#column;
+    // A block without metadata has an empty `pairStarts`.
+    if (row >= pairStarts.length) return;
+    this.#rowFirstPair = pairStarts[row]!;
+    this.#rowEndPair = pairStarts[row + 1]!;
     // Iterating backwards makes the first pair of a repeated name win.
     for (let pair = this.#rowEndPair - 1; pair >= this.#rowFirstPair; pair--)
       this.#pairByName[this.#nameId(pairs[2 * pair]!)] = pair;
@@ -133,15 +133,15 @@ export function* addOnePairPerRow(
 ): Steps<Block> {
   if (block.rows === 0) return block;
   const symbols = [name];
-  const firsts = new Uint32Array(block.rows + 1);
+  const pairStarts = new Uint32Array(block.rows + 1);
   const pairs = new Uint32Array(2 * block.rows);
   for (let row = 0; row < block.rows; row++) {
     const value = derive(row);
     const index = symbols.indexOf(value);
     // Only the value is written. The name is symbol 0, which the array already holds.
     pairs[2 * row + 1] = index >= 0 ? index : symbols.push(value) - 1;
-    firsts[row + 1] = row + 1;
+    pairStarts[row + 1] = row + 1;
     if (endsStep(row)) yield;
   }
-  return { ...block, metadata: { symbols, firsts, pairs } };
+  return { ...block, metadata: { symbols, pairStarts, pairs } };
 }

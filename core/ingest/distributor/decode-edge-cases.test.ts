@@ -34,7 +34,10 @@ function testAccepts(
           metadata === undefined
             ? []
             : Array.from(
-                metadata.pairs.subarray(2 * metadata.firsts[row]!, 2 * metadata.firsts[row + 1]!),
+                metadata.pairs.subarray(
+                  2 * metadata.pairStarts[row]!,
+                  2 * metadata.pairStarts[row + 1]!,
+                ),
                 (index) => metadata.symbols[index]!,
               );
         return [rows.times[row], fromUtf8(rows.text, rows.starts[row]!, rows.ends[row]!), ...pairs];

@@ -41,7 +41,7 @@ function setup({
     codecs: portableCodecs,
     meter: NOOP_METER,
     logger: NOOP_LOGGER,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     maxDecompressedBytes: 4 << 20,
   });
   /** Pushes lines that repeat one letter. */

@@ -120,7 +120,7 @@ export class Distributor {
    * rest are still stored.
    */
   async push(tenant: Tenant, body: PushBody): Promise<void> {
-    const limits = this.#options.limits.of(tenant);
+    const limits = this.#options.limits.forTenant(tenant);
     const { buffer, result } = await this.#processInOrder({ format: "loki", tenant, limits, body });
     const { rejection } = await result;
     // `returnsRows` means that the pusher has finished with the rows, so their buffer can be reused
@@ -134,7 +134,7 @@ export class Distributor {
    * an error as the loss of all records.
    */
   async pushOtlp(tenant: Tenant, body: PushBody): Promise<PartialSuccess | undefined> {
-    const limits = this.#options.limits.of(tenant);
+    const limits = this.#options.limits.forTenant(tenant);
     const { result } = await this.#processInOrder({ format: "otlp", tenant, limits, body });
     const { lines, rejection, rejectedLines } = await result;
     if (rejection === undefined) return undefined;

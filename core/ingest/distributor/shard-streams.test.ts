@@ -166,7 +166,7 @@ interface Harness {
 /** Wires a distributor, an ingester and a rate store. */
 function setup(overrides: Partial<Limits>): Harness {
   const clock = new SimClock();
-  const limits = { of: (): Limits => ({ ...DEFAULT_LIMITS, ...overrides }) };
+  const limits = { forTenant: (): Limits => ({ ...DEFAULT_LIMITS, ...overrides }) };
   const common = { limits, clock, codecs: TEST_CODECS, logger: NOOP_LOGGER, meter: NOOP_METER };
   const ingester = new Ingester({
     settings: DEFAULT_INGESTER,

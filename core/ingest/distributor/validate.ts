@@ -273,7 +273,7 @@ class EntryValidator {
   }
 
   #validateMetadata(stream: string, metadata: MetadataColumn, row: number): Rejection | undefined {
-    const count = metadata.firsts[row + 1]! - metadata.firsts[row]!;
+    const count = metadata.pairStarts[row + 1]! - metadata.pairStarts[row]!;
     if (count === 0) return undefined;
     const { limits } = this;
     if (!limits.allowStructuredMetadata) return metadataDisallowed(stream);

@@ -30,7 +30,7 @@ function setup() {
   const pushes: number[] = [];
   const distributor = new Distributor({
     pusher: { push: async (_, streams) => void pushes.push(streams[0]!.rows.rows) },
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     clock,
     codecs: portableCodecs,
     meter: NOOP_METER,

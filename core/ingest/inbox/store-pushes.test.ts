@@ -25,7 +25,7 @@ import { PUSHES_PREFIX } from "./push-object.ts";
 import { storePushes } from "./store-pushes.ts";
 
 const NOW_MS = 1_795_418_191_500;
-const LIMITS = { of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
+const LIMITS = { forTenant: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
 const TENANT_A = checkTenant("team-a");
 const TENANT_B = checkTenant("team-b");
 

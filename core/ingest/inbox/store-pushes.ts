@@ -73,7 +73,7 @@ const NO_LIMITS = {
   maxGlobalStreamsPerUser: 0,
   perStreamRateLimit: 0,
 };
-const LIMITS: LimitsProvider = { of: () => NO_LIMITS };
+const LIMITS: LimitsProvider = { forTenant: () => NO_LIMITS };
 
 export async function storePushes(options: StorePushesOptions): Promise<StoredPushes> {
   const { objects, budget = { pushes: Infinity, bytes: Infinity, streams: Infinity } } = options;

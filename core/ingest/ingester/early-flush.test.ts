@@ -35,7 +35,7 @@ test("full chunks are flushed early at the memory threshold, or at a lower one a
       indexUploadBytes: 50 * LINE_BYTES,
     },
     schema: SIM_SCHEMA,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
     logger: NOOP_LOGGER,

@@ -43,7 +43,7 @@ function overwritePool(): void {
  */
 async function queryDuringCut(query: string) {
   const clock = new SimClock(EPOCH + 600n * SECOND);
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const ingester = new Ingester({
     schema: SIM_SCHEMA,
     limits,

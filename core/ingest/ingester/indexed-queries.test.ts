@@ -72,7 +72,7 @@ class Testbed {
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
     schema: SIM_SCHEMA,
-    limits: { of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true }) },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true }) },
     settings: {
       ...DEFAULT_INGESTER,
       chunkEncoding: "snappy",

@@ -63,7 +63,7 @@ class Testbed {
       },
       meter: NOOP_METER,
       schema: SIM_SCHEMA,
-      limits: { of: () => DEFAULT_LIMITS },
+      limits: { forTenant: () => DEFAULT_LIMITS },
       settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy", ...settings },
       indexMemory: this.memory,
     });

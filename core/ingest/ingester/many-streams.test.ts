@@ -53,7 +53,7 @@ async function setup(clock: SimClock, sink: ChunkSink, disk?: SimDisk) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
     schema: SIM_SCHEMA,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock,
     logger: NOOP_LOGGER,

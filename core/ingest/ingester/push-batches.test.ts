@@ -44,7 +44,7 @@ async function startIngester(disk: SimDisk, limits: Partial<Limits> = {}) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none", maxReturnedStreamErrors: 3 },
     schema: SIM_SCHEMA,
-    limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, ...limits }) },
     codecs: portableCodecs,
     clock,
     logger: NOOP_LOGGER,

@@ -83,7 +83,7 @@ export class PushAppender {
   constructor(deps: AppenderDeps, instance: Instance, { hasWal }: { hasWal: boolean }) {
     this.#deps = deps;
     this.#instance = instance;
-    this.#limits = deps.limits.of(instance.tenant);
+    this.#limits = deps.limits.forTenant(instance.tenant);
     this.#lateWindow = lateWindow(deps.settings);
     this.#hasWal = hasWal;
   }
@@ -251,12 +251,12 @@ function findSliceEnd(
   maxWeight: number,
 ): { end: number; weight: number } {
   const { starts, ends } = rows;
-  const firsts = rows.metadata?.firsts;
+  const pairStarts = rows.metadata?.pairStarts;
   let end = first;
   let weight = 0;
   for (; end < rows.rows && weight < maxWeight; end++) {
     weight += 1 + (((ends[end]! - starts[end]!) / LINE_BYTES_PER_WEIGHT) | 0);
-    if (firsts !== undefined) weight += firsts[end + 1]! - firsts[end]!;
+    if (pairStarts !== undefined) weight += pairStarts[end + 1]! - pairStarts[end]!;
   }
   if (end === rows.rows) return { end, weight };
   // A duplicate stays in the batch of its original, where it can be detected.
@@ -269,13 +269,13 @@ function findSliceEnd(
 function createSlice(rows: Block, first: number, end: number): Block {
   const slice = sliceRows(rows, first, end);
   if (slice.metadata === undefined) return slice;
-  const { symbols, firsts, pairs } = slice.metadata;
-  const from = firsts[0]!;
-  const to = firsts.at(-1)!;
+  const { symbols, pairStarts, pairs } = slice.metadata;
+  const from = pairStarts[0]!;
+  const to = pairStarts.at(-1)!;
   // Each pair uses at most two symbols, so a table of this size is not worth compacting.
   if (symbols.length <= 2 * (to - from)) return slice;
   const rebased = {
-    firsts: firsts.map((pairIndex) => pairIndex - from),
+    pairStarts: pairStarts.map((pairIndex) => pairIndex - from),
     pairs: pairs.subarray(2 * from, 2 * to),
   };
   return compactSymbols({ ...slice, metadata: { symbols, ...rebased } });

@@ -49,7 +49,7 @@ async function setup() {
   releaseIdleBuffers();
   releaseIdleBuffers();
   const clock = new SimClock(EPOCH + 600n * SECOND);
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const deps = { schema: SIM_SCHEMA, limits, codecs, clock, logger: NOOP_LOGGER };
   const compressed: Uint8Array[] = [];
   const compress: Codecs["compress"] = async (encoding, bytes) => {

@@ -43,7 +43,7 @@ async function createSource(lines: readonly Line[]): Promise<IngesterSource> {
     logger: NOOP_LOGGER,
     meter: NOOP_METER,
     schema: SIM_SCHEMA,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     settings: DEFAULT_INGESTER,
   });
   for (const entry of lines.toSorted((a, b) => a.second - b.second)) {

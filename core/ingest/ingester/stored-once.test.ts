@@ -30,7 +30,7 @@ interface Deps {
 
 async function boot({ disk, objects, clock }: Deps) {
   const schema = SIM_SCHEMA;
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const sharedDeps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const bucket = new Bucket({
     ...sharedDeps,

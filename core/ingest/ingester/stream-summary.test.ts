@@ -47,7 +47,7 @@ type Step = typeof step extends fc.Arbitrary<infer T> ? T : never;
 async function boot() {
   const schema = SIM_SCHEMA;
   const clock = new SimClock(START);
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const deps = { schema, limits, codecs: portableCodecs, clock, logger: NOOP_LOGGER };
   const objects = new MemoryObjectStore();
   const bucket = new Bucket({

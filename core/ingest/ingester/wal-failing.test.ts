@@ -26,7 +26,7 @@ async function startIngester(disk: SimDisk) {
   const ingester = new Ingester({
     settings: { ...DEFAULT_INGESTER, chunkEncoding: "none" },
     schema: SIM_SCHEMA,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     codecs: portableCodecs,
     clock: new SimClock(),
     logger: NOOP_LOGGER,

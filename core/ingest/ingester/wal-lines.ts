@@ -98,10 +98,11 @@ function* blockLines(tenant: string, labels: Labels, rows: Block): Generator<Wal
 }
 
 function withMetadata(labels: Labels, { metadata }: Block, row: number): Labels {
-  if (metadata === undefined || metadata.firsts[row] === metadata.firsts[row + 1]) return labels;
-  const { symbols, firsts, pairs } = metadata;
+  if (metadata === undefined || metadata.pairStarts[row] === metadata.pairStarts[row + 1])
+    return labels;
+  const { symbols, pairStarts, pairs } = metadata;
   const metadataLabels: Label[] = [];
-  for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
     metadataLabels.push([symbols[pairs[2 * pair]!] ?? "", symbols[pairs[2 * pair + 1]!] ?? ""]);
   }
   return createLabels([...labels, ...metadataLabels]);

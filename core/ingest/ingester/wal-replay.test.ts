@@ -30,7 +30,7 @@ function boot(disk: SimDisk, ceiling: number, meter: Meter) {
     },
     schema: SIM_SCHEMA,
     limits: {
-      of: () => ({
+      forTenant: () => ({
         ...DEFAULT_LIMITS,
         perStreamRateLimit: 2 ** 40,
         perStreamRateLimitBurst: 2 ** 40,

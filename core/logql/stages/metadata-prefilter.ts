@@ -66,16 +66,16 @@ export class MetadataPrefilter implements BlockPredicate {
   }
 
   /**
-   * Sets `marks[i]` to 1 if row `rows[i]` has one of the values. Row r owns the pairs [firsts[r],
-   * firsts[r + 1]). Each pair is two indexes into `symbols`: name, then value.
+   * Sets `marks[i]` to 1 if row `rows[i]` has one of the values. Row r owns the pairs [pairStarts[r],
+   * pairStarts[r + 1]). Each pair is two indexes into `symbols`: name, then value.
    */
   mark({ metadata }: Block, rows: Uint32Array, marks: Uint8Array): void {
     if (metadata === undefined) return;
-    const { symbols, firsts, pairs } = metadata;
+    const { symbols, pairStarts, pairs } = metadata;
     for (const value of this.#values) {
       for (let index = 0; index < rows.length; index++) {
         const row = rows[index]!;
-        for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++)
+        for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++)
           if (symbols[pairs[2 * pair + 1]!] === value) marks[index] = 1;
       }
     }

@@ -7,7 +7,7 @@
  *
  *     symbols: ["a", "x", "y"]
  *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
- *     firsts:  [0, 1, 2]         the first pair of each row, then the number of pairs
+ *     pairStarts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
 import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
 import type { MetadataColumn } from "../../model/block.ts";
@@ -54,10 +54,10 @@ export class MetadataReader {
     if (column.symbols !== this.#symbols || labels.names.generation !== this.#generation) {
       this.#resetCaches(column.symbols, labels.names.generation);
     }
-    const { firsts, pairs } = column;
-    const pairsEnd = firsts[index + 1]!;
+    const { pairStarts, pairs } = column;
+    const pairsEnd = pairStarts[index + 1]!;
     let isAnyRenamed = false;
-    for (let pair = firsts[index]!; pair < pairsEnd; pair++) {
+    for (let pair = pairStarts[index]!; pair < pairsEnd; pair++) {
       if (this.#resolveId(pairs[2 * pair]!, labels) === IGNORED_NAME) continue;
       this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
       isAnyRenamed ||= this.#isRenamed(pairs[2 * pair]!, labels);
@@ -65,7 +65,7 @@ export class MetadataReader {
     if (!isAnyRenamed) return;
     // Add the other pairs again, so that an explicit `x_extracted` overrides an `x` that was
     // renamed to it.
-    for (let pair = firsts[index]!; pair < pairsEnd; pair++) {
+    for (let pair = pairStarts[index]!; pair < pairsEnd; pair++) {
       if (!this.#isRenamed(pairs[2 * pair]!, labels))
         this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
     }
@@ -77,7 +77,7 @@ export class MetadataReader {
    * one name is relevant or there are too many values.
    */
   group(
-    { symbols, firsts, pairs }: MetadataColumn,
+    { symbols, pairStarts, pairs }: MetadataColumn,
     rows: Uint32Array,
     labels: LabelBuilder,
   ): RowGroups | undefined {
@@ -92,7 +92,7 @@ export class MetadataReader {
     for (let index = 0; index < rows.length; index++) {
       const row = rows[index]!;
       let value = symbols.length;
-      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+      for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
         const name = pairs[2 * pair]!;
         if (name !== onlyName) {
           if (this.#resolveId(name, labels) === IGNORED_NAME) continue;

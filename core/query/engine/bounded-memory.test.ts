@@ -76,7 +76,7 @@ class SmallQuerier {
     const process = { limit: Infinity, used: () => 0, collect: () => {} };
     this.#querier = new Querier({
       sources: [source],
-      limits: { of: () => this.#limits },
+      limits: { forTenant: () => this.#limits },
       search: portableSearch,
       clock,
       memory: new QueryMemory({ pool: this.pool, process, clock, meter: NOOP_METER, waitMs: 0 }),

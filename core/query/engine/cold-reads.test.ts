@@ -31,7 +31,7 @@ import { createStoredSpan } from "./testing/stored-span.ts";
 const PERIOD = { fromMs: 0, schema: "v13", store: "tsdb", objectStore: "s3" } as const;
 const SCHEMA: Schema = [{ ...PERIOD, indexPrefix: "index_", tableMs: DAY_MS }];
 const LIMITS = {
-  of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0, rejectOldSamples: false }),
+  forTenant: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0, rejectOldSamples: false }),
 };
 /** A scan starts by prefetching this many chunks, besides the one that it awaits. */
 const INITIAL_PREFETCH_CHUNKS = 32;

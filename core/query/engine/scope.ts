@@ -58,7 +58,7 @@ export function createQueryScope(
     tenants.length === 1
       ? sources
       : tenants.flatMap((id) => sources.map((source) => new TenantSource(source, id)));
-  const mergedLimits = mergeTenantLimits(tenants.map((id) => limits.of(id)));
+  const mergedLimits = mergeTenantLimits(tenants.map((id) => limits.forTenant(id)));
   const maxMemoryBytes = mergedLimits.maxQueryMemoryBytes;
   const cache = partialResults && {
     region: partialResults,

@@ -45,7 +45,7 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
   const { clock, source, limits } = cluster;
   function openBuckets(uploader: string, clock: Clock): Buckets {
     const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const deps = { schema: SCHEMA_V13, limits: { of: () => DEFAULT_LIMITS } };
+    const deps = { schema: SCHEMA_V13, limits: { forTenant: () => DEFAULT_LIMITS } };
     return new Buckets([
       new Bucket({ ...deps, ...location, codecs: portableCodecs, clock, logger: NOOP_LOGGER }),
     ]);
@@ -60,7 +60,7 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
   const store = withIngesterChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
     sources: [source, store],
-    limits: { of: () => limits },
+    limits: { forTenant: () => limits },
     clock,
     search: portableSearch,
   });

@@ -34,7 +34,7 @@ const END = 1_698_809_420_000_000_000n;
  */
 async function setup({ asLoki = false } = {}) {
   const objects = new MemoryObjectStore();
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   const openBuckets = (uploader: string, clock: TestIngesters["clock"]) => {
     const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
     const deps = {

@@ -89,7 +89,7 @@ async function setup(replicaSets: readonly (readonly number[])[], options: Setup
   const querier = (source: LogSource) =>
     new Querier({
       sources: [source],
-      limits: { of: () => limits },
+      limits: { forTenant: () => limits },
       clock,
       search: portableSearch,
       ...workerOptions,

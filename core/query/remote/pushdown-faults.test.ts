@@ -38,7 +38,7 @@ type Fault = (name: string, ingesters: TestIngesters) => unknown;
 async function queryWithFault(fault: Fault, options: ReplicaOptions = {}) {
   let faultInjected = false;
   const wrapWorkers = (name: string, workers: TaskWorkers): TaskWorkers => ({
-    width: workers.width,
+    maxThreads: workers.maxThreads,
     run: async (...task) => {
       const isFirst = !faultInjected;
       faultInjected = true;

@@ -97,7 +97,7 @@ async function startQuerier(isDeleted = (_app: string, _line: string) => false) 
     const stream = toPushedStream(labels, [{ time, line, metadata: [] }]);
     for (const tenant of TENANTS) await ingester.push(tenant, [stream]);
   }
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) };
+  const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) };
   const sources = [new IngesterSource(ingester)];
   const query = new Querier({ sources, limits, clock, search: portableSearch });
   const settings = { ...DEFAULT_HTTP_SETTINGS, authEnabled: true, multiTenantQueries: true };

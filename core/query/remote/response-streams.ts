@@ -49,9 +49,9 @@ export function decodeResponseStreams(
  * as indexes into `symbols`.
  */
 function restoreMetadataName(block: Block, name: string): Block {
-  const { symbols, firsts, pairs } = block.metadata!;
+  const { symbols, pairStarts, pairs } = block.metadata!;
   const renamedPairs = pairs.map((symbol, index) =>
     index % 2 === 0 && symbols[symbol] === name + EXTRACTED ? symbols.length : symbol,
   );
-  return { ...block, metadata: { symbols: [...symbols, name], firsts, pairs: renamedPairs } };
+  return { ...block, metadata: { symbols: [...symbols, name], pairStarts, pairs: renamedPairs } };
 }

@@ -58,7 +58,7 @@ for (const version of RECORDED_VERSIONS) {
         );
         return recorded;
       };
-      const deps = { clock: new SimClock(), limits: { of: () => DEFAULT_LIMITS } };
+      const deps = { clock: new SimClock(), limits: { forTenant: () => DEFAULT_LIMITS } };
       const query = createFrontend({
         ...deps,
         api: new QuerierApi({ queriers: { sendRequest }, maxAttempts: 1 }),

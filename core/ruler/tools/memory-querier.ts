@@ -40,7 +40,7 @@ export function createMemoryQuerier(lines: readonly InputLine[], clock: Clock): 
   const limits = { ...DEFAULT_LIMITS, maxQueryBytesRead: 0, maxQuerierBytesRead: 0 };
   const querier = new Querier({
     sources: [source],
-    limits: { of: () => limits },
+    limits: { forTenant: () => limits },
     search: portableSearch,
     clock,
   });

@@ -55,7 +55,9 @@ export async function parseReadRequest(
   const tenants = resolveTenants(call.request.headers.get(TENANT_HEADER), settings);
   const form = await readForm(call.request, { clock, settings });
   // The shortest timeout of the tenants applies. A timeout of 0 means none.
-  const timeouts = tenants.map((tenant) => limits.of(tenant).queryTimeoutMs).filter((ms) => ms > 0);
+  const timeouts = tenants
+    .map((tenant) => limits.forTenant(tenant).queryTimeoutMs)
+    .filter((ms) => ms > 0);
   const timeoutMs = Math.min(Infinity, ...timeouts);
   async function execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
     try {

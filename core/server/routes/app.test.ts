@@ -213,7 +213,7 @@ test("a query is aborted when it times out or its client disconnects", async () 
         }),
     }),
   });
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 1000 }) };
+  const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 1000 }) };
   const app = createTestApp({ query, clock, limits });
   const timedOut = sendRequest(app, "/loki/api/v1/query?query=x");
   await settle();
@@ -306,7 +306,7 @@ test("the index routes return statistics and volumes", async () => {
   });
   const app = createTestApp({
     query,
-    limits: { of: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, volumeEnabled: true }) },
   });
   const selector = "query=%7Ba%3D%22b%22%7D";
   assert.deepEqual(await sendRequest(app, `/loki/api/v1/index/stats?${selector}`), {
@@ -406,7 +406,7 @@ test("tail checks its parameters, then upgrades", async () => {
     await new Promise((resolve) => signal.addEventListener("abort", resolve));
     yield { entries: [] };
   };
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, maxConcurrentTailRequests: 1 }) };
+  const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, maxConcurrentTailRequests: 1 }) };
   const app = createTestApp({ upgrade, limits, query: testQuery({ tail: idleTail }) });
   const headers = { upgrade: "websocket" };
   const path = "/loki/api/v1/tail?query=x";

@@ -45,7 +45,9 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     return async (call) => {
       const readRequest = await parseReadRequest(deps, call);
       const { form, now, tenants } = readRequest;
-      const limits = mergeTenantLimits(tenants.map((tenant) => deps.services.limits.of(tenant)));
+      const limits = mergeTenantLimits(
+        tenants.map((tenant) => deps.services.limits.forTenant(tenant)),
+      );
       const request = { query: form.get("query"), ...parseBounds(form, now) };
       const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...request } };
       const { result, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>

@@ -38,7 +38,7 @@ function setup(options: { maxIntervalMs?: number; logger?: Logger } = {}) {
   const clock = new SimClock(BigInt(NOW_SECONDS) * 1_000_000_000n + 815_000_000n);
   const metrics = new Metrics();
   const limits = {
-    of: (tenant: Tenant) => ({
+    forTenant: (tenant: Tenant) => ({
       ...DEFAULT_LIMITS,
       deletionMode:
         tenant === NO_DELETION_TENANT ? ("disabled" as const) : ("filter-only" as const),

@@ -83,7 +83,7 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
   /** Returns the tenant and parameters, or throws if the tenant may not delete. */
   function authorize({ request }: RouteCall): { tenant: Tenant; params: URLSearchParams } {
     const tenant = resolveTenant(request.headers.get(TENANT_HEADER), deps.settings);
-    if (limits.of(tenant).deletionMode === "disabled") {
+    if (limits.forTenant(tenant).deletionMode === "disabled") {
       throw new BadRequest("deletion is not available for this tenant", { status: 403 });
     }
     return { tenant, params: parseRequestUrl(request).searchParams };

@@ -34,7 +34,7 @@ export function histogramRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Rou
     };
     const lines = tracker.streamLines(call, readRequest, request);
     // The first tenant's limits supply the names of the fields that hold a level.
-    const names = deps.services.limits.of(tenants[0]!);
+    const names = deps.services.limits.forTenant(tenants[0]!);
     const steps = countLevelsByStep(lines.batches, { step: BigInt(stepMs) * NS_PER_MS, names });
     // Wait for the first batch, so that an early failure gets a normal error status.
     const first = await steps.next().catch((error) => {

@@ -60,7 +60,7 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
 
   async function handleVolume(call: RouteCall, kind: "instant" | "range"): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
-    if (!readRequest.tenants.every((tenant) => services.limits.of(tenant).volumeEnabled)) {
+    if (!readRequest.tenants.every((tenant) => services.limits.forTenant(tenant).volumeEnabled)) {
       throw new BadRequest("not found", { status: 404 });
     }
     const request = {

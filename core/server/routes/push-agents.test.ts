@@ -107,7 +107,7 @@ for (const name of readdirSync(FOLDER).filter((file) => file.endsWith(".http")))
           stored.push([tenant, [stream.labelText, ...toRowTuples(stream)]]);
       },
     };
-    const limits = { of: () => LIMITS };
+    const limits = { forTenant: () => LIMITS };
     const app = createHttpApp(testServices({ pusher, limits, clock: new SimClock(BASE_TIME) }));
     const request = parseRawRequest(readFileSync(new URL(name, FOLDER)));
     const tenant = request.headers.get("x-scope-orgid");

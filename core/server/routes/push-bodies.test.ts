@@ -50,7 +50,7 @@ function createPushApp(settings: Partial<HttpSettings> = {}, limits: Partial<Lim
     clock,
     metrics,
     pusher,
-    limits: { of: () => ({ ...DEFAULT_LIMITS, ...limits }) },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, ...limits }) },
   };
   const app = createHttpApp(testServices(services, settings), {
     ...DEFAULT_HTTP_SETTINGS,

@@ -39,7 +39,7 @@ function createPushApp() {
     allowStructuredMetadata: true,
   };
   const app = createHttpApp(
-    testServices({ pusher, limits: { of: () => limits } }),
+    testServices({ pusher, limits: { forTenant: () => limits } }),
     DEFAULT_HTTP_SETTINGS,
   );
   const push = async ({ path, type, encoding }: BodyFormat, bytes: Uint8Array) => {

@@ -55,7 +55,7 @@ test("push responses match those of Loki 2.9.1", async () => {
   const pusher = {
     push: async (_: unknown, streams: readonly PushStream[]) => void stored.push(...streams),
   };
-  const limits = { of: () => PUSH_LIMITS };
+  const limits = { forTenant: () => PUSH_LIMITS };
   const app = createHttpApp(testServices({ clock, pusher, limits, query: testQuery() }));
   for (const testCase of pushCases(clock.now(), "run")) {
     const recorded = RECORDED.find(({ name }) => name === testCase.name)!;
@@ -155,7 +155,7 @@ test("a push that is too large is rejected before it is read, or as soon as it i
 test("a tenant's rate limit allows a burst and then refills over time", async () => {
   const clock = new SimClock();
   const limits = {
-    of: () => ({ ...PUSH_LIMITS, ingestionRateBytes: 100, ingestionBurstBytes: 150 }),
+    forTenant: () => ({ ...PUSH_LIMITS, ingestionRateBytes: 100, ingestionBurstBytes: 150 }),
   };
   const app = createHttpApp(testServices({ clock, limits, pusher: { push: async () => {} } }));
   const push100Bytes = (tenant: string) => {

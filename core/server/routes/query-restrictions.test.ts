@@ -267,7 +267,7 @@ test("a query fails once it reaches query_timeout", async () => {
   ) => {
     const clock = new SimClock(START);
     const query = testQuery({ labelNames: () => clock.sleep(ms).then(() => ["app"]) });
-    const overrides = { of: () => ({ ...DEFAULT_LIMITS, ...limits }) };
+    const overrides = { forTenant: () => ({ ...DEFAULT_LIMITS, ...limits }) };
     const app = createHttpApp(testServices({ clock, query, limits: overrides }));
     const pending = Promise.resolve(app.request("/loki/api/v1/labels", REQUEST_INIT));
     await settle();
@@ -313,7 +313,7 @@ function setupTails(overrides: Partial<Services>, limits: Partial<Limits>) {
   const getLimits = (tenant: string) => ({ ...DEFAULT_LIMITS, ...(tenant === "a" ? limits : {}) });
   const query = testQuery({ tail: idleTail });
   const app = createHttpApp(
-    testServices({ query, upgrade, limits: { of: getLimits }, ...overrides }),
+    testServices({ query, upgrade, limits: { forTenant: getLimits }, ...overrides }),
   );
   const openTail = async (tenant = "a", text = '{app="a1"}') => {
     const headers = { ...REQUEST_INIT.headers, "X-Scope-OrgID": tenant };
@@ -353,7 +353,7 @@ test("a tail enforces the matcher limit", async () => {
     close: () => {},
   });
   const deps = { sources: [], follow, search: portableSearch, clock: server.clock };
-  const query = new Querier({ ...deps, limits: { of: getLimits } });
+  const query = new Querier({ ...deps, limits: { forTenant: getLimits } });
   const { openTail, closeMessages } = setupTails({ query, clock: server.clock }, limits);
   await openTail("a", '{app="a1"}');
   assert.deepEqual(closeMessages, []);

@@ -46,7 +46,7 @@ export function retentionRoutes({
     const preview = previewDuration
       ? await forecast.preview(tenant, parsePreviewMs(previewDuration), call.signal)
       : undefined;
-    const { retentionPeriodMs, retentionStream } = limits.of(tenant);
+    const { retentionPeriodMs, retentionStream } = limits.forTenant(tenant);
     const body = {
       enabled: forecast.settings.enabled,
       period_seconds: retentionPeriodMs / 1000,

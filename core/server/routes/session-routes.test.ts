@@ -42,7 +42,7 @@ const featureStates = (session: { parts: { name: string; on: boolean }[] }) =>
 
 test("without authentication all permissions are granted, and features follow the tenant's limits", async () => {
   const limits = {
-    of: (tenant: string) => ({ ...DEFAULT_LIMITS, volumeEnabled: tenant === "big" }),
+    forTenant: (tenant: string) => ({ ...DEFAULT_LIMITS, volumeEnabled: tenant === "big" }),
   };
   const app = createFullApp({ authEnabled: true }, { limits });
   const getSession = async (tenant: string) =>

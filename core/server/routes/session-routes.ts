@@ -25,7 +25,7 @@ export function sessionRoutes(
   const { limits, patterns, page: ui, admin } = services;
 
   function listFeatures(tenants: readonly Tenant[]): readonly Feature[] {
-    const tenantLimits = tenants.map((tenant) => limits.of(tenant));
+    const tenantLimits = tenants.map((tenant) => limits.forTenant(tenant));
     const hasDeletes = registeredPaths.has("/loki/api/v1/delete");
     return [
       {

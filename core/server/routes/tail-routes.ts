@@ -65,7 +65,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
     signal: AbortSignal,
   ): AsyncGenerator<TailBatch> {
     const activeCount = tailCountByTenant.get(tenant) ?? 0;
-    const maxTails = limits.of(tenant).maxConcurrentTailRequests;
+    const maxTails = limits.forTenant(tenant).maxConcurrentTailRequests;
     if (maxTails > 0 && activeCount > maxTails) {
       throw new LimitExceeded(
         "max_concurrent_tail_requests",

@@ -45,7 +45,7 @@ const STEP_SECONDS = 10;
 const LINE_LIMIT = 200;
 const ROUNDS = 3;
 const TENANT_LIMITS = { ...DEFAULT_LIMITS, allowStructuredMetadata: true };
-const LIMITS = { of: () => TENANT_LIMITS };
+const LIMITS = { forTenant: () => TENANT_LIMITS };
 
 const FORMATS = ["json", "logfmt", "text"] as const;
 const LEVELS = ["info", "info", "debug", "warn", "error"];

@@ -95,7 +95,7 @@ test("a reloaded limit applies to the next push of that tenant only", async () =
   await clock.advance(9999);
   assert.deepEqual([await status("a"), await status("b")], [204, 400]);
   await clock.advance(1);
-  await until(() => limits.of(checkTenant("b")).maxLineSize === 9);
+  await until(() => limits.forTenant(checkTenant("b")).maxLineSize === 9);
   assert.deepEqual([await status("a"), await status("b")], [400, 204]);
   assert.deepEqual(logged, []);
   const texts = ["overrides: {a: {max_line_size: 9}}", file.text];
@@ -127,7 +127,7 @@ test("an invalid file is logged and ignored until it is corrected", async () => 
   assert.ok(metrics().includes("loki_runtime_config_last_reload_successful 0"));
   file.text = "overrides: {a: {max_line_size: 7}}";
   await clock.advance(10_000);
-  await until(() => limits.of(checkTenant("a")).maxLineSize === 7);
+  await until(() => limits.forTenant(checkTenant("a")).maxLineSize === 7);
   assert.equal((await push("a", "12345678")).status, 400);
   assert.ok(metrics().includes("loki_runtime_config_last_reload_successful 1"));
   stop();
@@ -141,7 +141,7 @@ test("a warning about an ineffective override is logged once", async () => {
     "warn the overrides of tenant b are empty and skipped",
   ];
   assert.deepEqual(logged.toSorted(), want);
-  assert.equal(limits.of(checkTenant("a")).ingestionRateStrategy, "global");
+  assert.equal(limits.forTenant(checkTenant("a")).ingestionRateStrategy, "global");
   await clock.advance(60_000);
   assert.equal(logged.length, want.length);
   stop();
@@ -157,7 +157,7 @@ test("per_tenant_override_config works as a legacy alias of runtime_config.file"
   const config = await loadConfig({ args, readFile: async () => CONFIG, env: {}, nowMs: 1.7e12 });
   const legacyLimits = new TenantLimits(config, async () => text);
   await legacyLimits.reload();
-  assert.equal(legacyLimits.of(checkTenant("a")).maxLineSize, 9);
+  assert.equal(legacyLimits.forTenant(checkTenant("a")).maxLineSize, 9);
 });
 
 test("overrides configure policies, field discovery and time sharding", async () => {
@@ -170,7 +170,7 @@ test("overrides configure policies, field discovery and time sharding", async ()
     discover_generic_fields: {fields: {org: [org_id, orgId]}}
     shard_streams: {time_sharding_enabled: true, time_sharding_ignore_recent: 1h}
 `);
-  const tenantLimits = limits.of(checkTenant("a"));
+  const tenantLimits = limits.forTenant(checkTenant("a"));
   assert.deepEqual(tenantLimits.discoverFields, [{ name: "org", names: ["org_id", "orgId"] }]);
   assert.equal(tenantLimits.shardStreams.timeShardsAfterMs, 3_600_000);
   assert.deepEqual(await push("a", "l", { team: "money" }), {

@@ -102,8 +102,8 @@ runtime_config: {file: overrides.yaml}
 `;
   const limits = new TenantLimits(loaded, async () => overrides);
   await limits.reload();
-  const a = limits.of(checkTenant("a"));
-  const b = limits.of(checkTenant("b"));
+  const a = limits.forTenant(checkTenant("a"));
+  const b = limits.forTenant(checkTenant("b"));
   assert.deepEqual([a.ingestionRateBytes, a.maxLineSize], [1.5 * 2 ** 20, 1024]);
   assert.deepEqual([b.ingestionRateBytes, b.maxLineSize], [2 * 2 ** 20, 1024]);
   assert.deepEqual(a.shardStreams, { enabled: true, loggingEnabled: false, desiredRate: 2 ** 20 });
@@ -112,7 +112,7 @@ runtime_config: {file: overrides.yaml}
   assert.equal(limits.maxQueryReadyIndexDays, 3);
   overrides = "overrides: {a: {block_ingestion_until: soon}}\n";
   await assert.rejects(limits.reload(), /override for tenant a: block_ingestion_until is "soon"/);
-  assert.equal(limits.of(checkTenant("a")), a, "a file that is wrong changes nothing");
+  assert.equal(limits.forTenant(checkTenant("a")), a, "a file that is wrong changes nothing");
 });
 
 test("OTLP attribute rules are validated", async () => {

@@ -36,7 +36,7 @@ export class TenantLimits implements LimitsProvider {
     this.#base = limitsFrom(loaded.config);
   }
 
-  of(tenant: Tenant): Limits {
+  forTenant(tenant: Tenant): Limits {
     return this.#byTenant.get(tenant) ?? this.#base;
   }
 

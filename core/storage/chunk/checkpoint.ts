@@ -90,8 +90,8 @@ function writeRows(out: ByteWriter, { rows, times, text, starts, ends, metadata 
     out.varint64From(timeWords, row);
     out.uvarint(ends[row]! - starts[row]!);
     out.slice(text, starts[row]!, ends[row]!);
-    const first = metadata?.firsts[row] ?? 0;
-    const end = metadata?.firsts[row + 1] ?? 0;
+    const first = metadata?.pairStarts[row] ?? 0;
+    const end = metadata?.pairStarts[row + 1] ?? 0;
     out.uvarint(end - first);
     for (let position = 2 * first; position < 2 * end; position++)
       out.uvarint(metadata!.pairs[position]!);

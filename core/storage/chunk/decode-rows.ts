@@ -194,7 +194,7 @@ class MetadataCollector {
     if (this.#firstPairByRow === undefined) return undefined;
     return {
       symbols,
-      firsts: truncateArray(this.#firstPairByRow, rows + 1),
+      pairStarts: truncateArray(this.#firstPairByRow, rows + 1),
       pairs: truncateArray(this.#pairs, 2 * this.#count),
     };
   }

@@ -184,8 +184,8 @@ export function samePairs(left: Pairs, right: Pairs): boolean {
 /** Returns the metadata pairs of a row. */
 export function getRowPairs(metadata: MetadataColumn | undefined, row: number): Pairs {
   if (metadata === undefined) return NO_PAIRS;
-  const { symbols, pairs, firsts } = metadata;
-  return { symbols, pairs, start: 2 * firsts[row]!, end: 2 * firsts[row + 1]! };
+  const { symbols, pairs, pairStarts } = metadata;
+  return { symbols, pairs, start: 2 * pairStarts[row]!, end: 2 * pairStarts[row + 1]! };
 }
 
 /** Returns alternating names and values. */

@@ -390,8 +390,8 @@ class HeadPairs {
   count = 0;
   readonly #symbols: SymbolTable;
   #decodedRows = 0;
-  /** These arrays have the layout of `firsts` and `pairs` in MetadataColumn. */
-  #firsts = NO_NUMBERS;
+  /** These arrays have the layout of `pairStarts` and `pairs` in MetadataColumn. */
+  #pairStarts = NO_NUMBERS;
   #pairs = NO_NUMBERS;
 
   constructor(symbols: SymbolTable) {
@@ -399,30 +399,30 @@ class HeadPairs {
   }
 
   get memoryBytes(): number {
-    return this.#firsts.byteLength + this.#pairs.byteLength;
+    return this.#pairStarts.byteLength + this.#pairs.byteLength;
   }
 
   /** Makes the first `rows` rows available to `getRow` and `column`. */
   decode(text: Uint8Array, lineEnds: Uint32Array, rows: number): void {
     if (rows <= this.#decodedRows) return;
-    this.#firsts = withCapacity(this.#firsts, rows + 1);
+    this.#pairStarts = withCapacity(this.#pairStarts, rows + 1);
     this.#pairs = withCapacity(this.#pairs, 2 * this.count);
-    const firsts = this.#firsts;
+    const pairStarts = this.#pairStarts;
     const cursor = new ByteCursor(text);
     for (let row = this.#decodedRows; row < rows; row++) {
       cursor.offset = lineEnds[row]!;
       // The size in bytes precedes the number of pairs.
       cursor.uvarint();
-      firsts[row + 1] = firsts[row]! + cursor.uvarint();
-      for (let position = 2 * firsts[row]!; position < 2 * firsts[row + 1]!; position++)
+      pairStarts[row + 1] = pairStarts[row]! + cursor.uvarint();
+      for (let position = 2 * pairStarts[row]!; position < 2 * pairStarts[row + 1]!; position++)
         this.#pairs[position] = cursor.uvarint();
     }
     this.#decodedRows = rows;
   }
 
   getRow(row: number): Pairs {
-    const start = 2 * this.#firsts[row]!;
-    const end = 2 * this.#firsts[row + 1]!;
+    const start = 2 * this.#pairStarts[row]!;
+    const end = 2 * this.#pairStarts[row + 1]!;
     return { symbols: this.#symbols.list, pairs: this.#pairs, start, end };
   }
 
@@ -430,8 +430,8 @@ class HeadPairs {
   column(rows: number): MetadataColumn {
     return {
       symbols: this.#symbols.list,
-      firsts: this.#firsts.subarray(0, rows + 1),
-      pairs: this.#pairs.subarray(0, 2 * this.#firsts[rows]!),
+      pairStarts: this.#pairStarts.subarray(0, rows + 1),
+      pairs: this.#pairs.subarray(0, 2 * this.#pairStarts[rows]!),
     };
   }
 }

@@ -136,24 +136,24 @@ function concatenateMetadata(blocks: readonly Block[], rows: number): MetadataCo
     symbolCount += symbols.length;
   }
   const symbols = [...offsets.keys()].flat();
-  const firsts = new Uint32Array(rows + 1);
+  const pairStarts = new Uint32Array(rows + 1);
   const pairs = new Uint32Array(columns.reduce((sum, column) => sum + column.pairs.length, 0));
   let row = 0;
   let count = 0;
   for (const { rows: blockRows, metadata } of blocks) {
     const offset = metadata === undefined ? 0 : offsets.get(metadata.symbols)!;
     for (let from = 0; from < blockRows; from++) {
-      const start = metadata === undefined ? 0 : 2 * metadata.firsts[from]!;
-      const end = metadata === undefined ? 0 : 2 * metadata.firsts[from + 1]!;
+      const start = metadata === undefined ? 0 : 2 * metadata.pairStarts[from]!;
+      const end = metadata === undefined ? 0 : 2 * metadata.pairStarts[from + 1]!;
       for (let position = start; position < end; position++) {
         const index = metadata!.pairs[position]!;
         // An index past its own table must not reach into the next one.
         pairs[count++] = index < metadata!.symbols.length ? offset + index : symbolCount;
       }
-      firsts[++row] = count / 2;
+      pairStarts[++row] = count / 2;
     }
   }
-  return { symbols, firsts, pairs: pairs.subarray(0, count) };
+  return { symbols, pairStarts, pairs: pairs.subarray(0, count) };
 }
 
 /** The concatenated rows of several replicas. */

@@ -16,18 +16,26 @@ let cachedCount = 0;
 
 /** Bytes of the names and values of a row's metadata. */
 export function metadataBytes(column: MetadataColumn, row: number): number {
-  const { symbolSizes, firsts, pairs } = column;
+  const { symbolSizes, pairStarts, pairs } = column;
   if (symbolSizes === undefined) return measureWithCache(column, row);
   let bytes = 0;
-  for (let position = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; position < end; position++)
+  for (
+    let position = 2 * pairStarts[row]!, end = 2 * pairStarts[row + 1]!;
+    position < end;
+    position++
+  )
     bytes += symbolSizes[pairs[position]!]!;
   return bytes;
 }
 
-function measureWithCache({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
+function measureWithCache({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {
   if (symbols !== cachedSymbols || symbols.length > cachedCount) resetCache(symbols);
   let bytes = 0;
-  for (let position = 2 * firsts[row]!, end = 2 * firsts[row + 1]!; position < end; position++) {
+  for (
+    let position = 2 * pairStarts[row]!, end = 2 * pairStarts[row + 1]!;
+    position < end;
+    position++
+  ) {
     const symbol = pairs[position]!;
     // An out-of-range index stands for an empty string.
     if (symbol >= cachedCount) continue;

@@ -26,7 +26,7 @@ export function sliceRows(block: Block, first: number, end: number): Block {
     starts: starts.subarray(first, end),
     ends: ends.subarray(first, end),
     ...(metadata && {
-      metadata: { ...metadata, firsts: metadata.firsts.subarray(first, end + 1) },
+      metadata: { ...metadata, pairStarts: metadata.pairStarts.subarray(first, end + 1) },
     }),
   };
 }

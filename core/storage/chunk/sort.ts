@@ -2,7 +2,7 @@
  * Sorts, selects and copies the rows of a decoded block.
  *
  * A block is columnar: row i has the timestamp `times[i]`, the line `text[starts[i], ends[i])` and
- * the metadata pairs from `firsts[i]` up to `firsts[i + 1]`. Each pair is two indexes into
+ * the metadata pairs from `pairStarts[i]` up to `pairStarts[i + 1]`. Each pair is two indexes into
  * `symbols`. A block is `scattered` if its lines are not in row order within the text.
  */
 
@@ -84,7 +84,7 @@ export function copyRows(block: Block, rows = identityOrder(block.rows)): Block 
  */
 export function compactSymbols(picked: Block, lookup?: (index: number) => string): Block {
   if (picked.metadata === undefined) return picked;
-  const { symbols, firsts, pairs } = picked.metadata;
+  const { symbols, pairStarts, pairs } = picked.metadata;
   const newIndexes = new Map<number, number>();
   const usedSymbols: string[] = [];
   const renumbered = pairs.map((symbol) => {
@@ -96,21 +96,26 @@ export function compactSymbols(picked: Block, lookup?: (index: number) => string
     }
     return number;
   });
-  return { ...picked, metadata: { symbols: usedSymbols, firsts, pairs: renumbered } };
+  return { ...picked, metadata: { symbols: usedSymbols, pairStarts, pairs: renumbered } };
 }
 
 function pickMetadata(
-  { symbols, firsts, pairs }: MetadataColumn,
+  { symbols, pairStarts, pairs }: MetadataColumn,
   order: Uint32Array,
 ): MetadataColumn {
   const pickedFirsts = new Uint32Array(order.length + 1);
   for (let row = 0; row < order.length; row++)
-    pickedFirsts[row + 1] = pickedFirsts[row]! + firsts[order[row]! + 1]! - firsts[order[row]!]!;
+    pickedFirsts[row + 1] =
+      pickedFirsts[row]! + pairStarts[order[row]! + 1]! - pairStarts[order[row]!]!;
   const pickedPairs = new Uint32Array(2 * pickedFirsts[order.length]!);
   for (let row = 0, size = 0; row < order.length; row++) {
     const sourceRow = order[row]!;
-    for (let position = 2 * firsts[sourceRow]!; position < 2 * firsts[sourceRow + 1]!; position++)
+    for (
+      let position = 2 * pairStarts[sourceRow]!;
+      position < 2 * pairStarts[sourceRow + 1]!;
+      position++
+    )
       pickedPairs[size++] = pairs[position]!;
   }
-  return { symbols, firsts: pickedFirsts, pairs: pickedPairs };
+  return { symbols, pairStarts: pickedFirsts, pairs: pickedPairs };
 }

@@ -23,7 +23,7 @@ function createEntry(random: Random): Block {
     ends: Uint32Array.of(text.length),
     metadata: {
       symbols: ["trace_id", `trace-${random.int(0, 30)}`],
-      firsts: Uint32Array.of(0, 1),
+      pairStarts: Uint32Array.of(0, 1),
       pairs: Uint32Array.of(0, 1),
     },
   };

@@ -25,7 +25,7 @@ test("a symbol keeps the index of its first occurrence, in tables of any size", 
 test("internRow() gives the same indexes as intern(), also if the table has repeats", () => {
   const random = new Random(2);
   const drawSymbols = (length: number) => Array.from({ length }, () => random.pick([..."abcde"]));
-  const row = { firsts: Uint32Array.of(0, 2), pairs: Uint32Array.of(0, 1, 2, 3) };
+  const row = { pairStarts: Uint32Array.of(0, 2), pairs: Uint32Array.of(0, 1, 2, 3) };
   for (let round = 0; round < 200; round++) {
     const table = new SymbolTable(drawSymbols(random.int(0, 5)));
     const symbols = drawSymbols(4);
@@ -81,7 +81,7 @@ test("metadataBytes() measures a shared symbol once and notices symbols added la
   // Rows 0 and 1 have the pair (0, 1), of 4 + 200 bytes. Row 2 has (0, 2); symbol 2 comes later.
   const column = {
     symbols,
-    firsts: Uint32Array.of(0, 1, 2, 3),
+    pairStarts: Uint32Array.of(0, 1, 2, 3),
     pairs: Uint32Array.of(0, 1, 0, 1, 0, 2),
   };
   assert.deepEqual(

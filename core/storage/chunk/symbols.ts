@@ -140,12 +140,12 @@ export class SymbolTable {
    * Interns a row's metadata and returns alternating name and value indexes. The result is valid
    * until the next call.
    */
-  internRow({ symbols, firsts, pairs }: MetadataColumn, row: number): Uint32Array {
+  internRow({ symbols, pairStarts, pairs }: MetadataColumn, row: number): Uint32Array {
     if (symbols !== translation.source || this.#list !== translation.target)
       startTranslation(symbols, this.#list);
     const { slots, generation } = translation;
-    const first = firsts[row]!;
-    const count = firsts[row + 1]! - first;
+    const first = pairStarts[row]!;
+    const count = pairStarts[row + 1]! - first;
     const interned = ROW_BUFFERS[count] ?? new Uint32Array(2 * count);
     for (let position = 0; position < interned.length; position++) {
       const symbol = pairs[2 * first + position]!;

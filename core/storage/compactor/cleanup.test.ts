@@ -36,7 +36,7 @@ function runPassWithRetention(
   return runPass(
     env.passOptions(
       { confirmed },
-      { tenantLimits: { of: getLimits, overridden: () => [literalTenant(oneDayFor)] } },
+      { tenantLimits: { forTenant: getLimits, overridden: () => [literalTenant(oneDayFor)] } },
     ),
   );
 }

@@ -126,7 +126,7 @@ export class DeleteRun {
     const { cancelPeriodMs, batchSize } = settings;
     const maxCreatedMs = deps.clock.nowMs() - cancelPeriodMs - GRACE_MS;
     const allowsDeletion = (tenant: Tenant) =>
-      deps.limits.of(tenant).deletionMode === "filter-and-delete";
+      deps.limits.forTenant(tenant).deletionMode === "filter-and-delete";
     const eligible = pending.filter((request) => {
       return (
         request.createdMs <= maxCreatedMs &&

@@ -60,7 +60,7 @@ async function setUp(): Promise<CompactorTestEnv> {
 }
 
 function newQuerier(env: CompactorTestEnv): Querier {
-  const limits = { of: () => DEFAULT_LIMITS };
+  const limits = { forTenant: () => DEFAULT_LIMITS };
   return new Querier({
     sources: [env.openSource()],
     limits,

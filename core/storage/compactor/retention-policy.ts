@@ -87,7 +87,7 @@ export async function planRetention(
   const { store, clock, tenantLimits, dryRun } = deps;
   const keepForever = { periodMs: 0, streams: [] };
   const rules = (tenant: Tenant) =>
-    configured.enabled ? getRetentionRules(tenantLimits.of(tenant)) : keepForever;
+    configured.enabled ? getRetentionRules(tenantLimits.forTenant(tenant)) : keepForever;
   const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
   const storedOrError = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;

@@ -39,7 +39,7 @@ function setUp() {
     isFailing: false,
   };
   const limits = {
-    of: (tenant: Tenant) => ({
+    forTenant: (tenant: Tenant) => ({
       ...DEFAULT_LIMITS,
       deletionMode: tenant === DISABLED_TENANT ? ("disabled" as const) : ("filter-only" as const),
     }),

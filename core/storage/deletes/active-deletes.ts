@@ -70,7 +70,7 @@ export class ActiveDeletes implements DeleteFilters {
   async getFilter(tenant: Tenant): Promise<DeleteFilter | undefined> {
     await this.#reloadIfStale();
     const entry = this.#byTenant.get(tenant);
-    if (entry === undefined || this.#deps.limits.of(tenant).deletionMode === "disabled") {
+    if (entry === undefined || this.#deps.limits.forTenant(tenant).deletionMode === "disabled") {
       return undefined;
     }
     entry.filter ??= this.#compile(entry);
@@ -80,7 +80,7 @@ export class ActiveDeletes implements DeleteFilters {
   /** Returns an error message for each of the tenant's requests that cannot be read or compiled. */
   async listProblems(tenant: Tenant): Promise<readonly string[]> {
     const filter = await this.getFilter(tenant);
-    if (this.#deps.limits.of(tenant).deletionMode === "disabled") return [];
+    if (this.#deps.limits.forTenant(tenant).deletionMode === "disabled") return [];
     const unreadable = this.#unreadable
       .filter((request) => request.tenant === tenant)
       .map(({ why }) => why);

@@ -83,10 +83,10 @@ test("apply() filters by structured metadata and preserves it on the remaining r
   const deletes = new DeleteFilter([createRequest('{app="shop"} | id="y"', 0, 9999)]);
   const remaining = deletes.forStream(SHOP_LABELS, 0n, END_OF_TIME)!.apply(blockOf(entries));
   assert.deepEqual(decodeLines(remaining), ["x", "z"]);
-  const { symbols, firsts, pairs } = remaining.metadata!;
+  const { symbols, pairStarts, pairs } = remaining.metadata!;
   // `pairs` alternates name and value symbols, so this reads each row's first metadata value.
   assert.deepEqual(
-    [0, 1].map((row) => symbols[pairs[2 * firsts[row]! + 1]!]),
+    [0, 1].map((row) => symbols[pairs[2 * pairStarts[row]! + 1]!]),
     ["x", "z"],
   );
 });

@@ -27,7 +27,7 @@ import { DeleteFilter } from "./filter.ts";
 import { FilteredSource } from "./filtered-source.ts";
 
 const EPOCH_MS = 1_700_002_800_000;
-const LIMITS = { of: () => ({ ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 }) };
+const LIMITS = { forTenant: () => ({ ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 }) };
 const NEVER_ABORTED = new AbortController().signal;
 
 interface Line {

@@ -118,7 +118,7 @@ function sliceByTime(block: Block, from: bigint, to: bigint): Block {
     starts: starts.subarray(first, end),
     ends: ends.subarray(first, end),
     ...(metadata && {
-      metadata: { ...metadata, firsts: metadata.firsts.subarray(first, end + 1) },
+      metadata: { ...metadata, pairStarts: metadata.pairStarts.subarray(first, end + 1) },
     }),
   };
 }

@@ -128,7 +128,7 @@ class PairHashes {
    */
   #cache = new Int32Array(0);
 
-  add({ symbols, firsts, pairs }: MetadataColumn, row: number): void {
+  add({ symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
     if (symbols !== this.#symbols) {
       this.#symbols = symbols;
       this.#cache = new Int32Array(3 * (symbols.length + 1));
@@ -136,7 +136,7 @@ class PairHashes {
     const cache = this.#cache;
     let firstHalf = hash[0]!;
     let secondHalf = hash[1]!;
-    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
       // Out-of-range symbols share one extra slot and hash as empty strings.
       const name = Math.min(pairs[2 * pair]!, symbols.length);
       const value = Math.min(pairs[2 * pair + 1]!, symbols.length);

@@ -206,9 +206,9 @@ class MetadataShapes {
     return this.shapes.createCopier(source, ({ name }) => this.#internName(name)?.number ?? -1);
   }
 
-  #addPairs({ symbols, firsts, pairs }: MetadataColumn, row: number): number {
+  #addPairs({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {
     let start = 0;
-    for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
       const spelling = symbols[pairs[2 * pair]!] ?? "";
       const field = this.#bySpelling.get(spelling) ?? this.#internSpelling(spelling);
       if (field === undefined || field.lastRow === this.shapes.row) return NO_SHAPE;

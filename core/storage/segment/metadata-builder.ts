@@ -48,14 +48,14 @@ export class MetadataBuilder {
     const firstRow = this.#blockByRow.length;
     for (let row = 0; row < rows; row++) this.#blockByRow.push(blockNumber);
     if (metadata === undefined) return;
-    const { symbols, firsts, pairs } = metadata;
+    const { symbols, pairStarts, pairs } = metadata;
     if (symbols !== this.#symbols) {
       this.#symbols = symbols;
       this.#symbolNames = new Array(symbols.length + 1).fill(undefined);
       this.#symbolValues = new Int32Array(2 * (symbols.length + 1));
     }
     for (let row = 0; row < rows; row++) {
-      for (let pair = firsts[row]!; pair < firsts[row + 1]!; pair++) {
+      for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
         // Out-of-range symbols share one extra slot and are read as empty strings.
         const name = Math.min(pairs[2 * pair]!, symbols.length);
         const value = Math.min(pairs[2 * pair + 1]!, symbols.length);

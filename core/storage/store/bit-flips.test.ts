@@ -39,7 +39,7 @@ async function setUp(): Promise<MemoryObjectStore> {
 async function queryAllLines(
   objects: MemoryObjectStore,
 ): Promise<{ lines: string[]; warnings: string[] }> {
-  const limits = { of: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
+  const limits = { forTenant: () => ({ ...DEFAULT_LIMITS, maxEntriesLimitPerQuery: 0 }) };
   const clock = new SimClock(START);
   const bucket = new Bucket({
     objects,

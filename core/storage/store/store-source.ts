@@ -70,7 +70,7 @@ export class StoreSource implements LogSource {
   async streams(select: Select): Promise<StreamSpans[]> {
     const { limits, meter, clock } = this.#options;
     const found = await this.#findSeries(select);
-    const { maxChunksPerQuery } = limits.of(select.tenant);
+    const { maxChunksPerQuery } = limits.forTenant(select.tenant);
     // Statistics and errors must not reveal the streams that a label policy hides.
     const { wants } = select;
     const count = countChunks(wants ? found.filter(({ stream }) => wants(stream)) : found);

@@ -4,7 +4,7 @@
  * pairs, and their names and values. Deltas are computed in 32-bit halves, because a BigInt per row
  * would dominate the cost.
  *
- * In memory, row i has the metadata pairs from `firsts[i]` up to `firsts[i + 1]`, each being two
+ * In memory, row i has the metadata pairs from `pairStarts[i]` up to `pairStarts[i + 1]`, each being two
  * indexes into `symbols`.
  */
 import { toDataView } from "../../lib/bytes/copy.ts";
@@ -80,11 +80,11 @@ class MetadataWriter {
     else this.#bounds.fill(0, 0, size);
   }
 
-  write(out: ByteWriter, { symbols, firsts, pairs }: MetadataColumn, row: number): void {
+  write(out: ByteWriter, { symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
     const bounds = this.#bounds;
-    const end = 2 * firsts[row + 1]!;
-    out.uvarint(firsts[row + 1]! - firsts[row]!);
-    for (let index = 2 * firsts[row]!; index < end; ) {
+    const end = 2 * pairStarts[row + 1]!;
+    out.uvarint(pairStarts[row + 1]! - pairStarts[row]!);
+    for (let index = 2 * pairStarts[row]!; index < end; ) {
       // All out-of-range symbols share one extra slot, and are written as the empty string.
       const symbol = Math.min(pairs[index++]!, symbols.length);
       let copyEnd = bounds[2 * symbol + 1]!;
@@ -143,12 +143,12 @@ export function readRows(cursor: ByteCursor, base: bigint, options: { metadata: 
 
 /** Gathers the structured metadata of rows: names and values in one table of symbols. */
 class MetadataReader {
-  readonly #firsts: Uint32Array;
+  readonly #pairStarts: Uint32Array;
   readonly #symbols = new Map<string, number>();
   readonly #pairs: number[] = [];
 
   constructor(rows: number) {
-    this.#firsts = new Uint32Array(rows + 1);
+    this.#pairStarts = new Uint32Array(rows + 1);
   }
 
   read(cursor: ByteCursor, row: number): void {
@@ -160,7 +160,7 @@ class MetadataReader {
         this.#intern(sharedTextCache.read(cursor.bytes, cursor.offset - size, cursor.offset)),
       );
     }
-    this.#firsts[row + 1] = pairs.length >> 1;
+    this.#pairStarts[row + 1] = pairs.length >> 1;
   }
 
   /** Returns the metadata column, or undefined if no row has metadata. */
@@ -168,7 +168,7 @@ class MetadataReader {
     if (this.#pairs.length === 0) return undefined;
     return {
       symbols: [...this.#symbols.keys()],
-      firsts: this.#firsts,
+      pairStarts: this.#pairStarts,
       pairs: new Uint32Array(this.#pairs),
     };
   }

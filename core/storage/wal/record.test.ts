@@ -25,7 +25,7 @@ function buildBlock(rows: readonly Row[]): Block {
     return symbols.indexOf(symbol);
   };
   const text = new ByteWriter();
-  const firsts = [0];
+  const pairStarts = [0];
   const pairs: number[] = [];
   const starts: number[] = [];
   const ends: number[] = [];
@@ -35,9 +35,13 @@ function buildBlock(rows: readonly Row[]): Block {
     text.text(line);
     ends.push(text.size);
     for (const [name, value] of metadata) pairs.push(intern(name), intern(value));
-    firsts.push(pairs.length / 2);
+    pairStarts.push(pairs.length / 2);
   }
-  const metadata = { symbols, firsts: Uint32Array.from(firsts), pairs: Uint32Array.from(pairs) };
+  const metadata = {
+    symbols,
+    pairStarts: Uint32Array.from(pairStarts),
+    pairs: Uint32Array.from(pairs),
+  };
   return {
     rows: rows.length,
     times: BigInt64Array.from(rows.map(([time]) => time)),
@@ -51,7 +55,11 @@ function buildBlock(rows: readonly Row[]): Block {
 function toRows({ rows, times, text, starts, ends, metadata }: Block): Row[] {
   return Array.from({ length: rows }, (_, row) => {
     const pairs: [string, string][] = [];
-    for (let pair = metadata?.firsts[row] ?? 0; pair < (metadata?.firsts[row + 1] ?? 0); pair++) {
+    for (
+      let pair = metadata?.pairStarts[row] ?? 0;
+      pair < (metadata?.pairStarts[row + 1] ?? 0);
+      pair++
+    ) {
       const symbol = (index: number) => metadata!.symbols[metadata!.pairs[index]!]!;
       pairs.push([symbol(2 * pair), symbol(2 * pair + 1)]);
     }

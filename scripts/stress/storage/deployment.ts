@@ -136,7 +136,7 @@ function openContext(process: SimProcess, setup: Setup, server?: Server) {
     objects: process.store(),
     codecs: CODECS,
     schema: SCHEMA_V13,
-    limits: { of: () => LIMITS },
+    limits: { forTenant: () => LIMITS },
     meter: NOOP_METER,
   };
   const onUpload = async (table: string, file: string, stored: Uint8Array) => {

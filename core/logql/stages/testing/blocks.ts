@@ -53,10 +53,10 @@ function buildMetadataColumn(rows: readonly Labels[]): MetadataColumn {
     return existing >= 0 ? existing : symbols.push(text) - 1;
   };
   const pairs: number[] = [];
-  const firsts = [0];
+  const pairStarts = [0];
   for (const row of rows) {
     for (const [name, value] of row) pairs.push(intern(name), intern(value));
-    firsts.push(pairs.length / 2);
+    pairStarts.push(pairs.length / 2);
   }
-  return { symbols, firsts: Uint32Array.from(firsts), pairs: Uint32Array.from(pairs) };
+  return { symbols, pairStarts: Uint32Array.from(pairStarts), pairs: Uint32Array.from(pairs) };
 }

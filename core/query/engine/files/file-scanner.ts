@@ -183,7 +183,7 @@ async function* runTextTasks(
 ): AsyncGenerator<TextResult> {
   const isLarge = sumBytes(files) > WORKER_THRESHOLD_BYTES;
   // The calling thread reads the files, and runs a task itself whenever all workers are busy.
-  const threads = isLarge && workers ? workers.width - 1 : 0;
+  const threads = isLarge && workers ? workers.maxThreads - 1 : 0;
   let busyThreads = 0;
   const results: (TextResult | Promise<TextResult>)[] = [];
   for (const file of files) {

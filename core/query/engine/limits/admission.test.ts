@@ -287,7 +287,7 @@ test("query_timeout ends a query that takes too long by the clock", async () => 
   // Time spent waiting for a source does count.
   const slowQuerier = new Querier({
     sources: [{ ...EMPTY_SOURCE, streams: () => clock.sleep(6000).then(() => []) }],
-    limits: { of: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 5000 }) },
+    limits: { forTenant: () => ({ ...DEFAULT_LIMITS, queryTimeoutMs: 5000 }) },
     clock,
     search: portableSearch,
   });

@@ -295,9 +295,9 @@ async function* runTasks(
     return result;
   };
   const running: Promise<MetricResult>[] = [];
-  for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.width })) {
+  for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.maxThreads })) {
     // Keep one extra task in flight, so that its chunks are fetched while all workers are busy.
-    if (running.length > workers.width) yield await running.shift()!;
+    if (running.length > workers.maxThreads) yield await running.shift()!;
     await pacer.step();
     const spans = partition.ranges.flatMap((range) => range.spans);
     const bytes = spans.reduce((sum, { span }) => sum + span.bytes, 0);

@@ -119,12 +119,12 @@ export function blockOf(entries: readonly Entry[]): Block {
   if (entries.every(({ metadata }) => metadata.length === 0)) return block;
   const symbols = [...new Set(entries.flatMap(({ metadata }) => metadata.flat()))];
   const indexes = new Map(symbols.map((text, index) => [text, index]));
-  const firsts = new Uint32Array(entries.length + 1);
+  const pairStarts = new Uint32Array(entries.length + 1);
   entries.forEach(({ metadata }, row) => {
-    firsts[row + 1] = firsts[row]! + metadata.length;
+    pairStarts[row + 1] = pairStarts[row]! + metadata.length;
   });
   const pairs = Uint32Array.from(
     entries.flatMap(({ metadata }) => metadata.flat().map((text) => indexes.get(text)!)),
   );
-  return { ...block, metadata: { symbols, firsts, pairs } };
+  return { ...block, metadata: { symbols, pairStarts, pairs } };
 }

@@ -70,7 +70,7 @@ class Testbed {
   constructor() {
     const deps = {
       schema: SIM_SCHEMA,
-      limits: { of: () => DEFAULT_LIMITS },
+      limits: { forTenant: () => DEFAULT_LIMITS },
       codecs: portableCodecs,
       search: portableSearch,
       clock: this.#clock,

@@ -56,7 +56,11 @@ function generateEntries(random: Random, count: number): TestEntry[] {
 async function storeReplicas(replicas: readonly { entries: TestEntry[]; chunkRows: number }[]) {
   const clock = new SimClock(EPOCH + 120n * SECOND);
   const limits = {
-    of: () => ({ ...DEFAULT_LIMITS, allowStructuredMetadata: true, splitQueriesByIntervalMs: 0 }),
+    forTenant: () => ({
+      ...DEFAULT_LIMITS,
+      allowStructuredMetadata: true,
+      splitQueriesByIntervalMs: 0,
+    }),
   };
   const deps = { schema: SIM_SCHEMA, limits, codecs, clock, logger: NOOP_LOGGER };
   const bucket = new Bucket({

@@ -61,7 +61,7 @@ export async function* serveLogQuery(
   const { start = 0n, end = 0n } = request;
   const limit = request.limit || Infinity;
   const direction: Direction = request.direction === DIRECTIONS.forward ? "forward" : "backward";
-  const limits = deps.limits.of(getCallTenant(call));
+  const limits = deps.limits.forTenant(getCallTenant(call));
   const params = { start, end, step: 1n, interval: 0n, limit, direction, instant: false, limits };
   const context = createQueryContext(request, call, deps);
   const takeStats = createStatsReporter(context.stats);

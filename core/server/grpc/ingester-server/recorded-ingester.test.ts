@@ -48,7 +48,7 @@ const SILENT_DROP_STEP = "push, too old in one stream, another stream good";
 function setup(baseLimits: Partial<Limits> = {}) {
   const clock = new SimClock(RECORDING_TIME_NS);
   let current: Limits = DEFAULT_LIMITS;
-  const limits = { of: () => current };
+  const limits = { forTenant: () => current };
   const ingester = new Ingester({
     settings: DEFAULT_INGESTER,
     schema: [

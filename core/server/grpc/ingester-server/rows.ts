@@ -124,14 +124,14 @@ export function* splitRowsByMessageSize(block: Block, selection: Uint32Array) {
 }
 
 /**
- * Estimates a row's encoded size. The row's metadata pairs are those from `firsts[row]` up to
- * `firsts[row + 1]`; each is two indexes into `symbols`, for the name and the value.
+ * Estimates a row's encoded size. The row's metadata pairs are those from `pairStarts[row]` up to
+ * `pairStarts[row + 1]`; each is two indexes into `symbols`, for the name and the value.
  */
 function estimateRowBytes({ starts, ends, metadata }: Block, row: number): number {
   let bytes = ENTRY_OVERHEAD_BYTES + ends[row]! - starts[row]!;
   if (metadata === undefined) return bytes;
-  const { symbols, firsts, pairs } = metadata;
-  for (let index = 2 * firsts[row]!; index < 2 * firsts[row + 1]!; index++)
+  const { symbols, pairStarts, pairs } = metadata;
+  for (let index = 2 * pairStarts[row]!; index < 2 * pairStarts[row + 1]!; index++)
     bytes += SYMBOL_OVERHEAD_BYTES + (symbols[pairs[index]!]?.length ?? 0);
   return bytes;
 }

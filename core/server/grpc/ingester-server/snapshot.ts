@@ -131,7 +131,7 @@ export async function* serveSnapshot(
   const expr = log.length > 0 ? decodeMessage<LogExpr>(log) : parsed;
   const pipeline = new LinePipeline(expr, { ...deps, signal });
   const bounds = widenToWholeMs({ low: opening.from, high: opening.through - 1n });
-  const maxMemoryBytes = deps.limits.of(tenant).maxQueryMemoryBytes;
+  const maxMemoryBytes = deps.limits.forTenant(tenant).maxQueryMemoryBytes;
   const pacer = new Pacer(deps.clock, signal);
   const decoder = new BlockDecoder(deps, []);
   const lease = new BufferLease();

@@ -65,7 +65,7 @@ const SIM_LIMITS: Limits = {
   perStreamRateLimit: 0,
 };
 
-const limits = { of: () => SIM_LIMITS };
+const limits = { forTenant: () => SIM_LIMITS };
 
 /** A simulated machine, whose disk survives restarts of its process. */
 export class SimMember {

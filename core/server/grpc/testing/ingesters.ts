@@ -161,7 +161,7 @@ export class TestIngesters {
   #createMember(name: string, options: TestOptions): Member {
     const { settings = {}, stored: createUploadedChunks, asLoki, releaseOf, wrapWorkers } = options;
     const { clock } = this;
-    const limits = { of: () => this.limits };
+    const limits = { forTenant: () => this.limits };
     const ingester = new Ingester({
       settings: { ...DEFAULT_INGESTER, ...settings },
       schema: SCHEMA_V13,

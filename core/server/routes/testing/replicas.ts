@@ -86,7 +86,7 @@ export async function createReplicaCluster(
 ) {
   const { hasSegments = true, deletes = [], tenants = [SINGLE_TENANT] } = options;
   const tenantLimits = { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0, ...options.limits };
-  const limits = { of: () => tenantLimits };
+  const limits = { forTenant: () => tenantLimits };
   const now = EPOCH + 120n * SECOND;
   const bucket = new Bucket({
     schema: SCHEMA_V13,

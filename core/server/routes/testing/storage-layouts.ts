@@ -33,7 +33,7 @@ export const SECOND = 1_000_000_000n;
 /** The base time of the test entries, in Unix nanoseconds. */
 export const EPOCH = 1_700_002_800n * SECOND;
 const LIMITS = {
-  of: () => ({
+  forTenant: () => ({
     ...DEFAULT_LIMITS,
     allowStructuredMetadata: true,
     // Splitting would change the order of streams in a backward result.

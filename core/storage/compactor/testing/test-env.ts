@@ -150,7 +150,7 @@ export class CompactorTestEnv {
       meter: NOOP_METER,
       random: new Random(7),
       tenantLimits: {
-        of: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
+        forTenant: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
       },
       tableSelection: { skipLatestTables: 0, maxTables: 0, parallelism: 1 },
       retention: {
@@ -248,7 +248,7 @@ export class CompactorTestEnv {
       codecs: CODECS,
       clock: this.clock,
       logger: NOOP_LOGGER,
-      limits: { of: () => DEFAULT_LIMITS },
+      limits: { forTenant: () => DEFAULT_LIMITS },
       schema: SCHEMA,
       form: "plain",
       indexPrefix: "index/",

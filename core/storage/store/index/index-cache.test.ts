@@ -73,7 +73,7 @@ class TestEnv {
       codecs: portableCodecs,
       clock,
       logger,
-      limits: { of: () => DEFAULT_LIMITS },
+      limits: { forTenant: () => DEFAULT_LIMITS },
       form: "plain",
       indexPrefix: "index/",
       uploader: "u",
@@ -87,7 +87,7 @@ class TestEnv {
       meter: NOOP_METER,
       resyncMs: 300_000,
       ready: {
-        of: (tenant) => tenants[tenant] ?? readyDays,
+        forTenant: (tenant) => tenants[tenant] ?? readyDays,
         max: () => Math.max(readyDays, ...Object.values(tenants)),
       },
     });

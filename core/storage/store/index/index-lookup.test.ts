@@ -41,7 +41,7 @@ async function lookUp(objects: ChangingStore): Promise<{ chunks: number; warning
     codecs: portableCodecs,
     clock: new SimClock(START),
     logger: NOOP_LOGGER,
-    limits: { of: () => DEFAULT_LIMITS },
+    limits: { forTenant: () => DEFAULT_LIMITS },
     form: "plain",
     indexPrefix: "index/",
     uploader: "u",

@@ -30,7 +30,7 @@ export interface IndexSyncOptions {
 /** How many past days to prefetch; 0 for none. The values are read again for each sync. */
 export interface PrefetchDays {
   /** Applies to one tenant's files. */
-  of(tenant: string): number;
+  forTenant(tenant: string): number;
   /** The maximum over all tenants, which applies to multi-tenant files. */
   max(): number;
 }
@@ -99,7 +99,7 @@ export class IndexSync {
   /** Without a tenant, checks whether any tenant needs the table. */
   #shouldPrefetch(table: string, tenant?: string): boolean {
     const { clock, ready } = this.#options;
-    const days = tenant === undefined ? ready.max() : ready.of(tenant);
+    const days = tenant === undefined ? ready.max() : ready.forTenant(tenant);
     if (days <= 0) return false;
     const today = Math.floor(clock.nowMs() / DAY_MS);
     const day = tableNumber(table);

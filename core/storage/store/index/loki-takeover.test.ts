@@ -66,7 +66,7 @@ function openBuckets({ objects, logger }: TestEnv): Buckets {
       codecs: portableCodecs,
       clock: new SimClock(START),
       schema: SCHEMA,
-      limits: { of: () => DEFAULT_LIMITS },
+      limits: { forTenant: () => DEFAULT_LIMITS },
       form: "plain",
       indexPrefix: "index/",
       uploader: "u",

@@ -30,7 +30,11 @@ async function checkRecall(name: string): Promise<void> {
   const startIngester = (instance: string) => {
     const uploader = `${instance}-${clock.now()}`;
     const location = { objects, form: "plain", indexPrefix: "index/", uploader } as const;
-    const deps = { schema: SIM_SCHEMA, limits: { of: () => DEFAULT_LIMITS }, logger: NOOP_LOGGER };
+    const deps = {
+      schema: SIM_SCHEMA,
+      limits: { forTenant: () => DEFAULT_LIMITS },
+      logger: NOOP_LOGGER,
+    };
     const buckets = new Buckets([
       new Bucket({ ...deps, ...location, codecs: portableCodecs, clock }),
     ]);

@@ -35,7 +35,7 @@ interface Stores {
 }
 
 const LIMITS = {
-  of: () => ({ ...DEFAULT_LIMITS, rejectOldSamples: false, maxEntriesLimitPerQuery: 0 }),
+  forTenant: () => ({ ...DEFAULT_LIMITS, rejectOldSamples: false, maxEntriesLimitPerQuery: 0 }),
 };
 const clock = new SimClock(msToNs((BOUNDARY_DAY + 2) * DAY_MS));
 
