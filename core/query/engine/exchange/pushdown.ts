@@ -10,7 +10,7 @@
 import { ReaderLost } from "../../../model/errors.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
-import type { MetricResult } from "../operators/partial-aggregate.ts";
+import type { PartialResult } from "../operators/partial-aggregate.ts";
 import { isConsistent } from "../operators/range/packed-series.ts";
 import { decodeMessage, encodeMessage } from "../plan/message.ts";
 import type { MetricFragment } from "../plan/physical.ts";
@@ -57,7 +57,7 @@ export class Pushdown {
   }
 
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */
-  start({ scan, leaves, steps }: MetricFragment): Promise<MetricResult>[] {
+  start({ scan, leaves, steps }: MetricFragment): Promise<PartialResult>[] {
     return Array.from(this.#windows, async ([reader, windows]) => {
       const fragment = encodeMessage({ scan, leaves, steps });
       return decodeResult(await reader.collect(fragment, windows), leaves.length);
@@ -69,10 +69,10 @@ export class Pushdown {
  * Decodes an ingester's partial result. Throws ReaderLost if it is invalid, so that the query
  * starts over without pushdown.
  */
-export function decodeResult(bytes: Uint8Array, leafCount: number): MetricResult {
+export function decodeResult(bytes: Uint8Array, leafCount: number): PartialResult {
   let cause: unknown;
   try {
-    const result = decodeMessage<MetricResult>(bytes);
+    const result = decodeMessage<PartialResult>(bytes);
     const isLeaf = (leaf: number) => Number.isInteger(leaf) && leaf >= 0 && leaf < leafCount;
     if (result.partials.every(([leaf, series]) => isLeaf(leaf) && isConsistent(series)))
       return result;

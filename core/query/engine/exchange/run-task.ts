@@ -21,7 +21,7 @@ import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import { SpanDeleteFilter } from "../../../storage/deletes/filtered-source.ts";
 import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import { runTextTask } from "../files/file-scanner.ts";
-import { aggregateBlocks, type MetricResult } from "../operators/partial-aggregate.ts";
+import { aggregateBlocks, type PartialResult } from "../operators/partial-aggregate.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { Budget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
@@ -69,7 +69,7 @@ export function inlineExchange(deps: TaskDeps): TaskWorkers {
   return inlineWorkers((task, signal) => runTask(task, deps, signal));
 }
 
-async function runMetricTask(task: MetricTask, context: TaskContext): Promise<MetricResult> {
+async function runMetricTask(task: MetricTask, context: TaskContext): Promise<PartialResult> {
   const { plan, streams, maxMemoryBytes, claim } = task;
   const window: ScanWindow = { ...plan.scan, direction: "forward" };
   const decoder = new BlockDecoder(context, plan.literals);

@@ -11,12 +11,12 @@ import type { Block, StreamId } from "../../../model/block.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { MemorySpan, SpanData } from "../../../ports/log-source.ts";
 import type { Workers } from "../../../ports/workers.ts";
-import type { MetricResult } from "../operators/partial-aggregate.ts";
+import type { PartialResult } from "../operators/partial-aggregate.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { LiteralSet } from "../plan/predicate.ts";
 
 export type QueryTask = MetricTask | FilterTask | TextTask;
-export type TaskResult = MetricResult | FilterResult | TextResult;
+export type TaskResult = PartialResult | FilterResult | TextResult;
 export type TaskWorkers = Workers<QueryTask, TaskResult>;
 
 /**
@@ -92,7 +92,7 @@ export interface TextTask {
   readonly maxMemoryBytes: number;
 }
 
-export interface TextResult extends MetricResult {
+export interface TextResult extends PartialResult {
   readonly lines: number;
   /** Lines without a timestamp, not counting continuation lines. */
   readonly untimed: number;

@@ -1,7 +1,10 @@
 /**
- * Computes partial results of a metric query over a subset of its blocks, and merges such results.
- * This lets worker threads and ingesters each aggregate part of the data. A leaf is one range
- * aggregation of the plan.
+ * Lets worker threads and ingesters each aggregate part of a metric query's data, and merges their
+ * partial results.
+ *
+ * Only the range aggregations, which are the leaves of the query's expression tree, are computed in
+ * parts. For example, `sum(rate({app="a"}[5m])) / sum(rate({app="b"}[5m]))` has two leaves: the two
+ * `rate` calls.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -19,7 +22,7 @@ import type { PackedSeries } from "./range/packed-series.ts";
  * A serializable partial result: the accumulated state of each leaf, with the leaf's index in the
  * plan.
  */
-export interface MetricResult {
+export interface PartialResult {
   readonly partials: readonly (readonly [leaf: number, series: PackedSeries])[];
   readonly stats: ScanStats;
 }
@@ -33,7 +36,7 @@ export async function aggregateBlocks(
   plan: MetricScan,
   budget: Budget,
   context: ScanContext,
-): Promise<MetricResult> {
+): Promise<PartialResult> {
   const pacer = new Pacer(context.clock, context.signal);
   const allLeaves = createLeafRuns(plan, budget);
   const consumers = plan.consumers.map((consumer) => {
@@ -71,7 +74,7 @@ export function packResult(
   { consumers }: MetricScan,
   leaves: readonly LeafRun[],
   stats: ScanStats,
-): MetricResult {
+): PartialResult {
   const used = consumers.flatMap((consumer) => consumer.leaves);
   return { partials: used.map((leaf) => [leaf, leaves[leaf]!.pack()]), stats };
 }
@@ -81,7 +84,7 @@ export function packResult(
  * sums deterministic.
  */
 export async function mergeResult(
-  result: MetricResult,
+  result: PartialResult,
   leaves: readonly LeafRun[],
   { stats, clock, signal }: ScanContext,
 ): Promise<void> {

@@ -11,7 +11,7 @@ import type { MetricFragment } from "./physical.ts";
 
 /**
  * Change this whenever the structure or meaning of the syntax tree, `MetricFragment` or
- * `MetricResult` changes. Cluster members compare versions before they exchange a plan, and fall
+ * `PartialResult` changes. Cluster members compare versions before they exchange a plan, and fall
  * back to Loki's RPCs on a mismatch.
  */
 export const PLAN_VERSION = "plan/2";

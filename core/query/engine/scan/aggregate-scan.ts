@@ -24,7 +24,7 @@ import {
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
-import { type MetricResult, mergeResult } from "../operators/partial-aggregate.ts";
+import { mergeResult, type PartialResult } from "../operators/partial-aggregate.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
@@ -277,7 +277,7 @@ async function* runTasks(
   plan: MetricScan,
   { stats, signal, clock, memory }: ScanContext,
   { workers, maxMemoryBytes, permits, taskBytes = TASK_BYTES }: AggregateOptions,
-): AsyncGenerator<MetricResult> {
+): AsyncGenerator<PartialResult> {
   const pacer = new Pacer(clock, signal);
   const fetchPartition = createTaskFetcher(stats);
   const run = async (partition: Partition, bytes: number) => {
@@ -290,11 +290,11 @@ async function* runTasks(
       maxMemoryBytes,
       ...(memory && { claim: memory.claim }),
     };
-    const result = (await workers.run(task, signal)) as MetricResult;
+    const result = (await workers.run(task, signal)) as PartialResult;
     memory?.release(bytes);
     return result;
   };
-  const running: Promise<MetricResult>[] = [];
+  const running: Promise<PartialResult>[] = [];
   for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.maxThreads })) {
     // Keep one extra task in flight, so that its chunks are fetched while all workers are busy.
     if (running.length > workers.maxThreads) yield await running.shift()!;
