@@ -20,8 +20,7 @@ import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-
 import { buildLogResult } from "../engine/execute.ts";
 import { exceedsSeriesLimit } from "../engine/operators/vector/result.ts";
 import { canSplitPlan } from "../engine/plan/distribution.ts";
-import type { LogPlan } from "../engine/plan/plan.ts";
-import { makePlan, type Plan } from "../engine/plan/plan.ts";
+import { type LogPlan, type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { floorTo, lastStep } from "../engine/plan/steps.ts";
 import { buildMergedResponse, concatSeries, mergeSortedLines, resultEntries } from "./merge.ts";
 import { lookaheadFor, type RequestContext } from "./querier-api.ts";
@@ -31,6 +30,7 @@ import type { FrontendQuery } from "./sharding.ts";
 import { readsBoltIndex, runSharded } from "./sharding.ts";
 
 type Request = RangeRequest & QueryRequest;
+type CacheLookup = Awaited<ReturnType<typeof lookUpSplits>>;
 
 /**
  * Runs a range query split by split and returns the merged response. A log query stops once it has
@@ -42,76 +42,61 @@ export async function runSplits(
   context: RequestContext,
   caching: CacheOptions,
 ): Promise<QueryOutput> {
-  const { params, clock } = query;
-  const { limits } = params;
-  const plan = makePlan(query.expr, params);
+  const plan = makePlan(query.expr, query.params);
+  const { limits } = query.params;
   const isLog = plan.kind === "log";
-  const step = isLog ? 1n : plan.steps.step;
-  // A split includes its end, but a log request excludes it, so one nanosecond is added.
-  const runRange = ({ start, end }: TimeRange, context: RequestContext) =>
-    runSharded(query, { ...request, start, end: isLog ? end + 1n : end }, context);
-  const mergeLogs = async (plan: LogPlan, responses: readonly QueryOutput[]) => {
-    const pacer = new Pacer(clock, context.signal);
-    return buildLogResult(plan, await mergeSortedLines(responses, plan, pacer));
-  };
-
-  const fullRange = isLog
-    ? { start: plan.from, end: plan.through - 1n }
-    : { start: plan.steps.first, end: lastStep(plan.steps) };
+  const { fullRange, step } = getRangeAndStep(plan);
   const canSplit = request.cursor === undefined && canSplitPlan(plan, "time");
   const splits = canSplit ? splitRange(fullRange, step, splitSize(query)) : [fullRange];
   const cached = canSplit
     ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
     : undefined;
+  const run = { query, request, fullRange, step, splits, cached };
+  return isLog
+    ? await runLogSplits({ ...run, plan }, context)
+    : await runMetricSplits({ ...run, plan }, context);
+}
+
+/** A query that has been divided into splits and looked up in the results cache. */
+interface SplitRun<P extends Plan = Plan> {
+  readonly query: FrontendQuery;
+  readonly request: Request;
+  readonly plan: P;
+  readonly fullRange: TimeRange;
+  readonly step: bigint;
+  readonly splits: readonly TimeRange[];
+  /** Undefined if the query does not use the cache. */
+  readonly cached: CacheLookup;
+}
+
+function getRangeAndStep(plan: Plan): { fullRange: TimeRange; step: bigint } {
+  if (plan.kind === "log")
+    return { fullRange: { start: plan.from, end: plan.through - 1n }, step: 1n };
+  const { steps } = plan;
+  return { fullRange: { start: steps.first, end: lastStep(steps) }, step: steps.step };
+}
+
+async function runLogSplits(run: SplitRun<LogPlan>, context: RequestContext): Promise<QueryOutput> {
+  const { query, plan, splits, cached } = run;
+  const mergeLogs = async (responses: readonly QueryOutput[]) => {
+    const pacer = new Pacer(query.clock, context.signal);
+    return buildLogResult(plan, await mergeSortedLines(responses, plan, pacer));
+  };
   if (splits.length === 1 && !cached) {
-    const response = await runRange(fullRange, context);
-    return isLog ? { ...response, result: await mergeLogs(plan, [response]) } : response;
+    const response = await runRange(run, run.fullRange, context);
+    return { ...response, result: await mergeLogs([response]) };
   }
+  const { responses, stats } = await new GapFetcher(run, context).fetchAll();
+  return buildMergedResponse(await mergeLogs(responses), responses, stats);
+}
 
-  const startMs = clock.ticksMs();
-  // Without stages, every line matches, so the first split is likely to reach the limit.
-  const reachesLimitEarly = isLog && plan.log.stages.length === 0;
-  const lookahead = reachesLimitEarly ? 0 : lookaheadFor(context, limits.maxQueryParallelism);
-  const done = new AbortController();
-  const signal = deriveSignal(context.signal, done.signal);
-  const runAll = async (ranges: readonly TimeRange[], splitsPerRequest: number) => {
-    const groups = groupAdjacent(ranges, step, splitsPerRequest);
-    if (isLog && plan.direction === "backward") groups.reverse();
-    const responses: SplitResponse[] = [];
-    let lines = 0;
-    for await (const [, groupResponses] of mapWithLookahead(groups, lookahead, runGroup)) {
-      responses.push(...groupResponses);
-      lines += groupResponses.flatMap(({ result }) => resultEntries(result)).length;
-      if (isLog && lines >= plan.limit) break;
-    }
-    return responses;
-  };
-  const runGroup = async (group: readonly TimeRange[]): Promise<SplitResponse[]> => {
-    const range = { start: group[0]!.start, end: group.at(-1)!.end };
-    try {
-      const response = await runRange(range, {
-        ...context,
-        signal,
-        generation: cached?.generation,
-      });
-      cached?.store(range, response);
-      return [{ ...response, start: range.start, series: resultSeries(response.result) }];
-    } catch (error) {
-      // Retry split by split: the combined request may have exceeded a limit that was sized for a
-      // single split.
-      if (group.length === 1 || !maySucceedIfSmaller(error)) throw error;
-      return await runAll(group, 1);
-    }
-  };
-  const gaps = cached?.gaps ?? splits;
-  // With at most two gaps, combining saves nothing, because the size estimate is itself a request.
-  const fraction = gaps.length > 2 ? await fractionPerRequest(query, plan) : 0;
-  const responses = await runAll(gaps, Math.floor(fraction * splits.length)).finally(() =>
-    done.abort(new Error("the query does not need this split")),
-  );
-
-  const stats = { execMs: clock.ticksMs() - startMs, splits: responses.length };
-  if (isLog) return buildMergedResponse(await mergeLogs(plan, responses), responses, stats);
+async function runMetricSplits(
+  run: SplitRun<MetricPlan>,
+  context: RequestContext,
+): Promise<QueryOutput> {
+  const { request, plan, splits, cached } = run;
+  if (splits.length === 1 && !cached) return await runRange(run, run.fullRange, context);
+  const { responses, stats } = await new GapFetcher(run, context).fetchAll();
   const extents = [...(cached?.hits ?? []), ...responses].sort((a, b) => Number(a.start - b.start));
   const parts = extents.flatMap((extent) => extent.series);
   context.memory?.reserve(resultBytes({ kind: "matrix", series: parts }));
@@ -121,6 +106,85 @@ export async function runSplits(
   if (exceedsSeriesLimit(series.length, plan.seriesMax, { ...request, stats: response.stats.scan }))
     series.length = plan.seriesMax;
   return response;
+}
+
+function runRange(
+  { query, request, plan }: SplitRun,
+  range: TimeRange,
+  context: RequestContext,
+): Promise<QueryOutput> {
+  // A split includes its end, but a log request excludes it, so one nanosecond is added.
+  const end = plan.kind === "log" ? range.end + 1n : range.end;
+  return runSharded(query, { ...request, start: range.start, end }, context);
+}
+
+/** Requests a query's uncached ranges from the queriers, and offers the responses to the cache. */
+class GapFetcher {
+  readonly #run: SplitRun;
+  readonly #context: RequestContext;
+  /** How many requests may run ahead of the one being awaited. */
+  readonly #lookahead: number;
+  /** Cancels the requests that are still running when the query has enough lines or has failed. */
+  readonly #controller = new AbortController();
+
+  constructor(run: SplitRun, context: RequestContext) {
+    const { query, plan, cached } = run;
+    const { limits } = query.params;
+    this.#run = run;
+    // Without stages, every line matches, so the first split is likely to reach the limit.
+    const reachesLimitEarly = plan.kind === "log" && plan.log.stages.length === 0;
+    this.#lookahead = reachesLimitEarly ? 0 : lookaheadFor(context, limits.maxQueryParallelism);
+    const signal = deriveSignal(context.signal, this.#controller.signal);
+    this.#context = { ...context, signal, generation: cached?.generation };
+  }
+
+  async fetchAll() {
+    const { query, plan, splits, cached } = this.#run;
+    const startMs = query.clock.ticksMs();
+    const gaps = cached?.gaps ?? splits;
+    // With at most two gaps, combining saves nothing, because the size estimate is itself a request.
+    const fraction = gaps.length > 2 ? await fractionPerRequest(query, plan) : 0;
+    const splitsPerRequest = Math.floor(fraction * splits.length);
+    const responses = await this.#fetchRanges(gaps, splitsPerRequest).finally(() =>
+      this.#controller.abort(new Error("the query does not need this split")),
+    );
+    const stats = { execMs: query.clock.ticksMs() - startMs, splits: responses.length };
+    return { responses, stats };
+  }
+
+  async #fetchRanges(
+    ranges: readonly TimeRange[],
+    splitsPerRequest: number,
+  ): Promise<SplitResponse[]> {
+    const { plan, step } = this.#run;
+    const groups = groupAdjacent(ranges, step, splitsPerRequest);
+    if (plan.kind === "log" && plan.direction === "backward") groups.reverse();
+    const maxLines = plan.kind === "log" ? plan.limit : Infinity;
+    const responses: SplitResponse[] = [];
+    let lines = 0;
+    const fetched = mapWithLookahead(groups, this.#lookahead, (group) => this.#fetchGroup(group));
+    for await (const [, groupResponses] of fetched) {
+      responses.push(...groupResponses);
+      lines += groupResponses.flatMap(({ result }) => resultEntries(result)).length;
+      if (lines >= maxLines) break;
+    }
+    return responses;
+  }
+
+  /** Fetches adjacent ranges, with a single request if possible. */
+  async #fetchGroup(group: readonly TimeRange[]): Promise<SplitResponse[]> {
+    const range = { start: group[0]!.start, end: group.at(-1)!.end };
+    try {
+      const response = await runRange(this.#run, range, this.#context);
+      this.#run.cached?.store(range, response);
+      return [{ ...response, start: range.start, series: resultSeries(response.result) }];
+    } catch (error) {
+      // Retry split by split: the combined request may have exceeded a limit that was sized for a
+      // single split.
+      if (group.length === 1 || !maySucceedIfSmaller(error)) throw error;
+      return await this.#fetchRanges(group, 1);
+    }
+  }
 }
 
 interface SplitResponse extends QueryOutput {
