@@ -87,7 +87,7 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
         ),
         unconfirmed: retention.unconfirmedReductions,
         ...(retention.unconfirmedReductions.length > 0 && {
-          withheld: retention.unconfirmed.report({ streams }),
+          withheld: retention.withheldRemovals.report({ streams }),
         }),
         deletes: retention.finished.map(({ request: { tenant, id, part, query }, receipt }) => ({
           tenant,
@@ -162,7 +162,7 @@ function formatRetention(
   retention: NonNullable<PassReport["retention"]>,
   { dryRun, streams, sizeBytes }: ReportOptions,
 ): string[] {
-  const { removals, unconfirmed, unconfirmedReductions, oldestMs, finished } = retention;
+  const { removals, withheldRemovals, unconfirmedReductions, oldestMs, finished } = retention;
   const lines = formatRemovals(
     dryRun ? "would be removed" : "removed",
     removals.report({ streams }),
@@ -184,7 +184,9 @@ function formatRetention(
   if (unconfirmedReductions.length === 0) return lines;
   lines.push("not confirmed, since less would be kept than before:");
   lines.push(...unconfirmedReductions.map((change) => `  ${change}`));
-  lines.push(...formatRemovals("would be removed with --confirm", unconfirmed.report({ streams })));
+  lines.push(
+    ...formatRemovals("would be removed with --confirm", withheldRemovals.report({ streams })),
+  );
   return lines;
 }
 

@@ -81,7 +81,7 @@ test("an unreadable policy record suspends retention until confirmed, while dele
     assert.equal(errors.length, 1, text);
     assert.match(errors[0]!, reason);
     // The line "old" waits for confirmation, and only "secret" is deleted.
-    assert.equal(retention.unconfirmed.total.lines, 1);
+    assert.equal(retention.withheldRemovals.total.lines, 1);
     assert.equal(retention.finished.length, 1);
     assert.equal((await env.indexedLines()).length, 2);
     assert.equal(fromUtf8((await env.objects.get(RETENTION_POLICY_KEY))!), text);

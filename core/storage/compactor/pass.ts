@@ -114,7 +114,7 @@ export interface PassRetention extends RetentionReport {
   /** The data that was removed, or would be in a dry run. */
   readonly removals: RemovalStats;
   /** The data that would be removed if the policy were confirmed. */
-  readonly unconfirmed: RemovalStats;
+  readonly withheldRemovals: RemovalStats;
   readonly finished: readonly FinishedRequest[];
 }
 
@@ -201,7 +201,7 @@ export async function runRetention(
   if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options, repeated);
-  const removalStats = { removals: new RemovalStats(), unconfirmed: new RemovalStats() };
+  const removalStats = { removals: new RemovalStats(), withheldRemovals: new RemovalStats() };
   const scanFailures: { table: string; error: unknown }[] = [];
   if (deletes !== undefined && !options.dryRun) {
     const { errors } = await scanStoresForOrphans(options, (store) =>

@@ -95,7 +95,10 @@ export function createRetentionForecast(
       }
       const toReport = (removals = new RemovalStats()) =>
         removals.report({ streams: MAX_PREVIEW_STREAMS });
-      return { removals: toReport(report?.removals), unconfirmed: toReport(report?.unconfirmed) };
+      return {
+        removals: toReport(report?.removals),
+        unconfirmed: toReport(report?.withheldRemovals),
+      };
     },
     async measureUsage(tenant, signal) {
       const folders = await mutex.run(() => measureFolders(signal), signal);

@@ -142,7 +142,7 @@ test("a chunk whose oldest table is already deleted is counted once when it expi
     if (shortensRetention) {
       env.setLimits("t", { retentionPeriodMs: DAY_MS });
       const unconfirmed = await applyRetention(env.passOptions());
-      assert.deepEqual(unconfirmed.unconfirmed.total, { chunks: 2, lines: 14, bytes: 2048 });
+      assert.deepEqual(unconfirmed.withheldRemovals.total, { chunks: 2, lines: 14, bytes: 2048 });
       assert.deepEqual(unconfirmed.removals.total.chunks, 0);
     } else await env.clock.advance(8 * DAY_MS);
     const options = env.passOptions({ confirmed: true });
@@ -272,14 +272,14 @@ test("reduced retention awaits confirmation and reports what it would remove", a
   env.setLimits("t", { retentionPeriodMs: 10 * DAY_MS });
   const report = await applyRetention(env.passOptions());
   assert.deepEqual(report.unconfirmedReductions, ["tenant t: 720h becomes 240h"]);
-  assert.equal(report.unconfirmed.total.lines, 10);
+  assert.equal(report.withheldRemovals.total.lines, 10);
   assert.equal((await env.indexedLines()).length, 20);
   await applyRetention(env.passOptions({ confirmed: true }));
   assert.equal((await env.indexedLines()).length, 10);
   // A new size limit is a reduction too.
   const sized = await applyRetention(env.passOptions({ sizeBytes: 100 }));
   assert.deepEqual(sized.unconfirmedReductions, ["retention_size: no limit becomes 100 bytes"]);
-  assert.equal(sized.unconfirmed.total.lines, 10);
+  assert.equal(sized.withheldRemovals.total.lines, 10);
   assert.equal((await env.indexedLines()).length, 10);
   assert.deepEqual((await applyRetention(env.passOptions())).unconfirmedReductions, []);
 });

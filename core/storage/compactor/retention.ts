@@ -1,11 +1,13 @@
 /**
- * Applies retention and deletes to the index of one bucket. It lists the tables (usually one per
- * day), computes each tenant's cutoffs (the times before which chunks expire), and rewrites the
- * affected indexes, newest table first. An affected table is compacted first, so each tenant has
- * one file. A failure aborts only its own table.
+ * Removes expired and deleted logs from the index of one bucket, as part of a compactor pass.
  *
- * A policy that retains less than the previous one is "unconfirmed" until the operator accepts it.
- * The extra data that it would remove is only counted.
+ * 1. List the index tables. There is usually one for each day.
+ * 2. Compute each tenant's cutoffs: the times before which its chunks expire.
+ * 3. Visit the affected tables, newest first. Compact each into one file per tenant, then rewrite
+ *    those files. A failure in one table does not stop the others.
+ *
+ * A policy that retains less than the previous one takes effect only once the operator confirms it.
+ * Until then, the extra data that it would remove is only counted.
  */
 
 import { Corrupt, Unavailable } from "../../model/errors.ts";
@@ -61,7 +63,7 @@ export interface RetentionOptions extends CompactOptions {
   /**
    * Accumulates statistics about data whose removal awaits confirmation of a shortened retention.
    */
-  readonly unconfirmed: RemovalStats;
+  readonly withheldRemovals: RemovalStats;
 }
 
 export interface RetentionReport {
@@ -107,11 +109,11 @@ class RetentionRun {
       stateOptions,
     );
     const cutoffs = (tenant: Tenant) => withMinimumCutoff(plan.enforced(tenant), sizeCutoffMs);
-    const unconfirmed = (tenant: Tenant) => {
+    const unconfirmedCutoffs = (tenant: Tenant) => {
       const rules = plan.unconfirmed(tenant);
       return rules && withMinimumCutoff(rules, unconfirmedSizeCutoffMs);
     };
-    const tenantCutoffs = { cutoffs, unconfirmed };
+    const tenantCutoffs = { cutoffs, unconfirmedCutoffs };
     for (const [index, { table, files, tenants }] of listed.entries()) {
       const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
       await this.#tryTable(table, () => visit.run(files, tenants));
@@ -191,7 +193,7 @@ interface ListedTable {
 /** The cutoffs to enforce, and those that would apply once the policy is confirmed. */
 interface TenantCutoffs {
   readonly cutoffs: (tenant: Tenant) => Cutoffs;
-  readonly unconfirmed: (tenant: Tenant) => Cutoffs | undefined;
+  readonly unconfirmedCutoffs: (tenant: Tenant) => Cutoffs | undefined;
 }
 
 interface VisitRecorder {
@@ -253,8 +255,11 @@ class TableVisit {
   }
 
   #mayHaveRemovals(tenant: Tenant, files: TableFiles): boolean {
-    const { cutoffs, unconfirmed } = this.#cutoffs;
-    const latestMs = Math.max(cutoffs(tenant).latestMs, unconfirmed(tenant)?.latestMs ?? -Infinity);
+    const { cutoffs, unconfirmedCutoffs } = this.#cutoffs;
+    const latestMs = Math.max(
+      cutoffs(tenant).latestMs,
+      unconfirmedCutoffs(tenant)?.latestMs ?? -Infinity,
+    );
     if (this.#table.fromMs < latestMs) return true;
     const { fromMs, throughMs } = boundsFromFileNames(this.#table, files, tenant);
     return this.#options.deletes?.getFilter(tenant, fromMs, throughMs) !== undefined;
@@ -283,7 +288,7 @@ class TableVisit {
       this.#options,
     );
     if (reader === undefined) return;
-    const unconfirmed = this.#cutoffs.unconfirmed(tenant);
+    const unconfirmedCutoffs = this.#cutoffs.unconfirmedCutoffs(tenant);
     const marker = new Marker({ ...this.#options, store: this.#options.objects });
     const job = {
       table,
@@ -291,8 +296,8 @@ class TableVisit {
       tenantFiles,
       reader,
       cutoffs: cutoffs(tenant),
-      ...(unconfirmed && {
-        unconfirmed: { cutoffs: unconfirmed, removals: this.#options.unconfirmed },
+      ...(unconfirmedCutoffs && {
+        unconfirmed: { cutoffs: unconfirmedCutoffs, removals: this.#options.withheldRemovals },
       }),
     };
     const expired = await expireTenant(job, { ...this.#options, marker, checkTime });

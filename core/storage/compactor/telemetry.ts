@@ -18,7 +18,10 @@ const METRIC_PREFIX = "loki_compactor_apply_retention";
 const LEGACY_METRIC_PREFIX = "loki_boltdb_shipper_apply_retention";
 
 export function reportRetention(
-  report: RetentionReport & { readonly removals: RemovalStats; readonly unconfirmed: RemovalStats },
+  report: RetentionReport & {
+    readonly removals: RemovalStats;
+    readonly withheldRemovals: RemovalStats;
+  },
   { meter, logger, clock, dryRun, tookMs }: TelemetryDeps & { readonly tookMs: number },
 ): void {
   for (const [user, fromMs] of report.oldestMs) {
@@ -26,7 +29,7 @@ export function reportRetention(
     meter.gauge("lokits_retention_oldest_kept_timestamp_seconds", fromMs / 1000, { user });
   }
   meter.gauge("lokits_retention_unconfirmed", report.unconfirmedReductions.length);
-  const { lines, bytes } = report.unconfirmed.total;
+  const { lines, bytes } = report.withheldRemovals.total;
   for (const change of report.unconfirmedReductions) {
     logger.log("error", "retention would keep less than before and is not confirmed", {
       change,
