@@ -45,6 +45,8 @@ export class ScheduledGroup {
   /** Aborting this ends the sleep between evaluations early. */
   #wakeup = new AbortController();
   #pendingUpdate: StoredGroup | undefined;
+  /** Every due time up to this one has been evaluated or skipped. */
+  #handledUntilMs: number;
 
   /**
    * `isNew` means that the group was just created, so its alerts wait their full `for` duration.
@@ -57,6 +59,7 @@ export class ScheduledGroup {
       // Unchanged alerts are saved again well before they become too old to be restored.
       renewMs: deps.settings.outageToleranceMs / 6,
     });
+    this.#handledUntilMs = deps.clock.nowMs();
     this.#run(isNew).catch((err) =>
       deps.logger.log("error", "a rule group has stopped", {
         user: group.tenant,
@@ -94,55 +97,71 @@ export class ScheduledGroup {
     const { clock, dispatch, getDelayMs } = this.#deps;
     const { tenant } = this.state.group;
     dispatch(tenant, this.state.finish(Math.floor(clock.nowMs()), { delayMs: getDelayMs(tenant) }));
-    await this.#saved.save(undefined);
+    await this.#saved.delete();
   }
 
   async #run(isNew: boolean): Promise<void> {
-    const { clock, maxJitterMs, isShared } = this.#deps;
-    const { state } = this;
-    let handledUntilMs = clock.nowMs();
-    // Mark the recent past as unevaluated first, so that the rules catch up even if loading fails.
-    if (!isNew) state.restore(undefined, handledUntilMs);
-    const isRestored = await this.#restore(isNew);
+    const { clock, isShared } = this.#deps;
+    // This is the fallback in case the saved alerts cannot be loaded.
+    if (!isNew) this.state.resumeWithoutSavedState(this.#handledUntilMs);
+    const isLoaded = await this.#loadSavedAlerts(isNew);
+    const needsReload = isShared || !isLoaded;
+
     while (!this.#controller.signal.aborted) {
-      if (this.#pendingUpdate !== undefined) {
-        state.update(this.#pendingUpdate);
-        this.#pendingUpdate = undefined;
-        this.#wakeup = new AbortController();
-        // If the interval became shorter, its earlier due times must not count as missed.
-        handledUntilMs = Math.max(handledUntilMs, clock.nowMs() - state.intervalMs);
-      }
-      const { intervalMs } = state;
-      const offsetMs = (this.#deps.getOffsetMs ?? computeOffsetMs)(state);
-      const nextInterval = Math.floor((handledUntilMs - offsetMs) / intervalMs) + 1;
-      const dueMs = nextInterval * intervalMs + offsetMs;
-      const jitterMs = maxJitterMs > 0 ? offsetMs % maxJitterMs : 0;
-      const lateMs = clock.nowMs() - dueMs - jitterMs;
+      this.#applyPendingUpdate();
+      const { intervalMs } = this.state;
+      const { dueMs, lateMs } = this.#findNextDueTime();
       if (lateMs < 0) {
-        // If the clock was set back, follow it instead of waiting for it to catch up.
-        if (handledUntilMs > clock.nowMs() + intervalMs) handledUntilMs = clock.nowMs();
+        // Follow a clock that was set back, instead of waiting for it to catch up.
+        if (this.#wasClockSetBack()) this.#handledUntilMs = clock.nowMs();
         else await clock.sleep(Math.min(-lateMs, MAX_SLEEP_MS), this.#wakeup.signal);
         continue;
       }
-      if ((isShared || !isRestored) && state.evaluatedAtMs === undefined)
-        await this.#restore(isNew);
+      const isFirstEvaluation = this.state.evaluatedAtMs === undefined;
+      if (isFirstEvaluation && needsReload) await this.#loadSavedAlerts(isNew);
       const missed = Math.floor(lateMs / intervalMs);
-      handledUntilMs = dueMs + missed * intervalMs;
-      await this.#evaluate(handledUntilMs, missed);
+      this.#handledUntilMs = dueMs + missed * intervalMs;
+      await this.#evaluate(this.#handledUntilMs, missed);
       // Yield, so that a group that is always late does not starve others.
       await clock.sleep(0);
     }
   }
 
+  #applyPendingUpdate(): void {
+    if (this.#pendingUpdate === undefined) return;
+    this.state.update(this.#pendingUpdate);
+    this.#pendingUpdate = undefined;
+    this.#wakeup = new AbortController();
+    // If the interval became shorter, its earlier due times must not count as missed.
+    const oneIntervalAgoMs = this.#deps.clock.nowMs() - this.state.intervalMs;
+    this.#handledUntilMs = Math.max(this.#handledUntilMs, oneIntervalAgoMs);
+  }
+
+  /** Returns the first unhandled due time. `lateMs` is negative while it is too early to start. */
+  #findNextDueTime(): { dueMs: number; lateMs: number } {
+    const { clock, maxJitterMs, getOffsetMs = computeOffsetMs } = this.#deps;
+    const { intervalMs } = this.state;
+    const offsetMs = getOffsetMs(this.state);
+    const nextInterval = Math.floor((this.#handledUntilMs - offsetMs) / intervalMs) + 1;
+    const dueMs = nextInterval * intervalMs + offsetMs;
+    const jitterMs = maxJitterMs > 0 ? offsetMs % maxJitterMs : 0;
+    return { dueMs, lateMs: clock.nowMs() - dueMs - jitterMs };
+  }
+
+  #wasClockSetBack(): boolean {
+    return this.#handledUntilMs > this.#deps.clock.nowMs() + this.state.intervalMs;
+  }
+
   /** Returns false, and keeps the current state, if the bucket is unavailable. */
-  async #restore(isNew: boolean): Promise<boolean> {
+  async #loadSavedAlerts(isNew: boolean): Promise<boolean> {
     const { clock } = this.#deps;
     const saved = await withTimeout(
       { clock, ms: LOAD_TIMEOUT_MS, signal: this.#controller.signal },
       () => this.#saved.load(),
     ).catch(() => "unknown" as const);
     if (saved === "unknown") return false;
-    if (saved !== undefined || !isNew) this.state.restore(saved, clock.nowMs());
+    if (saved !== undefined) this.state.restore(saved, clock.nowMs());
+    else if (!isNew) this.state.resumeWithoutSavedState(clock.nowMs());
     return true;
   }
 

@@ -68,6 +68,11 @@ export class SavedAlerts {
     return this.#writing;
   }
 
+  /** Deletes the saved alerts, after any write in progress. */
+  delete(): Promise<void> {
+    return this.save(undefined);
+  }
+
   async #write(): Promise<void> {
     const { objects, logger, renewMs } = this.#deps;
     const { group } = this.#pending!;
