@@ -32,6 +32,8 @@ import { FileTailer, type FileTarget } from "./tailer.ts";
 export const DRAIN_MS = 30_000;
 /** The longest expected delay between copying and truncating a log. */
 const COPY_TRUNCATE_WINDOW_MS = 10_000;
+/** Tells `#adoptRotatedFiles` that there is nothing to look for in compressed files. */
+const NO_MISSING_FILES: readonly FilePosition[] = [];
 
 /** A tailer, or only the name and targets of a log that currently has no file. */
 type Log = Pick<FileTailer, "name" | "targets"> &
@@ -70,31 +72,16 @@ export class TailerManager {
     if (stat?.isFIFO()) throw new NotTextError("it is a named pipe; read it with -stdin");
     if (stat === undefined || !stat.isFile()) return undefined;
     const file = new TailedFile(name, stat);
-    const savedOffsets = this.#savedOffsets;
     if (this.#isReadUnderOtherName(file, stat)) return undefined;
     const tailer = new FileTailer(name, file, targets, this.#processor);
-    const lastPosition = savedOffsets.getLast(name);
     try {
-      const position =
-        savedOffsets.resume(file, stat, lastPosition) ??
-        this.#resumeReplacement(tailer, lastPosition);
-      if (position === undefined) savedOffsets.resumeFromPromtail(name, file);
-      // If the name's last position was not resumed, it belongs to content that has been rotated
-      // away.
-      const previousFilePosition = position === lastPosition ? undefined : lastPosition;
-      if (previousFilePosition !== undefined || savedOffsets.getRotated(name).length > 0) {
-        // The same inode with different content means that the file was truncated.
-        const truncated =
-          previousFilePosition && matchesFileId(previousFilePosition, stat) ? file : undefined;
-        this.#adoptRotatedFiles(tailer, (rotated) =>
-          this.#adoptEarlierFiles(rotated, name, previousFilePosition, truncated),
-        );
-      }
+      const rotatedPosition = this.#seekToSavedPosition(tailer, stat);
+      this.#adoptUnreadRotations(tailer, stat, rotatedPosition);
     } catch (error) {
       file.close();
       throw error;
     }
-    savedOffsets.markStarted(name, file);
+    this.#savedOffsets.markStarted(name, file);
     this.active.set(name, tailer);
     this.#add(tailer);
     return tailer;
@@ -118,7 +105,7 @@ export class TailerManager {
   adoptCopies(tailer: FileTailer): void {
     this.#adoptRotatedFiles(tailer, (rotated) => {
       rotated.adoptCopies(tailer.file, { ...tailer.file, offset: 0 });
-      return [];
+      return NO_MISSING_FILES;
     });
   }
 
@@ -135,20 +122,60 @@ export class TailerManager {
   /** Closes a tailer that is draining or whose file is unreadable. */
   stop(tailer: FileTailer): void {
     tailer.hasMore = false;
-    const { file, name } = tailer;
-    // An active tailer is closed first, so that `retire` removes it instead of draining it.
-    if (tailer.drainUntilMs === undefined) {
-      file.close();
+    const isDraining = tailer.drainUntilMs !== undefined;
+    if (isDraining) {
+      this.#recordFinished(tailer);
+      this.#remove(tailer);
+    } else {
+      // The file is closed first, so that `retire` removes the tailer instead of draining it.
+      tailer.file.close();
       this.retire(tailer);
-      return;
     }
-    // This is the last file with its name if no newer one has been started since.
-    const isLast = this.#savedOffsets.getLast(name)?.identity === file.identity;
-    const position = { ...file, isFinished: true };
-    this.#savedOffsets.record(position, isLast ? name : undefined);
-    if (isLast) this.#processor.recordPosition(name, toPosition(position));
+  }
+
+  /** Records that a drained file needs no more reading, both in memory and for the next restart. */
+  #recordFinished(tailer: FileTailer): void {
+    const { file, name } = tailer;
+    const finalPosition = { ...file, isFinished: true };
+    // Once a newer file has taken the name, the position under that name belongs to the newer file.
+    const stillOwnsName = this.#savedOffsets.getLast(name)?.identity === file.identity;
+    if (stillOwnsName) {
+      this.#savedOffsets.record(finalPosition, name);
+      this.#processor.recordPosition(name, toPosition(finalPosition));
+    } else {
+      this.#savedOffsets.record(finalPosition);
+    }
     this.#processor.recordPosition(tailer.source, FINISHED);
-    this.#remove(tailer);
+  }
+
+  /**
+   * Moves a new tailer to where reading of its file stopped, if that is known. If the position saved
+   * under its name does not fit the file, it belongs to content that was rotated away, and is
+   * returned.
+   */
+  #seekToSavedPosition(tailer: FileTailer, stat: Stats): FilePosition | undefined {
+    const { file, name } = tailer;
+    const lastPosition = this.#savedOffsets.getLast(name);
+    const resumedPosition =
+      this.#savedOffsets.resume(file, stat, lastPosition) ??
+      this.#resumeReplacement(tailer, lastPosition);
+    if (resumedPosition === undefined) this.#savedOffsets.resumeFromPromtail(name, file);
+    return resumedPosition === lastPosition ? undefined : lastPosition;
+  }
+
+  /** Adopts the file that `rotatedPosition` refers to, and any that were draining at shutdown. */
+  #adoptUnreadRotations(
+    tailer: FileTailer,
+    stat: Stats,
+    rotatedPosition: FilePosition | undefined,
+  ): void {
+    const { file, name } = tailer;
+    if (rotatedPosition === undefined && this.#savedOffsets.getRotated(name).length === 0) return;
+    // The same inode with different content means that the file was truncated.
+    const truncated = rotatedPosition && matchesFileId(rotatedPosition, stat) ? file : undefined;
+    this.#adoptRotatedFiles(tailer, (rotated) =>
+      this.#adoptEarlierFiles(rotated, name, rotatedPosition, truncated),
+    );
   }
 
   /**
