@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { FLAGS } from "./keys.ts";
 import {
   allSettings,
-  describe,
+  getDescription,
   renderFlagsHelp,
   renderIgnoredSettingsPage,
   renderSettingsPage,
@@ -23,29 +23,43 @@ test("the settings reference is up to date: run scripts/generate/config-referenc
 
 test("every setting with an effect has a description, and every description is used", () => {
   assert.deepEqual(
-    effective.filter((key) => describe(key) === "").map(({ path }) => path),
+    effective.filter((key) => getDescription(key) === "").map(({ path }) => path),
     [],
   );
-  const used = new Set(effective.map(describe));
+  const used = new Set(effective.map(getDescription));
   assert.deepEqual(
-    settings.map(describe).filter((text) => text !== "" && !used.has(text)),
+    settings.map(getDescription).filter((text) => text !== "" && !used.has(text)),
     [],
   );
 });
 
+/** Returns the paths on the settings page, where each starts a list item and is in backticks. */
+function readDescribedPaths(): Set<string> {
+  return new Set(readReferencePage("settings").match(/(?<=^- `)[^`]+/gm));
+}
+
+/** Returns the patterns on the ignored settings page, expanding `a, b` and `block.{a, b}`. */
+function readIgnoredPatterns(): string[] {
+  const codeSpans = readReferencePage("ignored-settings").matchAll(/`([^`{]*)(?:\{(.*?)\})?`/g);
+  return [...codeSpans].flatMap(([, text = "", namesInBraces]) => {
+    if (namesInBraces === undefined) return text.split(", ");
+    return namesInBraces.split(", ").map((name) => text + name);
+  });
+}
+
+/** A pattern is either a setting's path, or `block.*` for all settings of a block. */
+function matchesPattern(path: string, pattern: string): boolean {
+  return pattern.endsWith(".*") ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
+}
+
 test("every setting is on exactly one of the two pages", () => {
-  // A described setting is a list item that starts with its path in backticks.
-  const described = new Set(readReferencePage("settings").match(/(?<=^- `)[^`]+/gm));
-  // Collect the names in backticks, expanding `block.{a, b}` to `block.a` and `block.b`.
-  const ignored = [
-    ...readReferencePage("ignored-settings").matchAll(/`([^`{]*)(?:\{(.*?)\})?`/g),
-  ].flatMap(
-    ([, parent, names]) => names?.split(", ").map((name) => parent + name) ?? parent!.split(", "),
-  );
-  const blocks = ignored.filter((name) => name.endsWith(".*")).map((name) => name.slice(0, -1));
+  const describedPaths = readDescribedPaths();
+  const ignoredPatterns = readIgnoredPatterns();
   for (const { path } of settings) {
-    const isIgnored = ignored.includes(path) || blocks.some((block) => path.startsWith(block));
-    assert.notEqual(described.has(path), isIgnored, path);
+    const isDescribed = describedPaths.has(path);
+    const isIgnored = ignoredPatterns.some((pattern) => matchesPattern(path, pattern));
+    assert.ok(isDescribed || isIgnored, `${path} is on neither page`);
+    assert.ok(!(isDescribed && isIgnored), `${path} is on both pages`);
   }
 });
 

@@ -70,7 +70,7 @@ export function allSettings(keys: Iterable<Key> = KEYS.values()): Key[] {
 }
 
 /** Returns a setting's description as a sentence, or "" if it has none. */
-export function describe({ metadata }: Key): string {
+export function getDescription({ metadata }: Key): string {
   return metadata.description === undefined ? "" : `${metadata.description}.`;
 }
 
@@ -84,7 +84,7 @@ export function renderSettingsPage(): string {
   for (const [block, keys] of keysByBlock) {
     page += `\n## ${block === "" ? "Top level" : `\`${block}\``}\n\n`;
     for (const key of keys)
-      page += `- \`${key.path}\`: ${describe(key)}\\\n  ${formatDetails(key)}\n`;
+      page += `- \`${key.path}\`: ${getDescription(key)}\\\n  ${formatDetails(key)}\n`;
   }
   return page;
 }
@@ -138,7 +138,9 @@ export function renderFlagsHelp(): string {
     else
       page +=
         usage +
-        explain(`${describe(key)} (${key.path}${defaultValue && `, default ${defaultValue}`})`);
+        explain(
+          `${getDescription(key)} (${key.path}${defaultValue && `, default ${defaultValue}`})`,
+        );
   }
   return `${page}\nAccepted for compatibility with Loki, without effect:\n${ignored}`;
 }
