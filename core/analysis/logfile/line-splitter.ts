@@ -17,8 +17,12 @@ export class LineSplitter {
   forcedSplits = 0;
   readonly #stream: ByteStream;
   #buffer: Uint8Array;
-  /** The bytes in [#batchEnd, #dataEnd) are buffered but have not been returned yet. */
+  /**
+   * The end of the last batch returned, where the next one starts. While a batch is being read, it
+   * is provisional until `#recordRead` returns true.
+   */
   #batchEnd = 0;
+  /** The end of the bytes that have been read into the buffer. */
   #dataEnd = 0;
   /** Whether the stream has ended. Unread bytes may remain in the buffer. */
   isEof = false;
@@ -32,8 +36,8 @@ export class LineSplitter {
 
   /**
    * Returns one or more lines, valid until the next call, or undefined at the end. The last line
-   * lacks its newline only at the end of input. It returns what is available without waiting for a
-   * full buffer.
+   * lacks its newline only at the end of input or if it is overlong. It returns what is available
+   * without waiting for a full buffer.
    */
   next(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     if (this.isEof) {
@@ -44,7 +48,7 @@ export class LineSplitter {
     this.#buffer.copyWithin(0, this.#batchEnd, this.#dataEnd);
     this.#dataEnd -= this.#batchEnd;
     this.#batchEnd = 0;
-    return this.#fill();
+    return this.#readBatch();
   }
 
   /** Pushes back the end of the last batch, so that the next batch starts with it. */
@@ -52,9 +56,11 @@ export class LineSplitter {
     this.#batchEnd -= bytes;
   }
 
-  #fill(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+  /** Reads until a newline arrives, the stream ends, or the line is too long to buffer. */
+  #readBatch(): Uint8Array | undefined | Promise<Uint8Array | undefined> {
     for (;;) {
-      if (this.#dataEnd === this.#buffer.length) {
+      const isBufferFull = this.#dataEnd === this.#buffer.length;
+      if (isBufferFull) {
         if (this.#dataEnd >= MAX_LINE_BYTES) {
           this.forcedSplits++;
           return this.#cutAt(this.#dataEnd);
@@ -64,24 +70,28 @@ export class LineSplitter {
       const size = this.#stream.read(this.#buffer.subarray(this.#dataEnd));
       // Avoid `await` for synchronous file reads, where its overhead would be significant.
       if (typeof size !== "number") {
-        return size.then((count) => (this.#onRead(count) ? this.#getBatch() : this.#fill()));
+        return size.then((count) => {
+          const isBatchReady = this.#recordRead(count);
+          return isBatchReady ? this.#getBatch() : this.#readBatch();
+        });
       }
-      if (this.#onRead(size)) return this.#getBatch();
+      const isBatchReady = this.#recordRead(size);
+      if (isBatchReady) return this.#getBatch();
     }
   }
 
-  /** Returns whether a batch is ready. */
-  #onRead(size: number): boolean {
-    const before = this.#dataEnd;
+  /** Accounts for newly read bytes, and returns whether they complete a batch. */
+  #recordRead(size: number): boolean {
+    const readStart = this.#dataEnd;
     this.#dataEnd += size;
     this.isEof = size === 0;
     if (this.isEof) {
       this.#batchEnd = this.#dataEnd;
       return true;
     }
-    const last = this.#buffer.subarray(before, this.#dataEnd).lastIndexOf(NEWLINE);
-    this.#batchEnd = before + last + 1;
-    return last >= 0;
+    const lastNewline = this.#buffer.subarray(readStart, this.#dataEnd).lastIndexOf(NEWLINE);
+    this.#batchEnd = readStart + lastNewline + 1;
+    return lastNewline >= 0;
   }
 
   #getBatch(): Uint8Array | undefined {
