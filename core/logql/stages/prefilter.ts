@@ -50,7 +50,8 @@ export class Prefilter {
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
     if (this.#isDisabled || base.has(this.#id) || this.#mayComeFromMetadata(block)) return;
     this.#rowsTested += selection.count;
-    selection.narrow(block, this.#predicate, true);
+    const keepMatches = true;
+    selection.narrow(block, this.#predicate, keepMatches);
     this.#rowsPassed += selection.count;
   }
 
@@ -84,11 +85,8 @@ export function createPrefilters(
   const prefilters: Prefilter[] = [];
   let mayBeEscaped = false;
   for (const stage of stages) {
-    const { values, isNeutral } = TRAITS[stage.kind];
-    // `values` is set for the parsers that leave the line unchanged. After any other stage that
-    // adds labels or changes the line, a value may be absent from the stored line.
-    if (values === undefined && !isNeutral) break;
-    mayBeEscaped ||= values === "escaped";
+    if (!keepsValuesSearchable(stage)) break;
+    mayBeEscaped ||= unescapesValues(stage);
     if (stage.kind !== "label-filter") continue;
     for (const { name, literals } of findRequiredLiterals(stage.filter)) {
       const predicate = createLinePredicate(literals, search, mayBeEscaped);
@@ -98,6 +96,18 @@ export function createPrefilters(
   for (const predicate of createFieldPrefilters(stages))
     prefilters.push(new Prefilter(predicate.name, names.id(predicate.name), predicate));
   return prefilters;
+}
+
+/** Whether every extracted label value can still be found in the stored line after this stage. */
+function keepsValuesSearchable({ kind }: LokiStage): boolean {
+  const onlyExtractsFromLine = TRAITS[kind].values !== undefined;
+  const onlyDropsRowsOrLabels = TRAITS[kind].isNeutral === true;
+  return onlyExtractsFromLine || onlyDropsRowsOrLabels;
+}
+
+/** Whether the stage decodes backslash escapes, as `json` and `logfmt` do. */
+function unescapesValues({ kind }: LokiStage): boolean {
+  return TRAITS[kind].values === "escaped";
 }
 
 /** A row can pass only if the value of the label `name` contains one of `literals`. */
@@ -115,12 +125,19 @@ function findRequiredLiterals(filter: LabelFilter): RequiredLiterals[] {
   if (name.startsWith("__")) return [];
   if (op === "=") return [{ name, literals: [value] }];
   if (op !== "=~") return [];
-  return [{ name, literals: simplifyRegex(value, "label").flatMap(getLiterals) }];
+  const literals: string[] = [];
+  for (const alternative of simplifyRegex(value, "label")) {
+    const required = getLiterals(alternative);
+    // An alternative without known literals could match any line.
+    if (required === undefined) return [];
+    literals.push(...required);
+  }
+  return [{ name, literals }];
 }
 
-/** Returns literals of which a matching value must contain one, or `[""]` if none is known. */
-function getLiterals(filter: Simplified<"label">): readonly string[] {
-  return filter.kind === "regex" ? (filter.regex.literalSets()[0] ?? [""]) : [filter.literal];
+/** Returns literals of which a matching value must contain one, or undefined if none is known. */
+function getLiterals(filter: Simplified<"label">): readonly string[] | undefined {
+  return filter.kind === "regex" ? filter.regex.literalSets()[0] : [filter.literal];
 }
 
 /** Returns undefined if a literal has no searchable part. */
