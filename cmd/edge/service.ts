@@ -7,20 +7,23 @@
 import { bunSearch } from "../../adapters/runtime/bun/byte-search.ts";
 import { systemRandom } from "../../adapters/runtime/bun/random.ts";
 import { workerClock as clock } from "../../adapters/runtime/web/clock.ts";
+import type { Config } from "../../core/config/config.ts";
+import type { LoadedConfig } from "../../core/config/load.ts";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
+import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
 import { limitPageBytes } from "../../core/query/engine/pagination.ts";
 import { Querier } from "../../core/query/engine/querier.ts";
-import type { Services } from "../../core/server/http/services.ts";
+import type { Admin, IngesterAdmin, Services } from "../../core/server/http/services.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { deleteRoutes } from "../../core/server/routes/delete-routes.ts";
 import { httpSettings } from "../../core/server/settings/http-settings.ts";
 import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
 import { TenantLimits } from "../../core/server/settings/tenant-limits.ts";
-import { createLogger } from "../../core/server/telemetry/logger.ts";
+import { createLogger, type LineLogger } from "../../core/server/telemetry/logger.ts";
 import { FAMILIES } from "../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { ActiveDeletes } from "../../core/storage/deletes/active-deletes.ts";
@@ -68,12 +71,7 @@ export async function openEdgeService(
   const tenantLimits = new TenantLimits(loaded, createBindingReader(bindings));
   await tenantLimits.reload();
   const metrics = new Metrics(FAMILIES);
-  const logger = createLogger({
-    clock,
-    level: config.text("server.log_level") as "info",
-    format: config.text("server.log_format") as "logfmt",
-    write: (line) => console.log(line),
-  });
+  const logger = createConsoleLogger(config);
   const store = new KeepAliveStore(await openStore(bindings, logger), inFlight);
   const settings = {
     ...httpSettings(loaded),
@@ -87,29 +85,15 @@ export async function openEdgeService(
     logger,
     meter: metrics,
   });
-  const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
-  metrics.onPrint((meter) => memory.report(meter));
-  // The bucket is opened without a schema first, because discovering the schema requires reading
-  // it.
-  const schemaless = new Bucket({
-    objects: store,
-    codecs,
-    clock,
-    limits: new EdgeLimits(tenantLimits),
-    logger,
-    meter: metrics,
-    // Chunk keys are used as object names without encoding.
-    form: "plain",
-    indexPrefix: "index/",
-    uploader: `worker-${clock.now()}`,
-    memory,
-    segments: { enabled: config.bool("storage_config.index_segments"), cacheBytes: CACHE_BYTES },
-    cacheBytes: CACHE_BYTES,
-    keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_TTL_MS },
-  });
+
+  // Discovering the schema requires an open bucket, so the bucket gets limits that ignore the
+  // schema. The limits for everything else also forbid metadata that the schema cannot store.
+  const bucketLimits = new EdgeLimits(tenantLimits);
+  const schemaless = openBucket(store, config, { limits: bucketLimits, logger, metrics });
   const discoveredSchema = schema === undefined ? await discoverSchema(schemaless) : undefined;
   const bucket = schemaless.withSchema(schema ?? discoveredSchema!);
   const limits = new EdgeLimits(tenantLimits, discoveredSchema);
+
   const deleteRequests = new BucketDeleteRequests({ objects: store, clock, logger });
   const sharedDeps = { limits, clock, logger, metrics };
   const activeDeletes = new ActiveDeletes({
@@ -118,15 +102,7 @@ export async function openEdgeService(
     meter: metrics,
     search: bunSearch,
   });
-  const querier = new Querier({
-    sources: [new FilteredSource(bucket.source, activeDeletes)],
-    limits,
-    clock,
-    search: bunSearch,
-    fetch: PREFETCH_LIMITS,
-    taskBytes: PREFETCH_LIMITS.bytes / 2,
-    workers: inlineExchange({ codecs, search: bunSearch, clock }),
-  });
+  const querier = createQuerier(bucket, activeDeletes, limits);
   const jobs = new ScheduledJobs({
     config,
     bucket,
@@ -135,42 +111,18 @@ export async function openEdgeService(
     logger,
     meter: metrics,
   });
+
   const services: Services = {
     ...sharedDeps,
     codecs,
     authMiddleware,
-    distributor: new Distributor({
-      pusher: new Inbox({ objects: store, clock, random: systemRandom }),
-      limits,
-      clock,
-      codecs,
-      logger,
-      meter: metrics,
-      maxDecompressedBytes: settings.maxDecompressedPushBytes,
-    }),
+    distributor: createDistributor(store, sharedDeps),
     query: withPagination(querier),
     listTenants: () => new Buckets([bucket]).tenants(),
-    // There is no real ingester: a flush stores the staged pushes, and there is nothing to shut
-    // down.
-    ingester: {
-      flush: async () => {
-        await jobs.run({ compacts: false });
-        return "done";
-      },
-      shutdown: async () => false,
-    },
+    ingester: createIngesterAdmin(jobs),
     limitsPage: createLimitsPage(loaded, tenantLimits),
     ...(config.bool("page.enabled") && { page: createUiSource(config, logger) }),
-    admin: {
-      ready: () => ({ ok: true, text: "ready" }),
-      config: loaded.text,
-      services: () => [],
-      logLevel: () => logger.level,
-      setLogLevel: (level) => {
-        logger.level = level;
-      },
-      build: BUILD,
-    },
+    admin: createAdmin(loaded, logger),
   };
   const routes = deleteRoutes({
     requests: deleteRequests,
@@ -187,6 +139,99 @@ export async function openEdgeService(
     // header.
     fetch: async (request) => await app.fetch(new Request(request)),
     runJobs: (options) => jobs.run(options),
+  };
+}
+
+interface SharedDeps {
+  readonly limits: EdgeLimits;
+  readonly logger: LineLogger;
+  readonly metrics: Metrics;
+}
+
+function createConsoleLogger(config: Config): LineLogger {
+  return createLogger({
+    clock,
+    level: config.text("server.log_level") as "info",
+    format: config.text("server.log_format") as "logfmt",
+    write: (line) => console.log(line),
+  });
+}
+
+/** Opens the bucket with its caches. It is read-only until it is given a schema. */
+function openBucket(
+  store: ObjectStore,
+  config: Config,
+  { limits, logger, metrics }: SharedDeps,
+): Bucket {
+  const memory = new MemoryCache(CACHE_BYTES + INDEX_BYTES);
+  metrics.onPrint((meter) => memory.report(meter));
+  return new Bucket({
+    objects: store,
+    codecs,
+    clock,
+    limits,
+    logger,
+    meter: metrics,
+    // Chunk keys are used as object names without encoding.
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: `worker-${clock.now()}`,
+    memory,
+    segments: { enabled: config.bool("storage_config.index_segments"), cacheBytes: CACHE_BYTES },
+    cacheBytes: CACHE_BYTES,
+    keeping: { readersBytes: INDEX_BYTES, listingMs: LISTING_TTL_MS },
+  });
+}
+
+function createQuerier(bucket: Bucket, activeDeletes: ActiveDeletes, limits: EdgeLimits): Querier {
+  return new Querier({
+    sources: [new FilteredSource(bucket.source, activeDeletes)],
+    limits,
+    clock,
+    search: bunSearch,
+    fetch: PREFETCH_LIMITS,
+    taskBytes: PREFETCH_LIMITS.bytes / 2,
+    workers: inlineExchange({ codecs, search: bunSearch, clock }),
+  });
+}
+
+/** Creates a distributor that stages pushes in the bucket instead of sending them to ingesters. */
+function createDistributor(
+  store: ObjectStore,
+  { limits, logger, metrics }: SharedDeps,
+): Distributor {
+  return new Distributor({
+    pusher: new Inbox({ objects: store, clock, random: systemRandom }),
+    limits,
+    clock,
+    codecs,
+    logger,
+    meter: metrics,
+    maxDecompressedBytes: MAX_PUSH_BYTES,
+  });
+}
+
+/** There is no real ingester: a flush stores the staged pushes, and a shutdown does nothing. */
+function createIngesterAdmin(jobs: ScheduledJobs): IngesterAdmin {
+  return {
+    flush: async () => {
+      await jobs.run({ compacts: false });
+      return "done";
+    },
+    shutdown: async () => false,
+  };
+}
+
+function createAdmin(loaded: LoadedConfig, logger: LineLogger): Admin {
+  return {
+    ready: () => ({ ok: true, text: "ready" }),
+    config: loaded.text,
+    services: () => [],
+    logLevel: () => logger.level,
+    setLogLevel: (level) => {
+      logger.level = level;
+    },
+    build: BUILD,
   };
 }
 
