@@ -1,6 +1,7 @@
 /**
- * The `lokits doctor` checks that Alertmanagers and remote write endpoints are reachable and accept
- * the ruler's credentials. Only GET requests are sent, so no alerts or samples are delivered.
+ * Tests, for `lokits doctor`, whether the ruler can reach its receivers (Alertmanagers and remote
+ * write endpoints) and whether they accept its credentials. Only GET requests are sent, so no
+ * alerts or samples are delivered.
  */
 import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Config } from "../../../core/config/config.ts";
@@ -14,6 +15,7 @@ import { readTenantSettings } from "../../../core/ruler/settings.ts";
 import { ReceiverClient } from "../../server/ruler/receiver-client.ts";
 import { failure, ok, type Probe, warning } from "./probe.ts";
 
+/** Returns a probe for each Alertmanager and remote write endpoint. Webhooks are not probed. */
 export function receiverProbes(config: Config): Probe[] {
   try {
     const { alertTargets, writeTargets } = readTenantSettings(config);
