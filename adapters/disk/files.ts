@@ -6,9 +6,9 @@ import { promisify } from "node:util";
 import { Unavailable } from "../../core/model/errors.ts";
 
 /**
- * On Linux, a write with O_DSYNC is as durable as a write and an fdatasync, and takes one trip to
- * the thread pool instead of two. On macOS it would not flush the drive's cache, and Deno does not
- * promise to pass the flag on.
+ * Whether a write with O_DSYNC is as durable as a write and an fdatasync. Using the flag saves one
+ * of two trips to the thread pool. On macOS it would not flush the drive's cache, and Deno does not
+ * promise to pass it on.
  */
 export const HAS_SYNCED_WRITES = process.platform === "linux" && !("Deno" in globalThis);
 

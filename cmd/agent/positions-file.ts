@@ -63,8 +63,8 @@ export function getPositionsLocation(settings: Item): PositionsLocation {
 }
 
 /**
- * Returns an unlock function. Throws if another agent holds the lock or the directory cannot be
- * created.
+ * Creates and locks the queue directory, and returns the function that unlocks it. Throws if
+ * another agent holds the lock or the directory cannot be created.
  */
 export function lockPositions({ folder }: PositionsLocation): () => void {
   try {

@@ -44,7 +44,7 @@ export const SUBCOMMAND_NAMES: Readonly<Record<string, readonly string[]>> = {
   completion: ["bash", "zsh", "fish"],
 };
 
-/** Describes every command, followed by those of its actions that have their own definition. */
+/** Describes every command, followed by those of its subcommands that have their own definition. */
 export async function describeCommands(): Promise<CommandDescription[]> {
   const { describeCommand } = await import("./help/command-descriptions.ts");
   const descriptions: CommandDescription[] = [];

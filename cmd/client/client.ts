@@ -143,7 +143,7 @@ export class Client {
   }
 }
 
-/** Returns a line to append to the message of a 401, and "" for any other status. */
+/** For status 401, returns a line that names the flags to pass. Otherwise returns "". */
 export function authHint(status: number, body: string): string {
   if (status !== 401) return "";
   if (body.includes("no org id")) return "\nname the tenant with --org-id (LOKI_ORG_ID)";

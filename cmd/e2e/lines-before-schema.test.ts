@@ -1,7 +1,6 @@
 /**
- * The storage schema is a list of periods, each with a start date, and new users often set the
- * first one to today. Tests that lines older than that date, once accepted, can still be queried
- * after a flush.
+ * Tests that accepted lines can be queried after a flush even if they are older than the first
+ * period of the storage schema. New users often set that period's start date to today.
  */
 import assert from "node:assert/strict";
 import { readdir, rm, writeFile } from "node:fs/promises";

@@ -1,6 +1,6 @@
 /**
- * Loki 3 has a second syntax for configuring storage, `storage_config.object_store`, which
- * `use_thanos_objstore` enables. Tests that a server configured this way stores its lines there.
+ * Tests that a server stores its lines where `storage_config.object_store` says. That block is Loki
+ * 3's second syntax for configuring storage, and `use_thanos_objstore` enables it.
  */
 import assert from "node:assert/strict";
 import { readdir, writeFile } from "node:fs/promises";

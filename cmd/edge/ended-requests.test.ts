@@ -1,6 +1,6 @@
 /**
- * Cloudflare cancels a request's pending I/O when the request ends. These tests check that other
- * requests to the worker do not hang when they depend on that I/O.
+ * Tests that a request to the serverless worker does not hang on I/O that another request started.
+ * Cloudflare cancels a request's pending I/O when that request ends.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

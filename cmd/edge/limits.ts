@@ -60,7 +60,7 @@ export class EdgeLimits implements LimitsProvider {
   }
 }
 
-/** Scan prefetch limits; a worker has six concurrent connections. */
+/** Limits the reads (`spans`) and bytes in flight for a query. A worker has six connections. */
 export const PREFETCH_LIMITS = { spans: 6, bytes: 8 * MB };
 /** The memory budget for open index files. */
 export const INDEX_BYTES = 16 * MB;

@@ -5,8 +5,8 @@ import manifest from "../../package.json" with { type: "json" };
 export const VERSION: string = manifest.version;
 
 /**
- * Grafana enables features by `version`, so it is the version of the compatible Loki API. The
- * lokits version is in `revision`.
+ * The build information. `version` is that of the compatible Loki API, because Grafana uses it to
+ * decide which features to enable. The lokits version is in `revision`.
  */
 export const BUILD: BuildInfo = {
   version: "2.9.1",

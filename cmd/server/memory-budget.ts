@@ -1,7 +1,6 @@
 /**
- * Derives a server's memory budget from its memory limit and its roles, and keeps it in line with
- * the memory that the process really uses. Each consumer of memory (a holder) may have a guaranteed
- * share, which the others cannot take, and a maximum.
+ * Divides a server's memory among its consumers, such as caches, pushes and queries, and adjusts
+ * that budget to the memory that the process really uses.
  */
 
 import { every, watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
@@ -20,6 +19,10 @@ const RUNTIME_BYTES = 120 << 20;
 const RESERVABLE_FRACTION = 0.6;
 const MIN_CAPACITY_BYTES = 32 << 20;
 
+/**
+ * Derives the budget from the memory limit and the roles. Each consumer (a "holder") may have a
+ * maximum, and a guaranteed share that the others cannot take.
+ */
 export function createMemoryBudget(
   config: Config,
   roles: readonly Role[],
@@ -59,8 +62,8 @@ const CHECK_FRACTION = 1 / 32;
 const UPDATE_INTERVAL_MS = 500;
 
 /**
- * Collects garbage near the limit, and accounts for the memory that no task reserves, until the
- * signal aborts.
+ * Monitors memory use until the signal aborts. It collects garbage near the limit, and charges the
+ * budget for memory that is in use but that no task has reserved.
  */
 export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   const limitBytes = memoryLimit();

@@ -27,7 +27,7 @@ import { sharesRings } from "./cluster/rings.ts";
 import { resolveRoles } from "./cluster/roles.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
 
-/** Each message is the one that start-up would fail with. */
+/** The error messages with which startup would fail. */
 export interface StartProblems {
   /** Problems that make `-verify-config` fail. */
   readonly errors: readonly string[];

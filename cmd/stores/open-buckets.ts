@@ -1,8 +1,9 @@
 /**
- * Opens buckets from a --store address or a configuration file. A store is raw object storage, and
- * a `Bucket` reads and writes Loki's chunks and index in one store. A configuration may use
- * different stores for different schema periods; `Buckets` combines them. Without a configuration,
- * the schema is discovered from the contents.
+ * Opens stored logs from a --store address or a configuration file. Without a configuration, the
+ * schema is discovered from the contents.
+ *
+ * A `Bucket` reads and writes Loki's chunks and index in one object store. `Buckets` combines
+ * several, because each schema period may use a different store.
  */
 
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";

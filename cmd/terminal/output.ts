@@ -98,7 +98,7 @@ let isFirstWrite = true;
 /** A write of this size fits an empty pipe, and so does not block. */
 const MAX_DIRECT_CHARS = 1024;
 
-/** Raw output is not escaped, even on a terminal. */
+/** Returns the function that writes to stdout. Raw mode escapes nothing, even on a terminal. */
 export function getWriter(mode: OutputMode): (text: string) => Promise<void> {
   return mode === "raw" ? writeUnescaped : writeStdout;
 }

@@ -5,7 +5,7 @@ import { formatTime } from "../../core/lib/go/time-layout.ts";
 import { escapeForTerminal } from "../platform/terminal-escape.ts";
 import { localZone } from "./timezone.ts";
 
-/** Adds a timestamp prefix, in the format of logcli and Go's log package. */
+/** Prints a message after a timestamp, in the format of logcli and Go's log package. */
 export function logToStderr(text: string): void {
   console.error(`${formatTime(systemClock.now(), "2006/01/02 15:04:05", localZone())} ${text}`);
 }

@@ -1,4 +1,4 @@
-/** Prints rows of cells as a text table. */
+/** Formats rows of cells as the lines of a text table. */
 
 /**
  * Each column is as wide as its widest cell. A title with a leading space right-aligns its column.

@@ -1,4 +1,7 @@
-/** The gRPC client. `@grpc/grpc-js` interoperates with Go peers on both Bun and Node. */
+/**
+ * The gRPC client for calls to other cluster members. It uses `@grpc/grpc-js`, which interoperates
+ * with Go peers on both Bun and Node.
+ */
 import { isIP } from "node:net";
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 import {

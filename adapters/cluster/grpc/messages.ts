@@ -1,4 +1,4 @@
-/** Passes messages through grpc-js as raw bytes, and iterates over message streams. */
+/** Helpers with which the gRPC client and server exchange raw message bytes with grpc-js. */
 import type { Readable } from "node:stream";
 
 export function toBuffer(bytes: Uint8Array): Buffer {
@@ -13,7 +13,10 @@ export function toBytes(buffer: Buffer): Uint8Array {
   return new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
 }
 
-/** Ending the iteration leaves the stream open, because the other direction may still be in use. */
+/**
+ * Yields the incoming messages of a call. Ending the iteration leaves the stream open, because the
+ * other direction may still be in use.
+ */
 export async function* readMessages(stream: Readable): AsyncGenerator<Uint8Array> {
   for await (const message of stream.iterator({ destroyOnReturn: false })) yield message;
 }

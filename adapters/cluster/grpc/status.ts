@@ -1,12 +1,12 @@
 /**
- * Converts between errors and gRPC status trailers: a code, a message, and
- * `grpc-status-details-bin`, which repeats both and adds details. Loki's distributor recognises a
- * rejected push only by those details.
+ * Converts errors to and from the status that ends a gRPC call. Besides a code and a message, a
+ * status may have details. Loki's distributor recognises a rejected push only by those details.
  */
 import { Metadata } from "@grpc/grpc-js";
 import { ProtoReader, ProtoWriter } from "../../../core/lib/bytes/proto.ts";
 import { RPC_CODES, type RpcDetail, RpcFailure } from "../../../core/ports/rpc.ts";
 
+/** The trailer that carries the details. It also repeats the code and the message. */
 const DETAILS_KEY = "grpc-status-details-bin";
 /** The protobuf field numbers of `google.rpc.Status`, which that trailer holds. */
 const STATUS_FIELD = { code: 1, message: 2, details: 3 };

@@ -66,6 +66,7 @@ export class SocketStream implements GossipStream {
   }
 }
 
+/** Wraps a socket error, adding the address to its message. */
 export function unavailable(address: string, cause: Error): Unavailable {
   return new Unavailable(`${address}: ${cause.message}`, { cause });
 }

@@ -120,8 +120,8 @@ function compressBlock(encoding: Encoding, bytes: Uint8Array): Uint8Array | unde
 }
 
 /**
- * Returns codecs that prefer `compressBlock`. Its frames have no checksum, so use them only for
- * formats that store their own, as chunks and index segments do.
+ * Returns codecs that use Bun's own, cheaper zstd call where possible. Its output has no checksum,
+ * so use them only for formats that store their own, as chunks and index segments do.
  */
 export function withBlockCompression(codecs: Codecs): Codecs {
   return {

@@ -1,10 +1,10 @@
 /**
- * Terminates TLS and forwards plain bytes to the HTTP server over loopback. Bun's HTTP server can
- * neither expose client certificates nor reload its own; `node:tls` does both.
+ * Terminates TLS and forwards plain bytes to the HTTP server over loopback. Unlike Bun's HTTP
+ * server, `node:tls` can expose client certificates and reload the server's certificate.
  *
- * The proxy's source port identifies the client of a request. Nothing is added to the byte stream,
- * so nothing can be forged. Another local process can reach the loopback port, but not from a
- * source port that the proxy holds, so it is rejected.
+ * The HTTP server identifies a client by the source port of the proxy's connection. Nothing is
+ * added to the byte stream, so nothing can be forged. A local process that connects directly is
+ * rejected, because its source port is not one of the proxy's.
  */
 import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { type AddressInfo, connect, type Socket } from "node:net";

@@ -1,6 +1,6 @@
 /**
- * WebSocket client and server for Node and Deno, using `ws`: Node has no server, and its client
- * accepts no certificates.
+ * The WebSocket client and server for Node and Deno. They use the `ws` package, because Node has no
+ * built-in WebSocket server, and its client has no certificate options.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -29,7 +29,7 @@ export async function nodeWebSocket(url: string, options: SocketOptions): Promis
   return socket as unknown as WebSocket;
 }
 
-/** The WebSockets of one server. */
+/** Accepts the WebSocket connections of one HTTP server, and closes them at shutdown. */
 export class ServedSockets {
   readonly #server = new WebSocketServer({ noServer: true, maxPayload: MAX_FRAME_BYTES });
 

@@ -2,11 +2,7 @@
  * The agent's source for log files: tails every file that matches a target's `__path__` glob.
  *
  * A single loop expands the globs (`FileMatcher`), starts a tailer for each new file
- * (`TailerManager`), and reads one block from each file that is due, so that a large file cannot
- * starve the others. A file's poll interval doubles, up to a limit, while the file is idle. After a
- * rotation, the old file is "drained": it is read until it has been idle for `DRAIN_MS`. The new
- * file is not read until its `predecessor` has been read to the end, which keeps lines in order.
- * Compressed files are read by background tasks.
+ * (`TailerManager`), and reads the files in turn. Compressed files are read by background tasks.
  */
 import { existsSync, readFileSync } from "node:fs";
 import { FileMoved } from "../../../adapters/disk/tailed-file.ts";
@@ -148,7 +144,11 @@ export class FileSource implements Source {
     }
   }
 
-  /** Reads one block of each file that is due, and returns the time of the next poll. */
+  /**
+   * Reads the files that are due, and returns the time of the next poll. Only one block of each is
+   * read, so that a large file cannot starve the others. While a file is idle, its poll interval
+   * doubles, up to a limit.
+   */
   async #pollFiles(signal: AbortSignal): Promise<number> {
     const { clock, processor, isOneShot } = this.#deps;
     const tailers = this.#tailers.all;
@@ -161,6 +161,7 @@ export class FileSource implements Source {
       // Files that are nearly due are read now, which saves a wake-up.
       if (tailer.nextPollMs > now + min / 2 || (isOneShot && tailer.hasCaughtUp)) continue;
       if (signal.aborted) break;
+      // After a rotation, the old file is read to its end first, which keeps lines in order.
       if (tailer.predecessor?.hasCaughtUp === false) continue;
       tailer.predecessor = undefined;
       const pausedUntilMs = tailer.targets.reduce(
@@ -227,7 +228,10 @@ export class FileSource implements Source {
     }
   }
 
-  /** Handles rotation and removal once a file has been read to its current end. */
+  /**
+   * Handles rotation and removal once a file has been read to its current end. A rotated file is
+   * "drained": it is read until it has been idle for `DRAIN_MS`.
+   */
   #handleEndOfFile(tailer: FileTailer, isQuiet: boolean): void {
     const { file, name, drainUntilMs } = tailer;
     const targets = this.#matcher.files.get(name);

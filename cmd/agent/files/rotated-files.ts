@@ -1,10 +1,10 @@
 /**
- * Finds the rotated files of a log that may still have unread lines, and "adopts" them: opens them
+ * Finds the rotated files of a log that may still have unread lines. Each one is "adopted": opened
  * at the right offset, to be read under the log's name.
  *
- * After rotation by rename, the files to adopt are the original file, under any name in the
- * directory, and any files that held the log's name later. After copy-truncate, they are the copy,
- * recognised by content, and any later copies.
+ * If the log was rotated by renaming, the original is found under any name in the directory. If it
+ * was copied and truncated, the copy is recognised by its content. In both cases, the files of
+ * later rotations are adopted too.
  */
 
 import { readdirSync, realpathSync, type Stats } from "node:fs";

@@ -13,7 +13,9 @@ import type { Destination, EntryProcessor } from "../../../core/agent/processor.
 import { checkSparseFile, detectTextEncoding, HEAD_BYTES } from "./detect-encoding.ts";
 import { LineSplitter } from "./line-splitter.ts";
 
-/** A job and its labels, with the globs (`path`, `exclude`) that select its files. */
+/**
+ * A set of files to tail, selected by the globs `path` and `exclude`, with their job and labels.
+ */
 export interface FileTarget extends Destination {
   readonly path: string;
   readonly exclude: string;
@@ -27,7 +29,7 @@ export interface FileTarget extends Destination {
 /** A file with more unread bytes than this counts as having a backlog. */
 const BACKLOG_BYTES = 16 << 20;
 
-/** Adds the `filename` label, and deduplicates targets with the same job and labels. */
+/** Returns the distinct pairs of job and labels for a file's lines, with `filename` added. */
 export function buildDestinations(name: string, targets: readonly FileTarget[]): Destination[] {
   const isFirst = (target: FileTarget) =>
     targets.find(({ job, labels }) => job === target.job && labels.text === target.labels.text) ===

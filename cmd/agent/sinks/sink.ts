@@ -1,6 +1,6 @@
 /**
- * A sink receives the agent's batches. It queues them, sends them directly, stores them in a bucket
- * or discards them.
+ * The interface of sinks, which receive the lines that the log-shipping agent has read. There are
+ * four kinds: a disk queue, direct sending, a bucket, and a dry run that discards the lines.
  */
 import type { AgentConfig } from "../../../core/agent/config/config.ts";
 import type { Position } from "../../../core/agent/positions.ts";

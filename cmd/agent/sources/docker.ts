@@ -1,8 +1,9 @@
 /**
  * The agent's `docker_sd_configs` source: streams container logs from the Docker daemon. It lists
  * the containers at every refresh interval, and keeps one log request open for each running
- * container that relabelling does not drop. A container's read position is a timestamp, saved under
- * the key `cursor-<id>` as in promtail. Recording an empty position deletes the key.
+ * container that relabelling does not drop.
+ *
+ * A container's read position is a timestamp, saved under the key `cursor-<id>` as in promtail.
  */
 import { asItems, asMillis, asString, asStrings } from "../../../core/agent/config/values.ts";
 import { Entry } from "../../../core/agent/entry.ts";
@@ -141,6 +142,7 @@ export class DockerSource implements Source {
       // may match again, and its log must not be resent.
       if (state.unreadFromNs > 0n && (await this.#probe(state, signal)) !== "deleted") continue;
       this.#containers.delete(id);
+      // Recording an empty position deletes the key.
       processor.recordPosition(`cursor-${id}`, { offset: "", mark: "" });
     }
   }

@@ -1,7 +1,6 @@
 /**
  * The agent's `journal` source, which reads the systemd journal. It runs `journalctl`, because the
- * journal files have no stable format. In a saved position, `offset` is a journal cursor, and
- * `mark` says whether the entry at that cursor has been read.
+ * journal files have no stable format.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -30,6 +29,7 @@ export class JournalSource implements Source {
   readonly #positionKey: string;
   readonly #filters: readonly string[];
   readonly #sinceSeconds: number;
+  /** `offset` is a journal cursor, and `mark` says whether the entry there has been read. */
   #position: Position | undefined;
   #followFlags: readonly string[];
   /** Numbers the entries. The number stands in for a byte offset, to order them. */

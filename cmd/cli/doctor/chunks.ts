@@ -1,6 +1,6 @@
 /**
- * The `lokits doctor` check that stored data is readable. For each schema period it picks one chunk
- * from the newest index table, then downloads and decodes it.
+ * Checks for `lokits doctor` whether stored data is readable. For each schema period it picks one
+ * chunk from the newest index table, then downloads and decodes it.
  */
 
 import { labelValue } from "../../../core/lib/labels/labels.ts";

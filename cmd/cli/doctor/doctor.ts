@@ -1,6 +1,6 @@
 /**
- * `lokits doctor`: checks a server configuration against the services that it refers to, or a
- * running server. This file parses the flags and prints the findings; run-checks.ts runs them.
+ * `lokits doctor`: diagnoses either a running server, or a configuration and the services that it
+ * names. This file parses the flags and prints the findings; run-checks.ts runs the checks.
  */
 import { type ArgsDef, defineCommand } from "citty";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";

@@ -1,6 +1,6 @@
 /**
- * The `lokits doctor` checks that the configured cluster components and memcached servers can be
- * resolved and reached.
+ * Checks for `lokits doctor` whether the configured services can be reached: other cluster
+ * components, memcached servers and the OpenID Connect provider.
  */
 
 import { once } from "node:events";
@@ -133,7 +133,7 @@ function hostAndPort(address: string): string {
   return `${hostname}:${port || (protocol === "https:" ? 443 : 80)}`;
 }
 
-/** Loads the identity provider's metadata, as the first login would. */
+/** Checks that the identity provider's metadata can be loaded, as the first login requires. */
 export function oidcProbes(config: Config): Probe[] {
   if (!acceptsOidc(config)) return [];
   const run = async () => {

@@ -59,7 +59,7 @@ export async function* runChecks(
   yield* runProbes(probes, options);
 }
 
-/** Runs the probes of `--addr` in the same way. */
+/** Like `runChecks`, but examines the server at `--addr` instead of a configuration. */
 export function checkRunningServer(client: Client, options: CheckOptions): AsyncGenerator<Finding> {
   return runProbes(runningServerProbes(client), options);
 }

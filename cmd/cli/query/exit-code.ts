@@ -43,7 +43,7 @@ export function isStrictGate(flags: Flags): boolean {
   return flags.isEnabled("fail-on-match") && flags.isEnabled("fail-on-empty");
 }
 
-/** Gives the error exit code 3 if a --fail-on flag is set. */
+/** If a --fail-on flag is set, wraps any error but a UsageError so that the CLI exits with 3. */
 export function withExitCode(flags: Flags, error: unknown): unknown {
   return !isGate(flags) || error instanceof UsageError
     ? error

@@ -1,10 +1,9 @@
 /**
- * `lokits query ERROR build.log --fail-on-match` passes a CI job when nothing matches. That would
- * be a false pass if the query was unable to see the errors, so this file looks for such blind
- * spots.
+ * Guards against false passes of `lokits query --fail-on-match` on files. An empty result passes a
+ * CI job, so this file looks for "blind spots": reasons why the query could have missed lines.
  *
- * It adds the checks that are specific to files to the general ones of gate-check.ts: text obscured
- * by colour codes, JSON escapes or UTF-16, and hidden files that were skipped.
+ * It runs the general checks of gate-check.ts. It also looks for skipped hidden files, and for text
+ * obscured by colour codes, JSON escapes or UTF-16.
  */
 
 import { printMatchers } from "../../../core/lib/labels/matcher.ts";

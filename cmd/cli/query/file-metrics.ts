@@ -1,8 +1,6 @@
 /**
- * Runs metric queries and --explain on local files. Unless the user gives a time range, a query
- * covers the files' "span", from their earliest to their latest timestamp. The default step is
- * chosen so that each line is counted once. This module is loaded on demand, because it needs the
- * full querier, which a simple line search does not.
+ * Runs metric queries and --explain on local files. This module is loaded on demand, because it
+ * imports the full querier, which a simple line search does not need.
  */
 
 import type { TimeSpan } from "../../../core/analysis/logfile/time-span.ts";
@@ -31,6 +29,10 @@ import {
   type UserQuery,
 } from "./user-query.ts";
 
+/**
+ * Runs a metric query. The default time range is the files' "span", from their earliest to their
+ * latest timestamp. The default step is chosen so that each line is counted once.
+ */
 export async function queryFileMetrics(
   expr: Expr,
   userQuery: UserQuery,

@@ -239,7 +239,7 @@ function preferredReadBytes({ isMetricQuery, isTextSearch }: InputFilesOptions):
 
 let selectThread: typeof import("./select-thread.ts") | undefined;
 
-/** Loads the code for threads only once a search needs it. */
+/** Finds the matching lines of a block on a worker thread, whose code is loaded on first use. */
 export const selectWorker: SelectWorker = async (task) => {
   selectThread ??= await import("./select-thread.ts");
   return await selectThread.runOnThread(task);

@@ -36,7 +36,10 @@ export class ServerDiagnostics implements Diagnostics {
   }
 }
 
-/** Returns a response that fetches its pages as it is read. Its `lines` have each entry once. */
+/**
+ * Returns a response that fetches its pages as it is read. Pages may overlap, but `lines` yields
+ * each entry only once.
+ */
 export function createPagedResponse(
   client: Client,
   userQuery: BoundedQuery,

@@ -1,9 +1,7 @@
 /**
- * Implements `lokits query` for local files and piped input. The user's input is either LogQL or a
- * grep-style "plain search", which is converted to LogQL. This file opens the inputs, adapts the
- * query to their format, and prints the matches or counts. With --fail-on-match, an empty result
- * passes a CI job, so it is checked for "blind spots": reasons why the query could have missed
- * lines.
+ * Implements `lokits query` for local files and piped input. It opens the inputs, adapts the query
+ * to their format, and prints the matches or counts. A grep-style text search ("plain search") is
+ * converted to LogQL first.
  */
 
 import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
@@ -128,6 +126,7 @@ export async function searchFiles(
     if (found === 0 && flags.isEnabled("fail-on-match")) {
       const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
+      // An empty result passes a CI job, so check whether the query could have missed lines.
       const { findFileBlindSpot } = await import("./file-gate-check.ts");
       const { reportBlindSpot } = await import("./gate-check.ts");
       reportBlindSpot(

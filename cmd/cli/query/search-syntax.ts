@@ -28,15 +28,15 @@ export function parseSearchInput(text: string): SearchInput {
   return input;
 }
 
-/** Returns LogQL in which `{}` stands for all files. */
+/** Translates a search of local files to LogQL. In the result, `{}` selects all files. */
 export function translateForFiles({ logql, words }: SearchInput): string {
   const input = { logql: logql.replace(ALL_STREAMS, "{}"), words };
   return compileSearch(input, { streamLabels: new Set(), hasMetadata: false });
 }
 
 /**
- * Returns LogQL for the server or bucket of the flags, which is asked for its labels if the search
- * compares any. `window` overrides the time range of the flags.
+ * Translates a search of a server or bucket to LogQL. If the search compares fields, it asks that
+ * source which of them are stream labels. `window` overrides the time range of the flags.
  */
 export async function translateForRemote(
   input: SearchInput,

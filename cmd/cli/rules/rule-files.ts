@@ -17,6 +17,7 @@ export const FILES_ARG = {
   required: true,
 } as const;
 
+/** The flag that selects the output format. */
 export const REPORT_ARG: ArgsDef[string] = {
   type: "enum",
   alias: "o",
@@ -119,7 +120,7 @@ export async function readRuleFiles(names: readonly string[]): Promise<RuleFileW
   });
 }
 
-/** Throws one error that lists all problems, if there are any. */
+/** Like `readRuleFiles`, but if any file is invalid, throws one error that lists all problems. */
 export async function readValidRuleFiles(names: readonly string[]): Promise<RuleFileWithPath[]> {
   const files = await readRuleFiles(names);
   const lines = files.flatMap(listErrors).map((finding) => formatFinding(finding));

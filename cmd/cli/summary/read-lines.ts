@@ -21,7 +21,7 @@ import { isMetric } from "../query/user-query.ts";
 export type LineBatches = AsyncIterable<readonly SummaryLine[]>;
 
 const MAX_SOURCE_LENGTH = 500;
-/** Reads and batches are small, so that few objects survive a garbage collection. */
+/** The size of the read buffer. With small batches, few objects survive a garbage collection. */
 export const READ_SIZE_BYTES = 1 << 16;
 
 /**

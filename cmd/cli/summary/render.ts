@@ -1,8 +1,7 @@
 /**
  * Renders the result of `lokits summary` as terminal text, Markdown, JSON lines or GitHub Actions
- * annotations. Text and Markdown share `buildSections`, which produces titled sections: first the
- * verdict and likely cause, then lists of failed tests, error patterns and so on. Log text is
- * untrusted and the output often goes to a CI log, so every format neutralises CI commands.
+ * annotations. The output often goes to a CI log, so every format neutralises untrusted log text
+ * that a CI runner would take for a command.
  */
 
 import type { PatternCount } from "../../../core/analysis/patterns/comparison.ts";
@@ -268,6 +267,10 @@ function formatRecord(record: object): string {
   return JSON.stringify(record).replace(/(?<=#)#/g, "\\u0023");
 }
 
+/**
+ * Builds the titled sections of the text and Markdown reports: first the verdict and likely cause,
+ * then lists of failed tests, error patterns and so on.
+ */
 function buildSections(summary: Summary, { top, zone, width }: RenderOptions): ReportSection[] {
   const { firstMs = 0, lastMs = 0, changes, timeline, jobs } = summary;
   const timeLayout = lastMs - firstMs < DAY_MS ? "15:04:05" : "01-02 15:04";

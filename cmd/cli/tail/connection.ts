@@ -101,7 +101,10 @@ export function formatClose({ code, reason }: CloseInfo): string {
   return `close ${code}${name}${reason === "" ? "" : `: ${reason}`}`;
 }
 
-/** Repeats the request over plain HTTP, because the WebSocket API does not expose why it failed. */
+/**
+ * Returns a message that explains a failed connection. The WebSocket API does not expose the
+ * reason, so the request is repeated over plain HTTP.
+ */
 export async function diagnoseConnection(client: Client, target: string): Promise<string> {
   try {
     const signal = AbortSignal.timeout(DIAGNOSE_TIMEOUT_MS);

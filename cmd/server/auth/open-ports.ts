@@ -26,9 +26,8 @@ export interface OpenPort {
 }
 
 /**
- * Lists the unauthenticated ports. A process that runs alone closes its member ports automatically.
- * If we cannot tell that it runs alone, for example because `join_members` does not resolve on this
- * machine, those ports are listed.
+ * Lists the unauthenticated ports. It omits member ports that are closed because the process runs
+ * alone. If that is uncertain, as when `join_members` does not resolve here, they are listed.
  */
 export async function unauthenticatedPorts(config: Config): Promise<OpenPort[]> {
   const memberPorts = (await runsAloneWithClosedPorts(config)) ? [] : listOpenMemberPorts(config);

@@ -141,7 +141,10 @@ export function createTailSource(
   return tailIngesters({ ring: rings.ring("ingester"), peers, clock: runtime.clock });
 }
 
-/** Lists the tenants of the ingesters and then of the store, the order in which data moves. */
+/**
+ * Returns a function that lists all tenants, sorted. It asks the ingesters before the store, so
+ * that a flush in between cannot hide a tenant.
+ */
 export function createTenantLister(
   localIngester: LocalIngester | undefined,
   { rings, peers }: Cluster,

@@ -1,7 +1,7 @@
 /**
- * Records in a marker file that this ingester has had peers. A gossiped ring is empty after a
- * restart. Without the marker, an ingester that restarts while its peers are down would assume that
- * it is standalone and bypass the quorum.
+ * Keeps a restarted ingester from bypassing the quorum while its peers are down. A gossiped ring is
+ * empty after a restart, so the ingester would assume that it is standalone. A marker file
+ * therefore records that it has had peers.
  */
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync } from "node:fs";
 import { join } from "node:path";

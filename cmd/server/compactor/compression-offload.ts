@@ -1,7 +1,6 @@
 /**
  * Wraps the compression codecs so that large chunk blocks are compressed on other threads. In an
- * ingester, this saves the thread that handles pushes about a third of its work. The `hard` option
- * asks for slower compression with a better ratio.
+ * ingester, this saves the thread that handles pushes about a third of its work.
  */
 
 import { compressAsync, withBlockCompression } from "../../../adapters/runtime/bun/codecs.ts";
@@ -41,7 +40,7 @@ export function createIngesterCodecs(codecs: Codecs): Codecs {
 
 /**
  * Starts compressing a block on another thread, or returns undefined if the caller must compress it
- * inline.
+ * inline. `hard` asks for slower compression with a better ratio.
  */
 type Offload = (
   encoding: Encoding,

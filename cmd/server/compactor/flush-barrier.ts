@@ -1,7 +1,7 @@
 /**
- * Builds the flush barriers of the server and of `lokits compact`. The compactor can delete lines
- * only from stored chunks, so a flush barrier holds back each delete request until the ingesters
- * have flushed the lines that it matches.
+ * Holds back each delete request until the ingesters have flushed the lines that it matches,
+ * because the compactor can delete only from stored chunks. This file builds that check, the "flush
+ * barrier", for the server and for `lokits compact`.
  */
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import { WalLines } from "../../../core/ingest/ingester/wal-lines.ts";

@@ -1,7 +1,6 @@
 /**
- * When lokits replaces Loki, some delete requests may have been accepted but not yet carried out.
- * This file reads them from Loki's database files and adds them to lokits' own request store, so
- * that the lines are still deleted. Loki's files are never changed.
+ * Imports the delete requests that Loki accepted but had not carried out when lokits replaced it,
+ * so that their lines are still deleted. Loki's database files are read but never changed.
  */
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -167,7 +167,10 @@ async function stopAndLeaveRing(
   await ringMembership.leave({ keepsTokens }).catch(logRingError);
 }
 
-/** The ingester joins the ring after the WAL replay and leaves it after stopping. */
+/**
+ * Defines how the ingester starts and stops. It joins the ring after the WAL replay, and leaves the
+ * ring after stopping.
+ */
 export function createIngesterModule(
   settings: AppSettings,
   local: LocalIngester,

@@ -1,7 +1,8 @@
 /**
- * The server is made of modules: named parts that start after the modules they need, and stop in
- * reverse order. This file builds what they all share (settings, telemetry, memory, the store,
- * cluster membership and delete requests), and defines the modules that belong to no single role.
+ * Builds what all server modules share: settings, telemetry, memory, the store, cluster membership
+ * and delete requests. It also defines the modules that belong to no single role.
+ *
+ * A module is a named part of the server. It starts after those it needs, and stops before them.
  */
 
 import type { Role } from "../../../core/config/targets.ts";

@@ -1,8 +1,7 @@
 /**
- * Wires log pattern detection when `pattern_ingester.enabled` is set. A pattern is a template
- * shared by similar log lines. Dedicated pattern ingesters detect the patterns if the cluster has
- * any; otherwise the ordinary ingesters do. This class owns the local pattern store, and provides
- * the query source, gRPC handlers and server module that suit this process's roles.
+ * Sets up the detection of log patterns, the templates that similar lines share, when
+ * `pattern_ingester.enabled` is set. Dedicated pattern ingesters detect the patterns if the cluster
+ * has any; otherwise the ordinary ingesters do.
  */
 
 import { PatternStore } from "../../../core/analysis/patterns/pattern-store.ts";
@@ -25,6 +24,10 @@ import { runtime } from "../../platform/runtime.ts";
 import type { Cluster } from "../cluster/cluster.ts";
 import type { Deletes } from "../compactor/deletes.ts";
 
+/**
+ * Owns the local pattern store, and provides the query source, gRPC handlers and server module that
+ * suit this process's roles.
+ */
 export class PatternDetection {
   readonly store: PatternStore;
   readonly #roles: readonly Role[];

@@ -1,6 +1,6 @@
 /**
- * When a live tail cannot keep up, the querier skips entries and reports them as dropped. This test
- * checks, with a mock querier, that the report survives being proxied by a query frontend.
+ * Tests that a query frontend passes on a mock querier's report of dropped entries. A querier drops
+ * entries when a live tail cannot keep up.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -19,9 +19,8 @@ const OTHER_VALIDATED_KEYS = [
 ];
 
 /**
- * Returns warnings about the ruler's configuration, or throws ConfigError. The ruler's code is
- * imported only if one of the keys above is set. With `isVerifying` (`-verify-config`), it also
- * throws in cases where the server would start but evaluate no rules.
+ * Returns warnings about the ruler's configuration, or throws ConfigError. With `isVerifying`
+ * (`-verify-config`), it also throws in cases where the server would start but evaluate no rules.
  */
 export async function checkRuler(config: Config, { isVerifying = false } = {}): Promise<string[]> {
   const setsAny = (keys: readonly string[]) =>
@@ -33,6 +32,7 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
     if (isVerifying && includesRuler(config)) throw new ConfigError("values", text, [{ text }]);
     return [text];
   }
+  // Import the ruler's code only if there is a setting to validate.
   if (!setsAny([...RECEIVER_KEYS, ...OTHER_VALIDATED_KEYS])) return [];
   const { rulerSettings, readTenantSettings } = await import("../../../core/ruler/settings.ts");
   try {

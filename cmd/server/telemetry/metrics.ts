@@ -106,7 +106,7 @@ export function withAppendCounters(pusher: Pusher, meter: Meter): Pusher {
   };
 }
 
-/** Gives pushes to the local ingester the duration metrics of a remote push. */
+/** Times pushes to the local ingester, and records them in the same metrics as remote pushes. */
 export function withPushDurations(pusher: Pusher, meter: Meter): Pusher {
   return {
     ...(pusher.returnsRows && { returnsRows: true }),

@@ -1,8 +1,6 @@
 /**
- * Reads a log for `lokits ingest`. `readLineBatches` decodes the lines and detects their
- * timestamps. `LineReader` then converts them to entries grouped by stream; it accepts plain lines,
- * or the JSON objects of an export. An "untimed" line has no readable timestamp, and is placed one
- * nanosecond after the previous line.
+ * Reads a log for `lokits ingest`, in two steps. `readLineBatches` decodes the lines and detects
+ * their timestamps. `LineReader` then converts them to entries grouped by stream.
  */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -69,7 +67,11 @@ interface JsonLine {
   readonly ts?: string | number;
 }
 
-/** Converts the lines of one input to entries, and counts those without a readable timestamp. */
+/**
+ * Converts one input to entries. It accepts plain lines, or the JSON objects of an export. A line
+ * without a readable timestamp is counted as "untimed", and placed one nanosecond after the
+ * previous line.
+ */
 export class LineReader {
   readonly #options: LineReaderOptions;
   readonly #duplicates = new DuplicateSeparator();
