@@ -18,13 +18,14 @@ export interface Position {
   readonly mark: string;
 }
 
+/** Recorded for a source that will not be read again, to remove its saved position. */
 export const FINISHED: Position = { offset: "", mark: "" };
 
 export type Positions = ReadonlyMap<string, string>;
 
 /**
- * Returns the source key of a renamed file that may still be written to. Such keys are not saved in
- * the positions file.
+ * Returns the key under which the agent tracks a rotated file: one that was renamed but may still
+ * be written to. Such keys are not saved in the positions file.
  */
 export function formatRotatedSource(name: string, identity: string): string {
   return `rotated:${identity}:${name}`;

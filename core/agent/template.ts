@@ -1,5 +1,6 @@
 /**
- * Compiles the Go templates of stages, with promtail's functions and the extracted values as data.
+ * Compiles the Go templates in the agent's pipeline stages. A template can call promtail's
+ * functions and read the values that earlier stages extracted from the line.
  */
 import { TemplateBudget } from "../lib/template/limits.ts";
 import { parseTemplate } from "../lib/template/parse.ts";

@@ -332,7 +332,10 @@ const VARIABLE = /\$\{[A-Za-z_]\w*/;
 export const EXPAND_HINT =
   ". Use `-config.expand-env=true` flag if you want to expand environment variables in your config file";
 
-/** Warns about the first variable outside a comment line. */
+/**
+ * Warns that a file uses variables although expansion is off. The warning names the first variable
+ * outside a comment line.
+ */
 export function unexpandedWarnings(name: string, text: string): string[] {
   const lines = text.split("\n");
   const lineIndex = lines.findIndex((line) => VARIABLE.test(line) && !/^\s*#/.test(line));

@@ -1,7 +1,7 @@
 /**
- * A key definition is the single declaration of a setting: its name, type, default and flag, and
- * either its description or the reason why it is ignored. Parsing, warnings, printing and the
- * reference all use these definitions.
+ * The types and helpers for declaring settings. Each setting is declared once, in a key definition:
+ * its name, type, default and flag, and either its description or the reason why it is ignored.
+ * Parsing, warnings, printing and the reference all use these definitions.
  */
 
 /** How a key's text is parsed (see scalars.ts). */

@@ -37,9 +37,11 @@ export function unifyRenamedKeys(layer: Layer): Layer {
 }
 
 /**
- * Returns the values that alternative spellings of settings imply, by key path. Thanos-style
- * storage blocks set the per-provider blocks, the engine timeout replaces a default query timeout,
- * and the chunk store's look-back period sets `max_query_lookback`.
+ * Translates alternative settings to the ones that lokits reads:
+ *
+ * - Thanos-style storage blocks set the per-provider blocks.
+ * - `querier.engine.timeout` sets `query_timeout`, if that still has its default.
+ * - `max_look_back_period` sets `max_query_lookback`.
  */
 export function resolveLegacyAliases(config: Config): {
   layer: Layer;

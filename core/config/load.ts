@@ -1,9 +1,10 @@
 /**
- * Loads a configuration by stacking layers, each a map from key paths to the values of one source.
- * In rising precedence, they are defaults, derived values, the file, environment variables and
- * flags. Without a file, or if the file has no `schema_config`, a built-in single-process
- * configuration (the "default server") is added below the file. All errors of a kind are reported
- * together.
+ * Loads the configuration from all its sources. From lowest to highest precedence, they are the
+ * defaults, derived values, the file, environment variables and flags. Each source becomes a layer,
+ * a map from key paths to values. All errors of a kind are reported together.
+ *
+ * If there is no file, or it has no `schema_config`, a built-in single-process configuration (the
+ * "default server") is added below the file.
  */
 
 import { DRILLDOWN_LAYER, inferDefaults, NOTHING_INFERRED } from "./compatibility.ts";

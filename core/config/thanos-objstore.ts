@@ -1,8 +1,7 @@
 /**
- * Loki 3.x has a second way to configure storage: the Thanos-style `object_store` block, enabled by
- * `use_thanos_objstore`. This file translates that block to the older per-provider blocks, such as
- * `storage_config.aws`, and the translated values override them. Both styles store objects under
- * the same names.
+ * Translates Loki 3's Thanos-style `object_store` block to the older per-provider blocks, such as
+ * `storage_config.aws`. It applies if `use_thanos_objstore` is on, and then overrides those blocks.
+ * Both styles store objects under the same names.
  */
 import type { Config } from "./config.ts";
 import { keysBelow } from "./keys.ts";

@@ -1,4 +1,7 @@
-/** Maps Go's names of TLS versions and cipher suites to OpenSSL's. Insecure ones are omitted. */
+/**
+ * Helpers for the TLS settings of the HTTP listeners. The settings use Go's names for versions and
+ * cipher suites, which this file maps to OpenSSL's. Insecure ones are omitted.
+ */
 
 import type { Config } from "./config.ts";
 
@@ -36,7 +39,8 @@ export function toOpenSslVersion(name: string): "TLSv1.2" | "TLSv1.3" | undefine
 }
 
 /**
- * Converts a comma-separated list, keeping its order. Returns undefined if it has no TLS 1.2 suite.
+ * Converts a comma-separated list of Go's cipher suite names to OpenSSL's, in the same order.
+ * Returns undefined if the list has no TLS 1.2 suite.
  */
 export function tlsCiphers(names: string): readonly string[] | undefined {
   const suites = suiteNames(names).map((name) => SUITES[name] ?? "");

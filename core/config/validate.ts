@@ -315,7 +315,7 @@ function checkRange(
 const MIN_SCHEMA_VERSION = 9;
 const MAX_SCHEMA_VERSION = 13;
 
-/** The index of the last period that has begun, or -1. */
+/** Returns the index of the last `schema_config` period that has begun, or -1. */
 export function activePeriod(periods: readonly Item[], nowMs: number | undefined): number {
   return periods.findLastIndex((period) => nowMs === undefined || fromMs(period) <= nowMs);
 }

@@ -15,6 +15,9 @@ import { useAsync } from "../view/use-async.ts";
 import { Meter, Table } from "./components.tsx";
 import { FirstUse } from "./onboarding.tsx";
 
+/**
+ * Replaces the empty list of the current search, which found nothing, was stopped or has not run.
+ */
 export function EmptyState() {
   const { value: request } = activeSearch;
   if (searchPhase.value === "failed") return null;
@@ -27,6 +30,7 @@ export function EmptyState() {
   );
 }
 
+/** Diagnoses why a query matched nothing, and shows the reason. */
 export function NoLines({ query, bounds }: { query: string; bounds: TimeBounds }) {
   const reason = useAsync((signal) => diagnoseEmptyResult({ ...bounds, query }, signal), [bounds]);
   const rejected = useAsync(fetchServerMetrics, [bounds]).value?.rejected ?? [];

@@ -1,5 +1,6 @@
 /**
- * Dialogs of the line list: columns, keyboard shortcuts, plain text, and fields on a small screen.
+ * Four dialogs for the list of log lines. They list the keyboard shortcuts, edit the columns, show
+ * the lines as plain text, and stand in for the field sidebar on a small screen.
  */
 
 import { toggleColumn } from "../state/actions.ts";
@@ -114,7 +115,8 @@ export function ColumnsDialog() {
 }
 
 /**
- * Renders lines without virtualization: browser search and screen readers see only rendered rows.
+ * Shows the lines as plain text, for the browser's search and for screen readers. These cannot read
+ * the normal list, which renders only the rows near the viewport.
  */
 export function PlainDialog() {
   const shown = lines.peek().slice(0, MAX_PLAIN_TEXT_LINES);

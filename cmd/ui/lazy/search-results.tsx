@@ -1,4 +1,7 @@
-/** The result of a search: metric series, lines below a chart, or why there are no lines. */
+/**
+ * Shows the result of a search. A metric query gets its time series. A log query gets a chart and
+ * the list of lines, or an explanation if nothing matched.
+ */
 
 import { computed } from "@preact/signals";
 import { isLive, lines, metricResult, searchPhase } from "../state/search.ts";

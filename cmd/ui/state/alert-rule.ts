@@ -51,7 +51,8 @@ export interface FiringPeriod {
 }
 
 /**
- * Returns an expression to which a comparison can be appended. A metric query is its own metric.
+ * Builds the LogQL for the value that the alert watches, ready for a comparison to be appended. A
+ * log query is aggregated as `metric` describes; a metric query already gives the value.
  */
 export function buildMetricQuery(query: string, metric: AlertMetric): string {
   const { field, statistic, windowMinutes, by, direction } = metric;
@@ -115,7 +116,7 @@ export function findFiringPeriods(
   return periods.sort((a, b) => a.start - b.start);
 }
 
-/** Formats a group that holds only this rule and has its name, as the ruler's API takes it. */
+/** Formats the rule as YAML for the ruler's API: a group of one rule, named after that rule. */
 export function formatRuleGroup(rule: AlertRule): string {
   const { name, metricQuery, metricName, direction, threshold, pendingMinutes, severity } = rule;
   const expression = `${metricQuery} ${direction === "above" ? ">" : "<"} ${threshold}`;

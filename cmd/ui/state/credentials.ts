@@ -26,7 +26,10 @@ export function sendToOtherTabs(message: TabMessage): void {
   otherTabs.postMessage(message);
 }
 
-/** `onSignIn` is called when another tab has answered this tab's request for credentials. */
+/**
+ * Shares sign-in and sign-out with the other tabs. `onSignIn` is called when one of them has
+ * answered this tab's request for credentials.
+ */
 export function listenToOtherTabs(onSignIn: () => void): void {
   otherTabs.onmessage = ({ data: message }: MessageEvent<TabMessage>) => {
     if (message.kind === "request") {

@@ -1,6 +1,6 @@
 /**
- * Saves every line of a search to a file. Over plain HTTP there is no file picker API, so it builds
- * a blob, which the browser may keep on disk.
+ * Saves every line of a search to a file. The lines are first collected in a blob, which the
+ * browser may keep on disk, because the file picker API is unavailable over plain HTTP.
  */
 
 import { FILE_FORMATS, type FileFormat } from "../text/file-formats.ts";

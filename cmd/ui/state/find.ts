@@ -31,7 +31,10 @@ export async function findNext(step: 1 | -1): Promise<void> {
     notify("no other match among the loaded lines");
 }
 
-/** Matches the find text, or else the search's words and line filters, as one capture group. */
+/**
+ * The regex for the text to highlight, as one capture group. It matches the text in the find box
+ * or, if that is empty, the search's words and line filters.
+ */
 export const highlightPattern = computed(() => {
   // Other screens show the lines of other queries, such as the preview of a delete.
   if (screen.value !== "search") return undefined;

@@ -75,7 +75,7 @@ function splitLabels(labels: LabelMap, metadata: LabelMap, parsed: LabelMap): Li
   return { stream: Object.fromEntries(streamLabels), metadata, parsed };
 }
 
-/** Detects its level on first access, since the level of most lines is never read. */
+/** A line whose log level is detected on first access, since most levels are never read. */
 export class LazyLevelLine implements Line {
   readonly time: string;
   readonly text: string;

@@ -29,7 +29,10 @@ interface FieldCounts {
   readonly values: Map<string, number>;
 }
 
-/** Orders by name within four groups: stream labels, fields, constant fields, and rare fields. */
+/**
+ * Returns one summary per field. Stream labels come first, then other fields, then those with only
+ * one value, then rare ones. Each group is sorted by name.
+ */
 export function summarizeFields(lines: readonly Line[]): readonly FieldSummary[] {
   const fields = new Map<string, FieldCounts>();
   for (const line of lines) {

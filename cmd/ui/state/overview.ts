@@ -39,8 +39,10 @@ const UNNAMED = "unknown_service";
 const MAX_STEPS = 72;
 
 /**
- * Runs one count query per service label, each excluding the streams that an earlier label covers,
- * and one for the remaining streams. A non-empty `groupLabel` groups by that label instead.
+ * Counts the lines of each service, or of each value of `groupLabel` if that is not empty.
+ *
+ * Several labels can name a service, such as `app` and `job`. Each gets one query, which excludes
+ * the streams that an earlier label covers. A last query counts the remaining streams.
  */
 export async function loadOverview(
   bounds: TimeBounds,

@@ -72,8 +72,8 @@ export function withAnyValue(
 }
 
 /**
- * Adds the stages that extract the field, and returns its label. A keyword such as `offset` gets
- * another label name.
+ * Adds the stages that extract the field. Returns the new query and the label that holds the value.
+ * A field named like a LogQL keyword is copied to another label: `offset` to `offset_`.
  */
 export function withParser(
   query: string,
@@ -132,14 +132,14 @@ export function extractSelector(query: string): string | undefined {
   return query.slice(tokens[openBrace]!.offset, tokens[closeBrace]!.offset + 1);
 }
 
-/** Returns the names of the query's global stages, such as `sort` and `first`. */
+/** Names the query's "global" stages: those that need the whole result, such as `sort`. */
 export function listGlobalStages(query: string): string[] {
   return lex(query)
     .tokens.map(tokenName)
     .filter((name) => GLOBAL_STAGES.includes(name));
 }
 
-/** Returns the selector and its stages except the global ones, also from a metric query. */
+/** Returns the selector and pipeline of a log or metric query, without the global stages. */
 export function extractLogQuery(query: string): string | undefined {
   const pipeline = findPipeline(query);
   if (pipeline === undefined) return undefined;

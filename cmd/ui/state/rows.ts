@@ -85,8 +85,8 @@ export function toggleExpanded(line: Line): void {
 const LOOKAHEAD_LINES = 10_000;
 
 /**
- * Moves to the next or previous matching row. Returns false if the loaded lines and the lookahead
- * have none.
+ * Moves to the next or previous matching row, and returns whether it found one. A forward search
+ * loads up to `LOOKAHEAD_LINES` more lines before it gives up.
  */
 export async function goToNext(matches: (line: Line) => boolean, step: 1 | -1): Promise<boolean> {
   const scan = () => {

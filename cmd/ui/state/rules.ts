@@ -81,7 +81,10 @@ export async function createGroup(group: GroupId, yaml: string): Promise<void> {
   await postGroup(group, yaml);
 }
 
-/** `original` is the YAML that the user started from. */
+/**
+ * Saves the edited YAML of a group. Throws if the edit renames the group, or if the server's copy
+ * is no longer `original`, the YAML that the user started from.
+ */
 export async function updateGroup(group: GroupId, original: string, edited: string): Promise<void> {
   // The API would store a renamed group beside the old one, and both would send alerts.
   const nameLine = original.split("\n", 1)[0]!;

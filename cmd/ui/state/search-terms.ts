@@ -14,7 +14,10 @@ import { type Level, SHOWN_LEVELS } from "../text/level.ts";
  */
 const SEPARATORS = [" ", "\n", ' |= "" '];
 
-/** The inverse of `splitInput`. Returns undefined if no text would be split into these parts. */
+/**
+ * Combines LogQL and search terms into the text of the search box. Returns undefined if
+ * `splitInput` could not separate them again.
+ */
 export function joinInput({ logql, words }: SearchInput): string | undefined {
   const prefix = logql.startsWith(ALL_STREAMS) ? logql.slice(ALL_STREAMS.length) : logql;
   const candidates = SEPARATORS.map((separator) => (prefix + separator + words).trim());
@@ -36,8 +39,8 @@ export function addTerms(words: string, terms: string): string {
 }
 
 /**
- * Removes terms that every line must match. The same text inside a phrase, or as an operand of `OR`
- * or `NOT`, is left alone.
+ * Removes `terms` from the search `words`, provided that the search requires them of every line.
+ * The same text inside a phrase, or as an operand of `OR` or `NOT`, is left alone.
  */
 export function removeTerms(words: string, terms: string): string {
   const remaining = ` ${words} `.replace(` ${terms} `, " ").trim();

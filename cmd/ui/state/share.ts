@@ -6,7 +6,10 @@ import { activeSearch } from "./search.ts";
 import { nowNs, resolveRange, type TimeRange, toTimeRange } from "./time-range.ts";
 import { view, viewUrl } from "./view.ts";
 
-/** Returns the absolute range, because "the last hour" changes by the time a link is opened. */
+/**
+ * Returns the current time range as fixed timestamps. A relative range, such as "the last hour",
+ * would have moved by the time a link is opened.
+ */
 export function absoluteRange(): TimeRange {
   const bounds = activeSearch.value ?? resolveRange(view.value.range, nowNs());
   return toTimeRange(activeSearch.value?.kind === "live" ? { ...bounds, end: nowNs() } : bounds);

@@ -99,7 +99,7 @@ export async function fetchUsageByLabel(
   });
 }
 
-/** Approximates the total of all streams by the volume of the largest label. */
+/** Estimates the bytes of all streams, using the label name whose streams have the most bytes. */
 export async function fetchTotalBytes(bounds: TimeBounds, signal: AbortSignal): Promise<number> {
   const { result } = await fetchData<Volumes>(
     "index/volume",

@@ -1,6 +1,7 @@
 /**
- * Encodes the view state in the URL fragment, which proxies never see and a copied link reproduces:
- * `#q={app="shop"}&from=now-1h&to=now`
+ * Converts what the UI shows to and from a URL fragment, such as
+ * `#q={app="shop"}&from=now-1h&to=now`. A fragment is part of a copied link, but proxies never see
+ * it.
  */
 import { isValidRange, LAST_HOUR, type TimeRange } from "./time-range.ts";
 

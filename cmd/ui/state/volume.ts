@@ -79,7 +79,7 @@ export const totalLines = computed(() =>
     : undefined,
 );
 
-/** Tells a stream label from a field that must be parsed. */
+/** Decides whether `name` is a stream label or a field that must be parsed from the line. */
 export function resolveField(name: string): Omit<Field, "value"> {
   // The first line answers this while the label names are still loading.
   const isLabel =

@@ -1,6 +1,6 @@
 /**
- * Launches a browser for UI tests. It can reach only localhost, and records errors and policy
- * violations.
+ * Launches a browser for UI tests. It can reach only localhost, and records console errors and
+ * Content Security Policy violations.
  */
 // Playwright's core package drives a browser without bundling one: https://playwright.dev.
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";

@@ -1,4 +1,4 @@
-/** The download formats, by file extension. */
+/** Formats log lines for download as plain text, JSON lines or CSV. */
 import { formatCsvRow } from "../../../core/lib/text/csv.ts";
 import type { Line } from "../state/line.ts";
 import { extractFields } from "../state/line-fields.ts";

@@ -47,7 +47,10 @@ export function FilterButton({ field, exclude = false }: { field: Field; exclude
   );
 }
 
-/** The filter of a chart's legend, where an equals sign would look like a part of the value. */
+/**
+ * A filter button for a chart's legend. It reads "only", because the usual equals icon would look
+ * like part of the value.
+ */
 export function LegendFilterButton({ field }: { field: Field }) {
   const name = `Only lines with ${field.name} ${abbreviate(field.value, 40)}`;
   return (

@@ -1,4 +1,4 @@
-/** Fast paths of level detection, which read the `level` field from the bytes of JSON lines. */
+/** Speeds up log level detection by reading the `level` field straight from a JSON line's bytes. */
 import { isLetter } from "../../lib/bytes/ascii.ts";
 import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { LEVELS_BY_FIELD_VALUE } from "../../lib/log-format/message-level.ts";

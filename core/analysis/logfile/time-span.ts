@@ -16,8 +16,8 @@ export interface TimeSpan {
 }
 
 /**
- * Reads a newly opened reader to its end. If the log has no timestamps, both bounds fall back to
- * the file's modification time.
+ * Returns the exact time span by reading the whole log. `reader` must be newly opened. If the log
+ * has no timestamps, both bounds are the file's modification time.
  */
 export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
   const { seconds, nanos } = reader.timestamper.previousTime;

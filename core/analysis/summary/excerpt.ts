@@ -1,7 +1,7 @@
 /**
- * An excerpt is an error line with the lines around it, as quoted in a log summary. The caller
- * appends the following lines one at a time until the excerpt is complete. The middle of a long
- * stack trace is replaced by "… N more lines".
+ * Collects an error line and the lines around it, for quoting in a log summary. The caller appends
+ * the following lines one at a time until the excerpt is complete. The middle of a long stack trace
+ * is replaced by "… N more lines".
  */
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { readableText } from "../logfile/line-layout.ts";

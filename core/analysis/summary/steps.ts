@@ -1,8 +1,10 @@
 /**
- * Tracks which CI step each log line belongs to, using the markers that CI systems print.
- * `stepsAfter` handles GitHub, GitLab, Azure and Jenkins. This file adds Buildkite's group headings
- * and Travis CI, where a step is the `$ command` after a `travis_time:start` marker and the end
- * marker carries its duration.
+ * Tracks which CI step each log line belongs to, using the markers that CI systems print. This file
+ * reads those of Buildkite and Travis CI, and leaves GitHub, GitLab, Azure and Jenkins to
+ * `stepsAfter` in line-labels.ts.
+ *
+ * In Buildkite, a group heading starts a step. In Travis CI, a step is the `$ command` after a
+ * `travis_time:start` marker, and the end marker carries its duration.
  */
 import { stepsAfter } from "../logfile/line-labels.ts";
 import { copyText } from "./excerpt.ts";

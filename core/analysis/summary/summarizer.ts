@@ -1,11 +1,10 @@
 /**
- * Summarizes a log in one pass and in bounded memory. Each line gets a role (classify.ts) and goes
- * to its job (job.ts), which decides whether it passed or failed. Each step of a job ranks its
- * possible causes (rank-causes.ts). This file routes the lines, times the steps and counts patterns
- * (line templates such as `took <_>`).
+ * Summarizes a log for `lokits summary`: whether something failed, the likely cause, the slowest CI
+ * steps and the most frequent errors. It needs one pass and bounded memory.
  *
- * A source is one file or stream, and may contain several jobs. The optional baseline is the log of
- * a good run: lines that also occur there are not treated as evidence of failure.
+ * This file routes the lines, times the steps and counts patterns (line templates such as
+ * `took <_>`). classify.ts determines what each line reports, job.ts whether a CI job failed, and
+ * rank-causes.ts which line explains the failure.
  */
 
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
@@ -106,6 +105,11 @@ const ROLE_LEVELS: Readonly<Record<Role, string>> = {
   other: "other",
 };
 
+/**
+ * Takes the lines of one or more sources. A source is a file or stream, and may contain several
+ * jobs. Lines that also occur in the optional baseline, the log of a good run, are not treated as
+ * evidence of failure.
+ */
 export class Summarizer {
   readonly #patterns = new PatternComparison({
     getMaxPatterns: (level) => (level === "other" ? 4000 : 500),

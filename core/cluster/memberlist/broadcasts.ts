@@ -1,7 +1,6 @@
 /**
- * The queue of messages to gossip. Each is retransmitted a number of times that grows with the
- * cluster size, least transmitted first. A newer message about the same subject replaces an older
- * one.
+ * Queues the messages to gossip. Each is sent several times, and more often in a larger cluster.
+ * Those sent least often go first. A newer message about the same subject replaces an older one.
  */
 import { PART_OVERHEAD } from "./packet.ts";
 

@@ -1,7 +1,7 @@
 /**
- * The envelope is the outermost layer of a gossip message. It adds and verifies the cluster label
- * and encryption, which keep foreign members out. Both are optional. In the layouts below, F4 and
- * 0A are hexadecimal type bytes:
+ * Keeps foreign members out of the cluster by labelling and encrypting gossip messages, and
+ * checking both on receipt. Each is optional. Together they form a message's outermost layer, the
+ * envelope. F4 and 0A are hexadecimal type bytes:
  *
  * - packet: F4, label size (u8), label, encrypted payload
  * - stream: F4, label size (u8), label, 0A, payload size (u32), encrypted payload

@@ -73,8 +73,8 @@ export async function joinWithRetry(
 const SEED_CHECK_MS = 15_000;
 
 /**
- * After a partition of minutes, members have forgotten each other and gossip cannot reunite them.
- * This contacts the seeds that are not members until the signal aborts.
+ * Keeps contacting the seeds that are not current members, until the signal aborts. Gossip alone
+ * cannot heal a network partition that lasted minutes, because the members forget each other.
  */
 export async function rejoinPeriodically(deps: JoinDeps): Promise<void> {
   const { settings, clock, signal, resolveSeeds, join, isMember } = deps;

@@ -26,7 +26,10 @@ export const MESSAGE_TYPE = {
   label: 244,
 } as const;
 
-/** The versions that a member supports and uses, of memberlist's protocol and the application's. */
+/**
+ * A member's minimum, maximum and current version of the memberlist protocol, followed by the same
+ * three for the application.
+ */
 export type Versions = readonly [
   minProtocol: number,
   maxProtocol: number,

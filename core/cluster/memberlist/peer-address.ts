@@ -6,8 +6,8 @@ import { parseAddress } from "../../lib/net/addresses.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
 
 /**
- * An IPv4-mapped address keeps its form, `[::ffff:10.0.0.1]:7946`. Go members compare bytes, and
- * would treat another form as a different address.
+ * An IP address and port as text. An IPv4-mapped address stays as `[::ffff:10.0.0.1]:7946`, because
+ * Go members compare bytes and would treat another form as a different address.
  */
 export type PeerAddress = string;
 
@@ -41,7 +41,7 @@ export function splitPeerAddress(address: PeerAddress): { ip: Uint8Array; port: 
   };
 }
 
-/** Unmaps IPv4, so that equal addresses have equal strings. */
+/** Turns an IPv4-mapped address into plain IPv4, so that equal addresses have equal strings. */
 export function toDialAddress(address: PeerAddress): string {
   return address.startsWith(MAPPED_PREFIX)
     ? address.slice(MAPPED_PREFIX.length).replace("]", "")

@@ -1,16 +1,14 @@
 /**
- * memberlist's membership protocol (SWIM with the Lifeguard extension) as a pure state machine: a
- * state and an event give the next state and a list of effects. Sockets, timers and randomness are
- * external, so tests can simulate a large cluster quickly.
+ * Tracks which cluster members are alive, using memberlist's protocol (SWIM with the Lifeguard
+ * extension). It is a pure state machine: a state and an event give the next state and a list of
+ * effects. Sockets, timers and randomness are external, so tests can simulate a large cluster
+ * quickly.
  *
  * Each member pings the others in turn, first directly and then through relays (other members). A
- * member that does not respond becomes a suspect, and is declared dead unless it refutes the
- * suspicion in time by raising its incarnation, the version number of its state. Such changes
+ * member that does not respond becomes a suspect, and is later declared dead. It can refute the
+ * suspicion before then by raising its incarnation, the version number of its state. Such changes
  * spread by gossip to random members. A periodic push/pull (also called sync) exchanges the full
  * state with one member, which repairs lost messages.
- *
- * A member's `versions` are the minimum, maximum and current version of the memberlist protocol,
- * followed by the same three for the application.
  */
 
 import { bytesEqual } from "../../lib/bytes/equal.ts";

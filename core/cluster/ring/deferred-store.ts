@@ -1,7 +1,7 @@
 /**
- * A ring store for a single process whose Consul or etcd is down at startup. Each ring stays in
- * memory until the server responds. The local entries are then written there, and the server's ring
- * is used.
+ * Lets a standalone process start while Consul or etcd is down. This store keeps each hash ring in
+ * memory until that server responds. It then writes the local entries to the server, and uses the
+ * server's ring from then on.
  */
 import type { Clock } from "../../ports/clock.ts";
 import type { RingMembers, RingStore } from "../../ports/ring.ts";

@@ -15,7 +15,7 @@ export interface Shard {
   readonly zoneAware: boolean;
 }
 
-/** In a zone-aware ring, every zone contributes equally. */
+/** Returns the tenant's instances. In a zone-aware ring, every zone contributes equally. */
 export function selectShard(
   instances: readonly RingInstance[],
   { tenant, size, zoneAware }: Shard,

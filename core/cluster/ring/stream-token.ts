@@ -1,4 +1,7 @@
-/** Returns a stream's ring token: FNV-1 of its tenant and labels, with no separator. */
+/**
+ * Computes a stream's position on the hash ring (its token), which determines its ingesters. It is
+ * the FNV-1 hash of the tenant and labels, with no separator.
+ */
 import { fnv1 } from "../../lib/bytes/fnv1.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 

@@ -1,4 +1,7 @@
-/** The gRPC metadata that identifies a call's tenant and the kind of querier. */
+/**
+ * Reads and writes the gRPC metadata that names a call's tenant and says whether the caller is a
+ * lokits querier.
+ */
 import { BadRequest } from "../../model/errors.ts";
 import { POLICY_HEADER } from "../../model/label-policy.ts";
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
@@ -9,8 +12,9 @@ const TENANT_KEY = "x-scope-orgid";
 const POLICY_KEY = POLICY_HEADER.toLowerCase();
 
 /**
- * Returns the tenant whose data a call reads. Loki's queriers leave a label policy to the member
- * that they call, while lokits applies it in the querier, so a call with a policy is rejected.
+ * Returns the tenant whose data a call reads. Rejects a call that carries a label policy (a limit
+ * on the streams that a user may read). Loki's queriers expect the called member to enforce the
+ * policy, but lokits enforces it only in the querier.
  */
 export function getCallTenant(call: ServerCallContext): Tenant {
   if (POLICY_KEY in call.metadata) {
@@ -33,7 +37,7 @@ export function asTenant(tenant: string, options: CallOptions = {}): CallOptions
 
 /** The metadata key that marks a lokits querier. Loki's ingesters ignore it. */
 export const LOKITS_QUERIER_KEY = "x-lokits-querier";
-/** The value of the querier marker if the querier sorts and deduplicates lines itself. */
+/** The value of `LOKITS_QUERIER_KEY` for a querier that sorts and deduplicates lines itself. */
 export const MERGING = "merging";
 
 export function isLokitsQuerier({ metadata }: ServerCallContext): boolean {

@@ -1,7 +1,7 @@
 /**
- * Sends a call to the members of a replication set and returns as soon as a quorum has responded,
- * so that a slow or dead member causes no delay. The next call goes first to the members that
- * responded; the others are called only after a failure or a hedging delay.
+ * Sends a call to several replicas and returns as soon as enough of them (a quorum) have responded,
+ * so that a slow or dead one causes no delay. The next call goes first to those that responded. The
+ * others are called only if one of those fails or is slow.
  */
 
 import { deferred } from "../../lib/concurrency/deferred.ts";

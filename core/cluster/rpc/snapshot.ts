@@ -1,7 +1,8 @@
 /**
- * The messages of a lokits-only streaming call from a querier to an ingester for one query.
- * The ingester holds a snapshot of its lines from the first request until the call ends, and serves
- * requests in order. The fields of a request select the operation:
+ * The protobuf messages with which a querier reads a snapshot of an ingester's lines. Loki has no
+ * such call. Each streaming call serves one query: the ingester holds the snapshot from the first
+ * request until the call ends, and serves requests in order. The fields of a request select the
+ * operation:
  *
  * - `opening` lists the matching streams, by default with digests (hashes) for comparing replicas
  * - `windows` (time ranges of those streams) returns the lines in the ranges

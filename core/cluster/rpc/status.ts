@@ -1,6 +1,7 @@
 /**
- * Converts errors to and from RPC statuses. A client error uses its HTTP status as the code and
- * repeats it as an HTTP response in the details, without which Loki reports a 500.
+ * Converts errors to and from gRPC statuses. For a client error (4xx), the HTTP status is sent
+ * twice: as the gRPC code, and as an HTTP response in the status details. Without the details, Loki
+ * would report a 500.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";

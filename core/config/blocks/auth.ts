@@ -1,6 +1,6 @@
 /**
- * `auth`: credentials and their tenant permissions. It is a lokits extension; without it, requests
- * are not authenticated.
+ * Declares the settings of `auth`: credentials, and what each may do for which tenants. The block
+ * is a lokits extension. Without it, requests are not authenticated.
  */
 import { type KeyDefinition, setting, under } from "../key-definition.ts";
 

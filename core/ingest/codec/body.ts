@@ -46,8 +46,8 @@ const MAX_LOKI_SIZE = 2_147_483_647;
 const MAX_SNAPPY_RATIO = 22;
 
 /**
- * Decompresses the body and returns the steps that decode it. Both throw BadRequest for invalid
- * input, and LimitExceeded (413) above `maxBytes` bytes.
+ * Decompresses a body sent to Loki's push API, and returns the steps that decode it. This call and
+ * the steps throw BadRequest for invalid input, and LimitExceeded (413) above `maxBytes` bytes.
  */
 export async function openBody(
   body: PushBody,

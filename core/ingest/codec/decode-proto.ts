@@ -1,10 +1,9 @@
 /**
- * Decodes the protobuf message `logproto.PushRequest` into columns. A request holds streams, a
- * stream holds labels and entries, and an entry holds a timestamp, a line and metadata pairs. Lines
- * are not copied: each row holds offsets into the body. `PushReader` accepts any valid encoding.
- * Because this is the hot path for Promtail and similar agents, it first tries two fast paths for
- * the usual byte layouts of entries and metadata. Every `end` parameter is the end offset of the
- * enclosing message.
+ * Decodes a protobuf push (`logproto.PushRequest`) into streams, whose entries are stored as
+ * columns. Lines are not copied: each entry (row) holds offsets into the body.
+ *
+ * A request holds streams, a stream holds labels and entries, and an entry holds a timestamp, a
+ * line and metadata pairs. Every `end` parameter is the end offset of the enclosing message.
  */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
@@ -47,6 +46,10 @@ export function decodeProtoInSteps(body: Uint8Array): Steps<RawStream[]> {
   return new PushReader(body).request();
 }
 
+/**
+ * The general decoder, which accepts any valid encoding. This is the hot path for Promtail and
+ * similar agents, so it first tries two fast paths for the usual layouts of entries and metadata.
+ */
 class PushReader {
   readonly #body: Uint8Array;
   readonly #rows: RowsBuilder;

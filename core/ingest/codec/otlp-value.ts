@@ -1,7 +1,7 @@
 /**
- * In OpenTelemetry (OTLP), a log body or attribute can be any JSON-like value, whereas Loki stores
- * only text. This file defines those values, limits their number in a push, and converts them to
- * text. Values other than strings are written as Go's encoding/json writes them.
+ * Converts OpenTelemetry (OTLP) log bodies and attributes to text, and limits their number in a
+ * push. They can be any JSON-like value, whereas Loki stores only text. Values other than strings
+ * are written as Go's encoding/json writes them.
  */
 
 import { compareText, toBase64 } from "../../lib/bytes/text.ts";

@@ -1,9 +1,9 @@
 /**
- * Builds the columnar blocks of a push, one per stream. For each row (log entry), a decoder adds
- * its metadata pairs and then the row itself; `take` finishes the stream. Lines are not copied: a
- * row stores start and end offsets into a text buffer. All streams of a push get views of the same
- * column arrays, which avoids allocations per stream. Metadata names and values are listed per
- * stream as "symbols", and a pair is two symbol indexes. A text may be listed more than once.
+ * Collects the log entries (rows) that a push decoder reads into one columnar block per stream.
+ * Lines are not copied: a row stores start and end offsets into a text buffer.
+ *
+ * Each stream lists its metadata names and values in a table of "symbols", which may contain
+ * duplicates.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { utf8Size } from "../../lib/bytes/text.ts";
@@ -50,6 +50,10 @@ export class PushMetadata {
   }
 }
 
+/**
+ * For each row, add its metadata pairs and then the row itself. Call `take` to finish a stream. All
+ * streams of a push get views of the same column arrays, which avoids allocations per stream.
+ */
 export class RowsBuilder {
   #times: BigInt64Array<ArrayBuffer>;
   /** A view of `#times` as 32-bit halves, with the low half first. */
@@ -270,6 +274,7 @@ export function tooMany(what: string, max: number): LimitExceeded {
 const NO_PAIRS = new Uint32Array(0);
 const INITIAL_PAIRS = 64;
 
+/** A growable list of metadata pairs. Each is the symbol indexes of a name and its value. */
 export class PairList {
   #symbolPairs: Uint32Array;
   /** The number of pairs. Lowering it truncates the list. */

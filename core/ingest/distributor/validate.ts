@@ -295,7 +295,10 @@ function isBefore(a: Uint32Array, rowA: number, b: Uint32Array, rowB: number): b
   return highA < highB || (highA === highB && a[2 * rowA]! < b[2 * rowB]!);
 }
 
-/** Returns the given rows, sharing the text but keeping only their own symbols. */
+/**
+ * Returns a block of the given rows. It shares the original's text, but keeps only the metadata
+ * strings (symbols) that these rows use.
+ */
 export function selectRows(block: Block, rows: readonly number[]): Block {
   return compactSymbols(pickRows(block, Uint32Array.from(rows)));
 }

@@ -1,7 +1,7 @@
 /**
- * Writes WAL checkpoints, which keep replays short: all chunks that are not yet indexed are saved,
- * and the older WAL segments are removed. A crash in between leaves both, and replay skips the
- * duplicates by their streams' entry counters.
+ * Writes checkpoints, which keep the replay of the write-ahead log (WAL) short. A checkpoint saves
+ * all chunks that the store's index does not list yet. The older WAL segments are then removed. A
+ * crash in between leaves both, and replay skips the duplicates by their streams' entry counters.
  *
  * While the store is far behind, checkpoints are postponed and the WAL keeps its segments. Copying
  * the whole backlog every few minutes would take ever more time and disk space.

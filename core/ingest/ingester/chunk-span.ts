@@ -42,7 +42,10 @@ interface SelectedRows {
   readonly maxTime: bigint;
 }
 
-/** The span is its own `MemoryIndex`, because a query may create one for 100,000 chunks. */
+/**
+ * Implements `MemoryIndex` itself to save an object per chunk, because one query may cover 100,000
+ * chunks.
+ */
 export class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly minTime: bigint;
   readonly maxTime: bigint;

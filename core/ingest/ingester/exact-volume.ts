@@ -1,14 +1,17 @@
 /**
- * Returns the chunks, entries and uncompressed bytes that each matching stream has in memory, for
- * Loki's queriers. A chunk that is partly inside the time range is prorated by its overlap. Sizes
- * are not rounded to KiB, unlike those of `IngesterSource`. By default, chunks that are already in
- * the index are skipped, because the store counts them; `all` includes them.
+ * Measures how much data each stream has in the ingester's memory, to answer Loki's queriers. Sizes
+ * are not rounded to KiB, unlike those of `IngesterSource`.
  */
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Select, StreamVolume } from "../../ports/log-source.ts";
 import { overlapFraction } from "../../storage/store/index/estimate-volume.ts";
 import type { Ingester } from "./ingester.ts";
 
+/**
+ * Counts the chunks, entries and uncompressed bytes of each matching stream. A chunk that is partly
+ * inside the time range is prorated by its overlap. Unless `all` is set, chunks that are already in
+ * the store's index are skipped, because the store counts them.
+ */
 export function computeUnroundedVolume(
   ingester: Ingester,
   { tenant, matchers, from, through }: Select,

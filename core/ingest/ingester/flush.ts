@@ -1,9 +1,10 @@
 /**
- * Flushes chunks to the store and releases them once they are indexed. One pass is a `sweep`.
+ * Flushes the ingester's chunks to the store and frees their memory. One pass is a `sweep`. A large
+ * sweep runs in batches, each followed by an index upload, which frees memory early and keeps index
+ * files quick to build.
  *
- * A large sweep runs in batches, each followed by an index upload, which frees memory early and
- * keeps index files quick to build. A chunk stays in memory until an uploaded index file lists it,
- * and in the WAL until the next checkpoint. An earlier crash replays flushed chunks, and queries
+ * A chunk stays in memory until an uploaded index file lists it, and in the WAL until the next
+ * checkpoint. After a crash before that checkpoint, flushed chunks are replayed, and queries
  * deduplicate their lines.
  */
 

@@ -1,10 +1,10 @@
 /**
  * Holds pushed lines until they are flushed. A push is appended to memory, where queries see it at
- * once, then written to the WAL, then acknowledged.
+ * once, then written to the write-ahead log (WAL), then acknowledged.
  *
- * Acknowledged lines survive a crash: a WAL segment is removed only when a checkpoint has its lines
- * that are not yet indexed, and a chunk leaves its stream only when it and its index file are in the
- * store.
+ * Two rules make acknowledged lines survive a crash. A WAL segment is removed only when each of its
+ * lines is in a checkpoint or indexed in the store. A chunk leaves its stream only when it and its
+ * index file are in the store.
  */
 
 import { MemoryBudget, type MemoryHolder } from "../../lib/concurrency/memory-budget.ts";

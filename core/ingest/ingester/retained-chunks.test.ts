@@ -1,7 +1,7 @@
 /**
- * Once a chunk is flushed, the buffers of its blocks return to a pool for reuse. These tests check
- * that this waits for queries that still read the chunk. They flush during a query and then
- * overwrite every free buffer, which would corrupt the query's result.
+ * Tests that the pooled buffers of a flushed chunk are not reused while a query still reads them.
+ * The tests flush during a query and then overwrite every free buffer, so a buffer that was freed
+ * too early corrupts the result.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
