@@ -1,6 +1,7 @@
 /**
- * Entries of one stream in columnar form, as storage yields them and stages consume them. Lines
- * stay bytes in one buffer; only returned lines become strings.
+ * Defines the block: a batch of one stream's log entries (rows), held in columns. Storage produces
+ * blocks, and query stages consume them. Lines stay bytes in one buffer; only those that a query
+ * returns become strings.
  */
 import type { Labels } from "./labels.ts";
 

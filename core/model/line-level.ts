@@ -1,6 +1,6 @@
 /**
- * Lines may be stored without a `detected_level`. This file defines the LogQL stage with which a
- * query computes the level of such lines, from their labels or their text.
+ * Defines the LogQL stage that computes a line's level at query time, from its labels or its text.
+ * Queries need it for lines that were stored without a `detected_level`.
  */
 import { DETECTED_LEVEL, LEVEL_NAMES } from "./levels.ts";
 

@@ -56,6 +56,7 @@ export function addWarning(stats: Pick<ScanStats, "warnings"> | undefined, text:
   warnings.push(warnings.length < MAX_WARNINGS ? text : "more objects could not be read");
 }
 
+/** Records why the lines of some chunks had to be read despite the index. */
 export function addTextReason({ textReasons }: ScanStats, reason: string, chunks = 1): void {
   textReasons[reason] = (textReasons[reason] ?? 0) + chunks;
 }

@@ -16,6 +16,7 @@ import type { Tenant } from "../model/tenant.ts";
  */
 export type RewrittenRequest = DeleteRequest & { readonly receipt: DeleteReceipt };
 
+/** The full store, which also tracks rewritten parts and checks for cancellation. */
 export interface DeleteRequests extends DeleteRequestList {
   /**
    * Records that a part's chunks were rewritten at `receipt.processedMs`. Later calls for the same

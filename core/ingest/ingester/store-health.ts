@@ -23,7 +23,7 @@ export interface StoreHealthDeps {
   readonly meter: Meter;
 }
 
-/** A sink that observes the uploads passing through it. */
+/** Wraps the `ChunkSink` that uploads chunks, and tracks whether its uploads succeed. */
 export class StoreHealth implements ChunkSink {
   readonly #sink: ChunkSink;
   readonly #deps: StoreHealthDeps;

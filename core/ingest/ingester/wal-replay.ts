@@ -1,10 +1,12 @@
 /**
- * Rebuilds the ingester's in-memory streams from the write-ahead log (WAL). Checkpoint records come
- * first, and restore whole streams with their chunks. Series records then map a numeric `ref` to a
- * stream's labels, and entries records hold groups of rows for a `ref`. Each group carries the
- * stream's running entry count (`counter`), so groups that the checkpoint already contains are
- * skipped. A chunk marked as flushed is restored too, since its index may be lost and storing it
- * again is harmless.
+ * Rebuilds the ingester's in-memory streams from the write-ahead log (WAL).
+ *
+ * Checkpoint records come first, and restore whole streams with their chunks. Flushed chunks are
+ * restored too, since their index may be lost and storing them again is harmless.
+ *
+ * After that, a "series" record gives a stream a number (`ref`), and an "entries" record adds
+ * groups of rows to streams by that number. Each group carries its stream's running entry count
+ * (`counter`), so groups that the checkpoint already contains are skipped.
  */
 
 import { Corrupt } from "../../model/errors.ts";

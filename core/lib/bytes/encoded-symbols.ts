@@ -1,7 +1,7 @@
 /**
- * A block of log entries lists each metadata name and value once, in a table of strings (symbols),
- * but protobuf repeats them in every entry. This cache encodes each symbol as UTF-8 only once, so
- * that writing it again is a byte copy. A symbol is identified by its index in the table.
+ * Caches the UTF-8 encoding of a block's metadata names and values (symbols). A block lists each
+ * symbol once in a table, but protobuf repeats it in every log entry. With this cache, each repeat
+ * is a byte copy. A symbol is identified by its index in the table.
  */
 import { ByteWriter } from "./writer.ts";
 

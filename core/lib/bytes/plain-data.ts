@@ -1,7 +1,7 @@
 /**
- * Serializes plain data, like that sent to a worker thread, for another process of the same
- * release: JSON followed by the typed arrays. Arrays and values that JSON cannot represent become
- * tagged arrays:
+ * Serializes plain data (no class instances or functions) for another process of the same release.
+ * The encoding is JSON, followed by the bytes of any typed arrays. In the JSON, a type tag marks
+ * each array and each value that JSON cannot represent:
  *
  *     { at: 5n, sums: Float64Array, names: ["a"] }
  *     {"at":["bigint","5"],"sums":["Float64Array",0],"names":["list","a"]}

@@ -1,6 +1,6 @@
 /**
- * Log lines need not be valid UTF-8, and TextDecoder would replace their invalid bytes for good.
- * These functions convert bytes to a string and back without loss. An invalid byte such as 0xE9
+ * Converts bytes to a string and back without loss. Log lines need not be valid UTF-8, and
+ * TextDecoder would replace their invalid bytes irreversibly. Here, an invalid byte such as 0xE9
  * becomes the lone surrogate U+DCE9, which valid text never contains. For JSON output,
  * `toWellFormed` turns these into U+FFFD.
  */

@@ -1,7 +1,7 @@
 /**
- * Compares `findRowsWithCode` with a plain loop. It uses WebAssembly to turn an array of integers
- * (codes) into a bitmap of the positions that hold one code, copying the array in one window at a
- * time. The functions that scan text are tested with their callers.
+ * Compares the WebAssembly filter `findRowsWithCode` with a plain loop. The filter returns a bitmap
+ * of the positions at which an array holds a given integer (code). It processes a long array in
+ * parts (windows). The functions that scan text are tested with their callers.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

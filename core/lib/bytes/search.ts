@@ -35,6 +35,7 @@ function matchedBytes(text: Uint8Array, needle: Uint8Array, offset: number): num
 
 /** Bytes ordered from most to least frequent in log lines. Unlisted bytes count as the rarest. */
 const BYTES_BY_FREQUENCY = 'e0ta1i2o3n5s4r/-6:"7.8l9=dcbhump, fg_yvTkwxSAECIjRqMz{}OPNDLGU[]()';
+/** How rare each byte is in log lines, from 0 for the most frequent to 255. */
 export const FREQUENCY_RANK = Uint8Array.from({ length: 256 }, (_, byte) => {
   const rank = BYTES_BY_FREQUENCY.indexOf(String.fromCharCode(byte));
   return rank < 0 ? 255 : rank;

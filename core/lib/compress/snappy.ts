@@ -69,10 +69,9 @@ export function maxEncodedSize(size: number): number {
   return 32 + size + Math.ceil(size / 6);
 }
 
-/**
- * The offset of a fragment's output in the kernel's memory, and the memory that a fragment needs.
- */
+/** The offset of a fragment's output in the kernel's memory. */
 export const FRAGMENT_OUTPUT_OFFSET = INPUT_OFFSET + FRAGMENT_SIZE + PADDING_BYTES;
+/** The kernel memory that one fragment needs for its input and output. */
 export const FRAGMENT_MEMORY_BYTES =
   FRAGMENT_SIZE + PADDING_BYTES + maxEncodedSize(FRAGMENT_SIZE) + PADDING_BYTES;
 

@@ -1,7 +1,7 @@
 /**
- * Decodes zstd without runtime support. fzstd is a few kilobytes of JavaScript, which lets an edge
- * worker read zstd chunks; encoding is left to runtimes that have it. fzstd allocates what headers
- * declare and ignores checksums, so this file parses, bounds and verifies frames (RFC 8878).
+ * Decodes zstd on runtimes that lack it, such as edge workers. Encoding needs a native codec. The
+ * small fzstd library does the decompression, but it allocates whatever a header declares and
+ * ignores checksums. This file therefore checks each frame's sizes and checksum (RFC 8878):
  *
  *   magic u32 le | descriptor u8 | (window u8) | (dictionary id) | (content size)
  *     | blocks | (checksum)

@@ -36,7 +36,10 @@ export function createStoredNameMatcher(names: ReadonlySet<string>): (symbol: st
   };
 }
 
-/** Returns a text that every stored spelling of a normalized name contains. It may be empty. */
+/**
+ * Returns a substring that all stored spellings of a normalized name share. It may be empty. For
+ * `http_method`, which may be stored as `http.method`, it is `method`.
+ */
 export function findSpellingInvariant(name: string): string {
   if (name.startsWith("__")) return "__";
   if (name.startsWith("U_")) return "";

@@ -1,6 +1,6 @@
 /**
- * Tests `StreamNumbering`, which gives each distinct stream a small integer so that queries need
- * not compare labels. A stream is identified by its labels and their hash, the fingerprint.
+ * Tests `StreamInterner`, which gives each distinct stream a small integer so that queries need not
+ * compare labels. A stream is identified by its labels and their hash, the fingerprint.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

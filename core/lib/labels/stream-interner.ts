@@ -1,8 +1,8 @@
 /**
- * A query gets the same stream from several sources, such as an ingester and the index, and must
- * recognize it without comparing labels every time. `StreamNumbering` gives each distinct stream a
- * small integer and caches it on the stream object. The table retains labels but not stream
- * objects, which would keep their data alive.
+ * Gives each distinct stream a small integer, and caches it on the stream object. A query can then
+ * recognize the same stream from several sources, such as an ingester and the index, without
+ * comparing labels every time. The table retains labels but not stream objects, which would keep
+ * their data alive.
  */
 import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";

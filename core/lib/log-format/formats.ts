@@ -354,7 +354,8 @@ const LEVEL_CELL = [...LEVEL_NAMES.keys()]
   .join("|");
 
 /**
- * The words "no info" in the samples are a decoy: the level must come from the code, not the text.
+ * The formats with their own level codes. The words "no info" in the samples let tests check that
+ * the level comes from the code, and not from the word "info".
  */
 export const LEVEL_FORMATS: readonly LevelFormat[] = [
   {

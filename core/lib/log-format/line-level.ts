@@ -1,7 +1,7 @@
 /**
- * Determines the log level of a whole line, which may have a container or CI prefix. The server
- * uses it for pushed lines by default. For lines stored without a level, so do the web UI, the
- * `logLevel` template function and the routes that count lines, so that they all agree.
+ * Determines the log level of a whole line, which may have a container or CI prefix. By default,
+ * the server applies this to pushed lines. The web UI, the `logLevel` template function and the
+ * routes that count lines apply it to lines stored without a level, so they all agree.
  */
 import { normalizeLevel } from "../../model/line-level.ts";
 import { messageLevel } from "./message-level.ts";

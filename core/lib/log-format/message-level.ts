@@ -32,7 +32,10 @@ const LEVELS_BY_WORD: ReadonlyMap<string, string> = new Map([
   ["fata", "fatal"],
   ["dpanic", "critical"],
 ]);
-/** `ALERT` and `VERBOSE` are too common in messages to count outside a field. */
+/**
+ * The spellings that a level field may have, and their levels. `ALERT` and `VERBOSE` count only in
+ * a field, because they are too common in messages.
+ */
 export const LEVELS_BY_FIELD_VALUE: ReadonlyMap<string, string> = new Map([
   ...LEVELS_BY_WORD,
   ["alert", "critical"],

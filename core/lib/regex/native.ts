@@ -1,7 +1,7 @@
 /**
- * Runs safe patterns on the runtime's RegExp, which finds groups about twenty times faster but
- * backtracks. It is used only if backtracking.ts finds a bound and the text is short enough to keep
- * that bound small, so time stays linear overall.
+ * Runs a regex on the runtime's RegExp, which finds groups about twenty times faster than
+ * finder.ts. RegExp backtracks, so it is used only if backtracking.ts can bound its cost and the
+ * text is short enough to keep that cost small. Time therefore stays linear overall.
  */
 
 import { getChildren, type Node } from "./ast.ts";

@@ -1,7 +1,7 @@
 /**
  * Regular expressions with RE2 syntax and semantics, in linear time even when finding all matches.
- * dfa.ts tests for a match on raw bytes. finder.ts locates matches and groups, or native.ts does
- * where the runtime's engine is safe.
+ * dfa.ts tests for a match on raw bytes, and finder.ts locates matches and groups. Where the
+ * runtime's RegExp cannot backtrack too much, native.ts locates them instead.
  */
 import { bytesEqual } from "../bytes/equal.ts";
 import type { Node } from "./ast.ts";

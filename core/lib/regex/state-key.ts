@@ -3,7 +3,9 @@
 /** An argument count that every runtime accepts. */
 const MAX_CALL_ARGUMENTS = 8192;
 
-/** State keys are strings because those hash and compare fastest. */
+/**
+ * Turns each number into one UTF-16 code unit. Strings are the fastest keys to hash and compare.
+ */
 export function stringFromUnits(units: Uint16Array): string {
   let text = "";
   for (let offset = 0; offset < units.length; offset += MAX_CALL_ARGUMENTS) {

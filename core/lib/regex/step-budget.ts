@@ -1,6 +1,7 @@
 /**
- * Limits the work of a pattern on one text. Most texts revisit a few DFA states, but a pattern can
- * force a new state per character, each costing as much as the pattern is long.
+ * Limits the work that a regex may do on one text. Building a state of its automaton (DFA) takes
+ * time proportional to the pattern's length. Most texts reuse a few states, but some patterns need
+ * a new one for every character.
  */
 import { LimitExceeded } from "../../model/errors.ts";
 

@@ -22,6 +22,7 @@ const MAX_DEPTH = 200;
 /** The limit on regex matches per row, more than the characters in Loki's longest line. */
 const MAX_MATCHES = 300_000;
 
+/** Throws LimitExceeded if a string of `size` UTF-16 units is too long for a template. */
 export function checkSize(size: number): void {
   if (size > MAX_TEXT) {
     throw new LimitExceeded(
@@ -40,7 +41,7 @@ const ROW_ALLOWANCE = 2000;
 /** The limit on work beyond that allowance, summed over all rows of a query. */
 const MAX_WORK = 1_000_000;
 
-/** Tracks a query's template work for the current row, and the excess over all rows. */
+/** Limits the work of a query's templates, both for each log line (row) and over all rows. */
 export class TemplateBudget {
   #steps = 0;
   #matches = 0;

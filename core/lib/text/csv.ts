@@ -1,4 +1,7 @@
-/** Formats CSV that is safe to open in a spreadsheet, although anyone can write a log line. */
+/**
+ * Formats CSV that is safe to open in a spreadsheet. Log lines are untrusted, so no cell may run as
+ * a formula.
+ */
 
 const FORMULA_START = /^[\t\r]|^\s*[=+\-@]/;
 /**

@@ -1,8 +1,8 @@
 /**
- * Users can type a search such as `timeout -debug status>=500` instead of LogQL. This file is the
- * step between parsing it (parse.ts) and printing LogQL (translate.ts). It defines what each term
- * means, as conditions on the text of a line or on a label. LogQL cannot negate a group, so
- * negations are moved down to the single conditions.
+ * Converts a parsed search, such as `timeout -debug status>=500`, into conditions on a line's text
+ * and labels. This step defines what each term means. Its input comes from parse.ts, and
+ * translate.ts prints its result as LogQL. LogQL cannot negate a group, so negations are moved down
+ * to the single conditions.
  */
 
 import { quote } from "../../lib/go/quote.ts";

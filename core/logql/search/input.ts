@@ -1,6 +1,6 @@
 /**
- * Tells LogQL from the search syntax. What a user types is LogQL, a search, or a log query followed
- * by a search, such as `{app="shop"} timeout OR expired`.
+ * Splits what a user typed into LogQL and search terms. The input may be LogQL, a search, or a log
+ * query followed by a search, such as `{app="shop"} timeout OR expired`.
  */
 import { ALL_STREAMS } from "../../model/matcher.ts";
 import { lex } from "../syntax/lexer.ts";

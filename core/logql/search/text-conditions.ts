@@ -1,7 +1,7 @@
 /**
- * LogQL has no `or` between a line filter and a label filter, so a translated search may test the
- * text through a temporary label: `| regexp "(?P<_match1>timeout)" | _match1!="" or status="500"`.
- * This file keeps those labels out of the messages that explain an empty result.
+ * Keeps a search's temporary labels out of the messages that explain an empty result. These labels
+ * exist because LogQL has no `or` between a line filter and a label filter. A search that needs one
+ * is translated like this: `| regexp "(?P<_match1>timeout)" | _match1!="" or status="500"`.
  */
 
 /** The start of the names of the temporary labels that report a match in the text. */

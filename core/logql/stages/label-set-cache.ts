@@ -1,7 +1,7 @@
 /**
- * After the pipeline stages have run on a log entry (row), its labels must become a sorted, shared
- * LabelSet. Doing that from scratch for every row would dominate a query, so each stream has this
- * cache. Its key is the row's difference from the stream: the labels that were added or deleted.
+ * Caches the final, sorted LabelSet of log entries (rows) that have passed a pipeline. Building a
+ * set for every row would dominate a query. Each stream has its own cache, keyed by the row's
+ * difference from the stream: the labels that were added or deleted.
  *
  * The cache has two levels. In the stream {app="x"}, `| logfmt` gives the lines `level=info` and
  * `level=warn`:
@@ -243,8 +243,8 @@ function mixHash(hash: number, a: number, b: number): number {
 
 /**
  * Selects the labels that a row keeps, like a `by` or `without` clause. A row with an error keeps
- * all its labels. "sources" keeps all labels except errors, and replaces each non-empty value with
- * the name of its source.
+ * all its labels. The kind "sources" keeps all labels except errors, and replaces each non-empty
+ * value with where it came from: the stream, metadata or a parser.
  */
 export type Projection =
   | { readonly kind: "all" }

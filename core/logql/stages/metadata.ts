@@ -5,8 +5,8 @@
  * A block stores metadata in columns. Two entries (rows) with `{a="x"}` and `{a="y"}` look like
  * this:
  *
- *     symbols: ["a", "x", "y"]
- *     pairs:   [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
+ *     symbols:     ["a", "x", "y"]
+ *     pairs:       [0, 1, 0, 2]      the name and value of each pair, as indexes into `symbols`
  *     pairStarts:  [0, 1, 2]         the first pair of each row, then the number of pairs
  */
 import { createStoredNameMatcher, metadataName } from "../../lib/labels/metadata-name.ts";
@@ -22,7 +22,7 @@ const IGNORED_NAME = -2;
 const ERROR_NAME = -3;
 const ERROR_DETAILS_NAME = -4;
 
-/** `group()` stores each group's number plus one in a byte. */
+/** The most groups in a `RowGroups`. `group()` stores each group's number plus one in a byte. */
 export const MAX_GROUPS = 255;
 
 /**

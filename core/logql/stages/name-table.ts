@@ -1,6 +1,7 @@
 /**
- * Assigns integer IDs to label names, so that per-row state can live in arrays. Parsed names are
- * unbounded and are evicted periodically; names from the query itself are pinned.
+ * Assigns integer IDs to label names, so that per-row state can live in arrays. Log lines can
+ * contain any number of distinct names, so parsed names are evicted when there are too many. Names
+ * from the query itself are never evicted.
  */
 import { hashText } from "./decode-text.ts";
 

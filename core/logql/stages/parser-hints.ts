@@ -35,8 +35,8 @@ export interface UsedFields {
 }
 
 /**
- * Returns hints that never change a result, unlike `metricHints`. Parsers extract every field, or
- * only the `used` fields if those are given.
+ * Returns the hints for a log query. Parsers extract every field, or only the `used` fields if
+ * those are given. Unlike `metricHints`, these hints never change a result.
  */
 export function logHints(stages: readonly Stage[], used?: UsedFields): ParserHints {
   return {

@@ -7,6 +7,7 @@ import { floatError, parseGoFloat } from "../../lib/go/float.ts";
 import type { LabelBuilder } from "./label-builder.ts";
 import { parseFloatFast, parseSecondsFast, parseSizeFast } from "./number-fast-path.ts";
 
+/** The parser for one kind of value: a number, a duration or a byte size. */
 export interface Quantity {
   /** Parses common forms directly from bytes. Returns NaN if the caller must use `parse` instead. */
   readonly parseFast: (bytes: Uint8Array, start: number, end: number) => number;

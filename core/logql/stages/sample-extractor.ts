@@ -1,9 +1,6 @@
 /**
  * Extracts the samples of a range aggregation, such as `rate({app="x"} | json [5m])`, from blocks
- * of log rows. Each row that passes the stages yields a value and its grouping labels. An Extractor
- * is compiled once per query and creates a StreamExtractor for each stream. In general the stages
- * run on every row. If they read only labels, they run just once per block, or once per distinct
- * value of the structured metadata. With `regexp` or `pattern`, they run once per distinct capture.
+ * of log rows. Each row that passes the stages yields a value and its grouping labels.
  */
 
 import { truncateArray } from "../../lib/bytes/copy.ts";
@@ -91,6 +88,7 @@ export function compileExtractor(
 /** The source of a sample's value: the constant 1, the line's size, or an unwrapped label. */
 type ValueSource = "one" | "bytes" | UnwrapValue;
 
+/** Compiled once per query. It creates a StreamExtractor for each stream. */
 export class Extractor {
   readonly #runner: StageRunner;
   readonly #projection: Projection;
@@ -165,6 +163,11 @@ interface ExtractorDeps {
   readonly keepsFailures: boolean;
 }
 
+/**
+ * Turns a stream's blocks into samples. In general the stages run on every row. If they read only
+ * labels, they run just once per block, or once per distinct value of the structured metadata. With
+ * `regexp` or `pattern`, they run once per distinct capture.
+ */
 export class StreamExtractor {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
@@ -339,6 +342,7 @@ export function sampleStages({ op, range }: RangeAggregation): LokiStage[] {
   return countsBytes(op) ? stages : dropUnusedLineFormats(stages);
 }
 
+/** Determines which labels the parsers must extract for an aggregation. */
 export function sampleHints(aggregation: RangeAggregation): ParserHints {
   return metricHints({
     stages: sampleStages(aggregation),

@@ -1,6 +1,7 @@
 /**
- * The properties of each stage kind that planning, reordering, prefiltering and sample extraction
- * rely on. The compiler requires an entry for every kind.
+ * A table of what each kind of pipeline stage does, such as dropping rows or replacing the line.
+ * Planning, reordering, prefiltering and sample extraction rely on it. Its type requires an entry
+ * for every kind.
  */
 import type { Stage } from "../syntax/ast-stages.ts";
 

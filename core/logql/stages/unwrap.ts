@@ -17,10 +17,12 @@ const CONVERSIONS: Readonly<Record<NonNullable<Unwrap["conversion"]>, Quantity>>
   duration_seconds: QUANTITIES.duration,
 };
 
+/** Returns the parser for the unwrapped label: of numbers, durations or byte sizes. */
 export function unwrapQuantity({ conversion }: Unwrap): Quantity {
   return conversion === undefined ? QUANTITIES.number : CONVERSIONS[conversion];
 }
 
+/** A compiled `unwrap` clause, which reads the sample value of each row. */
 export class UnwrapValue {
   readonly #id: number;
   readonly #conversion: Quantity;

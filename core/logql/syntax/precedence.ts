@@ -1,7 +1,7 @@
 /**
- * The LogQL grammar reads `a + b * c` as a flat list of operands and operators. This file turns
- * such a list into a tree by precedence, for metric operators and for label filters. It does not
- * recurse, since chains may be long.
+ * Applies operator precedence to metric expressions and label filters. The grammar reads
+ * `a + b * c` as a flat list of operands and operators, which this file turns into a tree. It does
+ * not recurse, since chains may be long.
  */
 import { calculate, isSetOp } from "./arithmetic.ts";
 import type { BinaryOp, Expr, MetricExpr, VectorMatching } from "./ast.ts";

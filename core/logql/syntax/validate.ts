@@ -14,6 +14,7 @@ import { readInteger, readNumber } from "./literals.ts";
 import { checkReplacePattern } from "./validate-patterns.ts";
 import { collectSelectors, getSubexpressions } from "./visit.ts";
 
+/** The error message for a selector whose matchers all accept an empty value. */
 export const NO_REAL_MATCHER =
   "queries require at least one regexp or equality matcher that does not have an empty-compatible " +
   'value. For instance, app=~".*" does not meet this requirement, but app=~".+" will';

@@ -1,6 +1,7 @@
 /**
- * Tests that `field_counts` comes from index segments, also for unique IDs whose values they do not
- * store, and that it equals the fields of the lines that the log query returns.
+ * Tests that `field_counts` is answered from the index, without reading lines. This includes fields
+ * such as unique IDs, whose values the index does not store. The counts must match the lines that
+ * the log query returns.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,8 +1,8 @@
 /**
- * A Scanner that reads local log files. Files are read in parts that consist of whole lines. For a
- * log query, each file becomes a sequence: blocks of lines in file order rather than time order.
- * For a metric query, each part becomes a task that computes partial aggregates, on a worker thread
- * if the input is large.
+ * Reads local log files for the query engine, in parts that consist of whole lines. A log query
+ * gets one sequence of blocks per file, in file order rather than time order. For a metric query,
+ * each part becomes a task that computes partial aggregates, on a worker thread if the input is
+ * large.
  */
 
 import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";

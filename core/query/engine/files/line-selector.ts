@@ -30,8 +30,8 @@ const BUFFERS_TO_SKIP = 32;
 const NO_TIMES = new BigInt64Array(0);
 
 /**
- * In every method, `text` is a buffer of whole lines, and `bounds` is updated in place to hold the
- * start and end offsets of the selected lines.
+ * Selects the lines that may match one query. In every method, `text` is a buffer of whole lines,
+ * and `bounds` is updated in place to hold the start and end offsets of the selected lines.
  */
 export class LineSelector {
   /** Whether the text alone decides which lines the query returns, so that `select` is exact. */

@@ -1,4 +1,7 @@
-/** Estimates the bytes that a query reads from the index alone, and enforces the limits on them. */
+/**
+ * Estimates how many bytes a query would read, and enforces the limits on that amount. The estimate
+ * needs only the index.
+ */
 
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { printBinarySize } from "../../../lib/go/byte-size.ts";

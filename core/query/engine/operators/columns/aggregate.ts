@@ -22,7 +22,10 @@ import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { BatchResult, Sample } from "./column-pipeline.ts";
 import { type CountedBatch, TopValueCounter } from "./top-values.ts";
 
-/** `rows[i]` has the result `outcomes[tuples[i]]`. Only results that are objects are samples. */
+/**
+ * Rows to aggregate, with their pipeline results. `rows[i]` has the result `outcomes[tuples[i]]`,
+ * which is a sample only if it is an object.
+ */
 export interface SampleBatch extends CountedBatch {
   readonly timestamps: Timestamps;
   /** The line lengths. Set for aggregations that count bytes. */

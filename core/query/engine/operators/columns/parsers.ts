@@ -40,7 +40,10 @@ type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
  */
 const MISSING_PATH = -1;
 const NULL_VALUE = -2;
-/** Replaces a column that need not be read, because it only matters that no value is empty. */
+/**
+ * Stands in for a column number when the query only needs to know that a field is not empty. That
+ * column is then not read.
+ */
 export const NOT_EMPTY = -3;
 
 /** What a parser does with the rows of one shape. Shapes with equal plans behave alike. */

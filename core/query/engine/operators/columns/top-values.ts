@@ -1,8 +1,8 @@
 /**
- * Counts the values of one label for a query such as `topk(10, sum by (user)
- * (count_over_time(…)))`, without creating a series for each value. Rows are counted by their
- * dictionary codes, and the counts of all row groups are combined by the values' bytes. Only the
- * values that can affect the ranking become series in the end.
+ * Speeds up queries such as `topk(10, sum by (user) (count_over_time(…)))` by counting the label's
+ * values without creating a series for each. Only values that can affect the ranking become series.
+ * Within each row group of the index, rows are counted by the integer code of their value. The
+ * counts of different groups are then combined by the values' bytes.
  */
 import { growArray, toDataView } from "../../../../lib/bytes/copy.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
@@ -25,6 +25,7 @@ const BYTES_PER_VALUE = 24;
 const THRESHOLD_SAMPLES = 1024;
 const VALUES_PER_STEP = 4096;
 
+/** Rows to count, with their pipeline results. */
 export interface CountedBatch extends BatchResult {
   readonly rows: Uint32Array;
   /** `excluded[i]` is nonzero if `rows[i]` must be skipped. */
