@@ -1,6 +1,7 @@
 /**
- * Enforces label policies. A querier learns of streams only from its sources and from tail
- * subscriptions, so hiding a stream here hides it from every kind of query.
+ * Hides the streams that a reader may not see. The reader's label policy lists the permitted
+ * selectors. A querier learns of streams only from its sources and from tail subscriptions, so
+ * hiding a stream here hides it from every kind of query.
  *
  * The filter runs in the querier, on the stream labels that a source returns. It does not rely on
  * ingesters or index gateways, which may be of another release. Aggregation pushdown, index segments

@@ -1,6 +1,6 @@
 /**
- * Completes log patterns from stored lines. Ingesters detect patterns in memory, so they know
- * nothing of the lines before a restart or beyond their retention.
+ * Finds log patterns (recurring line shapes) in the stored lines that ingesters do not cover.
+ * Ingesters keep patterns only in memory, and lose them at a restart or when they expire.
  *
  * A metric query counts the lines of each time step. A step in which the detected patterns account
  * for clearly fewer lines is a gap. The patterns of the gaps are mined from a bounded sample of

@@ -1,7 +1,7 @@
 /**
- * To count a label's distinct values across queriers, a Loki 3 frontend expects a HyperLogLog sketch
- * from each: a summary of the values' hashes that can be merged with others. This file encodes such
- * a sketch in its sparse form, which lists one shortened hash for each value.
+ * Encodes a label's values as a HyperLogLog sketch, a summary that can be merged with others. A
+ * Loki 3 frontend needs one from each querier to count the distinct values. The sketch is written
+ * in its sparse form, which lists one shortened hash for each value.
  *
  * The layout is four bytes (version 2, precision 14, 0, and 1 for sparse), a 32-bit entry count,
  * the 32-bit entries, and 12 zero bytes for an empty compressed list.

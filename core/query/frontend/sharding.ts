@@ -44,10 +44,7 @@ export interface FrontendQuery extends ValidatedQuery {
 /** More shards than this would only wait in the queue. */
 const MAX_SHARDS = 256;
 
-/**
- * Runs a request across shards, or as a single request if it is small or cannot be sharded. A leaf
- * is one range aggregation of a metric plan.
- */
+/** Runs a request across shards, or as a single request if it is small or cannot be sharded. */
 export async function runSharded(
   query: FrontendQuery,
   request: QueryRequest,
@@ -147,7 +144,7 @@ export function readsBoltIndex(plan: Plan, schema: Schema): boolean {
   );
 }
 
-/** Prints one range aggregation of the plan as a LogQL query. */
+/** Prints one leaf (range aggregation) of the plan as a LogQL query. */
 function leafQuery({ leaves, scans }: MetricPlan, index: number): string {
   const { op, range, offset } = leaves[index]!;
   const reads = scans.flatMap((scan) => scan.reads);

@@ -1,9 +1,9 @@
 /**
  * The state machine of a rule's alerts, as Prometheus documents it.
  *
- * A matching series starts as pending, and is dropped if it stops matching. It fires after matching
- * for `for`, and resolves after not matching for `keep_firing_for`. A resolved alert is removed
- * after 15 minutes.
+ * Each series in the rule's query result starts a pending alert, which is dropped if the series
+ * disappears. The alert fires once the rule's `for` duration has passed. It resolves once the
+ * series has been absent for the `keep_firing_for` duration, and is removed 15 minutes later.
  */
 import type { Labels } from "../../model/labels.ts";
 import type { Rule } from "../rules/group.ts";

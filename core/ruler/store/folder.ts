@@ -1,6 +1,6 @@
 /**
- * Stores groups in files at `<directory>/<tenant>/<namespace>`. Unlike in Loki, the operator may
- * allow the API to write them.
+ * Stores rule groups in files at `<directory>/<tenant>/<namespace>`. Unlike in Loki, the operator
+ * may allow the API to write them.
  */
 
 import { decodeTextFile } from "../../config/decode-text-file.ts";
@@ -22,7 +22,7 @@ const MAX_FILE_NAME_BYTES = 255;
 /** Files left by editors, git and macOS. Reading a backup would keep the old rules running. */
 const IGNORED_FILE_NAME = /~$|^#.*#$|^\.(.*\.sw[a-p]|_.*|DS_Store|gitkeep|gitignore)$/;
 
-/** The caller must serialise changes. */
+/** The caller must not run changes (`set` and `remove`) concurrently. */
 export class FolderRuleStore implements RuleStore {
   readonly #files: RuleFiles;
   readonly #isWritable: boolean;

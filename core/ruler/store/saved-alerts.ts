@@ -1,8 +1,9 @@
 /**
- * Persists a group's alerts in the chunk bucket, where every ruler can find them, as a versioned
- * JSON record at `lokits/alerts/<tenant>/<hash of the group's names>`. It is written before a state
- * change is sent, and periodically to show that it is current. A group without alerts has no
- * object.
+ * Saves a rule group's alerts in the chunk bucket, so that any ruler can restore them.
+ *
+ * They are a versioned JSON record at `lokits/alerts/<tenant>/<hash of the group's names>`. The
+ * record is written before a state change is sent, and periodically to show that it is current. A
+ * group without alerts has no record.
  */
 
 import { sha256 } from "../../lib/bytes/sha256.ts";

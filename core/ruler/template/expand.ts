@@ -1,7 +1,4 @@
-/**
- * Expands the Go templates in alert labels and annotations. The template engine is synchronous, so
- * a `query` call aborts the template, which runs again once the result is cached.
- */
+/** Expands the Go templates in alert labels and annotations. */
 import { GoError } from "../../lib/go/go-error.ts";
 import { isShortCircuit } from "../../lib/template/function-table.ts";
 import { define, type FunctionTable } from "../../lib/template/functions.ts";
@@ -62,7 +59,10 @@ function parseSource(alert: string, text: string): Source {
 /** Aborts a template to run a query. The message is the query text. */
 class QueryNeeded extends Error {}
 
-/** Expands the templates of one rule evaluation. */
+/**
+ * Expands the templates of one rule evaluation. The template engine is synchronous and cannot wait
+ * for a `query` call. Such a call aborts the template, which runs again once the result is cached.
+ */
 export class Expander {
   readonly #deps: ExpanderDeps;
   readonly #sources = new Map<string, Source>();

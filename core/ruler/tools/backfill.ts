@@ -1,6 +1,6 @@
 /**
- * Backfills recording rules over a past time range. A range query with the rule's interval as its
- * step gives the same samples as evaluating the rule at each of those times.
+ * Computes the samples of recording rules for a past time range. It uses range queries whose step
+ * is the rule's interval, which give the same samples as evaluating the rule once per interval.
  */
 import { formatV } from "../../lib/go/float.ts";
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
@@ -36,7 +36,8 @@ export function* splitRange(
 }
 
 /**
- * Evaluates at multiples of the rule's interval, to which a frontend would align the steps anyway.
+ * Returns the series that a rule would have recorded in the range. Samples fall on multiples of the
+ * rule's interval, because a frontend would align them that way anyway.
  */
 export async function evaluateRange(
   { rule, intervalMs: stepMs }: Recording,

@@ -1,4 +1,7 @@
-/** `httpgrpc.HTTP/Handle`: HTTP over gRPC, which rulers use to query frontends. */
+/**
+ * Serves HTTP requests that arrive in gRPC calls (`httpgrpc.HTTP/Handle`). Rulers send their
+ * queries to a frontend this way.
+ */
 
 import { handleUnary } from "../../cluster/rpc/call.ts";
 import { HTTP } from "../../cluster/rpc/methods.ts";

@@ -21,7 +21,10 @@ export interface LinesOptions {
   readonly onCancel: () => void;
 }
 
-/** Waits for the first batch, so that an early failure gets a normal error status. */
+/**
+ * Streams a query's lines to the client. Waits for the first batch before it responds, so that an
+ * early failure gets a normal error status.
+ */
 export async function linesResponse(result: LinesOutput, options: LinesOptions): Promise<Response> {
   const batches = result.batches[Symbol.asyncIterator]();
   let first: IteratorResult<readonly LineEntry[]>;

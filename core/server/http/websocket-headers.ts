@@ -1,8 +1,9 @@
 /**
- * Browsers cannot set headers on a WebSocket request, so the web UI encodes them in the subprotocol
- * list. The list starts with `lokits.v1`, which is the protocol that the server accepts. It
- * continues with any of `lokits.tenant.<base64url>`, `lokits.authorization.<base64url>` and
- * `lokits.flags.<base64url>`.
+ * Reads the headers that the web UI sends in a WebSocket's subprotocol list, because browsers
+ * cannot set headers on a WebSocket request.
+ *
+ * The list starts with `lokits.v1`, the protocol that the server accepts. It continues with any of
+ * `lokits.tenant.<base64url>`, `lokits.authorization.<base64url>` and `lokits.flags.<base64url>`.
  */
 import { TENANT_HEADER } from "./tenant.ts";
 

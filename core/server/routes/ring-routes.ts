@@ -1,8 +1,7 @@
 /**
  * The status pages of the hash rings, as HTML or JSON. A ring lists the processes that run one
  * role, and a member's tokens are its positions on the ring. GET shows the members, and POST
- * removes ("forgets") one. For a ring that is not in use, the services provide a string with the
- * reason instead.
+ * removes ("forgets") one.
  */
 import { computeOwnership } from "../../cluster/ring/ownership.ts";
 import { type BodyReadDeps, readForm } from "../http/form.ts";
@@ -26,6 +25,7 @@ const RING_ROUTE_DOC: RouteDoc = {
   },
 };
 
+/** Creates one route per entry of `rings`. A string entry says why that ring is not in use. */
 export function ringRoutes({ rings = {}, clock }: Services, settings: HttpSettings): Route[] {
   return Object.entries(rings).map(([path, ring]) => ({
     ...RING_ROUTE_DOC,

@@ -16,7 +16,7 @@ import { type ListTenants, resolveTenant, resolveTenants, TENANT_HEADER } from "
 /** Without authentication, every client has all permissions. */
 const ALL_GRANTS = createGrants({ read: ["*"], write: ["*"], admin: ["*"] });
 
-/** Creates the route. The other registered paths show which features this process serves. */
+/** Creates the `session` route. `registeredPaths` tells it which features this process serves. */
 export function sessionRoutes(
   services: Services,
   settings: HttpSettings,

@@ -1,8 +1,8 @@
 /**
- * Runs common kinds of queries on synthetic lines after a server has started. The runtime compiles
- * code only once it has run often, so the first real queries would otherwise take about 50%
- * longer. The lines live in an ingester and a bucket of their own, which are garbage afterwards. No
- * data, cache or metric of the server is touched.
+ * Warms up a new server by running common kinds of queries on synthetic lines. The runtime compiles
+ * only code that has run often, so the first real queries would otherwise take about 50% longer.
+ * The lines go into a temporary ingester and bucket. No data, cache or metric of the server is
+ * touched.
  */
 
 import { Ingester } from "../../ingest/ingester/ingester.ts";
@@ -75,8 +75,8 @@ const MAX_LULL_CPU_MS = 150;
 const MAX_LULL_WAIT_MS = 60_000;
 
 /**
- * Resolves at the first lull, or after a minute without one. Shippers send their backlog to a server
- * that has just started, and a warm-up would slow that down and add to its peak memory.
+ * Waits until the process is nearly idle, for a minute at most. Log agents send their backlog to a
+ * server that has just started, and a warm-up would slow that down and add to its peak memory.
  */
 export async function waitForLull(
   clock: Clock,

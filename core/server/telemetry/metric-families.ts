@@ -584,7 +584,7 @@ const CLUSTER: readonly FamilyDefinition[] = [
   ],
 ];
 
-/** The keys are the headings of the metrics reference. */
+/** All metric definitions, grouped by their heading in the metrics reference. */
 export const FAMILY_GROUPS = {
   Server: SERVER,
   Distributor: DISTRIBUTOR,
@@ -597,6 +597,7 @@ export const FAMILY_GROUPS = {
   "Other cluster metrics": CLUSTER,
 };
 
+/** All metric definitions, by metric name. */
 export const FAMILIES: ReadonlyMap<string, FamilyInfo> = new Map(
   Object.values(FAMILY_GROUPS)
     .flat()

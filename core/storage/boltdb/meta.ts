@@ -1,7 +1,7 @@
 /**
- * BoltDB is the key-value file format of Loki's older index. A file consists of fixed-size pages,
- * and its first two, the meta pages, say where the data starts. This file reads and writes them,
- * and has the constants of the format. FORMAT.md shows the layout.
+ * Reads and writes the meta pages of a BoltDB file, and defines the format's constants. BoltDB is
+ * the key-value file format of Loki's older index. A file consists of fixed-size pages. The first
+ * two are the meta pages, which say where the data starts. FORMAT.md shows the layout.
  */
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";

@@ -1,8 +1,5 @@
 /**
- * The finished ("cut") blocks of an in-memory chunk. A `CutBlock` is made from the chunk's open
- * block, the head, and holds its raw payload until compression, which may be asynchronous,
- * completes. `CutBlocks` is a chunk's list of them. A compressed block can be spilled: its bytes
- * then leave memory, and are read from a file whenever they are needed.
+ * Holds and compresses the finished ("cut") blocks of an in-memory chunk.
  *
  * Buffers come from a pool. A query holds a lease (`ReadLease`) on the buffers that it reads, which
  * delays their reuse until the lease ends.
@@ -51,7 +48,11 @@ interface PendingCompression {
   inFlight?: Promise<void> | undefined;
 }
 
-/** One finished block. It can be read before, during and after its compression. */
+/**
+ * One finished block, made from the chunk's open block (the head). Compression may be asynchronous.
+ * The block keeps its raw payload until that ends, so it can be read throughout. A compressed block
+ * can be spilled: its bytes then leave memory, and are read from a file whenever they are needed.
+ */
 export class CutBlock {
   readonly rows: number;
   readonly minTime: bigint;

@@ -1,13 +1,6 @@
 /**
- * The open block ("head") of a chunk, to which log entries ("rows") are appended. Rows are encoded
- * on arrival into one text buffer, so a block that arrived in order can be compressed as is.
- * Columns record each row's timestamp and line offsets, which lets queries read the head without
- * copying.
- *
- * Rows may arrive in any order, and duplicates are dropped. Format 4 stores structured metadata as
- * pairs of indexes into the chunk's symbol table; format 3 stores none. "Lanes" are the 64-bit
- * timestamps viewed as two 32-bit words each, low then high, which avoids BigInt arithmetic. A
- * query's lease keeps the pooled text buffer from being reused while it reads.
+ * The open block ("head") of a chunk, to which log entries ("rows") are appended. Rows may arrive
+ * in any order, and duplicates are dropped.
  */
 
 import { returnBuffer, takeBuffer } from "../../lib/bytes/buffer-pool.ts";
@@ -42,6 +35,7 @@ const BUSY_BUFFER_BYTES = 72 << 10;
 /** A head whose rows span less time than this belongs to a fast stream. */
 const FAST_FILL_NS = 60_000_000_000n;
 
+/** Whether a head's rows span more than a minute, which indicates a slow stream. */
 export function isSlowlyFilled({
   minTime,
   maxTime,
@@ -63,6 +57,14 @@ function nextCapacity(length: number, itemBytes: number): number {
   return isLarge ? Math.ceil(1.4 * length) : 2 * length;
 }
 
+/**
+ * Rows are encoded on arrival into one text buffer, so a block that arrived in order can be
+ * compressed as is. Format 4 stores structured metadata as pairs of indexes into the chunk's symbol
+ * table; format 3 stores none.
+ *
+ * Columns record each row's timestamp and line offsets, which lets queries read the head without
+ * copying. A query's lease keeps the pooled text buffer from being reused while it reads.
+ */
 export class HeadBlock {
   readonly #format: WrittenFormat;
   readonly #symbols: SymbolTable;
@@ -73,6 +75,7 @@ export class HeadBlock {
   #size = 0;
   readonly #text: HeadText;
   #times = NO_TIMES;
+  /** The timestamps viewed as two 32-bit words each, low then high, to avoid BigInt arithmetic. */
   #lanes = NO_NUMBERS;
   #starts = NO_NUMBERS;
   #ends = NO_NUMBERS;

@@ -1,7 +1,7 @@
 /**
- * To save memory, a chunk with `cutsEarly` compresses the open block of a slow stream before it is
- * full, and joins these partial blocks when it is closed. These tests compare such a chunk with an
- * ordinary one that receives the same lines.
+ * Compares a chunk that has `cutsEarly` set with an ordinary one that receives the same lines. To
+ * save memory, such a chunk compresses a slow stream's open block before it is full. The partial
+ * blocks are joined when the chunk is closed.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -1,6 +1,6 @@
 /**
- * With replication, a query receives the same log entries from several ingesters, each of which has
- * divided them into blocks differently. This file has the steps that reduce them to one copy:
+ * Reduces the log entries that a query receives from several replicas to one copy. Each ingester
+ * has divided the entries into blocks differently, so this takes three steps:
  * - `sliceRows` cuts a block down to some of its rows;
  * - `trimBlockText` and `compactBlock` drop the data that such a slice no longer uses;
  * - `mergeReplicas` combines the blocks and removes the duplicates.

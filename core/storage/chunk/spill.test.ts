@@ -1,6 +1,6 @@
 /**
- * A chunk that waits for the object store can be moved from memory to disk (spilled). This tests,
- * on random entries, that it reads and encodes the same afterwards.
+ * Tests, on random entries, that a chunk reads and encodes the same after it is spilled: moved from
+ * memory to disk while it waits for the object store.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

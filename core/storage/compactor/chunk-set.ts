@@ -1,7 +1,7 @@
 /**
- * A set of chunks that is compact enough to hold all those of a store. It keeps eight bytes for
- * each, the checksum and half of the stream's fingerprint, so a false match is possible but rare.
- * Add all chunks before the first lookup, which sorts them.
+ * A set of chunk IDs, compact enough to cover a whole store. An ID takes eight bytes: the chunk's
+ * checksum and half of its stream's fingerprint. A false match is therefore possible, but rare. Add
+ * all chunks before the first lookup, which sorts them.
  */
 import type { ChunkName } from "../chunk/keys.ts";
 import type { TaskMemory } from "./task-memory.ts";

@@ -1,10 +1,11 @@
 /**
- * Checks, before a delete request becomes processed, that its lines have not returned to the index.
+ * Checks that a delete request's lines have not returned to the index, before the request is marked
+ * as processed.
  *
- * A delete run cannot see an index file that the store does not list yet, such as the last upload
- * of a crashed ingester. If that file references a chunk which the run replaced, the sweep keeps
- * the chunk. The audit therefore reads the chunks that the sweep keeps, and collects the requests
- * that must run again.
+ * Lines can return through an index file that the store did not list yet during the delete run,
+ * such as the last upload of a crashed ingester. That file may reference a chunk that the run
+ * replaced. The sweep, which removes replaced chunks from the store, then keeps that chunk. The
+ * audit reads the kept chunks, and collects the requests that must run again.
  */
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";

@@ -102,7 +102,9 @@ function logCorruption(logger: Logger, key: string, error: unknown): void {
   logger.log("error", "counts of deleted lines may be too low", { key, err: error.message });
 }
 
-/** Deletes the batch object last, because the run resumes as long as it exists. */
+/**
+ * Deletes all saved progress. The batch object goes last, since the run resumes while it exists.
+ */
 export async function clearProgress(store: ObjectStore): Promise<void> {
   for (const key of await listKeys(store, DELETE_PROGRESS_PREFIX)) await store.delete(key);
   await store.delete(DELETE_BATCH_KEY);

@@ -32,8 +32,8 @@ export async function* readUnorderedRows(
 }
 
 /**
- * Returns the grouping `by (names)`, with which a pipeline can skip all other labels. Returns
- * undefined, which keeps every label, for internal names such as `__error_details__`, because those
+ * Returns the grouping `by (names)`, which lets a pipeline skip all other labels. If a name is
+ * internal, such as `__error_details__`, returns undefined to keep every label: internal labels
  * exist only in complete label sets.
  */
 export function groupingForLabels(names: readonly string[]): Grouping | undefined {

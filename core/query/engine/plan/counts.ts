@@ -1,10 +1,7 @@
 /**
- * Plans exact counts over the lines of a log query. Where possible, a count is expressed as metric
- * queries, which benefit from the index, worker threads, sharding and caching.
- *
- * As in Loki, a metric query skips fields and stages that appear unused, so it can see different
- * lines and labels than the log query. `countBy` builds a metric query that avoids those
- * differences.
+ * Plans how to count a log query's lines exactly: by time step, by field name or by field value.
+ * Where possible, a count is expressed as metric queries, which benefit from the index, worker
+ * threads, sharding and caching.
  */
 
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
@@ -61,7 +58,7 @@ export interface LineCountsPlan {
   readonly detected: readonly CountQuery[];
 }
 
-/** A sample at the time t counts the lines with `t - steps.step <= time < t`. */
+/** A metric query whose sample at time t counts the lines with `t - steps.step <= time < t`. */
 export interface CountQuery {
   readonly expr: MetricExpr;
   readonly steps: Steps;
@@ -137,7 +134,8 @@ function canGroupBy(name: string): boolean {
 
 /**
  * Builds a metric query that counts exactly the lines that the log query returns, grouped by
- * `names`.
+ * `names`. An ordinary metric query could see different lines and labels, because it skips fields
+ * and stages that appear unused, as in Loki.
  */
 function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
   const stages = countingStages(log);

@@ -111,7 +111,7 @@ export function getDistributableStages(log: LogExpr): LogExpr {
   return end < 0 ? log : { ...log, stages: log.stages.slice(0, end) };
 }
 
-/** Combines the finished values of two shards; undefined where that is not possible. */
+/** Returns the function that combines two shards' final values, or undefined if there is none. */
 export function getShardCombiner(op: RangeOp): Combine | undefined {
   const combine = SHARD_COMBINERS[op];
   return combine === "partial state" ? undefined : combine;

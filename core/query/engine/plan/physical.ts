@@ -1,8 +1,6 @@
 /**
- * Works out, before a scan starts, how little data it can read. A scan feeds its rows to one or
- * more pipelines, called its consumers. For each consumer, this physical plan holds the optimized
- * stages, the predicates with which the index can skip rows, and the labels that must be loaded.
- * plan.ts builds the logical plan that it refines.
+ * Works out which rows and labels a scan can skip. This turns the logical plan from plan.ts into a
+ * physical plan.
  */
 
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
@@ -76,6 +74,10 @@ export interface Ranking {
   readonly limit: number;
 }
 
+/**
+ * A pipeline that receives the rows of a scan; one scan may feed several. It holds the optimized
+ * stages, the predicates with which the index can skip rows, and the labels that must be loaded.
+ */
 export type Consumer = LogConsumer | MetricConsumer;
 
 /**

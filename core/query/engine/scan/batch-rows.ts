@@ -1,9 +1,10 @@
 /**
- * Helps index-scan.ts decide which log lines (rows) of one row group can be answered from the
- * index, and which must be read as text. It has three steps. `selectRows` lists the rows that may
- * match as a batch. `RowMarker` marks those for which the index is not exact, such as possible
- * duplicates. `TextRows` combines the marks with the pipeline's results into the set of rows to
- * read.
+ * Helps index-scan.ts decide which log lines (rows) the index can answer for, and which must be
+ * read as text. It handles one part of the index (a row group) at a time:
+ *
+ * 1. `selectRows` builds a batch of the rows that may match.
+ * 2. `RowMarker` marks those for which the index is not exact, such as possible duplicates.
+ * 3. `TextRows` uses the marks and the pipeline's results to list the rows to read.
  *
  * Arrays that describe a batch are indexed by position in its list of rows, not by row number.
  */

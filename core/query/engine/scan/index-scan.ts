@@ -1,13 +1,6 @@
 /**
  * Answers as much of a query as possible from the index, so that few chunks have to be read. The
  * index stores the words and fields of log lines (rows) as columns, in batches called row groups.
- * `IndexScan.run` takes the chunks that the query selected (its targets), each of which owns runs
- * of consecutive rows in some groups. Other rows of a group are never used.
- *
- * For each group, the scan first searches for the rows that may pass the query's filters. It then
- * runs each of the query's pipelines (consumers) over the columns of those rows. A row is dropped,
- * aggregated from its columns, or left in its target to be read as text afterwards. If one pipeline
- * needs a row's text, all pipelines get that row as text.
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
@@ -68,7 +61,7 @@ export function isIndexFailure(error: unknown): boolean {
   );
 }
 
-/** Looks up the stored targets in their index, and sets `chunk` on each one that is covered. */
+/** Looks up stored chunks in their index, and sets `chunk` on each target that is found. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
   for (const [index, lookup] of groupByIndex(targets)) {
     const found = await index.locate(lookup.keys, context);
@@ -94,6 +87,15 @@ function groupByIndex(targets: readonly ScanTarget[]) {
   return lookups;
 }
 
+/**
+ * Scans the index for the chunks that a query selected (its targets). Each target owns runs of
+ * consecutive rows in some row groups. Other rows of a group are never used.
+ *
+ * For each group, the scan first searches for the rows that may pass the query's filters. It then
+ * runs each of the query's pipelines (consumers) over the columns of those rows. A row is dropped,
+ * aggregated from its columns, or left in its target to be read as text afterwards. If one pipeline
+ * needs a row's text, all pipelines get that row as text.
+ */
 export class IndexScan {
   /** Set if the index cannot help this query at all: the reason why every line must be read. */
   readonly bypassReason: string | undefined;

@@ -1,19 +1,10 @@
 /**
- * Reads spans (time ranges of one stream, such as chunks) as a single deduplicated sequence of
- * blocks in time order. `low` and `high` are the positions where the scan enters and leaves a span
- * or block: timestamps, negated in a backward scan.
+ * Reads a query's blocks of log lines in time order, without duplicates. The input is a list of
+ * spans: time ranges of one stream, such as chunks. Prefetching is bounded and blocks are decoded
+ * only when needed, so a query that reaches its limit early skips most of the work.
  *
- * Spans are processed in growing batches called waves. Within a wave, a heap picks the stream with
- * the lowest next position, and that stream either opens its next span or decodes its next block.
- * Prefetching is bounded and blocks are decoded only when needed, so a query that reaches its limit
- * early skips most of the work.
- *
- * Interleaving streams would keep one chunk of every stream in memory. That is avoided in one of
- * three ways, depending on the request:
- *
- * - With `byStream`, nothing is interleaved.
- * - With a `cutoff`, open chunks are drained: their blocks are yielded early, up to the cutoff.
- * - Otherwise, open chunks that do not fit are unloaded, and fetched again for their next block.
+ * A position is a timestamp, negated in a backward scan. The scan enters a span or block at the
+ * position `low`, and leaves it at `high`.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -105,6 +96,17 @@ export async function* readInOrder(
   }
 }
 
+/**
+ * Processes spans in growing batches called waves. Within a wave, a heap picks the stream with the
+ * lowest next position, and that stream either opens its next span or decodes its next block.
+ *
+ * Interleaving streams would keep one chunk of every stream in memory. That is avoided in one of
+ * three ways, depending on the request:
+ *
+ * - With `byStream`, nothing is interleaved.
+ * - With a `cutoff`, open chunks are drained: their blocks are yielded early, up to the cutoff.
+ * - Otherwise, open chunks that do not fit are unloaded, and fetched again for their next block.
+ */
 class OrderedScan {
   readonly #request: OrderedScanRequest;
   readonly #options: OrderedScanOptions;

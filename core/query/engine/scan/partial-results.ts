@@ -74,7 +74,10 @@ interface CachedAggregation {
   readonly scan: (streams: readonly SpansInOrder[]) => Promise<void>;
 }
 
-/** Fills the leaves from the cache as far as possible, and scans the rest of the streams. */
+/**
+ * Adds the streams' samples to the query's range aggregations (`leaves`). Takes what it can from
+ * the cache, and scans the remaining time ranges.
+ */
 export async function aggregateWithCache(
   streams: readonly SpansInOrder[],
   { plan, leaves: allLeaves, cache, scan }: CachedAggregation,

@@ -1,6 +1,6 @@
 /**
- * Lets a metric query that reads text skip the structured metadata of a chunk, if the chunk has
- * none of the names that the query uses. Decoding metadata can cost as much as parsing the lines.
+ * Skips decoding a chunk's structured metadata if a metric query uses none of its names. Decoding
+ * metadata can cost as much as parsing the lines.
  */
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { findSpellingInvariant } from "../../../lib/labels/metadata-name.ts";
@@ -14,8 +14,9 @@ import type { MetricConsumer } from "../plan/physical.ts";
 const MAX_NAMES = 16;
 
 /**
- * Returns a function that tells from a chunk's symbols (its encoded metadata names and values)
- * whether the query's pipelines may need its metadata. Returns undefined if they may need any.
+ * Returns a function that tests whether the query may need a chunk's metadata. It takes the chunk's
+ * symbols (its encoded metadata names and values). Returns undefined if metadata must always be
+ * decoded.
  */
 export function createMetadataNeedTest(
   consumers: readonly MetricConsumer[],

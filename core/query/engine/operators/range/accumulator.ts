@@ -1,9 +1,6 @@
 /**
- * The interface for the per-series state of a range aggregation, and the serialized form of that
- * state. A query is evaluated at regular timestamps (steps), each over a window of time. The window
- * boundaries cut time into numbered, non-overlapping buckets called panes. An accumulator collects
- * samples by pane, and later combines the panes of each window. Worker threads and ingesters
- * serialize their accumulators, and the querier merges them.
+ * Defines the accumulator, which computes a range aggregation such as `rate` for one series. Worker
+ * threads and ingesters serialize their accumulators, and the querier merges them.
  */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
@@ -12,6 +9,11 @@ import type { Points } from "../vector/series.ts";
 import type { Origin } from "./fold.ts";
 import type { Panes } from "./panes.ts";
 
+/**
+ * A query is evaluated at regular timestamps (steps), each over a window of time. The window
+ * boundaries cut time into numbered, non-overlapping buckets called panes. An accumulator collects
+ * samples by pane, and later combines the panes of each window.
+ */
 export interface Accumulator {
   /** Adds a sample to a pane. Samples usually, but not always, arrive in time order. */
   add(pane: number, value: number, origin: Origin): void;

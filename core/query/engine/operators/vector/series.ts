@@ -22,7 +22,10 @@ export interface Series {
   readonly values: Float64Array;
 }
 
-/** Operators stream their input where they can, and yield the event loop between batches. */
+/**
+ * The input or output of an operator. Operators stream it where they can, and let the event loop
+ * run between batches.
+ */
 export type SeriesBatches = AsyncIterable<readonly Series[]>;
 
 export interface VectorContext {
