@@ -1,7 +1,7 @@
 /**
- * Measures warm label, series, stats and volume requests over many streams: from ingester memory,
- * uncompacted and compacted index files, and combinations of them. Requests use the HTTP API
- * without a socket.
+ * Times repeated label, series, stats and volume requests over many streams. The streams are in
+ * ingester memory, in index files before or after compaction, or in a mix of these. Requests use
+ * the HTTP API without a socket.
  *
  * bun scripts/bench/streams.ts [streams]
  */

@@ -6,6 +6,7 @@ import { TOOLS_DIR } from "./emulator.ts";
 
 const PROGRAM = join(TOOLS_DIR, "helm/bin/helm");
 
+/** The reason to skip tests, or false if Helm is installed. */
 export const WITHOUT_HELM = !existsSync(PROGRAM) && "Helm is not installed (.ci/run installs it)";
 
 /**

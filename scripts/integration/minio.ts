@@ -14,6 +14,7 @@ import { startEmulator, TOOLS_DIR } from "./emulator.ts";
 import { freePort } from "./free-port.ts";
 import type { S3Service } from "./s3-service.ts";
 
+/** The reason to skip tests when `startMinio` returns undefined. It is never false. */
 export const WITHOUT_MINIO = "MinIO is not installed (.ci/run installs it)";
 
 const ROOT_KEYS = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };

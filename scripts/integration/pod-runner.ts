@@ -16,6 +16,7 @@ import type { KubeApiserver } from "./kube-apiserver.ts";
 export const NODE_NAME = "node-a";
 const SERVICE_ACCOUNT_PATH = "/var/run/secrets/kubernetes.io/serviceaccount";
 
+/** The reason to skip tests that run pods, or false if mount namespaces can be created. */
 export const WITHOUT_MOUNTS =
   spawnSync("unshare", ["--mount", "--uts", "true"]).status !== 0 && "mounting is not permitted";
 

@@ -1,7 +1,8 @@
 /**
- * The object keys of the compactor's state; FORMAT.md describes the contents. They cannot collide
- * with Loki's keys: its chunks start with a tenant and a hex fingerprint, and its tables are under
- * the index prefix.
+ * The object keys under which the compactor stores its state. FORMAT.md describes the objects.
+ *
+ * These keys cannot collide with Loki's: a chunk key starts with a tenant and a hex fingerprint,
+ * and index tables are under the index prefix.
  */
 import type { Random } from "../../ports/clock.ts";
 

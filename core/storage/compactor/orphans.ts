@@ -1,7 +1,7 @@
 /**
- * An ingester that crashes between uploading a chunk and uploading its index leaves an orphan: a
- * chunk that queries, retention and deletes cannot see. The compactor recovers an orphan by adding
- * it to the index. That is safe even if another chunk has the same lines, since queries deduplicate.
+ * Recovers orphans: stored chunks that no index references, and that queries, retention and deletes
+ * therefore cannot see. An ingester leaves one if it crashes between uploading a chunk and its
+ * index. Indexing an orphan is safe even if another chunk has its lines, since queries deduplicate.
  *
  * This file decides when to look for orphans and which ones to leave alone. orphan-search.ts finds
  * them, and orphan-indexing.ts indexes them.

@@ -191,7 +191,10 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
   return report;
 }
 
-/** Applies retention and the delete requests that are due, or else those in `repeated`. */
+/**
+ * Applies retention and the delete requests that are due. If `repeated` is given, those requests
+ * are applied again in place of the due ones.
+ */
 export async function runRetention(
   options: PassOptions,
   repeated?: readonly RewrittenRequest[],

@@ -1,7 +1,6 @@
 /**
- * Counts the data that retention and deletes remove, by tenant, stream and day, in real and dry
- * runs. Tables are visited newest first. A chunk referenced by several tables is counted by the
- * first that drops it, since older tables may have dropped it long ago.
+ * Counts the data that retention and deletes remove, or would remove in a dry run. The counts are
+ * grouped by tenant, stream and day.
  */
 
 import { printLabels } from "../../lib/labels/labels.ts";
@@ -40,6 +39,10 @@ export interface RemovalReport {
   readonly days: readonly (Amount & { readonly day: string })[];
 }
 
+/**
+ * Expects index tables to be visited newest first. A chunk that several tables reference is counted
+ * when the first one drops it, since older tables may have dropped it long ago.
+ */
 export class RemovalStats {
   readonly #total: Amount = zeroAmount();
   readonly #tenants = new Map<string, Amount>();

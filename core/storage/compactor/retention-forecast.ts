@@ -1,6 +1,6 @@
 /**
- * Forecasts retention for a tenant and measures storage usage. It is read-only, so it needs no
- * lease.
+ * Previews what retention would remove from a tenant, and measures storage usage. It only reads, so
+ * it does not need the compactor's lease.
  */
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";

@@ -14,7 +14,12 @@ import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { roundToKb } from "../store/index/estimate-volume.ts";
 import type { ChunkLocation, IndexEntry } from "../store/sink.ts";
 
-/** Whether no line matched, the chunk is not in the store, every line matched, or some did. */
+/**
+ * - `unchanged`: no line matched.
+ * - `absent`: the chunk is not in the store.
+ * - `emptied`: every line matched.
+ * - `rewritten`: some lines matched, and `object` is the chunk without them.
+ */
 export type RewriteResult =
   | { readonly kind: "unchanged" }
   | { readonly kind: "absent" }

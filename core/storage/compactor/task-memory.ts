@@ -1,10 +1,7 @@
 /**
- * Keeps the compactor within its part of a server's memory budget.
- *
- * Work that can be divided, such as merging chunks, sizes its batches with `limitToShare`. Each
- * task reserves what it holds. It may take memory that caches and queries are using, because
- * retention must not starve, but it fails if it would pass the compactor's maximum. Commands have
- * no budget, so nothing is limited there.
+ * Keeps the compactor within its part of a server's memory budget. Each task reserves the memory
+ * that it uses. Work that can be divided, such as merging chunks, sizes its batches with
+ * `limitToShare`. CLI commands have no budget, so they are not limited.
  */
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -48,6 +45,10 @@ export async function withTaskMemory<T>(
   }
 }
 
+/**
+ * The reservations of one task. A reservation may take memory that caches and queries are using,
+ * because retention must not starve. It fails if it would exceed the compactor's maximum.
+ */
 export class TaskMemory {
   readonly #deps: MemoryDeps;
   #reservedBytes = 0;

@@ -63,6 +63,7 @@ export function reportRetention(
   });
 }
 
+/** Logs and counts a finished delete request and the lines that it removed. */
 export function reportProcessed(
   { request, receipt }: FinishedRequest,
   { meter, logger }: TelemetryDeps,

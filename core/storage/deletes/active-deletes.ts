@@ -1,7 +1,7 @@
 /**
- * Queries must hide deleted lines from the moment of a delete request, long before the compactor
- * removes them. This cache holds each tenant's requests for that purpose. It reloads at a short
- * interval and after a local change, and recompiles a filter only when its requests change.
+ * Caches each tenant's delete requests for queries. Queries must hide deleted lines as soon as a
+ * request is made, long before the compactor removes them. The cache reloads at a short interval
+ * and after a local change. It recompiles a tenant's filter only when the requests change.
  */
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { utf8 } from "../../lib/bytes/text.ts";

@@ -52,7 +52,10 @@ const NAMINGS = [
   { schema: "v11", encoded: true },
 ] as const;
 
-/** Returns the index of the chunk's scheme in NAMINGS. */
+/**
+ * Detects how a chunk's object is named: its key format, and whether it is base64-encoded. Returns
+ * an index into NAMINGS, which `objectName` accepts.
+ */
 export function detectNaming({ object, key, name }: NamedChunk): number {
   return NAMINGS.findIndex(
     ({ schema, encoded }) =>

@@ -47,9 +47,9 @@ export interface ColumnData {
 }
 
 /**
- * The marker described at `ColumnData.firstSingle`. It can equal FIRST_VALUE because a column that
- * uses the marker puts a placeholder in that dictionary slot. In other columns the code is an
- * ordinary value.
+ * The code that stands for the next value that occurs only once (see `ColumnData.firstSingle`). It
+ * can equal FIRST_VALUE because a column that uses this marker puts a placeholder in that
+ * dictionary slot. In other columns the code is an ordinary value.
  */
 export const NEXT_VALUE = FIRST_VALUE;
 
@@ -92,7 +92,10 @@ function toDenseCodes(rows: Int32Array, codes: Int32Array, rowRangeSize: number)
   return dense;
 }
 
-/** Decodes only the range of rows that have values, which for a field is often one service's. */
+/**
+ * Decodes a column. The result covers only the range from the first to the last row with a value,
+ * since a field often occurs only in the lines of one service.
+ */
 export function decodeColumn(parts: readonly Uint8Array[], rowCount: number): Column {
   const header = new ByteCursor(parts[0]!);
   const firstRow = header.uvarint() | 0;

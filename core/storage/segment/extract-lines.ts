@@ -1,8 +1,8 @@
 /**
- * Saves parsing a chunk's lines twice. The ingester has already parsed them for its in-memory
- * index, mixed with the lines of other chunks. When the chunk is flushed, `extractLines` copies out
- * its share, from which the stored index is then built. The copy is self-contained, so it can go to
- * another thread and outlive the in-memory index.
+ * Copies one chunk's parsed lines out of the ingester's in-memory index, where they are mixed with
+ * those of other chunks. When the chunk is flushed, its stored index is built from this copy, so
+ * the lines need not be parsed twice. The copy is self-contained: it can go to another thread and
+ * outlive the in-memory index.
  */
 import { sumRows } from "../../model/block.ts";
 import { LineParser, type ParsedLines, type Pause } from "./line-parser.ts";
@@ -21,8 +21,8 @@ interface Run {
 }
 
 /**
- * Returns the leading rows of the runs, in one or more parts. It stops early where parsing the text
- * again is cheaper or gives a better index.
+ * Copies the row ranges in `runs`, in order, and returns them in batches. The result may be empty
+ * or end early, if parsing the remaining lines again is cheaper or gives a better index.
  */
 export async function extractLines(runs: readonly Run[], pause: Pause): Promise<ParsedLines[]> {
   const totalRows = sumRows(runs);

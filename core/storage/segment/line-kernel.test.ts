@@ -1,7 +1,6 @@
 /**
- * The index builders tokenize lines with WebAssembly functions (kernels) where possible, and with
- * TypeScript otherwise. These tests check that both give identical results. Passing `null` as the
- * kernel selects the TypeScript code.
+ * Tests that the index builders' WebAssembly tokenizers (kernels) give the same results as their
+ * TypeScript fallbacks. Passing `null` as the kernel selects the TypeScript code.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

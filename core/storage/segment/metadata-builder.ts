@@ -13,6 +13,7 @@ import { pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 import { TextBuffer } from "./text-buffer.ts";
 
+/** A metadata name beyond either limit gets no column in its row group. */
 export const MAX_NAMES = 512;
 export const MAX_NAME_LENGTH = 256;
 

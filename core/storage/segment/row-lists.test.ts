@@ -1,6 +1,6 @@
 /**
- * `RowLists` packs a list of integers for each row into flat arrays. This tests its searches
- * against the same lists as ordinary nested arrays.
+ * Tests the searches of `RowLists`, which packs a list of integers for each row into flat arrays.
+ * The results are compared with those on ordinary nested arrays.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

@@ -2,10 +2,10 @@
  * Records the fields that one parser (JSON or logfmt) finds in indexed log lines, so that queries
  * need not parse the lines again.
  *
- * The lines `a=1 b=2` and `a=3 b=4` have the same shape: the fields `a` and `b`, and the same
- * outcome of parsing, which is called the variant and may be an error. Lines share few shapes, so
- * each stores only the number (code) of its shape, and the values go into one column per field. A
- * line without a shape is left for queries to parse.
+ * A line's "shape" is its list of fields plus its "variant": the outcome of parsing, such as an
+ * error. For example, `a=1 b=2` and `a=3 b=4` have the same shape. There are few distinct shapes,
+ * so a line stores only the number (code) of its shape, and its values go into one column per
+ * field. A line without a shape is left for queries to parse.
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";

@@ -1,3 +1,9 @@
+/**
+ * Reads a TSDB index file held in memory. It finds the series (log streams) that match a selector,
+ * and their chunks. Shared tables are verified when the file is opened. Series and postings lists
+ * (the series that have one label value) are verified when they are read. See FORMAT.md.
+ */
+
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -14,6 +20,7 @@ import { type FingerprintRange, getShardRange, type Shard } from "./shard.ts";
 import { SymbolTable } from "./symbols.ts";
 import { readToc, readVersion, type Toc } from "./toc.ts";
 
+/** A series with the references to its chunks. */
 export interface SeriesRefs {
   readonly labels: Labels;
   readonly fingerprint: bigint;

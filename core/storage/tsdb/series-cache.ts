@@ -1,6 +1,6 @@
 /**
- * The series of an index file, each decoded when a query first selects it. Later queries share the
- * same objects, so a series whose chunks are all in range costs them no allocation.
+ * Caches the decoded series of an index file. A series is decoded when a query first selects it.
+ * Later queries share that object, and allocate nothing if all its chunks are in their time range.
  */
 
 import type { StreamId } from "../../model/block.ts";

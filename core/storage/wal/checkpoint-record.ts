@@ -1,7 +1,6 @@
 /**
- * The checkpoint record of a stream and its chunks: type byte 3 and a protobuf message. Chunk bytes
- * are opaque here. They dominate the message, so sizes are computed first and the data is copied
- * once.
+ * Encodes and decodes the record that saves one stream and its chunks in a WAL checkpoint. The
+ * record is the type byte 3 followed by a protobuf message. The chunks' bytes are opaque here.
  */
 import { ProtoReader, ProtoWriter, WIRE } from "../../lib/bytes/proto.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -80,6 +79,7 @@ const CHUNK_FIELD = {
   head: 8,
 } as const;
 
+/** Chunk bytes dominate the record, so sizes are computed first and the bytes are copied once. */
 export function encodeCheckpointSeries(
   out: ByteWriter,
   series: Omit<CheckpointSeries, "kind">,

@@ -26,7 +26,7 @@ const WINDOW_SIZE = 32 * PAGE_SIZE;
  */
 const MAX_SEARCHES_PER_PAGE = 32;
 
-/** The reader takes ownership of the bytes that `read` returns. */
+/** A segment file that is read in ranges. The reader takes ownership of the returned bytes. */
 export interface SegmentSource {
   readonly size: number;
   read(offset: number, size: number): Uint8Array | Promise<Uint8Array>;
@@ -374,8 +374,7 @@ function reachesValidFragment(bytes: Uint8Array, position: number, pageEnd: numb
   return position <= pageEnd && isPadding(bytes, position, pageEnd);
 }
 
-// A damaged region of the write-ahead log. It is reported with its location, and reading continues.
-
+/** A damaged region of the WAL. It is reported with its location, and reading continues. */
 export interface Damage {
   /**
    * `torn`: the segment ends in the middle of a record, typically after a crash during a write.

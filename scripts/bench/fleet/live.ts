@@ -1,7 +1,7 @@
 /**
- * The live workload: queries on recent lines, on a server that keeps ingesting and is neither
- * flushed nor restarted. The server loads its history, answers first-time queries and a dashboard
- * during steady pushes, and finally takes bursts of small pushes.
+ * Measures queries on recent lines while a server keeps ingesting (the "live" workload). The server
+ * first ingests a history of logs. It then answers new queries and a dashboard during steady
+ * pushes, and finally receives bursts of small pushes. It is never flushed or restarted.
  */
 import { join } from "node:path";
 import { post } from "../load.ts";

@@ -1,4 +1,7 @@
-/** One path-style S3 bucket in memory, with latency and request counts. It checks no signatures. */
+/**
+ * An in-memory S3 server for benchmarks, which adds latency and counts requests. It serves one
+ * bucket with path-style URLs, and checks no signatures.
+ */
 import { createHash } from "node:crypto";
 
 /** 80 MB/s for each connection. */

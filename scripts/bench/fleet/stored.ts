@@ -1,6 +1,6 @@
 /**
- * The stored workload. A server (the subject) ingests whole days of logs, is restarted, and answers
- * each query once.
+ * Measures ingestion and queries on stored logs (the "stored" workload). The server under test
+ * ingests whole days of logs, is restarted, and answers each query once.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";

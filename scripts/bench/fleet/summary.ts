@@ -1,4 +1,7 @@
-/** Condenses the results of all workloads into one table of ratios between lokits and each peer. */
+/**
+ * Condenses the results of all workloads into one table of ratios between lokits and each of the
+ * other servers (peers).
+ */
 import { type Column, formatMarkdown } from "./report.ts";
 
 export const WORKLOADS = ["live", "stored", "wide"] as const;

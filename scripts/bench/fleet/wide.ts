@@ -1,6 +1,6 @@
 /**
- * The wide workload spreads few lines over many tenants, and then over many streams. It shows what
- * a tenant and a stream cost regardless of their lines.
+ * Measures the fixed cost of a tenant and of a stream (the "wide" workload). It spreads a small
+ * number of lines over many tenants, and then over many streams.
  */
 import { join } from "node:path";
 import { post } from "../load.ts";

@@ -1,6 +1,6 @@
 /**
- * A Helm release of the chart on a test API server. That server has no controllers, so this class
- * derives the pods from the release's workloads.
+ * Installs the Helm chart on a Kubernetes API server for tests. That server has no controllers to
+ * create pods, so `Release` derives them from the installed workloads.
  */
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
 import { runHelm } from "../../integration/helm.ts";

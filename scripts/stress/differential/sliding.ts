@@ -1,7 +1,7 @@
 /**
- * The setup of the differential test for repeated queries. Like a dashboard, it first sends a query
- * for a shifted time range, and then for the requested one. Between the two, it pushes late lines,
- * flushes, or adds or cancels a delete request.
+ * Checks repeated queries, as one setup of the differential test. Like a dashboard, it sends each
+ * query twice: first for a shifted time range, then for the requested one. Between the two, it
+ * pushes late lines, flushes, or adds or cancels a delete request.
  *
  * Its data therefore changes, so it has a reference server of its own. That server never indexes or
  * flushes, which leaves it nothing to reuse between queries.

@@ -201,6 +201,7 @@ async function repeat(intervalMs: number, signal: AbortSignal, work: () => Promi
   while (!signal.aborted) await Promise.all([work(), sleep(intervalMs)]);
 }
 
+/** Suspends the processes of the named members for STALL_MS, and then resumes them. */
 export async function freeze(cluster: TestCluster, names: readonly string[]): Promise<void> {
   const processes = names.map((name) => cluster.members.get(name)!.child);
   for (const child of processes) child.kill("SIGSTOP");

@@ -1,6 +1,7 @@
 /**
- * Adds to index results the chunks that ingesters report as recently flushed. Loki's ingesters drop
- * a chunk from memory long before other processes see it in an index.
+ * Lets queries find flushed chunks that are not yet visible in the index, by asking the ingesters
+ * for their keys. Loki's ingesters drop a chunk from memory long before other processes see it in
+ * an index.
  */
 
 import type { StreamId } from "../../../model/block.ts";

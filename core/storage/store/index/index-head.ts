@@ -1,5 +1,5 @@
 /**
- * The index head is an in-memory index of the chunks that this process has stored since its last
+ * Keeps an in-memory index (the "head") of the chunks that this process has stored since its last
  * index upload. A flush writes it as one multi-tenant file per table, as Loki's ingesters do.
  */
 

@@ -32,6 +32,7 @@ export interface Listing {
   readonly keys: readonly string[];
 }
 
+/** Options that say how recent a listing must be. */
 export interface Freshness {
   /** Bypasses the cache, also when the store fails. */
   readonly fresh?: boolean;

@@ -1,7 +1,6 @@
 /**
- * `OpenIndex` caches the series that it decodes from an index file. These tests check that its
- * lookups equal those of the uncached reader, on random files: intact and corrupt, single-tenant
- * and multi-tenant.
+ * Tests that the series cache of `OpenIndex` gives the same results as the uncached reader. The
+ * index files are random: intact and corrupt, single-tenant and multi-tenant.
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";

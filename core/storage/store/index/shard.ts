@@ -1,7 +1,7 @@
 /**
- * Query shards, which divide a tenant's streams by fingerprint: either `3_of_16` or the explicit
- * bounds of Loki 3.x. In a boltdb-shipper period `3_of_16` divides by series ID instead;
- * `resolveShards` marks such shards.
+ * Parses query shards and restricts a log source to their streams. A shard is a range of stream
+ * fingerprints, written as `3_of_16` or with the explicit bounds of Loki 3.x. In a boltdb-shipper
+ * period, `3_of_16` divides streams by series ID instead (see `resolveShards`).
  */
 
 import type { StreamId } from "../../../model/block.ts";

@@ -1,8 +1,9 @@
 /**
- * Brings the index segments (search indexes over chunk contents) of one tenant and day in line with
- * the TSDB index, which determines the chunks that exist. It builds segments for chunks that have
- * none, merges small segments, and replaces those that are corrupt or list "strays": chunks that
- * are not in the TSDB index. Merging and replacing both rebuild from the chunks.
+ * Updates the index segments (search indexes over chunk contents) of one tenant and day to match
+ * the chunks in the TSDB index. It does three things, each by reading the chunks:
+ * - It builds segments for chunks that have none.
+ * - It merges small segments.
+ * - It replaces segments that are corrupt or list "strays": chunks that are not in the TSDB index.
  *
  * Each chunk is "owned" by the newest segment that lists it, and a segment that owns nothing is
  * superseded. Replacements are normally stored before their inputs are removed, so a crash needs no
