@@ -36,7 +36,12 @@ export interface Codecs {
   decompress(
     encoding: Encoding,
     bytes: Uint8Array,
-    options: { maxBytes: number; sizeHint?: number },
+    options: {
+      maxBytes: number;
+      sizeHint?: number;
+      /** Lets the codec reuse the buffer of a synchronous result in its next call. */
+      isTransient?: boolean;
+    },
   ): Uint8Array | Promise<Uint8Array>;
 
   /**

@@ -206,10 +206,12 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
   },
 
-  /** Only the earlier chunks are indexed. */
+  /** Only the earlier chunks are indexed. They use zstd, which has its own path for selected rows. */
   async partial(testbed) {
     const bucket = testbed.createFolder();
-    await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6));
+    await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6), {
+      ingester: { chunk_encoding: "zstd" },
+    });
     await buildIndex(testbed, bucket);
     await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
     return { query: queryOnce(await testbed.serve(bucket)), pathUsage: indexUsage };
