@@ -20,6 +20,8 @@ export interface StageTraits {
   readonly replacesLine?: true;
   /** Neither adds labels nor changes the line. */
   readonly isNeutral?: true;
+  /** Never sets `__error__`, whatever the line is. */
+  readonly cannotFail?: true;
   /**
    * Never changes or removes stream labels, so later filters on them can be pushed down to the
    * index.
@@ -28,18 +30,36 @@ export interface StageTraits {
 }
 
 export const TRAITS: Readonly<Record<Stage["kind"], StageTraits>> = {
-  "line-filter": { isFilter: true, readsLine: true, isNeutral: true, keepsStreamLabels: true },
+  "line-filter": {
+    isFilter: true,
+    readsLine: true,
+    isNeutral: true,
+    keepsStreamLabels: true,
+    cannotFail: true,
+  },
   "label-filter": { isFilter: true, isNeutral: true, keepsStreamLabels: true },
   json: { isParser: true, values: "escaped", readsLine: true, keepsStreamLabels: true },
   logfmt: { isParser: true, values: "escaped", readsLine: true, keepsStreamLabels: true },
-  regexp: { isParser: true, values: "plain", readsLine: true, keepsStreamLabels: true },
-  pattern: { isParser: true, values: "plain", readsLine: true, keepsStreamLabels: true },
+  regexp: {
+    isParser: true,
+    values: "plain",
+    readsLine: true,
+    keepsStreamLabels: true,
+    cannotFail: true,
+  },
+  pattern: {
+    isParser: true,
+    values: "plain",
+    readsLine: true,
+    keepsStreamLabels: true,
+    cannotFail: true,
+  },
   unpack: { isParser: true, readsLine: true, replacesLine: true, keepsStreamLabels: true },
   "line-format": { replacesLine: true, keepsStreamLabels: true },
   "label-format": {},
   // `decolorize` changes the line, but later line filters still see the original, as in Loki.
-  decolorize: { keepsStreamLabels: true },
-  drop: { isNeutral: true },
+  decolorize: { keepsStreamLabels: true, cannotFail: true },
+  drop: { isNeutral: true, cannotFail: true },
   keep: { isNeutral: true },
   distinct: { isExtension: true },
   sort: { isExtension: true },

@@ -2,9 +2,11 @@
  * Skips decoding a chunk's structured metadata if a metric query uses none of its names. Decoding
  * metadata can cost as much as parsing the lines.
  */
+
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { findSpellingInvariant } from "../../../lib/labels/metadata-name.ts";
 import { ERROR } from "../../../logql/stages/error-labels.ts";
+import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { SymbolsTest } from "../../../ports/log-source.ts";
@@ -47,5 +49,5 @@ export function createMetadataNeedTest(
 
 function maySetError(stage: Stage): boolean {
   if (stage.kind === "label-filter") return stage.filter.kind !== "string";
-  return !["line-filter", "regexp", "pattern", "decolorize", "drop"].includes(stage.kind);
+  return !TRAITS[stage.kind].cannotFail;
 }
