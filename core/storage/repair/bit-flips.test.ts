@@ -1,6 +1,7 @@
 /**
- * Flips a random bit in each object; LOKITS_FLIPS sets the number of rounds. Queries must return no
- * wrong line, and other objects must stay readable.
+ * Damages a bucket's chunks and index files, one at a time, by flipping a random bit. Queries must
+ * return no wrong line, and must still read the undamaged files. LOKITS_FLIPS sets the number of
+ * rounds.
  *
  * `verifyBucket` must detect every flip in a chunk, because the key holds a checksum of the whole
  * object. In a compressed index file, no checksum covers the gzip header or padding. There a flip

@@ -1,6 +1,9 @@
 /**
  * Answers as much of a query as possible from the index, so that few chunks have to be read. The
  * index stores the words and fields of log lines (rows) as columns, in batches called row groups.
+ *
+ * Each chunk to scan is a "target", and its rows within one row group are a "run". A "consumer" is
+ * one pipeline of the query.
  */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";

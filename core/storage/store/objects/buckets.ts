@@ -1,7 +1,7 @@
 /**
- * Presents the buckets of a multi-store schema as one. A chunk and its index go to the store of
- * their period. A chunk that spans two periods goes to both, because an index references only
- * chunks in its own store.
+ * Presents several buckets as one, for a `schema_config` that names different buckets for different
+ * periods of time. A chunk and its index go to the bucket of their period. A chunk with lines from
+ * two periods goes to both, because an index references only chunks in its own bucket.
  */
 
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
