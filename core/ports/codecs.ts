@@ -36,12 +36,7 @@ export interface Codecs {
   decompress(
     encoding: Encoding,
     bytes: Uint8Array,
-    options: {
-      maxBytes: number;
-      sizeHint?: number;
-      /** Lets the codec reuse the buffer of a synchronous result in its next call. */
-      isTransient?: boolean;
-    },
+    options: { maxBytes: number; sizeHint?: number },
   ): Uint8Array | Promise<Uint8Array>;
 
   /**

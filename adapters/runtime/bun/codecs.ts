@@ -6,7 +6,7 @@
 
 import { promisify } from "node:util";
 import * as zlib from "node:zlib";
-import { BUILTIN_CODECS, createCodecs } from "../../../core/lib/compress/codecs.ts";
+import { BUILTIN_CODECS, type Codec, createCodecs } from "../../../core/lib/compress/codecs.ts";
 import { concatBytes } from "../../../core/lib/compress/concat.ts";
 import { withLokiHeader } from "../../../core/lib/compress/deflate.ts";
 import { readZstdFrames, type ZstdFrame, zstdDecode } from "../../../core/lib/compress/zstd.ts";
@@ -17,7 +17,6 @@ import {
   type Encoding,
   type StreamingCompressor,
 } from "../../../core/ports/codecs.ts";
-import { tryDecompressTransient } from "./transient-zstd.ts";
 
 const IS_BUN = "Bun" in globalThis;
 /** Node before 22.15 has no zstd and falls back to the portable decoder. */
@@ -58,7 +57,7 @@ export const bunCodecs: Codecs = createCodecs(
     },
     flate: {
       compress: (bytes) => asUint8Array(zlib.deflateRawSync(bytes)),
-      decompress: (bytes, maxBytes, sizeHint) => inflate(bytes, maxBytes, sizeHint),
+      decompress: createBoundedDecompressor("flate", zlib.inflateRawSync),
     },
     zstd: {
       compress: (bytes, useHighLevel) => {
@@ -73,16 +72,15 @@ export const bunCodecs: Codecs = createCodecs(
         );
         return asUint8Array(zlib.zstdCompressSync(bytes, { params, chunkSize }));
       },
-      decompress: (bytes, maxBytes, sizeHint, isTransient) => {
+      decompress: (bytes, maxBytes, sizeHint) => {
         if (!HAS_ZSTD) return zstdDecode(bytes, maxBytes);
         // Bun returns partial output for a truncated frame without an error, so check the frames
         // first.
         const frames = readZstdFrames(bytes, maxBytes);
         const isSized = IS_BUN && frames.length === 1 && declaresSmallSize(frames[0]!);
-        if (!isSized) return decompressZstd(bytes, maxBytes, sizeHint);
-        const size = frames[0]!.declaredSize!;
-        const output = isTransient ? tryDecompressTransient(bytes, size) : undefined;
-        return output ?? decompressSizedZstdFrame(bytes);
+        return isSized
+          ? decompressSizedZstdFrame(bytes)
+          : decompressZstd(bytes, maxBytes, sizeHint);
       },
     },
   },
@@ -90,7 +88,6 @@ export const bunCodecs: Codecs = createCodecs(
 );
 
 const gunzip = createBoundedDecompressor("gzip", zlib.gunzipSync);
-const inflate = createBoundedDecompressor("flate", zlib.inflateRawSync);
 const decompressZstd = createBoundedDecompressor("zstd", zlib.zstdDecompressSync);
 
 /**
@@ -195,10 +192,7 @@ type Decompress = (
 ) => Uint8Array;
 
 type Decompressor = (
-  bytes: Uint8Array,
-  maxBytes: number,
-  sizeHint?: number,
-  chunkSize?: number,
+  ...args: [...Parameters<Codec["decompress"]>, chunkSize?: number]
 ) => Uint8Array;
 
 /** Wraps a zlib function with a size limit, and converts its errors to TooLarge or Corrupt. */

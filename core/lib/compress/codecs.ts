@@ -30,7 +30,6 @@ export interface Codec {
     bytes: Uint8Array,
     maxBytes: number,
     sizeHint?: number,
-    isTransient?: boolean,
   ): Uint8Array | Promise<Uint8Array>;
 }
 
@@ -77,10 +76,10 @@ export function createCodecs(
   };
   return {
     compress: (encoding, bytes, { hard = false } = {}) => find(encoding).compress(bytes, hard),
-    decompress: (encoding, bytes, { maxBytes, sizeHint, isTransient }) => {
+    decompress: (encoding, bytes, { maxBytes, sizeHint }) => {
       const codec = find(encoding);
       // Some encodings write empty input as no bytes, which their decoders do not accept.
-      return bytes.length === 0 ? bytes : codec.decompress(bytes, maxBytes, sizeHint, isTransient);
+      return bytes.length === 0 ? bytes : codec.decompress(bytes, maxBytes, sizeHint);
     },
     gzip,
   };

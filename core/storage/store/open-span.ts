@@ -142,9 +142,6 @@ export const MAX_SPARSE_FRACTION = 1 / 8;
 function withRowSelection(codecs: Codecs, rows: readonly number[], chunk: Uint8Array): BlockCodecs {
   return {
     ...codecs,
-    // `prefilter` copies the rows before anything else is decompressed.
-    decompress: (encoding, bytes, options) =>
-      codecs.decompress(encoding, bytes, { ...options, isTransient: true }),
     prefilter({ text }, tail) {
       const taken = takeRows(text, rows, tail);
       // Uncompressed text may be a view of the chunk itself, which must not be freed.

@@ -206,7 +206,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     };
   },
 
-  /** Only the earlier chunks are indexed. They use zstd, which has its own path for selected rows. */
+  /** Only the earlier chunks are indexed. They use zstd, unlike those of the other setups. */
   async partial(testbed) {
     const bucket = testbed.createFolder();
     await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0, 0.6), {
