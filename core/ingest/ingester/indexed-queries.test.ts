@@ -167,7 +167,7 @@ test("a repeated count takes large chunks from the cache, and adds the many tiny
 
 test("results equal those from text, for streams of all sizes with late and new lines", async () => {
   let indexedLines = 0;
-  for (let seed = 0; seed < rounds(3); seed++) {
+  for (let seed = 0; seed < Math.max(3, rounds(3)); seed++) {
     const random = new Random(seed);
     const testbed = new Testbed();
     const drawTime = (firstSecond: number, lastSecond: number) =>
