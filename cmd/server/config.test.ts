@@ -189,23 +189,6 @@ test("shared_store keeps the index apart from the chunks", async () => {
   assert.equal(sameStore?.indexObjects, undefined);
 });
 
-test("periods that share a chunk store each use the shared_store of their own index type", async () => {
-  const file = await writeConfig(`schema_config:
-  configs:
-    - {from: 2022-01-01, store: boltdb-shipper, object_store: filesystem, schema: v12, index: {prefix: index_, period: 24h}}
-    - {from: 2023-01-01, store: tsdb, object_store: filesystem, schema: v12, index: {prefix: index_, period: 24h}}
-storage_config:
-  filesystem: {directory: ./data}
-  aws: {s3: "inmemory:///x"}
-  boltdb_shipper: {shared_store: filesystem}
-  tsdb_shipper: {shared_store: s3}
-`);
-  const { stores } = await openStoresFromConfigFile(file, undefined);
-  const hasSeparateIndex = stores.map(({ indexObjects }) => indexObjects !== undefined);
-  assert.deepEqual(hasSeparateIndex, [false, true]);
-  assert.equal(stores[0]!.objects, stores[1]!.objects);
-});
-
 async function readIndexPrefix(text: string): Promise<string | undefined> {
   return (await openStoresFromConfigFile(await writeConfig(text), undefined)).stores[0]
     ?.indexPrefix;

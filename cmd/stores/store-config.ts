@@ -1,6 +1,6 @@
 /**
  * Opens the object stores that a configuration refers to. Loki's schema is a list of periods, each
- * with a start date, an object store and an index prefix. Periods with the same stores and prefix
+ * with a start date, an object store and an index prefix. Periods with the same store and prefix
  * share one `PeriodStore`.
  */
 import type { Config } from "../../core/config/config.ts";
@@ -135,8 +135,8 @@ export async function openConfigured(
     const sharedStore = config.text(`${getShipperKey(item)}.shared_store`);
     const indexStoreName = sharedStore === "" ? name : canonicalName(sharedStore);
     const indexPrefix = resolveIndexPrefix(config, item);
-    // Periods of one store may keep their tables in different stores or folders.
-    const key = `${name} ${indexStoreName} ${indexPrefix}`;
+    // Periods of one store may keep their tables in different folders.
+    const key = `${name} ${indexPrefix}`;
     const store = stores.get(key) ?? {
       ...(await open(period.objectStore)),
       indexPrefix,
