@@ -38,3 +38,10 @@ test("a system error becomes Unavailable with its code and path", async () => {
     return true;
   });
 });
+
+test("a file that is closing takes no write, which could reach a reused descriptor", async () => {
+  const file = await new LocalWalDisk(await createTempDir()).append("file");
+  const closing = file.close();
+  await assert.rejects(file.write(Uint8Array.of(1)), /is closed/);
+  await closing;
+});

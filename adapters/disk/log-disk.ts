@@ -87,8 +87,10 @@ async function openToAppend(path: string, usesSyncedWrites: boolean): Promise<Wa
     throw error;
   }
   let lastWrite: Promise<void> | undefined;
+  let isClosing = false;
   return {
     write: (bytes) => {
+      if (isClosing) return Promise.reject(new Error(`${path} is closed`));
       lastWrite = writeAll(file, bytes);
       return wrapDiskErrors(path, lastWrite);
     },
@@ -97,6 +99,7 @@ async function openToAppend(path: string, usesSyncedWrites: boolean): Promise<Wa
       if (!usesSyncedWrites) await wrapDiskErrors(path, file.datasync());
     },
     close: async () => {
+      isClosing = true;
       // The descriptor must not be reused while a write is pending. The writer sees any failure.
       await lastWrite?.catch(() => {});
       await wrapDiskErrors(path, file.close());
