@@ -1,6 +1,6 @@
 /**
- * Reads LOKITS_THREAD_START_BYTES, which sets how many bytes a query scans on the main thread
- * before worker threads are started.
+ * Reads LOKITS_THREAD_START_BYTES, which sets how many bytes the running queries scan on the main
+ * thread before worker threads are started.
  */
 
 /** Scanning this much takes about as long as starting a thread. */

@@ -89,6 +89,19 @@ test("threads that start in the middle of a query do not change its result", asy
   }
 });
 
+test("concurrent queries start the threads only once they have together scanned enough", () => {
+  const places: string[] = [];
+  const runForever = (place: string) => () => {
+    places.push(place);
+    return new Promise<never>(() => {});
+  };
+  const threads = { maxThreads: 2, run: runForever("thread") };
+  const { run } = startOnDemand(runForever("main"), threads, 2 * TASK_BYTES);
+  const task = { kind: "filter", lineBytes: TASK_BYTES } as Parameters<typeof run>[0];
+  for (let query = 0; query < 3; query++) void run(task, new AbortController().signal);
+  assert.deepEqual(places, ["main", "main", "thread"]);
+});
+
 test("LOKITS_THREAD_START_BYTES must be a whole number, or blank", () => {
   const [command, ...args] = program();
   const run = (value: string) =>

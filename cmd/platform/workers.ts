@@ -47,8 +47,8 @@ export function queryWorkers(deps: TaskDeps): TaskWorkers {
 
 /**
  * Returns workers that delay starting the threads, because each new thread must compile the query
- * engine again. Tasks run on the calling thread until one query has scanned `startBytes` or two
- * queries scan concurrently. Small tasks always run on the calling thread.
+ * engine again. Tasks run on the calling thread until the running queries have together scanned
+ * `startBytes`. Small tasks always run on the calling thread.
  */
 export function startOnDemand(
   runInline: TaskWorkers["run"],
@@ -57,24 +57,23 @@ export function startOnDemand(
 ): TaskWorkers {
   // A query is identified by its abort signal, which all its tasks share.
   const bytesByQuery = new WeakMap<AbortSignal, number>();
-  // There is one entry per running task. All belong to the same query, so a finished task may
-  // remove any of them.
+  // There is one entry per running task.
   const runningInline: AbortSignal[] = [];
   let threadsStarted = false;
   return {
     maxThreads: threads.maxThreads,
     run: (task, signal = NEVER_ABORTED) => {
       if (task.lineBytes < MAX_INLINE_BYTES) return runInline(task, signal);
-      const bytes = (bytesByQuery.get(signal) ?? 0) + task.lineBytes;
-      bytesByQuery.set(signal, bytes);
+      bytesByQuery.set(signal, (bytesByQuery.get(signal) ?? 0) + task.lineBytes);
+      const queries = [...new Set([signal, ...runningInline])];
+      const bytes = queries.reduce((sum, query) => sum + bytesByQuery.get(query)!, 0);
       // "text" tasks come from file scans, which have already decided that threads are worthwhile.
-      threadsStarted ||=
-        task.kind === "text" ||
-        bytes > startBytes ||
-        runningInline.some((other) => other !== signal);
+      threadsStarted ||= task.kind === "text" || bytes > startBytes;
       if (threadsStarted) return threads.run(task, signal);
       runningInline.push(signal);
-      return runInline(task, signal).finally(() => runningInline.pop());
+      return runInline(task, signal).finally(() =>
+        runningInline.splice(runningInline.indexOf(signal), 1),
+      );
     },
   };
 }
