@@ -7,7 +7,9 @@
  * picks the rows that it needs from each. The newer entries, called the tail, are not indexed yet
  * and are always read.
  */
+
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { maxBigInt, minBigInt } from "../../model/bigints.ts";
 import { type Block, lineBytes, sumRows } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { msToNs } from "../../model/time.ts";
@@ -224,8 +226,8 @@ function locateRows(
     const rows = selection[index];
     if (rows !== undefined && rows.length > 0) {
       for (let row = 0; row < rows.length; row++) positions.push(run.firstPosition + rows[row]!);
-      minTime ??= latest(run.minTime, startOfMs(rowMs(run, rows[0]!)));
-      maxTime = earliest(run.maxTime, msToNs(rowMs(run, rows[rows.length - 1]!)));
+      minTime ??= maxBigInt(run.minTime, startOfMs(rowMs(run, rows[0]!)));
+      maxTime = minBigInt(run.maxTime, msToNs(rowMs(run, rows[rows.length - 1]!)));
     }
   }
   return minTime === undefined ? undefined : { positions, minTime, maxTime };
@@ -236,8 +238,8 @@ function narrowBlock(block: InMemoryBlock, rows: number[], bounds: SelectedRows)
   const { content } = block;
   if (rows.length === block.rows) return block;
   if ("compressed" in content) {
-    const minTime = latest(block.minTime, bounds.minTime);
-    const maxTime = earliest(block.maxTime, bounds.maxTime);
+    const minTime = maxBigInt(block.minTime, bounds.minTime);
+    const maxTime = minBigInt(block.maxTime, bounds.maxTime);
     return { ...block, minTime, maxTime, selection: rows };
   }
   // A few rows are copied, so that filters do not search the text between them.
@@ -249,12 +251,4 @@ function wrapBlock(content: Block): InMemoryBlock {
   const { rows, times } = content;
   const bytes = lineBytes(content);
   return { minTime: times[0]!, maxTime: times[rows - 1]!, rows, bytes, content };
-}
-
-function earliest(a: bigint, b: bigint): bigint {
-  return a < b ? a : b;
-}
-
-function latest(a: bigint, b: bigint): bigint {
-  return a > b ? a : b;
 }

@@ -26,7 +26,7 @@ import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import { IndexScan } from "../../../query/engine/scan/index-scan.ts";
-import { listSpans } from "../../../query/engine/scan/scan-order.ts";
+import { listSpans, overlapsWindow } from "../../../query/engine/scan/scan-order.ts";
 import { UNMERGED_LABELS_MARKER } from "../../../query/remote/response-streams.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
@@ -99,16 +99,15 @@ export async function narrowByIndex(
  */
 export async function* readBlocks(
   spans: readonly Span[],
-  { from, through }: Pick<Select, "from" | "through">,
+  window: Pick<Select, "from" | "through">,
   pacer: Pacer,
 ) {
-  const overlaps = (candidate: Span | BlockHandle) =>
-    candidate.maxTime >= from && candidate.minTime < through;
+  const overlaps = (candidate: Span | BlockHandle) => overlapsWindow(candidate, window);
   for (const span of spans.filter(overlaps)) {
     for (const handle of (await span.open()).filter(overlaps)) {
       await pacer.step();
       const block = await handle.read();
-      yield { block, range: rowsWithin(block, from, through) };
+      yield { block, range: rowsWithin(block, window.from, window.through) };
     }
   }
 }
