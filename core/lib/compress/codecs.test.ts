@@ -33,6 +33,16 @@ test("a second gzip member is decoded or rejected, never silently dropped", asyn
   await assert.rejects(read(1), Corrupt);
 });
 
+test("every encoding is decompressed from shared memory", async () => {
+  for (const name of NAMES.filter((name) => name !== "zstd")) {
+    const compressed = await portableCodecs.compress(ENCODINGS[name], Uint8Array.of(1, 2));
+    const shared = new Uint8Array(new SharedArrayBuffer(compressed.length));
+    shared.set(compressed);
+    const text = await portableCodecs.decompress(ENCODINGS[name], shared, { maxBytes: 2 });
+    assert.deepEqual([...text], [1, 2], name);
+  }
+});
+
 test("compressing with zstd is rejected", () => {
   assert.throws(() => portableCodecs.compress(ENCODINGS.zstd, new Uint8Array(1)), Unavailable);
 });

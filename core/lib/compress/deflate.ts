@@ -144,6 +144,8 @@ async function feed(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Ui
 
 async function writeSlices(writer: WritableStreamDefaultWriter<BufferSource>, bytes: Uint8Array) {
   for (let offset = 0; offset < bytes.length; offset += SLICE_SIZE) {
-    await writer.write(bytes.subarray(offset, offset + SLICE_SIZE) as Uint8Array<ArrayBuffer>);
+    const slice = bytes.subarray(offset, offset + SLICE_SIZE) as Uint8Array<ArrayBuffer>;
+    // Compression streams reject shared memory, so that is copied.
+    await writer.write(bytes.buffer instanceof ArrayBuffer ? slice : new Uint8Array(slice));
   }
 }
