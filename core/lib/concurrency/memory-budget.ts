@@ -33,6 +33,9 @@ const HOLDERS = [
   "untracked",
 ] as const;
 
+/** The holders whose work ends by itself, usually within seconds. */
+const BACKGROUND_HOLDERS = ["segment_builds", "compactor"] as const;
+
 export type HolderName = (typeof HOLDERS)[number];
 
 export interface HolderLimits {
@@ -151,6 +154,13 @@ export class MemoryHolder {
       if (other !== this.#index) leftBytes -= this.#bytesWithheldBy(other);
     }
     return Math.min(this.maxBytes, Math.max(leftBytes, limits[this.#index]!.guaranteedBytes));
+  }
+
+  /** How much `limitBytes` may rise when the running background work ends. */
+  get bytesHeldByBackground(): number {
+    let bytes = 0;
+    for (const name of BACKGROUND_HOLDERS) bytes += this.#bytesWithheldBy(HOLDERS.indexOf(name));
+    return Math.min(bytes, this.maxBytes - this.limitBytes);
   }
 
   /** The bytes that could be reserved now. Negative while the holder is over its limit. */

@@ -72,6 +72,33 @@ test("label, series and count responses that do not fit are rejected with the na
   assert.equal(pool.usedBytes, 0);
 });
 
+/** Returns queriers that have memory for so many requests at once, and reject the others. */
+function createCrowdedQueriers(capacity: number): Queriers {
+  const text = "too many outstanding requests: no memory became free within querier.memory_wait";
+  let running = 0;
+  return {
+    async sendRequest(...request) {
+      if (running >= capacity) return { code: 429, headers: [], body: utf8(text) };
+      running++;
+      await new Promise((resolve) => setTimeout(resolve));
+      running--;
+      return await LONG_LINE_QUERIERS.sendRequest(...request);
+    },
+  };
+}
+
+test("the parts of a query take turns if they compete for a querier's memory", async () => {
+  const wrapQueriers = () => createCrowdedQueriers(1);
+  const { frontend } = createTestFrontend({ splitMs: 60_000, wrapQueriers });
+  const result = await queryResult(frontend, rangeRequest(QUERY, { limit: 12 }));
+  assert.equal(resultEntries(result).length, 12);
+});
+
+test("a query gets the querier's 429 if none of its parts finds memory", async () => {
+  const { frontend } = setUp(createCrowdedQueriers(0));
+  await assert.rejects(queryResult(frontend, rangeRequest(QUERY)), { status: 429 });
+});
+
 for (const ending of ["reads it", "cancels it", "disconnects"]) {
   test(`a response is charged until its client ${ending}`, async () => {
     const { frontend, pool } = setUp();

@@ -24,6 +24,7 @@ import { checkTotalBytes, listScans } from "../engine/limits/estimate.ts";
 import { makePlan } from "../engine/plan/plan.ts";
 import { createQueryScope } from "../engine/scope.ts";
 import { createEmptyResult, type ValidatedQuery, validateQuery } from "../engine/validate-query.ts";
+import { CompetingParts } from "./competing-parts.ts";
 import { buildMergedResponse, mergeLines, mergeSortedLines } from "./merge.ts";
 import { type MetadataOptions, metadataService } from "./metadata.ts";
 import { parseQuerierResponse } from "./parse-response.ts";
@@ -118,13 +119,15 @@ export function createFrontend(options: FrontendOptions): QueryService {
     if (isBeyondLookback) return buildMergedResponse(createEmptyResult(prepared));
     const { maxQueryParallelism, maxQueryBytesRead } = params.limits;
     const permits = new Semaphore(Math.max(1, maxQueryParallelism));
+    const parts = new CompetingParts();
     let totalBytes: Promise<number> | undefined;
     const query: FrontendQuery = {
       ...prepared,
       clock,
       schema,
       isSharding,
-      send: (part, context) => permits.run(() => api.query(part, context), context.signal),
+      send: (part, context) =>
+        permits.run(() => parts.send(() => api.query(part, context)), context.signal),
       async estimate(plan, signal) {
         const stats = listScans(plan).map(({ matchers, from: start, through: end }) =>
           service.indexStats(context.tenants, { matchers, start, end }, signal),

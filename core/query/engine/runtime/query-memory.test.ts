@@ -15,7 +15,8 @@ const neverAborted = new AbortController().signal;
  */
 function setUp({ used = 0, limit = 256 * MB, maxRunning = Infinity } = {}) {
   const clock = new SimClock(0n);
-  const pool = new MemoryBudget(64 * MB).holder("queries");
+  const budget = new MemoryBudget(64 * MB);
+  const pool = budget.holder("queries");
   let collectionCount = 0;
   const process = { limit, used: () => used, collect: () => void collectionCount++ };
   const memory = new QueryMemory({
@@ -26,7 +27,7 @@ function setUp({ used = 0, limit = 256 * MB, maxRunning = Infinity } = {}) {
     waitMs: 1000,
     maxRunning,
   });
-  return { clock, pool, memory, collectionCount: () => collectionCount };
+  return { clock, budget, pool, memory, collectionCount: () => collectionCount };
 }
 
 /** Returns a query that reserves `sizeMb` megabytes, one per millisecond. */
@@ -97,6 +98,23 @@ test("a query that waits too long for memory gets a 429 with a retry delay", asy
   // Advance past the maximum wait of 1000 ms.
   for (let ms = 0; ms < 1100; ms += 10) await clock.advance(10);
   await rejection;
+});
+
+test("a query waits for the memory of background work instead of being called too large", async () => {
+  const { clock, budget, memory } = setUp();
+  const runQuery = (sizeMb: number) => memory.run(createGrowingQuery(clock, sizeMb), neverAborted);
+  const endBuild = await budget.holder("segment_builds").reserveForBackground(30 * MB, clock);
+  const rejection = assert.rejects(runQuery(40), { status: 429 });
+  for (let ms = 0; ms < 1100; ms++) await clock.advance(1);
+  await rejection;
+
+  const result = runQuery(40);
+  const tooLarge = assert.rejects(runQuery(70), { status: 400 });
+  for (let ms = 0; ms < 200; ms++) await clock.advance(1);
+  endBuild();
+  for (let ms = 0; ms < 200; ms++) await clock.advance(1);
+  assert.equal(await result, 40);
+  await tooLarge;
 });
 
 test("aborting a waiting query rejects it immediately", async () => {

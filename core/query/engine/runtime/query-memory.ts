@@ -23,10 +23,10 @@ export interface QueryMemoryDeps {
 }
 
 /**
- * If other queries hold at most this fraction of the pool, a query that still runs out of memory is
- * rejected as too large. Above it, restarts wait.
+ * If other queries and background work each hold at most this fraction of the pool, a query that
+ * still runs out of memory is rejected as too large. Above it, restarts wait.
  */
-const MAX_OTHER_QUERIES_FRACTION = 1 / 4;
+const MAX_OTHER_WORK_FRACTION = 1 / 4;
 /**
  * While other work, such as ingestion, leaves the pool less than this fraction of its maximum, no
  * query is judged too large, and restarts wait.
@@ -41,6 +41,8 @@ const GC_THRESHOLD_BYTES = 32 << 20;
 const GC_THRESHOLD_FRACTION = 1 / 6;
 /** Above this fraction of the process limit, garbage is collected immediately. */
 const FULL_FRACTION = 3 / 4;
+/** The reason that is given when a query has waited in vain. Frontends recognize it. */
+export const MEMORY_WAIT_EXPIRED = "no memory became free within querier.memory_wait";
 const RETRY = Symbol("retry");
 const WAIT_EXPIRED = Symbol("wait expired");
 const MAX_QUEUED_QUERIES = 1000;
@@ -99,8 +101,10 @@ export class QueryMemory {
     const waiting = AbortSignal.any([signal, timeout.signal]);
     try {
       return await this.#priorityLock.run(async () => {
-        for (;;) {
-          while (this.#isContended() && !waiting.aborted) await clock.sleep(POLL_MS, waiting);
+        for (let isFirst = true; ; isFirst = false) {
+          // Priority over other queries is usually enough. If it was not, wait for all the memory.
+          const mustWait = () => (isFirst ? this.#isContended() : !this.#isPoolFree());
+          while (mustWait() && !waiting.aborted) await clock.sleep(POLL_MS, waiting);
           waiting.throwIfAborted();
           const result = await this.#attempt(work, { hasPriority: true });
           if (result !== RETRY) return result;
@@ -108,7 +112,7 @@ export class QueryMemory {
       }, waiting);
     } catch (error) {
       if (error !== WAIT_EXPIRED) throw error;
-      throw this.#recordRejection("no memory became free within querier.memory_wait");
+      throw this.#recordRejection(MEMORY_WAIT_EXPIRED);
     } finally {
       timeout.abort();
     }
@@ -141,7 +145,7 @@ export class QueryMemory {
       // Other queries may have finished since the failure, so a small query is judged too large
       // only if it had priority. A frontend's query needs less memory when it restarts.
       const isLarge = wanted > pool.limitBytes / 2 && pool.name !== "frontend";
-      if ((hasPriority || isLarge) && !this.#isContended()) throw createTooLargeError(wanted, pool);
+      if ((hasPriority || isLarge) && this.#isPoolFree()) throw createTooLargeError(wanted, pool);
       return RETRY;
     } finally {
       reservation.close();
@@ -158,11 +162,17 @@ export class QueryMemory {
       process.collect(isFull);
   }
 
+  /** Whether a query would get about as much memory now as at any other time. */
+  #isPoolFree(): boolean {
+    const { bytesHeldByBackground, limitBytes } = this.#deps.pool;
+    return !this.#isContended() && bytesHeldByBackground <= MAX_OTHER_WORK_FRACTION * limitBytes;
+  }
+
   /** Whether other work holds much of the memory that a query could otherwise use. */
   #isContended(): boolean {
     const { usedBytes, limitBytes, maxBytes } = this.#deps.pool;
     if (limitBytes < MIN_POOL_FRACTION * maxBytes) return true;
-    return usedBytes > MAX_OTHER_QUERIES_FRACTION * limitBytes;
+    return usedBytes > MAX_OTHER_WORK_FRACTION * limitBytes;
   }
 }
 
