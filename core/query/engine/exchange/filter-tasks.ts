@@ -2,7 +2,6 @@
  * Offloads the filtering of a log query to worker threads. Spans (time ranges of one stream, such
  * as chunks) are batched into tasks, and the ordered merge receives only the rows that matched.
  */
-import type { Block } from "../../../model/block.ts";
 import { addStats } from "../../../model/stats.ts";
 import {
   deriveMemorySpan,
@@ -15,7 +14,13 @@ import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { StreamSpan } from "../scan/ordered-scan.ts";
 import { estimateLineBytes } from "../scan/scan-order.ts";
-import type { FilterResult, FilterTask, TaskStream, TaskWorkers } from "./tasks.ts";
+import {
+  type FilterResult,
+  type FilterTask,
+  MAX_MATCH_FRACTION,
+  type TaskStream,
+  type TaskWorkers,
+} from "./tasks.ts";
 
 type Filter = Pick<FilterTask, "log" | "literals" | "from" | "through">;
 
@@ -30,11 +35,6 @@ const LOCAL_FRACTION = 1 / 2;
  */
 const TASK_SIZE_FRACTION = 1 / 4;
 const MAX_TASK_SPANS = 32;
-/**
- * If more than this fraction of the rows match, no further tasks are started: copying the matches
- * between threads would cost more than it saves.
- */
-const MAX_MATCH_FRACTION = 0.3;
 /** The number of rows to scan before the fraction of matches is trusted. */
 const SAMPLE_ROWS = 10_000;
 
@@ -42,7 +42,7 @@ const SAMPLE_ROWS = 10_000;
 interface Batch {
   readonly inputs: TaskInput[];
   lineBytes: number;
-  blocks?: Promise<Block[][]>;
+  blocks?: Promise<FilterResult["blocks"]>;
 }
 
 /** Creates and runs the filter tasks of one scan. */
@@ -101,7 +101,8 @@ export class FilterTaskBatcher {
     const open = async () => {
       if (batch.blocks === undefined && !this.#isFilterSelective()) return await span.open();
       batch.blocks ??= this.#runTask(batch);
-      const spanBlocks = (await batch.blocks)[position]!;
+      const spanBlocks = (await batch.blocks)[position];
+      if (spanBlocks === undefined) return await span.open();
       // The blocks are removed, or the batch would keep them in memory until the scan ends.
       return spanBlocks.splice(0).map(toBlockHandle);
     };
@@ -109,14 +110,14 @@ export class FilterTaskBatcher {
     return deriveStoredSpan(span, { open });
   }
 
-  async #runTask({ inputs, lineBytes }: Batch): Promise<Block[][]> {
+  async #runTask({ inputs, lineBytes }: Batch): Promise<FilterResult["blocks"]> {
     const { stats, signal } = this.#context;
     const streams = await Promise.all(inputs.map(fetchSpan));
     const task: FilterTask = { kind: "filter", ...this.#filter, streams, lineBytes };
     const result = (await this.#workers.run(task, signal)) as FilterResult;
     addStats(stats, result.stats);
     this.#scannedRows += result.rows;
-    for (const { rows } of result.blocks.flat()) this.#matchedRows += rows;
+    this.#matchedRows += result.matchedRows;
     return result.blocks;
   }
 }

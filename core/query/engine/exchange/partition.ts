@@ -49,6 +49,11 @@ export interface ScanRange extends SpansInOrder {
   readonly maxTime: bigint | undefined;
 }
 
+/** Returns the part of a span that belongs to the range, if there is one. */
+export function clipToRange(span: OrderedSpan, { minTime, maxTime }: ScanRange): OrderedSpan[] {
+  return clipSpan(span, { low: minTime ?? span.low, high: maxTime ?? span.high });
+}
+
 /**
  * Groups the spans of each stream that overlap or touch. In a busy or replicated stream that can be
  * all spans, so a group that exceeds the byte limit is split at a timestamp. A span that crosses
@@ -154,15 +159,14 @@ export function createTaskFetcher(
   const crossing = new Map<Span, Promise<SpanData | undefined>>();
   const fetchSpan = async (ordered: OrderedSpan, range: ScanRange): Promise<TaskSpan[]> => {
     const { span } = ordered;
-    const bounds = { low: range.minTime ?? ordered.low, high: range.maxTime ?? ordered.high };
     const fetched =
       crossing.get(span) ??
       (span.kind !== "remote" && span.data ? span.data() : decodeLocally(span, stats));
-    if (bounds.high < ordered.high) crossing.set(span, fetched);
+    if (range.maxTime !== undefined && range.maxTime < ordered.high) crossing.set(span, fetched);
     else crossing.delete(span);
     const data = await fetched;
     if (data === undefined) return [];
-    return clipSpan(ordered, bounds).map(({ low: minTime, high: maxTime }) => {
+    return clipToRange(ordered, range).map(({ low: minTime, high: maxTime }) => {
       const isCut = minTime !== span.minTime || maxTime !== span.maxTime;
       return { minTime, maxTime, isFilling: isFilling(span), isCut, data };
     });

@@ -7,15 +7,13 @@
 
 import { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
-import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
-import type { BlockHandle, Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
+import type { Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
-import { sliceRows } from "../../../storage/chunk/replicas.ts";
 import { copyRows } from "../../../storage/chunk/sort.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import { SpanDeleteFilter } from "../../../storage/deletes/filtered-source.ts";
@@ -28,21 +26,23 @@ import type { ScanContext } from "../runtime/context.ts";
 import { BlockDecoder } from "../scan/block-decoder.ts";
 import { readInOrder } from "../scan/ordered-scan.ts";
 import {
+  clipBlock,
   hasOverlappingBlocks,
   listSpans,
   overlapsWindow,
   type ScanWindow,
 } from "../scan/scan-order.ts";
 import { createMetadataNeedTest } from "../scan/unused-metadata.ts";
-import type {
-  FilterResult,
-  FilterTask,
-  MetricTask,
-  QueryTask,
-  TaskResult,
-  TaskSpan,
-  TaskStream,
-  TaskWorkers,
+import {
+  type FilterResult,
+  type FilterTask,
+  MAX_MATCH_FRACTION,
+  type MetricTask,
+  type QueryTask,
+  type TaskResult,
+  type TaskSpan,
+  type TaskStream,
+  type TaskWorkers,
 } from "./tasks.ts";
 
 /** What a task needs from its thread. */
@@ -56,6 +56,9 @@ type TaskContext = TaskDeps & ScanContext;
 
 /** A garbage collection is requested after a task whose peak memory reached this size. */
 const GC_THRESHOLD_BYTES = 16 << 20;
+
+/** A span's matches are copied up to this size, whatever fraction of the span they are. */
+const ALWAYS_COPIED_BYTES = 256 << 10;
 
 /** Runs a task on the current thread. The result includes the task's own scan statistics. */
 export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
@@ -131,23 +134,38 @@ async function runFilterTask(task: FilterTask, context: TaskContext): Promise<Fi
   const pacer = new Pacer(context.clock, context.signal);
   const pipeline = new LinePipeline(log, context);
   const decoder = new BlockDecoder(context, literals);
-  const blocks: Block[][] = [];
   let rows = 0;
-  for (const { stream, spans } of createTaskSpans(streams, task, decoder, context)) {
+  let matchedRows = 0;
+
+  /** Returns undefined as soon as too much has matched. */
+  async function copyMatches({ stream, spans }: StreamSpans): Promise<Block[] | undefined> {
+    const handles = (await spans[0]?.open()) ?? [];
+    const spanBytes = handles.reduce((sum, { bytes }) => sum + bytes, 0);
+    let allowedBytes = Math.max(ALWAYS_COPIED_BYTES, MAX_MATCH_FRACTION * spanBytes);
     const matches: Block[] = [];
-    blocks.push(matches);
-    for (const handle of (await spans[0]?.open()) ?? []) {
+    for (const handle of handles) {
       if (handle.rows === 0 || !overlapsWindow(handle, task)) continue;
       await pacer.step();
       const block = await readBlockOrWarn(handle, stats);
       rows += handle.rows;
       if (block === undefined || block.rows === 0) continue;
       const passed = await pipeline.run({ stream, block }, rowsWithin(block, from, through));
-      if (passed.count > 0) matches.push(copyRows(block, passed.rows));
+      matchedRows += passed.count;
+      if (passed.count > 0) {
+        const copy = copyRows(block, passed.rows);
+        matches.push(copy);
+        allowedBytes -= copy.text.length;
+      }
       decoder.release(block);
+      if (allowedBytes < 0) return undefined;
     }
+    return matches;
   }
-  return { blocks, rows, stats };
+
+  const blocks: FilterResult["blocks"] = [];
+  for (const input of createTaskSpans(streams, task, decoder, context))
+    blocks.push(await copyMatches(input));
+  return { blocks, rows, matchedRows, stats };
 }
 
 /**
@@ -181,18 +199,4 @@ function createTaskSpans(
     stream,
     spans: spans.flatMap((span) => createSpan(span, stream)),
   }));
-}
-
-/** Clips a block to the time bounds. Returns an empty array if the block lies outside them. */
-function clipBlock(handle: BlockHandle, bounds: Pick<Span, "minTime" | "maxTime">): BlockHandle[] {
-  const minTime = maxBigInt(handle.minTime, bounds.minTime);
-  const maxTime = minBigInt(handle.maxTime, bounds.maxTime);
-  if (minTime > maxTime) return [];
-  if (minTime === handle.minTime && maxTime === handle.maxTime) return [handle];
-  const read = async (mayNeedMetadata?: SymbolsTest) => {
-    const block = await handle.read(mayNeedMetadata);
-    const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
-    return sliceRows(block, first, end);
-  };
-  return [{ ...handle, minTime, maxTime, read }];
 }

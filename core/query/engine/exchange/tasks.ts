@@ -64,14 +64,21 @@ export interface FilterTask {
   readonly lineBytes: number;
 }
 
+/**
+ * Filter tasks are for filters that match at most this fraction of the lines. Copying more between
+ * threads would cost more than it saves, and take more memory than the compressed chunks do.
+ */
+export const MAX_MATCH_FRACTION = 0.3;
+
 export interface FilterResult {
   /**
    * `blocks[i]` holds the matching rows of the task's `streams[i]`. Blocks without matches are
-   * omitted.
+   * omitted. It is undefined if too many rows match, and the caller must read that span itself.
    */
-  readonly blocks: Block[][];
+  readonly blocks: (Block[] | undefined)[];
   /** Rows scanned. */
   readonly rows: number;
+  readonly matchedRows: number;
   readonly stats: ScanStats;
 }
 

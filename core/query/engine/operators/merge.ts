@@ -45,9 +45,10 @@ export interface MergeOptions<T> {
 const OUTPUT_BATCH_BYTES = 512 << 10;
 /**
  * Compaction discards the items that cannot fit within the query's limit. It runs once the open
- * runs have grown by this much memory.
+ * runs have grown by this much memory, or by this fraction of the query's maximum if that is less.
  */
 const COMPACT_BYTES = 8 << 20;
+const COMPACT_FRACTION = 1 / 8;
 /**
  * Raises the compaction threshold for large limits, to this many bytes per item still to return.
  * Compacting then costs no more than reading did.
@@ -75,6 +76,7 @@ export async function* mergeRuns<T>(
 ): AsyncGenerator<readonly T[]> {
   const isForward = direction === "forward";
   const heap = new Heap<Cursor<T>>((a, b) => precedes(a, b, isForward));
+  const compactBytes = Math.min(COMPACT_BYTES, COMPACT_FRACTION * (budget?.maxBytes ?? Infinity));
   let order = 0;
   let openBytes = 0;
   let compactedBytes = 0;
@@ -159,7 +161,7 @@ export async function* mergeRuns<T>(
       if (hasItemBefore(run.watermark)) yield* emit(run.watermark);
       if (remaining <= 0) return;
       open(run);
-      const allowed = Math.max(COMPACT_BYTES, COMPACT_BYTES_PER_ITEM * remaining);
+      const allowed = Math.max(compactBytes, COMPACT_BYTES_PER_ITEM * remaining);
       if (openBytes - compactedBytes > allowed) await compact();
       await pacer?.step();
     }

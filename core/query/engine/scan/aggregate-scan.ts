@@ -30,7 +30,9 @@ import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { DirectRuns } from "./direct-runs.ts";
 import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
+import { aggregateLargePartition } from "./large-partition.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
+import { worstCaseBytes } from "./prefetch.ts";
 import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
 import type { ScanTarget, SourceSpan } from "./scan-order.ts";
 import { areDisjoint, byLow, type OrderedSpan, widenToWholeMs } from "./scan-order.ts";
@@ -46,8 +48,11 @@ export interface AggregateOptions {
   readonly cache?: PartialResultCache | undefined;
 }
 
-/** A task that fetches fewer bytes than this runs without a permit. */
-const SEMAPHORE_BYPASS_BYTES = 256 << 10;
+/** A task that reserves fewer bytes than this runs without a permit. */
+const SEMAPHORE_BYPASS_BYTES = 1 << 20;
+/** The fractions of the memory for queries that the chunks of one task, and of one scan, may take. */
+const TASK_MEMORY_FRACTION = 1 / 4;
+const SCAN_MEMORY_FRACTION = 1 / 2;
 /** The number of spans whose digests are read concurrently. */
 const DIGEST_BATCH = 2048;
 /**
@@ -275,9 +280,10 @@ function listUnreadSpans(streams: readonly SpansInOrder[], targets: readonly Sca
 async function* runTasks(
   streams: readonly SpansInOrder[],
   plan: MetricScan,
-  { stats, signal, clock, memory }: ScanContext,
+  context: ScanContext,
   { workers, maxMemoryBytes, permits, taskBytes = TASK_BYTES }: AggregateOptions,
 ): AsyncGenerator<PartialResult> {
+  const { stats, signal, clock, memory } = context;
   const pacer = new Pacer(clock, signal);
   const fetchPartition = createTaskFetcher(stats);
   const run = async (partition: Partition, bytes: number) => {
@@ -294,18 +300,29 @@ async function* runTasks(
     memory?.release(bytes);
     return result;
   };
-  const running: Promise<PartialResult>[] = [];
+  const running: { readonly result: Promise<PartialResult>; readonly bytes: number }[] = [];
   for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.maxThreads })) {
-    // Keep one extra task in flight, so that its chunks are fetched while all workers are busy.
-    if (running.length > workers.maxThreads) yield await running.shift()!;
-    await pacer.step();
     const spans = partition.ranges.flatMap((range) => range.spans);
-    const bytes = spans.reduce((sum, { span }) => sum + span.bytes, 0);
+    const bytes = spans.reduce((sum, { span }) => sum + worstCaseBytes(span), 0);
+    const limitBytes = memory?.limitBytes ?? Infinity;
+    if (bytes > TASK_MEMORY_FRACTION * limitBytes) {
+      while (running.length > 0) yield await running.shift()!.result;
+      yield await aggregateLargePartition(partition, plan, maxMemoryBytes, context);
+      continue;
+    }
+    // Keep one extra task in flight, so that its chunks are fetched while all workers are busy.
+    while (
+      running.length > workers.maxThreads ||
+      running.reduce((sum, task) => sum + task.bytes, bytes) > SCAN_MEMORY_FRACTION * limitBytes
+    )
+      yield await running.shift()!.result;
+    await pacer.step();
     const start = () => run(partition, bytes);
     const needsNoPermit = permits === undefined || bytes < SEMAPHORE_BYPASS_BYTES;
-    running.push(deferRejection(needsNoPermit ? start() : permits.run(start, signal)));
+    const result = deferRejection(needsNoPermit ? start() : permits.run(start, signal));
+    running.push({ result, bytes });
   }
-  while (running.length > 0) yield await running.shift()!;
+  while (running.length > 0) yield await running.shift()!.result;
 }
 
 /** Suppresses the unhandled-rejection report for a promise that is awaited later. */

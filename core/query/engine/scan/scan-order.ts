@@ -14,8 +14,9 @@ import type { Block, StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../../model/time.ts";
 import type { IndexedChunk } from "../../../ports/chunk-index.ts";
-import type { BlockHandle, Span, StreamSpans } from "../../../ports/log-source.ts";
+import type { BlockHandle, Span, StreamSpans, SymbolsTest } from "../../../ports/log-source.ts";
 import { isFilling } from "../../../ports/log-source.ts";
+import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { sliceRows, trimBlockText } from "../../../storage/chunk/replicas.ts";
 import { toBlockHandle } from "../../../storage/store/open-span.ts";
 
@@ -286,6 +287,23 @@ export function clipSpan(span: OrderedSpan, bounds: ScanBounds): OrderedSpan[] {
   const low = maxBigInt(bounds.low, span.low);
   const high = minBigInt(bounds.high, span.high);
   return low <= high ? [{ ...span, low, high }] : [];
+}
+
+/** Clips a block to the time bounds. Returns an empty array if the block lies outside them. */
+export function clipBlock(
+  handle: BlockHandle,
+  bounds: Pick<Span, "minTime" | "maxTime">,
+): BlockHandle[] {
+  const minTime = maxBigInt(handle.minTime, bounds.minTime);
+  const maxTime = minBigInt(handle.maxTime, bounds.maxTime);
+  if (minTime > maxTime) return [];
+  if (minTime === handle.minTime && maxTime === handle.maxTime) return [handle];
+  const read = async (mayNeedMetadata?: SymbolsTest) => {
+    const block = await handle.read(mayNeedMetadata);
+    const { first, end } = rowsWithin(block, minTime, maxTime + 1n);
+    return sliceRows(block, first, end);
+  };
+  return [{ ...handle, minTime, maxTime, read }];
 }
 
 /**

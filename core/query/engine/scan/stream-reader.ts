@@ -3,6 +3,7 @@
  * ordered-scan.ts. Overlapping blocks are merged and deduplicated. An open span is charged to the
  * query's memory until its last block has been read.
  */
+import { minBigInt } from "../../../model/bigints.ts";
 import type { Block } from "../../../model/block.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { BlockHandle, Span } from "../../../ports/log-source.ts";
@@ -29,6 +30,12 @@ interface OpenSpan {
 /** The estimated heap size of an open span's handles and block table. */
 const SPAN_OVERHEAD_BYTES = 2048;
 
+/**
+ * If the overlapping chunks of one stream take more than this fraction of the memory for queries,
+ * they are unloaded as they are opened.
+ */
+const MAX_STREAM_FRACTION = 1 / 4;
+
 /** Whether the stream's next unopened span starts no later than its next pending block. */
 export function mustOpenNext({ spans, next, pending }: StreamProgress): boolean {
   const unopened = spans[next];
@@ -36,12 +43,16 @@ export function mustOpenNext({ spans, next, pending }: StreamProgress): boolean 
 }
 
 export class StreamReader {
-  /** The memory that the open spans of all streams take. */
+  /** The memory that the open spans and partly merged blocks of all streams take. */
   openBytes = 0;
   readonly #window: ScanWindow;
   readonly #prefetcher: Prefetcher;
   readonly #context: ScanContext;
   readonly #openSpans = new Map<Span, OpenSpan>();
+  /** The spans whose blocks were still encoded when they were opened. */
+  readonly #encodedSpans = new WeakSet<Span>();
+  /** The memory of the blocks that each stream has decoded for a merge. */
+  readonly #mergeBytes = new Map<StreamProgress, number>();
 
   constructor(window: ScanWindow, prefetcher: Prefetcher, context: ScanContext) {
     this.#window = window;
@@ -63,12 +74,17 @@ export class StreamReader {
     // Only a stored chunk whose blocks are still encoded can be unloaded and fetched again.
     const canRefetch = span.kind === "stored" && !handles[0]!.isDecoded;
     this.#openSpans.set(span, { bytes, source: canRefetch ? unwrapped : undefined });
+    if (!handles[0]!.isDecoded) this.#encodedSpans.add(span);
+    if (pendingBefore > 0 && this.#isTooLarge(progress)) this.unload(progress);
   }
 
   /** Decodes the stream's first pending block. Returns undefined if it has no readable rows. */
   async readNext(progress: StreamProgress): Promise<Block | undefined> {
-    const group = await this.#takeGroup(progress);
-    const block = await this.#readGroup(progress, group);
+    const { group, high } = await this.#takeGroup(progress);
+    const isMerging = group.length > 1 || this.#mergeBytes.has(progress);
+    if (isMerging) this.#chargeMerge(progress, group);
+    const block = await this.#readGroup(progress, group, high);
+    if (isMerging) this.#chargeMerge(progress);
     for (const { span } of group)
       if (!progress.pending.some((other) => other.span === span)) this.#release(span);
     return block;
@@ -77,6 +93,7 @@ export class StreamReader {
   /** Skips the rest of the stream. */
   discard(progress: StreamProgress): void {
     for (const { span } of progress.pending.splice(0)) this.#release(span);
+    this.#chargeMerge(progress);
     progress.next = progress.spans.length;
     progress.ready = undefined;
   }
@@ -94,7 +111,32 @@ export class StreamReader {
   }
 
   close(): void {
-    for (const span of this.#openSpans.keys()) this.#release(span);
+    this.#context.memory?.release(this.openBytes);
+  }
+
+  #isTooLarge(progress: StreamProgress): boolean {
+    const maxBytes = MAX_STREAM_FRACTION * (this.#context.memory?.limitBytes ?? Infinity);
+    if (this.openBytes <= maxBytes) return false;
+    let bytes = this.#mergeBytes.get(progress) ?? 0;
+    for (const span of new Set(progress.pending.map(({ span }) => span)))
+      bytes += this.#openSpans.get(span)?.bytes ?? 0;
+    return bytes > maxBytes;
+  }
+
+  /**
+   * Charges the query for the blocks that are about to be merged, and for those of which an earlier
+   * merge took only a part. That replaces the stream's previous charge.
+   */
+  #chargeMerge(progress: StreamProgress, group: readonly OrderedHandle[] = []): void {
+    const bytes = [...group, ...progress.pending.filter(({ handle }) => handle.isDecoded)]
+      .filter(({ span }) => this.#encodedSpans.has(span))
+      .reduce((sum, { handle }) => sum + handle.bytes, 0);
+    const addedBytes = bytes - (this.#mergeBytes.get(progress) ?? 0);
+    if (addedBytes > 0) this.#context.memory?.reserve(addedBytes);
+    else this.#context.memory?.release(-addedBytes);
+    this.openBytes += addedBytes;
+    if (bytes > 0) this.#mergeBytes.set(progress, bytes);
+    else this.#mergeBytes.delete(progress);
   }
 
   #release(span: Span): void {
@@ -105,30 +147,30 @@ export class StreamReader {
   }
 
   /**
-   * Removes and returns the first pending block and all blocks that overlap it, opening further
-   * spans as needed.
+   * Removes and returns the first pending block and the blocks that overlap it, opening further
+   * spans as needed. The group reaches only to `high`, where the first of its blocks ends. Otherwise
+   * one sparse block, or a chain of overlaps between replicas, could draw in the whole stream.
    */
-  async #takeGroup(progress: StreamProgress): Promise<OrderedHandle[]> {
-    const group = [progress.pending.shift()!];
-    const spans = new Set<Span>([group[0]!.span]);
-    const { high } = group[0]!;
-    while (progress.next < progress.spans.length && progress.spans[progress.next]!.low <= high)
+  async #takeGroup(progress: StreamProgress): Promise<{ group: OrderedHandle[]; high: bigint }> {
+    const { pending } = progress;
+    let high = findFirstEnd(pending);
+    while (progress.next < progress.spans.length && progress.spans[progress.next]!.low <= high) {
       await this.openNext(progress);
-    while (mustMerge(high, spans, progress.pending)) {
-      const next = progress.pending.shift()!;
+      high = findFirstEnd(pending);
+    }
+    const group = [pending.shift()!];
+    const spans = new Set<Span>([group[0]!.span]);
+    while (mustMerge(high, spans, pending)) {
+      const next = pending.shift()!;
       group.push(next);
       spans.add(next.span);
     }
-    return group;
+    return { group, high };
   }
 
-  /**
-   * Merges and deduplicates overlapping blocks. It stops at the end of the first block, because the
-   * overlaps between replicas can form a chain along the whole stream.
-   */
-  async #readGroup(progress: StreamProgress, group: readonly OrderedHandle[]) {
+  /** Merges and deduplicates overlapping blocks up to `high`. Their later rows stay pending. */
+  async #readGroup(progress: StreamProgress, group: readonly OrderedHandle[], high: bigint) {
     const { stats } = this.#context;
-    const { high } = group[0]!;
     const blocks: Block[] = [];
     const ages: number[] = [];
     for (const source of group.toSorted(byAge)) {
@@ -143,6 +185,14 @@ export class StreamReader {
     stats.duplicates += duplicates;
     return block;
   }
+}
+
+/** Returns the lowest position at which one of the blocks ends. They must be sorted by `low`. */
+function findFirstEnd(blocks: readonly OrderedHandle[]): bigint {
+  let end = blocks[0]!.high;
+  for (let index = 1; index < blocks.length && blocks[index]!.low < end; index++)
+    end = minBigInt(end, blocks[index]!.high);
+  return end;
 }
 
 /** Returns a handle for a span's block that does not keep the span's data in memory. */

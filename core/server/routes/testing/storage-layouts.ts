@@ -10,6 +10,7 @@ import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
@@ -21,6 +22,7 @@ import { runTask } from "../../../query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../../query/engine/exchange/shared-task.ts";
 import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
 import { Querier } from "../../../query/engine/querier.ts";
+import { QueryMemory } from "../../../query/engine/runtime/query-memory.ts";
 import { blockOf, type TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
 import { isClose } from "../../../query/engine/testing/float-equality.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -66,6 +68,8 @@ export interface StorageLayout {
   readonly keepsPushOrder?: boolean;
   /** Whether the ingester keeps its chunks in memory after flushing them. */
   readonly retainsFlushedChunks?: boolean;
+  /** The memory for queries. By default it is unlimited. */
+  readonly queryMemoryBytes?: number;
 }
 
 /** The simplest layout: large blocks, with all lines still in the ingester's memory. */
@@ -138,7 +142,21 @@ export async function createLayoutQuerier(
     layout.flushedTenths === 10 && !layout.pushesFlushedAgain && !layout.retainsFlushedChunks;
   const sources = [...(isStoreOnly ? [] : [memory]), bucket.source];
   const taskOptions = taskBytes === undefined ? {} : { taskBytes, workers: workers(clock) };
-  return new Querier({ sources, limits: LIMITS, clock, search: portableSearch, ...taskOptions });
+  const { queryMemoryBytes } = layout;
+  return new Querier({
+    sources,
+    limits: LIMITS,
+    clock,
+    search: portableSearch,
+    ...taskOptions,
+    ...(queryMemoryBytes && { memory: createQueryMemory(queryMemoryBytes, clock) }),
+  });
+}
+
+function createQueryMemory(bytes: number, clock: SimClock): QueryMemory {
+  const pool = new MemoryBudget(bytes).holder("queries");
+  const process = { limit: Infinity, used: () => 0, collect: () => {} };
+  return new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
 }
 
 /** Pushes lines in time order, unless `keepsPushOrder` is set. Equal timestamps keep their order. */
