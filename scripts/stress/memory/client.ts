@@ -122,7 +122,9 @@ export async function pushWithRetries(
 
 /** Requests an endpoint of the query API, such as "query_range". */
 export function requestApi(url: string, endpoint: string, parameters: Record<string, string>) {
-  return fetch(`${url}/loki/api/v1/${endpoint}?${new URLSearchParams(parameters)}`);
+  // Bun would give up after five minutes, before the server's own timeout.
+  const options = { timeout: false } as RequestInit;
+  return fetch(`${url}/loki/api/v1/${endpoint}?${new URLSearchParams(parameters)}`, options);
 }
 
 /** Returns the value of a metric that has no labels. */
