@@ -10,7 +10,8 @@ export function nsToMs(ns: bigint): number {
 
 /** Rounds up, as for the end of a stored chunk. */
 export function nsToMsCeil(ns: bigint): number {
-  return -nsToMs(-ns);
+  // BigInt division rounds toward zero.
+  return Number(ns > 0n ? (ns + 999_999n) / NS_PER_MS : ns / NS_PER_MS);
 }
 
 export function msToNs(ms: number): bigint {

@@ -75,7 +75,7 @@ class SpilledSymbols {
 export class ChunkBuilder {
   readonly #options: ChunkOptions;
   /**
-   * The chunk gets its own table only once it needs a `HeadBlock`. Most small chunks never do: they
+   * The chunk gets its own table only once it has metadata or needs a `HeadBlock`. Small chunks
    * keep their few rows in the more compact `SmallHead`.
    */
   #symbols = NO_SYMBOLS;
@@ -241,7 +241,8 @@ export class ChunkBuilder {
     // Fast path: a head block never reverts to a small head.
     if (previousHead instanceof HeadBlock) return previousHead.append(rows, row);
     const { format } = this.#options;
-    const next = SmallHead.tryAppend(previousHead, rows, row, { format, symbols: this.#symbols });
+    const symbols = rows.metadata === undefined ? this.#symbols : this.#ensureSymbols();
+    const next = SmallHead.tryAppend(previousHead, rows, row, { format, symbols });
     if (next !== undefined) {
       this.#head = next;
       return "appended";

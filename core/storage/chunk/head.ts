@@ -451,7 +451,7 @@ function maxPairsBytes(pairs: Uint32Array): number {
 }
 
 /** Writes size, count and symbol indexes, and returns the end offset. */
-function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
+export function writePairs(text: Uint8Array, start: number, pairs: Uint32Array): number {
   let offset = writeUvarint(text, start + 1, pairs.length >> 1);
   for (let index = 0; index < pairs.length; index++)
     offset = writeUvarint(text, offset, pairs[index]!);

@@ -19,7 +19,7 @@ import { SymbolTable } from "./symbols.ts";
 const row = fc.tuple(
   fc.constantFrom(-1n, 0n, 1n, 2n, 1_700_000_000_000_000_000n, 2n ** 63n - 1n),
   fc.oneof(fc.constantFrom("", "a", "é"), fc.constantFrom("x".repeat(300), "y".repeat(1100))),
-  fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 1 }),
+  fc.array(fc.tuple(fc.constantFrom("k", "l"), fc.constantFrom("v", "w")), { maxLength: 3 }),
 );
 
 for (const format of [3, 4] as const) {
@@ -37,6 +37,7 @@ for (const format of [3, 4] as const) {
           assert.deepEqual(builder.bounds(), { minTime, maxTime });
           const [handle] = builder.handles();
           assert.deepEqual([handle!.rows, handle!.bytes], [head.rows, head.size]);
+          assert.deepEqual(builder.smallContent?.payload() ?? head.payload(), head.payload());
           assert.deepEqual(blockToRows(await handle!.read()), blockToRows(head.block()));
         }
         const { head: bytes, data } = builder.toCheckpoint();

@@ -8,16 +8,17 @@ import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
 import { EMPTY_TAIL, splitRows } from "./decode-rows.ts";
-import { HeadBlock } from "./head.ts";
-import type { WrittenFormat } from "./layout.ts";
+import { HeadBlock, writePairs } from "./head.ts";
+import { PAIR_SIZE, type WrittenFormat } from "./layout.ts";
 import { SymbolTable } from "./symbols.ts";
 
 /** Above these limits a HeadBlock is used. */
 const MAX_ROWS = 4;
 const MAX_SIZE = 1024;
 
-/** A scratch buffer, copied after each use. */
+/** Scratch buffers, copied after each use. An encoded pair takes less than twice `PAIR_SIZE`. */
 const scratch = new ByteWriter(2 * MAX_SIZE);
+const pairsScratch = new Uint8Array(2 * MAX_SIZE);
 
 export class SmallHead {
   /** The initial head of every chunk. */
@@ -38,7 +39,7 @@ export class SmallHead {
 
   /**
    * Returns a new head with the rows of `previousHead` and the given row. Returns undefined unless the
-   * row is the newest, has no metadata and fits the limits. This avoids a temporary HeadBlock,
+   * row is the newest and fits the limits. This avoids a temporary HeadBlock,
    * which would dominate the cost of a burst of new streams.
    */
   static tryAppend(
@@ -48,10 +49,11 @@ export class SmallHead {
     headFormat: HeadFormat,
   ): SmallHead | undefined {
     const lineSize = ends[row]! - starts[row]!;
-    const size = previousHead.size + lineSize;
+    const hasMetadata = metadata !== undefined && headFormat.format >= 4;
+    const pairCount = hasMetadata ? metadata.pairStarts[row + 1]! - metadata.pairStarts[row]! : 0;
+    const size = previousHead.size + lineSize + PAIR_SIZE * pairCount;
     const rows = previousHead.rows + 1;
     if (rows > MAX_ROWS || size > MAX_SIZE) return undefined;
-    if (metadata !== undefined && headFormat.format >= 4) return undefined;
     const maxTime = times[row]!;
     if (rows > 1 && maxTime <= previousHead.maxTime) return undefined;
     scratch.reset();
@@ -59,7 +61,10 @@ export class SmallHead {
     scratch.varint64From(toLanes(times), row);
     scratch.uvarint(lineSize);
     scratch.slice(text, starts[row]!, ends[row]!);
-    if (headFormat.format >= 4) scratch.u16(EMPTY_TAIL);
+    if (hasMetadata) {
+      const pairs = headFormat.symbols.internRow(metadata, row);
+      scratch.slice(pairsScratch, 0, writePairs(pairsScratch, 0, pairs));
+    } else if (headFormat.format >= 4) scratch.u16(EMPTY_TAIL);
     const minTime = rows > 1 ? previousHead.minTime : maxTime;
     return new SmallHead({ rows, size, minTime, maxTime }, scratch.take(), headFormat);
   }

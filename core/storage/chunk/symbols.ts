@@ -98,11 +98,13 @@ const SYMBOL_OVERHEAD_BYTES = 80;
  * fast, but its 90 bytes per entry would be too much for the many IDs that may follow.
  */
 const MAPPED_SYMBOLS = 64;
+/** A table this small is searched without a Map, which would take more memory than its symbols. */
+const MAX_SCANNED_SYMBOLS = 16;
 
 /** A table that grows while rows are appended. */
 export class SymbolTable {
   readonly #list: string[] = [];
-  readonly #indexes = new Map<string, number>();
+  #indexes: Map<string, number> | undefined;
   #laterIndexes: CompactIndexes | undefined;
   #size = 0;
   readonly #hasRepeats: boolean = false;
@@ -133,6 +135,7 @@ export class SymbolTable {
   }
 
   intern(symbol: string): number {
+    if (this.#indexes === undefined) return this.#internByScan(symbol);
     return this.#indexes.get(symbol) ?? this.#internUnmapped(symbol);
   }
 
@@ -175,10 +178,20 @@ export class SymbolTable {
     return isAsInFirstRow && !this.#hasRepeats ? position : this.intern(symbol);
   }
 
+  #internByScan(symbol: string): number {
+    const list = this.#list;
+    const index = list.indexOf(symbol);
+    if (index >= 0) return index;
+    this.#append(symbol);
+    if (list.length > MAX_SCANNED_SYMBOLS)
+      this.#indexes = new Map(list.map((text) => [text, list.indexOf(text)]));
+    return list.length - 1;
+  }
+
   #internUnmapped(symbol: string): number {
     const nextIndex = this.#list.length;
     if (nextIndex < MAPPED_SYMBOLS) {
-      this.#indexes.set(symbol, nextIndex);
+      this.#indexes!.set(symbol, nextIndex);
     } else {
       this.#laterIndexes ??= new CompactIndexes();
       const index = this.#laterIndexes.findOrReserve(symbol, this.#list);
