@@ -8,3 +8,9 @@ export type Labels = readonly Label[];
 
 /** Loki's chunk header sets this label to `logs`. It is never part of a stream. */
 export const METRIC_NAME = "__name__";
+
+export interface ParsedLabels {
+  readonly labels: Labels;
+  /** The labels in canonical form, such as `{app="x", env="prod"}`. */
+  readonly text: string;
+}

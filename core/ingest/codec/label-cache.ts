@@ -4,16 +4,11 @@ import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
-import type { Labels } from "../../model/labels.ts";
-
-export interface ParsedLabels {
-  readonly labels: Labels;
-  /** The labels in canonical form, such as `{app="x", env="prod"}`. */
-  readonly text: string;
-}
+import type { ParsedLabels } from "../../model/labels.ts";
+import { withServiceName } from "./service-name.ts";
 
 /** The capacity: about 60,000 Kubernetes label sets. */
-const MAX_BYTES = 48 << 20;
+const MAX_BYTES = 56 << 20;
 /** The memory of an entry's objects, besides its text. */
 const ENTRY_OVERHEAD_BYTES = 450;
 
@@ -22,6 +17,8 @@ const MAX_CACHED_TEXT_LENGTH = 64 * 1024;
 
 interface Entry {
   readonly parsed: ParsedLabels;
+  /** The result of the last discovery of a service name, and the label names that it tried. */
+  discovery: { readonly names: readonly string[]; readonly parsed: ParsedLabels } | undefined;
   /** Whether the entry was used since the last call of `evictUnused`. */
   wasUsed: boolean;
 }
@@ -68,8 +65,19 @@ export class LabelCache {
     return parsed;
   }
 
+  /** Like `get`, followed by `withServiceName`. */
+  getWithServiceName(text: string, names: readonly string[]): ParsedLabels {
+    const parsed = this.get(text);
+    if (names.length === 0) return parsed;
+    const entry = this.#entries.get(text);
+    if (entry === undefined) return withServiceName(parsed, names);
+    if (entry.discovery?.names !== names)
+      entry.discovery = { names, parsed: withServiceName(parsed, names) };
+    return entry.discovery.parsed;
+  }
+
   #insert(text: string, parsed: ParsedLabels): void {
-    this.#entries.set(text, { parsed, wasUsed: true });
+    this.#entries.set(text, { parsed, discovery: undefined, wasUsed: true });
     this.#bytes += estimateEntryBytes(text);
     for (const oldest of this.#entries.keys()) {
       if (this.#bytes <= this.#maxBytes) break;
@@ -84,9 +92,9 @@ export class LabelCache {
   }
 }
 
-/** The text is held twice: as it was sent, and in parsed form. */
+/** The text is held as it was sent, in parsed form, and with a service name. */
 function estimateEntryBytes(text: string): number {
-  return ENTRY_OVERHEAD_BYTES + 2 * text.length;
+  return ENTRY_OVERHEAD_BYTES + 3 * text.length;
 }
 
 /** Parsing depends only on the text, so all roles of a process share one cache. */

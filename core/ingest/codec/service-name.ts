@@ -3,7 +3,7 @@
  * such as `app`, or else gets "unknown_service".
  */
 import { createLabels, labelValue, printLabels } from "../../lib/labels/labels.ts";
-import type { ParsedLabels } from "./label-cache.ts";
+import type { ParsedLabels } from "../../model/labels.ts";
 
 export const SERVICE_NAME = "service_name";
 export const UNKNOWN_SERVICE = "unknown_service";

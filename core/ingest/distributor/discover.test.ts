@@ -11,6 +11,7 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { LEVEL_FIELDS } from "../../model/levels.ts";
 import { Random } from "../../sim/random.ts";
+import { LabelCache } from "../codec/label-cache.ts";
 import { withServiceName } from "../codec/service-name.ts";
 import { detectLevel, withLevels } from "./detect-level.ts";
 
@@ -29,6 +30,20 @@ test("withServiceName() uses the first configured label that the stream has", ()
   check({ pod: "p" }, "unknown_service");
   check({ app: "a", service_name: "own" }, "own");
   check({}, undefined);
+});
+
+test("the label cache gives each tenant the service name that its own settings discover", () => {
+  const random = new Random(1);
+  // The cache is small enough to evict.
+  const cache = new LabelCache(4000);
+  const settings = [[], ["app"], ["job", "app"], ["pod"]];
+  for (let round = 0; round < 500; round++) {
+    const name = random.pick(["job", "service_name", "zone"]);
+    const text = `{${name}="b${random.int(0, 4)}",app="a"}`;
+    const names = random.pick(settings);
+    const expected = withServiceName(new LabelCache().get(text), names);
+    assert.deepEqual(cache.getWithServiceName(text, names), expected);
+  }
 });
 
 test("detectLevel() prefers a level field to a keyword in the text", () => {

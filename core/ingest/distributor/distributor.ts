@@ -9,7 +9,6 @@ import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { runStepsPaced, runStepsSync, type Steps } from "../../lib/concurrency/steps.ts";
-import type { Block } from "../../model/block.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
 import type { Limits, LimitsProvider } from "../../model/limits.ts";
 import type { PushStream } from "../../model/push.ts";
@@ -21,7 +20,7 @@ import type { Meter } from "../../ports/meter.ts";
 import type { Pusher } from "../../ports/pusher.ts";
 import type { StreamRateLookup } from "../../ports/stream-rates.ts";
 import { openBody, openOtlpBody, type PushBody } from "../codec/body.ts";
-import { type ParsedLabels, sharedLabelCache } from "../codec/label-cache.ts";
+import { sharedLabelCache } from "../codec/label-cache.ts";
 import { compileOtlpRules } from "../codec/otlp-rules.ts";
 import { OtlpStreamsBuilder } from "../codec/otlp-streams.ts";
 import type { RawStream } from "../codec/raw-stream.ts";
@@ -219,7 +218,8 @@ export class Distributor {
   *#decodeLoki(steps: Steps<RawStream[]>, limits: Limits): Steps<PushStream[]> {
     const streams: PushStream[] = [];
     for (const { labelText, rows } of yield* steps) {
-      streams.push(toPushStream(sharedLabelCache.get(labelText), rows, limits));
+      const parsed = sharedLabelCache.getWithServiceName(labelText, limits.discoverServiceName);
+      streams.push({ labels: parsed.labels, labelText: parsed.text, rows });
       yield;
     }
     return streams;
@@ -228,9 +228,9 @@ export class Distributor {
   *#decodeOtlp(steps: Steps, builder: OtlpStreamsBuilder, limits: Limits): Steps<PushStream[]> {
     yield* steps;
     return builder.take().map(({ labels, labelText, rows, hasServiceName }) => {
-      return hasServiceName
-        ? { labels, labelText, rows }
-        : toPushStream({ labels, text: labelText }, rows, limits);
+      if (hasServiceName) return { labels, labelText, rows };
+      const named = withServiceName({ labels, text: labelText }, limits.discoverServiceName);
+      return { labels: named.labels, labelText: named.text, rows };
     });
   }
 
@@ -320,14 +320,6 @@ function mergeRejection(rejection: BadRequest, validated: ValidationResult): Val
         ? rejection
         : new BadRequest(`${message}\n${validationError.message}`, { status }),
   };
-}
-
-// The functions below add the service name, log levels and fields that Loki 3 derives from a push.
-
-/** Builds a push stream, with `service_name` if the tenant enables it. */
-function toPushStream(labels: ParsedLabels, rows: Block, limits: Limits): PushStream {
-  const set = withServiceName(labels, limits.discoverServiceName);
-  return { labels: set.labels, labelText: set.text, rows };
 }
 
 /**

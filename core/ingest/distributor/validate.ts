@@ -189,8 +189,10 @@ function validateLabels(
 ): Rejection | undefined {
   if (labels.length === 0) return MISSING_LABELS;
   const maxNames = limits.maxLabelNamesPerSeries;
-  const count = countNames(labels, limits);
-  if (maxNames > 0 && count > maxNames) return tooManyNames(text, count, maxNames);
+  if (maxNames > 0 && labels.length > maxNames) {
+    const count = countNames(labels, limits);
+    if (count > maxNames) return tooManyNames(text, count, maxNames);
+  }
   let previousName: string | undefined;
   for (const [name, value] of labels) {
     if (exceedsByteLimit(name, limits.maxLabelNameLength)) return nameTooLong(text, name);
