@@ -14,6 +14,11 @@ export interface Clock {
    * 0 lets due timers and ready sockets run first.
    */
   sleep(ms: number, signal?: AbortSignal): Promise<void>;
+  /**
+   * Calls back after `ms` milliseconds, unless the returned function is called first. Where a clock
+   * has it, it is a cheaper timeout than a sleep with a signal.
+   */
+  startTimer?(ms: number, callback: () => void): () => void;
   /** Absent in simulations and in the serverless worker, whose requests must not share a queue. */
   readonly scheduler?: Scheduler;
 }

@@ -113,7 +113,10 @@ function checkHost({ url, headers }: Request): Response | undefined {
 /** Rejects a request whose URL and headers exceed the limit. */
 function checkHeadSize({ url, headers }: Request): Response | undefined {
   let bytes = url.length;
-  for (const [name, value] of headers) bytes += name.length + value.length + ": \r\n".length;
+  // Unlike an iterator, `forEach` allocates no objects for each header.
+  headers.forEach((value, name) => {
+    bytes += name.length + value.length + ": \r\n".length;
+  });
   if (bytes <= MAX_HEAD_BYTES) return undefined;
   const text = `the address and the headers of the request have ${bytes} bytes, want at most ${MAX_HEAD_BYTES}; send a long query as a POST form\n`;
   return new Response(text, { status: 431, headers: { "Content-Type": "text/plain" } });

@@ -2,6 +2,8 @@
 export type Level = "debug" | "info" | "warn" | "error";
 
 export interface Logger {
+  /** The minimum level that is written, if it is known. Hot paths check it to skip debug lines. */
+  readonly level?: Level;
   /**
    * Writes one log line, for example `logger.log("info", "flushing stream", { reason: "full" })`.
    */

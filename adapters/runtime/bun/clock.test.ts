@@ -33,3 +33,15 @@ test("a time slice continues across awaited promises and restarts after a yield"
   await systemClock.sleep(0);
   assert.equal(scheduler.isSliceOver(afterWorkMs), false);
 });
+
+test("a timer calls back unless it is cancelled, and a very long one does not fire at once", async () => {
+  const fired: string[] = [];
+  const start = (name: string, ms: number) => systemClock.startTimer!(ms, () => fired.push(name));
+  start("short", 1);
+  const cancelShort = start("cancelled", 1);
+  const cancelLong = start("long", 2 ** 40);
+  cancelShort();
+  await systemClock.sleep(5);
+  cancelLong();
+  assert.deepEqual(fired, ["short"]);
+});

@@ -25,6 +25,7 @@ export const systemClock: Clock = {
   nowMs: () => Date.now(),
   ticksMs: () => performance.now(),
   sleep,
+  startTimer,
   scheduler,
 };
 
@@ -56,19 +57,24 @@ async function sleep(ms: number, signal?: AbortSignal): Promise<void> {
   // `sleep(0)` yields to timers, I/O and other jobs. The signal identifies the calling job to the
   // scheduler.
   if (ms <= 0) return scheduler.yield(queryJob(signal));
-  for (let left = ms; left > 0 && !signal?.aborted; left -= MAX_TIMER_MS) {
-    await wait(Math.min(left, MAX_TIMER_MS), signal);
-  }
-}
-
-function wait(ms: number, signal: AbortSignal | undefined): Promise<void> {
-  return new Promise((resolve) => {
+  if (signal?.aborted) return;
+  await new Promise<void>((resolve) => {
     const end = () => {
-      clearTimeout(timer);
+      cancelTimer();
       signal?.removeEventListener("abort", end);
       resolve();
     };
-    const timer = setTimeout(end, ms);
+    const cancelTimer = startTimer(ms, end);
     signal?.addEventListener("abort", end, { once: true });
   });
+}
+
+function startTimer(ms: number, callback: () => void): () => void {
+  let timer: ReturnType<typeof setTimeout>;
+  const schedule = (leftMs: number) => {
+    if (leftMs > MAX_TIMER_MS) timer = setTimeout(schedule, MAX_TIMER_MS, leftMs - MAX_TIMER_MS);
+    else timer = setTimeout(callback, leftMs);
+  };
+  schedule(ms);
+  return () => clearTimeout(timer);
 }

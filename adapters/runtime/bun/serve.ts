@@ -61,8 +61,8 @@ export function listen(options: ListenOptions): HttpListener {
       const response = await fetch(request, connections);
       // An upgraded connection needs no timeout, because WebSockets use pings.
       if (request.headers.has("upgrade")) return response;
-      if (request.method === "HEAD") {
-        // The body of a HEAD response is never read.
+      if (response.status === 204 || request.method === "HEAD") {
+        // There is no body to write.
         bunServer.timeout(request, idleSeconds);
         return response;
       }

@@ -4,7 +4,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { deferred } from "./deferred.ts";
 
 export interface Timeout {
-  readonly clock: Pick<Clock, "sleep">;
+  readonly clock: Pick<Clock, "sleep" | "startTimer">;
   /** Infinity disables the timeout. */
   readonly ms: number;
   /** Ends the wait early. */
@@ -42,20 +42,28 @@ export async function waitAtMost<T>(
   promise: Promise<T> | undefined,
 ): Promise<T | undefined> {
   if (promise === undefined) return undefined;
-  const timer = new AbortController();
   const result = deferred<T | undefined>();
   const giveUp = () => result.resolve(undefined);
   promise.then(result.resolve, result.reject);
   signal?.addEventListener("abort", giveUp);
+  let cancelTimer: (() => void) | undefined;
   if (signal?.aborted) giveUp();
-  else if (ms !== Infinity) void clock.sleep(ms, timer.signal).then(giveUp);
+  else if (ms !== Infinity) cancelTimer = startTimer(clock, ms, giveUp);
   try {
     return await result.promise;
   } finally {
     signal?.removeEventListener("abort", giveUp);
-    // Passing a reason saves the runtime from constructing an AbortError.
-    timer.abort(null);
+    cancelTimer?.();
   }
+}
+
+/** Returns a function that ends the timer. Ending it may still call back. */
+function startTimer(clock: Timeout["clock"], ms: number, callback: () => void): () => void {
+  if (clock.startTimer !== undefined && ms > 0) return clock.startTimer(ms, callback);
+  const timer = new AbortController();
+  void clock.sleep(ms, timer.signal).then(callback);
+  // Passing a reason saves the runtime from constructing an AbortError.
+  return () => timer.abort(null);
 }
 
 /** The error of `AbortSignal.timeout`, for callers that recognize a timeout by its name. */

@@ -137,6 +137,8 @@ function routeLabel(path: string): string {
   return metricLabel === "" ? "root" : metricLabel;
 }
 
+/** Matches a URL whose path needs no normalizing, and captures the path. Parsing costs more. */
+const PLAIN_URL = /^https?:\/\/[\w.:-]+((?:\/[\w-]+)+)(?:\?|$)/;
 const ESCAPED = /%[\da-f]{2}/gi;
 /**
  * Characters that mean the same when escaped (RFC 3986 §6.2.2.2). Route segments use only these.
@@ -148,7 +150,9 @@ const UNRESERVED = /[\w.~-]/;
  * that path parameters are decoded exactly once. Repeated slashes, caused by a base URL with a
  * trailing slash, are collapsed; Loki redirects instead, which push clients do not follow.
  */
-export function normalizeRequestPath(request: Request): string {
+export function normalizeRequestPath(request: Pick<Request, "url">): string {
+  const plainPath = PLAIN_URL.exec(request.url)?.[1];
+  if (plainPath !== undefined) return plainPath;
   const { pathname: rawPath } = parseRequestUrl(request);
   const pathname = rawPath.includes("//") ? rawPath.replace(/\/{2,}/g, "/") : rawPath;
   // Most paths contain no escapes.

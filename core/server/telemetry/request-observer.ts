@@ -2,6 +2,7 @@
 
 import { maskParameters } from "../../config/mask.ts";
 import { Corrupt } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -62,12 +63,13 @@ function methodLabel(method: string): string {
  */
 export function createRequestObserver(options: ObserverOptions): RequestObserver {
   const { clock, meter, logger, logAtInfo, tracer } = options;
-  const inflight = new Map<string, number>();
+  /** The number of running requests, by method and then by route. */
+  const inflight = new Map<string, Map<string, number>>();
 
   function addInflight(method: string, route: string, change: number): void {
-    const key = `${method} ${route}`;
-    const value = (inflight.get(key) ?? 0) + change;
-    inflight.set(key, value);
+    const byRoute = getOrInsert(inflight, method, () => new Map());
+    const value = (byRoute.get(route) ?? 0) + change;
+    byRoute.set(route, value);
     meter.gauge("loki_inflight_requests", value, { method, route });
   }
 
@@ -99,6 +101,8 @@ export function createRequestObserver(options: ObserverOptions): RequestObserver
         meter.observe("loki_request_duration_seconds", tookMs / 1000, labels);
         const { cause, level = "debug" } = failure ?? {};
         if (level === "error" && !(cause instanceof Corrupt)) meter.count("loki_panic_total", 1);
+        const logLevel = level === "debug" && logAtInfo ? "info" : level;
+        if (logLevel === "debug" && (logger.level ?? "debug") !== "debug") return;
         const fields = {
           method,
           path: pathAndQuery(request),
@@ -108,7 +112,7 @@ export function createRequestObserver(options: ObserverOptions): RequestObserver
           ...(cause === undefined ? {} : { err: cause }),
           ...(level === "error" && cause instanceof Error ? { at: formatStackTop(cause) } : {}),
         };
-        logger.log(level === "debug" && logAtInfo ? "info" : level, "request", fields);
+        logger.log(logLevel, "request", fields);
       };
     },
   };
@@ -135,6 +139,11 @@ function pathAndQuery(request: Request): string {
  * streamed.
  */
 export function measureResponseSize(response: Response, onSize: (bytes: number) => void): Response {
+  // A push gets this status. Reading the headers would make the runtime create them.
+  if (response.status === 204) {
+    onSize(0);
+    return response;
+  }
   const { headers, body } = response;
   const contentLength = headers.get("content-length");
   if (contentLength !== null) {
