@@ -61,6 +61,8 @@ export interface Select {
   readonly allowsPushdown?: boolean;
   /** With `allowsPushdown`, a local source may pass indexed rows to it instead of listing spans. */
   readonly runReceiver?: RunReceiver | undefined;
+  /** A hint that the caller will look up all stored chunks in the index segments. */
+  readonly locatesChunks?: boolean;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean;
   /** The direction of a scan that stops at a limit, and so may need only the start of the range. */

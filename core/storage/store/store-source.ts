@@ -29,6 +29,7 @@ import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { estimateVolume, SMALL_BYTES } from "./index/estimate-volume.ts";
 import { type Indexes, indexWindow } from "./index/index-lookup.ts";
 import { openSpan } from "./open-span.ts";
+import type { SegmentCatalog } from "./segments/catalog.ts";
 import { ChunkPruner } from "./segments/chunk-pruner.ts";
 import type { ChunkLocation } from "./sink.ts";
 import { warnUnreadable } from "./unreadable.ts";
@@ -50,7 +51,7 @@ const MAX_CHUNKS_FOR_EXACT_SIZES = 64;
 interface StoreSourceOptions {
   readonly chunks: ChunkStore;
   readonly indexes: Indexes;
-  readonly segments: ChunkIndex;
+  readonly segments: SegmentCatalog;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly limits: LimitsProvider;
@@ -97,11 +98,16 @@ export class StoreSource implements LogSource {
   }
 
   #findSeries(select: Select): Promise<IndexedSeries[]> {
-    const { indexes } = this.#options;
-    const { groupFilter, wants, tenant, stats, signal } = select;
-    if (groupFilter === undefined || stats === undefined) return indexes.series(select);
+    const { indexes, segments } = this.#options;
+    const { groupFilter, locatesChunks, wants, tenant, stats, signal } = select;
+    if (stats === undefined) return indexes.series(select);
+    const onSample = (ref: ChunkRef) => segments.prefetch({ tenant, ref }, { stats, signal });
+    const prefetching = { ...select, onSample };
+    if (groupFilter === undefined) return indexes.series(locatesChunks ? prefetching : select);
     const request = { groupFilter, wants, tenant, stats, signal, window: indexWindow(select) };
-    return indexes.chosenSeries(select, (selections) => this.#pruner.prune(selections, request));
+    return indexes.chosenSeries(prefetching, (selections) =>
+      this.#pruner.prune(selections, request),
+    );
   }
 
   labelNames(select: Select): Promise<string[]> {

@@ -102,6 +102,7 @@ export class SourceScanner implements Scanner {
       literals: plan.literals,
       lease: new BufferLease(),
       byStream: true,
+      locatesChunks: !needsText,
       allowsPushdown: context.allowsPushdown ?? false,
       runReceiver: needsText ? undefined : direct.receiver,
     } as const;

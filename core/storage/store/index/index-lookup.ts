@@ -62,6 +62,11 @@ type Purpose = "chunks" | "sizes" | "labels";
  */
 type Visit = (file: OpenIndex, query: IndexSelect, found: IndexedSeries[]) => unknown;
 
+interface SeriesSelect extends Select {
+  /** Receives up to one matching chunk of each file, as soon as that file has been searched. */
+  readonly onSample?: (ref: ChunkRef) => void;
+}
+
 const findSeries: Visit = (file, query, found) => file.find(query, found);
 
 export class Indexes {
@@ -72,7 +77,7 @@ export class Indexes {
   }
 
   /** The matching series with their chunks in the range, each once. */
-  async series(select: Select, purpose: Purpose = "chunks"): Promise<IndexedSeries[]> {
+  async series(select: SeriesSelect, purpose: Purpose = "chunks"): Promise<IndexedSeries[]> {
     return mergeSeries(await this.#find(select, purpose));
   }
 
@@ -82,7 +87,7 @@ export class Indexes {
    * to keep. Series from the head and from files without such a list are always kept.
    */
   async chosenSeries(
-    select: Select,
+    select: SeriesSelect,
     choose: (selections: (readonly IndexedSeries[])[]) => Promise<IndexedSeries[]>,
   ): Promise<IndexedSeries[]> {
     const selections: (readonly IndexedSeries[])[] = [];
@@ -90,6 +95,7 @@ export class Indexes {
       const selection = file.getSelection(query);
       if (selection === undefined) return file.find(query, found);
       selections.push(selection);
+      reportSample(select, selection[0], query);
       return selection.length > 0;
     });
     return mergeSeries((await choose(selections)).concat(others));
@@ -123,7 +129,11 @@ export class Indexes {
   }
 
   /** The series that `visit` finds in the files, oldest first, and then those of the head. */
-  async #find(select: Select, purpose: Purpose, visit = findSeries): Promise<IndexedSeries[]> {
+  async #find(
+    select: SeriesSelect,
+    purpose: Purpose,
+    visit = findSeries,
+  ): Promise<IndexedSeries[]> {
     const matchers = select.matchers.map(compileMatcher);
     const exactQuery = { ...indexWindow(select), tenant: select.tenant, matchers };
     // Read the head first. A chunk that is flushed from it in the meantime is then found in the
@@ -143,6 +153,7 @@ export class Indexes {
       const countBefore = found.length;
       const hasFoundOthers = overlaps(file.reader, query) && visit(file, query, found) === true;
       if (hasFoundOthers || found.length > countBefore) used.add(key);
+      reportSample(select, found[countBefore], query);
       select.reserve?.(estimateListBytes(found, countBefore));
     });
     for (const table of await findIncomplete({ listed, used })) {
@@ -209,6 +220,16 @@ export class Indexes {
     meter.observe("loki_chunk_store_index_lookups_per_query", visited.size);
     return listings;
   }
+}
+
+function reportSample(
+  { onSample }: SeriesSelect,
+  series: IndexedSeries | undefined,
+  window: Window,
+) {
+  if (onSample === undefined) return;
+  const ref = series?.chunks.find((chunk) => overlaps(chunk, window));
+  if (ref !== undefined) onSample(ref);
 }
 
 /**

@@ -67,6 +67,7 @@ const LISTING_ENTRY_BYTES = 300;
 const MAX_REMOTE_GAP_BYTES = 512 << 10;
 const CONCURRENT_PARTITIONS = 16;
 const CONCURRENT_FOOTERS = 32;
+const MAX_PREFETCHES = 16;
 
 interface Listing {
   readonly files: readonly SegmentFile[];
@@ -86,6 +87,7 @@ export class SegmentCatalog implements ChunkIndex {
   readonly #sections: CacheRegion<unknown>;
   /** The keys of the segments that were found damaged. */
   readonly #damaged = new Set<string>();
+  #runningPrefetches = 0;
 
   constructor(options: CatalogOptions) {
     const { memory, cacheBytes = DEFAULT_CACHE_BYTES } = options;
@@ -122,13 +124,8 @@ export class SegmentCatalog implements ChunkIndex {
         // The first listing was already recent enough, so a second search would find nothing new.
         if (listing === searched) break;
         searched = listing;
-        const files = listing.files.filter((file) =>
-          partition.endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
-        );
-        const segments = await mapConcurrent(files, CONCURRENT_FOOTERS, (file) =>
-          this.#open(file, access),
-        );
-        found += findChunks(keys, partition, { files, segments }, results);
+        const opened = await this.#openCovering(listing, partition.endsMs, access);
+        found += findChunks(keys, partition, opened, results);
         if (found === partition.positions.length) break;
       }
       covered += found;
@@ -139,6 +136,21 @@ export class SegmentCatalog implements ChunkIndex {
     meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
     meter.count("lokits_segment_lookups_total", keys.length - covered, { result: "uncovered" });
     return results;
+  }
+
+  /**
+   * Starts to load the listing and the footers that `locate` will need for a chunk. On a remote
+   * store, their two round trips then overlap the caller's search for further chunks.
+   */
+  prefetch({ tenant, ref }: Pick<ChunkKey, "tenant" | "ref">, access: IndexAccess): void {
+    const { enabled = true, isLocal } = this.#options;
+    if (!enabled || isLocal || this.#runningPrefetches >= MAX_PREFETCHES) return;
+    this.#runningPrefetches++;
+    this.#list(partitionPrefix({ tenant, day: partitionDay(ref) }), LISTING_TTL_MS, access)
+      .then((listing) => this.#openCovering(listing, [ref.throughMs], access))
+      // Only a cancellation gets here, and `locate` reports that.
+      .catch(() => {})
+      .finally(() => this.#runningPrefetches--);
   }
 
   /** Drops a partition's cached listing after its segments have changed. */
@@ -165,6 +177,15 @@ export class SegmentCatalog implements ChunkIndex {
       return { value, bytes: LISTING_ENTRY_BYTES * (files.length + 1) };
     });
     return listing!;
+  }
+
+  /** Opens the segments that may have chunks with these end times. */
+  async #openCovering(listing: Listing, endsMs: readonly number[], access: IndexAccess) {
+    const files = listing.files.filter((file) =>
+      endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
+    );
+    const open = (file: SegmentFile) => this.#open(file, access);
+    return { files, segments: await mapConcurrent(files, CONCURRENT_FOOTERS, open) };
   }
 
   async #open(file: SegmentFile, { stats, signal }: IndexAccess): Promise<Segment | undefined> {
