@@ -16,7 +16,7 @@ import { PLAN_VERSION } from "../../../core/query/engine/plan/message.ts";
 import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
 import type { PartialResultRegion } from "../../../core/query/engine/scan/partial-results.ts";
 import type { SubscribeToTail } from "../../../core/query/engine/tail.ts";
-import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
+import { chooseSliceBytes, IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
 import { tailIngesters } from "../../../core/query/remote/tail-ingesters.ts";
 import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
 import type { ListTenants } from "../../../core/server/http/tenant.ts";
@@ -80,6 +80,8 @@ interface StoreDeps {
   readonly schema: Schema;
   /** Ingesters are queried only for data this recent (`querier.query_ingesters_within`). */
   readonly withinMs: number;
+  /** The most memory that all queries may use. */
+  readonly maxQueryBytes: number;
 }
 
 /**
@@ -90,7 +92,7 @@ interface StoreDeps {
 export function createQuerySources(
   localIngester: LocalIngester | undefined,
   { rings, peers }: Cluster,
-  { buckets, index, withinMs, schema }: StoreDeps,
+  { buckets, index, withinMs, schema, maxQueryBytes }: StoreDeps,
 ): AvailableSources {
   const store = index;
   const ring = rings.ring("ingester");
@@ -101,6 +103,7 @@ export function createQuerySources(
     clock: runtime.clock,
     release: PLAN_VERSION,
     withinMs,
+    sliceBytes: chooseSliceBytes(maxQueryBytes),
   });
   const storeWithRecentChunks = withIngesterChunks({
     buckets,

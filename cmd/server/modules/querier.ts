@@ -48,6 +48,7 @@ export function querierModule(
         buckets,
         index,
         withinMs,
+        maxQueryBytes: context.memory.holder("queries").maxBytes,
         schema: settings.schema,
       });
       const querier = new Querier({

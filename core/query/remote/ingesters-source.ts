@@ -44,6 +44,11 @@ const CONCURRENT_SLICES = 3;
 const PROBE_TTL_MS = 1000;
 const MAX_CACHED_PROBES = 1000;
 
+/** Returns a slice size at which the fetches in flight take a small part of the queries' memory. */
+export function chooseSliceBytes(maxQueryBytes: number): number {
+  return Math.min(SLICE_BYTES, Math.ceil(maxQueryBytes / 16));
+}
+
 export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
   readonly #streamCache = new StreamCache();

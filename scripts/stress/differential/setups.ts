@@ -51,6 +51,7 @@ export interface QueryTarget {
 /** Keeps full chunks in memory until a flush is requested. */
 const KEEPS_CHUNKS = { ingester: { flush_check_period: "24h" } };
 const CLUSTER_ROLES = ["write-0", "write-1", "write-2", "querier", "compactor"];
+const LOW_MEMORY_BYTES = 4 << 20;
 const REPLICATED = { common: { replication_factor: 3 } };
 const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
@@ -297,6 +298,38 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
       pathUsage: async () => ({
         "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
       }),
+    };
+  },
+
+  /**
+   * A querier with less memory than the lines take, so that it reads chunks and ingesters piece by
+   * piece. Queries whose result does not fit are skipped.
+   */
+  async "low-memory"(testbed) {
+    const querier = { max_inflight_query_bytes: LOW_MEMORY_BYTES };
+    const cluster = await testbed.cluster(CLUSTER_ROLES, {
+      ...REPLICATED,
+      ...KEEPS_CHUNKS,
+      querier,
+    });
+    const writer = cluster.url("write-0");
+    await testbed.requestDeletions(cluster.url("compactor"));
+    await eventually(() => push(writer, timeSlice(testbed.data.streams, 0, 0.4)));
+    await flush(writer);
+    await push(writer, timeSlice(testbed.data.streams, 0.4, 1));
+    const url = cluster.url("querier");
+    return {
+      async query(request) {
+        const outcome = await queryServer(url, request);
+        return outcome.error?.message.includes("memory limit") ? [] : [outcome];
+      },
+      async pathUsage() {
+        // These lines take twice the querier's memory.
+        const query = '{app="bulk"} | sort by pod | first 1';
+        const range = { start: `${START}`, end: `${START + BigInt(SPAN_SECONDS) * SECOND}` };
+        const { stats } = await queryServer(url, { query, ...range });
+        return { "lines sorted": stats?.totalPostFilterLines ?? 0 };
+      },
     };
   },
 
