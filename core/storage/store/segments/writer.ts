@@ -183,10 +183,10 @@ export class SegmentWriter {
     }
   }
 
-  /** Buffered chunks leave at least half of the memory to the build itself. */
+  /** Chunks may stay buffered for minutes, so they leave most of the memory to builds and queries. */
   #maxBufferedBytes(): number {
     const limitBytes = this.#options.buildMemory?.limitBytes ?? Number.POSITIVE_INFINITY;
-    return Math.min(BUFFER_BYTES, limitBytes / 2);
+    return Math.min(BUFFER_BYTES, limitBytes / 4);
   }
 
   #adjustPending(chunks: number, bytes: number): void {
