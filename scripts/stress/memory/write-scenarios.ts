@@ -1,10 +1,12 @@
 /** The memory scenarios of the write path: bursts, stalled peers, outages, WAL replays and compaction. */
+
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import type { TestCluster } from "../../../cmd/testing/cluster.ts";
 import { DAY_MS } from "../../../core/model/schema.ts";
+import { Random } from "../../../core/sim/random.ts";
 import { Ledger, pushWithRetries, readGauge, requestApi, tryPush } from "./client.ts";
 import { MIB, type Scenario, type Testbed } from "./testbed.ts";
 
@@ -14,6 +16,7 @@ export const WRITE_SCENARIOS: readonly Scenario[] = [
   { name: "store-outage", isShort: true, run: (testbed) => storeOutage(testbed, 1) },
   { name: "wal-replay", isShort: false, run: (testbed) => storeOutage(testbed, 10) },
   { name: "many-streams", isShort: false, run: manyStreams },
+  { name: "overlapping-chunks", isShort: false, run: overlappingChunks },
   { name: "old-day", isShort: false, run: compactOldDay },
   { name: "reference-cluster", isShort: false, run: referenceCluster },
 ];
@@ -25,6 +28,7 @@ const LONG_LINES = { streams: 40, streamsPerPush: 4, linesPerStream: 32, padding
 const SMALL_PUSHES = { streams: 200, streamsPerPush: 20, linesPerStream: 10, paddingBytes: 400 };
 const MEMORY_REJECTION = /memory|too many outstanding/;
 const BURST_PUSHES = 40;
+const SHUFFLED_PUSHES = 400;
 const STALL_MS = 3000;
 /** An outage must show in the metrics within this time. */
 const OUTAGE_NOTICE_SECONDS = 60;
@@ -34,13 +38,30 @@ const DRAIN_TIMEOUT_SECONDS = 900;
 /** Many agents send large pushes to one process at once: plain ones, then highly compressed ones. */
 async function pushBurst(testbed: Testbed): Promise<void> {
   const url = (await testbed.start(["all"])).url("all");
-  const ledger = new Ledger(LARGE_PUSHES);
+  // More agents bring more streams.
+  const streams = LARGE_PUSHES.streams * testbed.options.scale;
+  const ledger = new Ledger({ ...LARGE_PUSHES, streams });
   await runBurst(testbed, () => pushWithRetries(url, ledger.nextBody()));
   // This body is tiny when compressed, but expands to 16 MB.
   const values = Array(1000).fill([`${Date.now()}000000`, "x".repeat(16_000)]);
   const compressed = gzipSync(JSON.stringify({ streams: [{ stream: { job: "gzip" }, values }] }));
   await runBurst(testbed, () => tryPush(url, compressed, { "Content-Encoding": "gzip" }));
   await ledger.verify(url);
+}
+
+/** The pushes of one stream arrive in random order, so that all its chunks overlap in time. */
+async function overlappingChunks(testbed: Testbed): Promise<void> {
+  const { scale } = testbed.options;
+  const url = (await testbed.start(["all"])).url("all");
+  const ledger = new Ledger({ ...LARGE_PUSHES, streams: 1, streamsPerPush: 1 });
+  const bodies = Array.from({ length: SHUFFLED_PUSHES * scale }, () => ledger.nextBody());
+  const random = new Random(1);
+  while (bodies.length > 0)
+    await pushWithRetries(url, bodies.splice(random.int(0, bodies.length), 1)[0]!);
+  await flush(url);
+  // A query needs one block of each chunk. At a larger scale, those no longer fit.
+  if (scale === 1) await ledger.verify(url);
+  else await ledger.verify(url).catch((error) => assert.match(String(error), MEMORY_REJECTION));
 }
 
 /** One process joins and packs a past day of many small chunks, as the default server does. */
