@@ -51,6 +51,8 @@ interface SharedBudget {
   readonly usedKib: Int32Array;
   /** 1 while one of the holder's reservations has priority. */
   readonly priorityFlags: Int32Array;
+  /** The running calls of `runBeforeBackground`. Only the main thread uses it. */
+  urgentTasks: number;
 }
 
 const KIB = 1024;
@@ -59,6 +61,8 @@ const WAIT_POLL_MS = 10;
 const BACKGROUND_POLL_MS = 100;
 /** How long background work waits for other holders to free memory. */
 const BACKGROUND_WAIT_MS = 2000;
+/** How long it waits for tasks that have run short of memory. */
+const BACKGROUND_YIELD_MS = 60_000;
 
 export class MemoryBudget {
   readonly capacityBytes: number;
@@ -80,6 +84,7 @@ export class MemoryBudget {
       })),
       usedKib: createCounters(),
       priorityFlags: createCounters(),
+      urgentTasks: 0,
     };
     const onGrowth = (bytes: number) => {
       this.reclaim();
@@ -218,10 +223,13 @@ export class MemoryHolder {
     clock: Pick<Clock, "sleep">,
   ): Promise<() => void> {
     const bytes = Math.min(wantedBytes, this.maxBytes);
-    for (let waitedMs = 0; bytes > this.availableBytes; waitedMs += BACKGROUND_POLL_MS) {
-      if (waitedMs >= BACKGROUND_WAIT_MS && this.#backgroundTasks === 0) break;
+    const mustWait = (waitedMs: number) => {
+      if (this.#shared.urgentTasks > 0 && waitedMs < BACKGROUND_YIELD_MS) return true;
+      if (bytes <= this.availableBytes) return false;
+      return waitedMs < BACKGROUND_WAIT_MS || this.#backgroundTasks > 0;
+    };
+    for (let waitedMs = 0; mustWait(waitedMs); waitedMs += BACKGROUND_POLL_MS)
       await clock.sleep(BACKGROUND_POLL_MS);
-    }
     this.forceReserve(bytes);
     this.#backgroundTasks++;
     let isReleased = false;
@@ -231,6 +239,16 @@ export class MemoryHolder {
       this.#backgroundTasks--;
       this.release(bytes);
     };
+  }
+
+  /** Runs a task that is short of memory. Meanwhile, new background work is postponed. */
+  async runBeforeBackground<T>(task: () => Promise<T>): Promise<T> {
+    this.#shared.urgentTasks++;
+    try {
+      return await task();
+    } finally {
+      this.#shared.urgentTasks--;
+    }
   }
 
   /** Counts memory that is already allocated or cannot be refused, even beyond the limit. */

@@ -117,6 +117,24 @@ test("a query waits for the memory of background work instead of being called to
   await tooLarge;
 });
 
+test("a backlog of segment builds pauses for a query that waits for memory", async () => {
+  const { clock, budget, memory } = setUp();
+  let finishedBuilds = 0;
+  async function runBuilds() {
+    for (; finishedBuilds < 10; finishedBuilds++) {
+      const endBuild = await budget.holder("segment_builds").reserveForBackground(50 * MB, clock);
+      await clock.sleep(200);
+      endBuild();
+    }
+  }
+  const builds = runBuilds();
+  const result = memory.run(createGrowingQuery(clock, 40), neverAborted).catch(String);
+  for (let ms = 0; ms < 2400; ms += 2) await clock.advance(2);
+  assert.equal(await result, 40);
+  assert.equal(finishedBuilds, 10);
+  await builds;
+});
+
 test("aborting a waiting query rejects it immediately", async () => {
   const { clock, pool, memory } = setUp();
   pool.createReservation().reserve(50 * MB);

@@ -90,7 +90,8 @@ export class QueryMemory {
       throw this.#recordRejection(`${MAX_QUEUED_QUERIES} queries are waiting for memory`);
     return await this.#admission.run(async () => {
       const result = await this.#attempt(work, { hasPriority: false });
-      return result === RETRY ? await this.#restart(work, signal) : result;
+      if (result !== RETRY) return result;
+      return await this.#deps.pool.runBeforeBackground(() => this.#restart(work, signal));
     }, signal);
   }
 
