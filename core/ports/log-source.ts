@@ -354,6 +354,11 @@ export interface BlockHandle {
   readonly rows: number;
   /** The approximate decoded size in bytes. */
   readonly bytes: number;
+  /**
+   * The approximate memory of the metadata strings that the blocks of a stored chunk share. Reading
+   * one block decodes them all, and that block keeps them all alive.
+   */
+  readonly symbolBytes?: number | undefined;
   /** Set if the handle keeps its decoded block in memory, instead of the span's data. */
   readonly isDecoded?: boolean;
   /** Set if `read` decompresses the text into a new buffer, which the caller may release. */

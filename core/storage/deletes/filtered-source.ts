@@ -128,14 +128,14 @@ export class SpanDeleteFilter {
     const portion = this.#deletedPortion(handle);
     if (portion === "all") return undefined;
     if (portion === "none") return handle;
-    const { minTime, maxTime, rows, bytes } = handle;
+    const { minTime, maxTime, rows, bytes, symbolBytes } = handle;
     const read = () => {
       const block = handle.read();
       return block instanceof Promise
         ? block.then((loaded) => this.#deletes.apply(loaded))
         : this.#deletes.apply(block);
     };
-    return { minTime, maxTime, rows, bytes, read };
+    return { minTime, maxTime, rows, bytes, symbolBytes, read };
   }
 
   /**

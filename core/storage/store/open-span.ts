@@ -71,9 +71,8 @@ function createChunkHandles(span: StoredChunkData, options: OpenOptions): BlockH
   const { stats } = options;
   const table = readTable(chunk);
   if (stats !== undefined) stats.chunksDownloaded++;
-  // Verify the checksum of the symbol table now, so that corruption is reported only once.
-  if (table.symbols !== undefined && table.blocks.length > 0)
-    readCompressedSymbols(chunk, table.symbols);
+  // This also verifies the symbol table's checksum, so that corruption is reported only once.
+  const allSymbolBytes = estimateSymbolBytes(chunk, table);
   const decode = createBlockDecoder(span, table, options);
   const rethrowWithName = (error: unknown): never => {
     throw error instanceof Corrupt ? new Corrupt(`chunk ${name}: ${error.message}`) : error;
@@ -91,8 +90,24 @@ function createChunkHandles(span: StoredChunkData, options: OpenOptions): BlockH
       }
       return decode(meta, selected, mayNeedMetadata).catch(rethrowWithName);
     };
-    return { minTime, maxTime, rows, bytes, read };
+    const symbolBytes = isSparse(selected, meta) ? 0 : allSymbolBytes;
+    return { minTime, maxTime, rows, bytes, symbolBytes, read };
   });
+}
+
+/** The heap size of a decoded symbol besides its text: a string header and a list slot. */
+const SYMBOL_OVERHEAD_BYTES = 40;
+/** A chunk does not record the size of its symbols. Large tables hold IDs, which compress poorly. */
+const SYMBOL_COMPRESSION_RATIO = 2;
+
+function estimateSymbolBytes(chunk: Uint8Array, { symbols, blocks }: ChunkTable): number {
+  if (symbols === undefined || blocks.length === 0) return 0;
+  const { count, compressed } = readCompressedSymbols(chunk, symbols);
+  return SYMBOL_OVERHEAD_BYTES * count + SYMBOL_COMPRESSION_RATIO * compressed.length;
+}
+
+function isSparse(selected: RowSelection[number], { rows }: BlockMeta): boolean {
+  return selected !== "all" && selected.length <= MAX_SPARSE_FRACTION * rows;
 }
 
 /**
@@ -120,7 +135,7 @@ function createBlockDecoder(
     const { bytes, count } = await encodedSymbols;
     if (mayNeedMetadata?.(bytes) === false)
       return await readBlock(chunk, table, meta, undefined, rowCodecs);
-    if (rows !== "all" && rows.length <= MAX_SPARSE_FRACTION * meta.rows) {
+    if (isSparse(rows, meta)) {
       getSymbol ??= createSymbolLookup(bytes, count);
       // The block is read with an empty symbol table, and then gets only the symbols that it uses.
       return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);

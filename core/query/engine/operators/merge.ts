@@ -27,8 +27,11 @@ export interface Run<T> {
   readonly start: bigint;
   /** The memory that the run retains while it is open. */
   readonly bytes: number;
-  /** Returns the next batch, or undefined at the end of the run. */
-  next(): Promise<SortedBatch<T> | undefined>;
+  /**
+   * Returns the next batch, or undefined at the end of the run. The merge holds one batch of each of
+   * its `openRuns`.
+   */
+  next(openRuns: number): Promise<SortedBatch<T> | undefined>;
 }
 
 export interface MergeOptions<T> {
@@ -107,7 +110,7 @@ export async function* mergeRuns<T>(
         shouldContinue = visit(cursor.batch, cursor.index++);
       } else {
         await pacer?.step();
-        cursor.batch = await cursor.run.next();
+        cursor.batch = await cursor.run.next(heap.size + 1);
         cursor.index = 0;
       }
       // The batch is still missing only if the run has ended.

@@ -11,7 +11,7 @@ import { LabelSet } from "../../../logql/stages/label-set.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { RangeAggregation } from "../../../logql/syntax/ast.ts";
-import type { StreamBlock, StreamId } from "../../../model/block.ts";
+import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { TENANT_ID } from "../multi-tenant.ts";
@@ -53,6 +53,13 @@ export interface LinesInput {
  */
 const FIRST_BATCH_LINES = 8;
 /**
+ * Each line of a batch may have labels of its own, which are far larger than the line's text. The
+ * batches of all open blocks therefore share one line for this many bytes of the query's memory.
+ */
+const MEMORY_PER_BATCHED_LINE = 32 << 10;
+/** Each batch searches the rest of its block again, so it may take at least this part of it. */
+const MIN_BATCH_FRACTION = 1 / 16;
+/**
  * Up to this limit, the merge accepts blocks ahead of their turn. A longer result is streamed in
  * order, because the merge would have to hold all of it.
  */
@@ -60,6 +67,8 @@ const MAX_CUTOFF_LINES = 20_000;
 /** Estimated heap sizes, apart from text. */
 const RUN_OVERHEAD_BYTES = 512;
 const ROW_OVERHEAD_BYTES = 16;
+const PAIR_BYTES = 8;
+const SYMBOL_BYTES = 48;
 const LINE_OVERHEAD_BYTES = 120;
 const LABEL_BYTES = 48;
 const SAMPLE_BYTES = 200;
@@ -117,14 +126,19 @@ export async function* readOrderedLines(input: LinesInput): AsyncGenerator<reado
 function createLineReader(
   input: StreamBlock,
   { first, end }: RowRange,
-  { pipeline, request, limit: total, context }: LinesInput,
+  { pipeline, request, limit: total, budget, context }: LinesInput,
 ): Run<OrderedLine>["next"] {
   const { stream } = input;
   const backward = request.direction === "backward";
   let rank: bigint | undefined;
   let limit = Number.isFinite(total) ? Math.min(total, FIRST_BATCH_LINES) : Infinity;
-  return async () => {
+  const minShare = Math.max(FIRST_BATCH_LINES, MIN_BATCH_FRACTION * (end - first));
+  return async (openRuns) => {
     if (first >= end) return undefined;
+    if (limit > minShare) {
+      const share = budget.maxBytes / MEMORY_PER_BATCHED_LINE / openRuns;
+      limit = Math.min(limit, Math.ceil(Math.max(minShare, share)));
+    }
     const passed = await pipeline.run(input, { first, end }, { limit, backward });
     const { count, rows } = passed;
     context.stats.postFilterLines += count;
@@ -205,8 +219,20 @@ async function* scanAsRuns<T>(
     yield {
       watermark: input.watermark ?? times[isForward ? 0 : rows - 1]!,
       start: times[isForward ? range.first : range.end - 1]!,
-      bytes: RUN_OVERHEAD_BYTES + ROW_OVERHEAD_BYTES * rows + textBytes,
+      bytes:
+        RUN_OVERHEAD_BYTES +
+        ROW_OVERHEAD_BYTES * rows +
+        textBytes +
+        estimateMetadataMemory(input.block),
       next: reader(input, range),
     };
   }
+}
+
+/** Estimates the memory of a block's structured metadata. Each pair may have a value of its own. */
+function estimateMetadataMemory({ metadata, rows }: Block): number {
+  if (metadata === undefined) return 0;
+  const { symbols, pairStarts } = metadata;
+  const pairs = pairStarts[rows]! - pairStarts[0]!;
+  return PAIR_BYTES * pairs + SYMBOL_BYTES * Math.min(pairs, symbols.length);
 }

@@ -116,7 +116,6 @@ class OrderedScan {
   readonly #fetchOrder: Span[] = [];
   readonly #prefetcher: Prefetcher;
   readonly #reader: StreamReader;
-  readonly #maxOpenBytes: number;
   /** The position where the next wave begins. A block that reaches it must wait for that wave. */
   #nextWaveStart: bigint | undefined;
 
@@ -126,9 +125,9 @@ class OrderedScan {
     this.#options = options;
     this.#pacer = new Pacer(clock, signal);
     this.#prefetcher = new Prefetcher(this.#fetchOrder, options.fetch ?? FETCH_BOUNDS, memory);
-    this.#reader = new StreamReader(request, this.#prefetcher, context);
     const unloadBytes = UNLOAD_FRACTION * (memory?.limitBytes ?? Infinity);
-    this.#maxOpenBytes = request.cutoff ? Math.min(DRAIN_BYTES, unloadBytes) : unloadBytes;
+    const maxOpenBytes = request.cutoff ? Math.min(DRAIN_BYTES, unloadBytes) : unloadBytes;
+    this.#reader = new StreamReader(request, this.#prefetcher, context, maxOpenBytes);
   }
 
   async *readByTime(queue: SourceSpan[]): AsyncGenerator<ScannedBlock> {
@@ -234,7 +233,7 @@ class OrderedScan {
    * at the same position, and the consumer learns only from a block that it needs no more of them.
    */
   #shouldFree({ pending }: StreamProgress): boolean {
-    if (this.#reader.openBytes > this.#maxOpenBytes) return true;
+    if (this.#reader.isFull) return true;
     if (this.#request.cutoff === undefined || pending.length === 0) return false;
     return pending.every(({ span }) => span.kind === "remote");
   }

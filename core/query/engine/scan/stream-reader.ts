@@ -8,6 +8,7 @@ import type { Block } from "../../../model/block.ts";
 import { Corrupt } from "../../../model/errors.ts";
 import type { BlockHandle, Span } from "../../../ports/log-source.ts";
 import { mergeReplicas } from "../../../storage/chunk/replicas.ts";
+import { compactSymbols } from "../../../storage/chunk/sort.ts";
 import { readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { openSpanBytes, type Prefetcher } from "./prefetch.ts";
@@ -44,7 +45,8 @@ export function mustOpenNext({ spans, next, pending }: StreamProgress): boolean 
 
 export class StreamReader {
   /** The memory that the open spans and partly merged blocks of all streams take. */
-  openBytes = 0;
+  #openBytes = 0;
+  readonly #maxOpenBytes: number;
   readonly #window: ScanWindow;
   readonly #prefetcher: Prefetcher;
   readonly #context: ScanContext;
@@ -54,10 +56,21 @@ export class StreamReader {
   /** The memory of the blocks that each stream has decoded for a merge. */
   readonly #mergeBytes = new Map<StreamProgress, number>();
 
-  constructor(window: ScanWindow, prefetcher: Prefetcher, context: ScanContext) {
+  constructor(
+    window: ScanWindow,
+    prefetcher: Prefetcher,
+    context: ScanContext,
+    maxOpenBytes: number,
+  ) {
+    this.#maxOpenBytes = maxOpenBytes;
     this.#window = window;
     this.#prefetcher = prefetcher;
     this.#context = context;
+  }
+
+  /** Whether the open spans take so much memory that the scan should free some. */
+  get isFull(): boolean {
+    return this.#openBytes > this.#maxOpenBytes;
   }
 
   /** Opens the stream's next span. Throws MemoryExhausted if it does not fit. */
@@ -68,9 +81,10 @@ export class StreamReader {
     const pendingBefore = progress.pending.length;
     addPending(progress, next, handles, this.#window);
     if (progress.pending.length === pendingBefore) return;
-    const bytes = SPAN_OVERHEAD_BYTES + openSpanBytes(span, handles);
+    const symbolBytes = handles.reduce((max, handle) => Math.max(max, handle.symbolBytes ?? 0), 0);
+    const bytes = SPAN_OVERHEAD_BYTES + symbolBytes + openSpanBytes(span, handles);
     this.#context.memory?.reserve(bytes);
-    this.openBytes += bytes;
+    this.#openBytes += bytes;
     // Only a stored chunk whose blocks are still encoded can be unloaded and fetched again.
     const canRefetch = span.kind === "stored" && !handles[0]!.isDecoded;
     this.#openSpans.set(span, { bytes, source: canRefetch ? unwrapped : undefined });
@@ -111,12 +125,12 @@ export class StreamReader {
   }
 
   close(): void {
-    this.#context.memory?.release(this.openBytes);
+    this.#context.memory?.release(this.#openBytes);
   }
 
   #isTooLarge(progress: StreamProgress): boolean {
     const maxBytes = MAX_STREAM_FRACTION * (this.#context.memory?.limitBytes ?? Infinity);
-    if (this.openBytes <= maxBytes) return false;
+    if (this.#openBytes <= maxBytes) return false;
     let bytes = this.#mergeBytes.get(progress) ?? 0;
     for (const span of new Set(progress.pending.map(({ span }) => span)))
       bytes += this.#openSpans.get(span)?.bytes ?? 0;
@@ -134,7 +148,7 @@ export class StreamReader {
     const addedBytes = bytes - (this.#mergeBytes.get(progress) ?? 0);
     if (addedBytes > 0) this.#context.memory?.reserve(addedBytes);
     else this.#context.memory?.release(-addedBytes);
-    this.openBytes += addedBytes;
+    this.#openBytes += addedBytes;
     if (bytes > 0) this.#mergeBytes.set(progress, bytes);
     else this.#mergeBytes.delete(progress);
   }
@@ -142,7 +156,7 @@ export class StreamReader {
   #release(span: Span): void {
     const bytes = this.#openSpans.get(span)?.bytes ?? 0;
     this.#openSpans.delete(span);
-    this.openBytes -= bytes;
+    this.#openBytes -= bytes;
     this.#context.memory?.release(bytes);
   }
 
@@ -174,7 +188,7 @@ export class StreamReader {
     const blocks: Block[] = [];
     const ages: number[] = [];
     for (const source of group.toSorted(byAge)) {
-      const block = await readBlockOrWarn(source.handle, stats);
+      const block = await this.#readBlock(source);
       const taken = block && takeUpTo(progress, { block, source }, high, this.#window);
       if (taken === undefined || taken.rows === 0) continue;
       blocks.push(taken);
@@ -184,6 +198,16 @@ export class StreamReader {
     const { block, duplicates } = mergeReplicas(blocks, ages);
     stats.duplicates += duplicates;
     return block;
+  }
+
+  /**
+   * Decodes a block. If its chunk has been freed or is about to be, the block must not keep a large
+   * table of metadata strings alive, so it gets only the strings that it uses.
+   */
+  async #readBlock({ handle, span }: OrderedHandle): Promise<Block | undefined> {
+    const block = await readBlockOrWarn(handle, this.#context.stats);
+    if (block === undefined || (handle.symbolBytes ?? 0) <= handle.bytes) return block;
+    return this.isFull || !this.#openSpans.has(span) ? compactSymbols(block) : block;
   }
 }
 
@@ -199,12 +223,12 @@ function findFirstEnd(blocks: readonly OrderedHandle[]): bigint {
 function refetchingHandle(
   span: Span,
   index: number,
-  { minTime, maxTime, rows, bytes }: BlockHandle,
+  { minTime, maxTime, rows, bytes, symbolBytes }: BlockHandle,
 ): BlockHandle {
   const read = async () => {
     const handle = (await span.open())[index];
     if (handle === undefined) throw new Corrupt("a chunk became unreadable during the query");
     return await handle.read();
   };
-  return { minTime, maxTime, rows, bytes, read };
+  return { minTime, maxTime, rows, bytes, symbolBytes, read };
 }
