@@ -47,7 +47,7 @@ export async function openFrontend(
   const maxAttempts = Math.max(1, config.number("query_range.max_retries"));
   const cacheGeneration = await openCacheGenerationLookup(settings, deps);
   const tailUrl = config.text("frontend.tail_proxy_url");
-  const api = new QuerierApi({ queriers: queue.queriers, maxAttempts });
+  const api = new QuerierApi({ queriers: queue.queriers, maxAttempts, memory: deps.queryMemory });
   const frontend = createFrontend({
     api,
     limits: deps.limits,

@@ -29,6 +29,8 @@ export interface DetectorOptions {
   readonly search: ByteSearch;
   /** Fields beyond this limit are ignored. */
   readonly maxFields: number;
+  /** If set, all other fields are ignored. */
+  readonly onlyField?: string | undefined;
   readonly pacer: Pacer;
 }
 
@@ -89,7 +91,8 @@ export class FieldDetector {
   }
 
   #record(name: string, value: string, parser: Parser | undefined, line = ""): void {
-    if (name.startsWith("__error")) return;
+    const { onlyField = name } = this.#options;
+    if (name !== onlyField || name.startsWith("__error")) return;
     let field = this.fields.get(name);
     if (field === undefined) {
       if (this.fields.size >= this.#options.maxFields) return;

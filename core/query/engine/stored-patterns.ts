@@ -73,7 +73,7 @@ async function fillGaps(
     filterSteps(counts, (step, count) => (detectedCounts.get(step) ?? 0) < MIN_COVERAGE * count);
 
   for (const group of groupForSampling(findGaps(await reader.countLines()))) {
-    const lines = await reader.readSample(group);
+    const lines = await reader.readSample(group, miner.maxLineBytes);
     // A sample below the limit holds all of the group's lines, so they are counted exactly.
     if (lines.length < LINES_PER_SAMPLE) {
       for (const line of lines) miner.addLine(line, reader.stepAt(nsToMs(line.time)));
@@ -173,8 +173,11 @@ class StepReader {
     return buckets <= MAX_COUNTED_BUCKETS ? BUCKET_MS : this.stepMs;
   }
 
-  /** Returns the first lines in the time that the steps span. */
-  async readSample(group: StepCounts): Promise<LineEntry[]> {
+  /**
+   * Returns the first lines in the time that the steps span. A line that is too long to have a
+   * pattern still counts toward the sample, but is returned without its text.
+   */
+  async readSample(group: StepCounts, maxLineBytes: number): Promise<LineEntry[]> {
     const steps = [...group.keys()];
     const toBucketStart = (timeMs: number) => Math.ceil(timeMs / BUCKET_MS) * BUCKET_MS;
     const { service, tenant, signal } = this.#target;
@@ -188,8 +191,10 @@ class StepReader {
       limit: LINES_PER_SAMPLE,
     };
     const lines: LineEntry[] = [];
-    for await (const batch of service.lines([tenant], request, signal).batches)
-      lines.push(...batch);
+    for await (const batch of service.lines([tenant], request, signal).batches) {
+      for (const entry of batch)
+        lines.push(entry.line.length > maxLineBytes ? { ...entry, line: "" } : entry);
+    }
     return lines;
   }
 }
@@ -201,13 +206,13 @@ interface MinedPattern {
 
 /** Groups lines into patterns, with one `Drain` tree per level, and counts them by step. */
 class SampleMiner {
-  readonly #maxLineBytes: number;
+  readonly maxLineBytes: number;
   readonly #tokens = new Tokens();
   readonly #drainsByLevel = new Map<string, Drain>();
   readonly #patterns = new Map<Cluster, MinedPattern>();
 
   constructor(maxLineBytes: number) {
-    this.#maxLineBytes = maxLineBytes;
+    this.maxLineBytes = maxLineBytes;
   }
 
   /** Counts a line once. */
@@ -246,7 +251,7 @@ class SampleMiner {
 
   #findPattern({ line, labels }: LineEntry): MinedPattern | undefined {
     const text = utf8(line);
-    if (text.length === 0 || text.length > this.#maxLineBytes) return undefined;
+    if (text.length === 0 || text.length > this.maxLineBytes) return undefined;
     this.#tokens.read(text, 0, text.length);
     const levelText =
       labelValue(labels.labels, DETECTED_LEVEL) ||

@@ -58,7 +58,8 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
     const historyEntries = toTailEntries(await deps.history(request.start, historyEnd));
     const emitted = new EmittedLines();
     for (const entry of historyEntries) emitted.add(getEntryKey(entry));
-    if (historyEntries.length > 0) yield { entries: historyEntries };
+    // The entries are removed, or they would stay in memory for as long as the tail runs.
+    if (historyEntries.length > 0) yield { entries: historyEntries.splice(0) };
     while (!signal.aborted) {
       await subscription.wait(signal);
       if (request.delayMs > 0) await clock.sleep(request.delayMs, signal);

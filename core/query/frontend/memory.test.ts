@@ -18,6 +18,7 @@ import { createHttpApp } from "../../server/routes/app.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { resultEntries } from "./merge.ts";
+import { QuerierApi } from "./querier-api.ts";
 import type { Queriers } from "./queriers.ts";
 
 const MB = 1 << 20;
@@ -41,7 +42,7 @@ function setUp(queriers = LONG_LINE_QUERIERS) {
   const clock = new SimClock(END);
   const memory = new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
   const options = { wrapQueriers: () => queriers, frontendOptions: { memory } };
-  return { pool, frontend: createTestFrontend({ splitMs: 60_000, ...options }).frontend };
+  return { pool, memory, frontend: createTestFrontend({ splitMs: 60_000, ...options }).frontend };
 }
 
 test("a query succeeds if its result fits, although all its splits together do not", async () => {
@@ -57,11 +58,15 @@ test("a result that does not fit is rejected with the name of the limit", async 
   assert.equal(pool.usedBytes, 0);
 });
 
-test("label, series and count responses that do not fit are rejected with the name of the limit", async () => {
+test("label, series, count, explain and pattern responses that do not fit are rejected with the name of the limit", async () => {
   const body = utf8(JSON.stringify({ data: [], padding: "x".repeat(3 * MB) }));
-  const { frontend, pool } = setUp({ sendRequest: async () => ({ code: 200, headers: [], body }) });
+  const queriers = { sendRequest: async () => ({ code: 200, headers: [], body }) };
+  const { frontend, pool, memory } = setUp(queriers);
+  const api = new QuerierApi({ queriers, maxAttempts: 1, memory });
   const request = { start: START, end: END, matchers: [], groups: [], query: QUERY };
   const calls = [
+    () => api.patterns(TENANTS[0]!, { matchers: [], startMs: 0, endMs: 1, stepMs: 1 }),
+    () => frontend.explain(TENANTS, rangeRequest(QUERY), { analyze: false, signal }),
     () => frontend.labelNames(TENANTS, request, signal),
     () => frontend.labelValues(TENANTS, "app", request, signal),
     () => frontend.series(TENANTS, request, signal),

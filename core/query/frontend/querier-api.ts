@@ -95,6 +95,8 @@ interface JsonPattern {
 interface QuerierApiOptions {
   readonly queriers: Queriers;
   readonly maxAttempts: number;
+  /** The memory for pattern requests. Other requests bring a reservation in their context. */
+  readonly memory?: QueryMemory;
 }
 
 export class QuerierApi implements PatternSource {
@@ -160,10 +162,13 @@ export class QuerierApi implements PatternSource {
       end: new Date(request.endMs).toISOString(),
       step: `${Math.max(1, request.stepMs)}ms`,
     };
-    const context = { tenants: [tenant], signal };
     const api = request.policy ? this.restrict(request.policy) : this;
     type Body = { data?: JsonPattern[]; warnings?: string[] };
-    const { data, warnings = [] } = await api.get<Body>(`${API}/patterns`, params, context);
+    const { data, warnings = [] } = await runWithinMemory(
+      this.#options.memory,
+      { tenants: [tenant], signal },
+      (context) => api.get<Body>(`${API}/patterns`, params, context),
+    );
     for (const text of warnings) request.warn?.(text);
     return (data ?? []).map(({ pattern, level = "unknown", samples }) => ({
       pattern,

@@ -95,7 +95,9 @@ export function createFrontend(options: FrontendOptions): QueryService {
     async explain(tenants, request, { analyze, signal }) {
       type Body = { data: Explanation["json"] };
       const params = { ...queryParams(request), format: "json", analyze: `${analyze}` };
-      const { data } = await api.get<Body>(`${API}/explain`, params, { tenants, signal });
+      const { data } = await runWithinMemory(memory, { tenants, signal }, (context) =>
+        api.get<Body>(`${API}/explain`, params, context),
+      );
       const { text, ...json } = data;
       return { text: String(text), json };
     },

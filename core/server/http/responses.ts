@@ -74,12 +74,13 @@ function nextPiece(pieces: Iterator<string>): string | undefined {
 export function chargeUntilSent(
   response: Response,
   { method, signal }: Request,
-  memory: MemoryHolder,
+  memory: MemoryHolder | undefined,
   bytes: number,
 ): Response {
   // The runtime neither reads nor cancels the body of a HEAD response.
   const isStreamed = !response.headers.has("Content-Length") && method !== "HEAD";
-  if (!isStreamed || response.body === null || signal.aborted) return response;
+  if (memory === undefined || !isStreamed || response.body === null || signal.aborted)
+    return response;
   const reader = response.body.getReader();
   const cancel = () => void reader.cancel().catch(() => {});
   const release = () => {

@@ -4,6 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MemoryBudget, type MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { TailBatch, TailEntry } from "../../ports/tail.ts";
@@ -26,7 +27,9 @@ function createEntries(first: number, count: number): TailEntry[] {
  * Starts a session with a fake socket and source. `emit` makes the source yield a batch, throw an
  * error or end. With `slow`, each send blocks until the test calls `takeFrame`.
  */
-function startSession(options: { slow?: boolean; maxDurationMs?: number } = {}) {
+function startSession(
+  options: { slow?: boolean; maxDurationMs?: number; memory?: MemoryHolder } = {},
+) {
   const clock = new SimClock();
   const connection = new AbortController();
   const sent: string[] = [];
@@ -39,6 +42,7 @@ function startSession(options: { slow?: boolean; maxDurationMs?: number } = {}) 
   const done = runTailSession({
     clock,
     maxDurationMs: options.maxDurationMs ?? 3_600_000,
+    memory: options.memory,
     encode: encodeTailFrame,
     socket: {
       gone: connection.signal,
@@ -206,4 +210,19 @@ test("frames are encoded in the legacy and categorized formats", () => {
     encodeTailFrame(frame, { categorize: true }),
     '{"streams":[{"stream":{"g":"x"},"values":[["1795416244525792471","\\u003cl\\u003e",{"structuredMetadata":{"trace":"t"}}]]}],"encodingFlags":["categorize-labels"]}',
   );
+});
+
+test("long lines are sent in small frames, and queued only within the memory budget", async () => {
+  const memory = new MemoryBudget(16 << 20).holder("queries");
+  const tail = startSession({ slow: true, memory });
+  const entries = createEntries(0, 10).map((entry) => ({ ...entry, line: "x".repeat(200_000) }));
+  for (let batch = 0; batch < 8; batch++) await tail.emit({ entries });
+  assert.ok(memory.usedBytes > 0 && memory.usedBytes < memory.limitBytes / 2);
+  await tail.takeFrame();
+  const { streams, dropped_entries } = JSON.parse(tail.sent[1]!);
+  assert.equal(streams.length, 3);
+  assert.equal(dropped_entries.length, 60);
+  tail.disconnectClient();
+  await tail.done;
+  assert.equal(memory.usedBytes, 0);
 });

@@ -6,6 +6,7 @@
  * frame.
  */
 
+import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -22,6 +23,10 @@ export class TailInterrupted extends Unavailable {}
 
 /** The most entries per frame. */
 const MAX_ENTRIES_PER_FRAME = 100;
+/** A frame also ends once its lines take this much memory. */
+const MAX_FRAME_BYTES = 1 << 20;
+/** While more than this fraction of the memory for responses is in use, less is queued. */
+const CROWDED_FRACTION = 1 / 4;
 /** The number of frames that may be queued for a slow client before entries are dropped. */
 const MAX_QUEUED_FRAMES = 10;
 /** The most dropped entries that are listed individually. Further ones are only counted. */
@@ -46,6 +51,8 @@ export interface TailSessionOptions {
   readonly encode: (frame: TailFrame) => string;
   readonly clock: Clock;
   readonly maxDurationMs: number;
+  /** Is charged for the entries that wait for the client. */
+  readonly memory?: MemoryHolder | undefined;
 }
 
 /**
@@ -58,7 +65,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   const end = () => controller.abort();
   socket.gone.addEventListener("abort", end, { once: true });
   if (socket.gone.aborted) end();
-  const queue = new FrameQueue();
+  const queue = new FrameQueue(options.memory);
   try {
     const reason = await Promise.race([
       runReadLoop(options, queue, controller.signal),
@@ -74,6 +81,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   } finally {
     socket.gone.removeEventListener("abort", end);
     end();
+    queue.close();
   }
 }
 
@@ -123,6 +131,24 @@ async function runPingLoop(socket: TailSocket, clock: Clock, signal: AbortSignal
   }
 }
 
+/** Estimates the memory of the entries' lines, at two bytes for each character. */
+function estimateBytes(entries: readonly TailEntry[]): number {
+  return entries.reduce((sum, { line }) => sum + 2 * line.length, 0);
+}
+
+function* splitIntoFrames(entries: readonly TailEntry[]): Generator<TailEntry[]> {
+  const frame: TailEntry[] = [];
+  let bytes = 0;
+  for (const entry of entries) {
+    frame.push(entry);
+    bytes += estimateBytes([entry]);
+    if (frame.length < MAX_ENTRIES_PER_FRAME && bytes < MAX_FRAME_BYTES) continue;
+    yield frame.splice(0);
+    bytes = 0;
+  }
+  if (frame.length > 0) yield frame;
+}
+
 /** Frames on their way to the client. */
 class FrameQueue {
   readonly #frames: (readonly TailEntry[])[] = [];
@@ -130,6 +156,12 @@ class FrameQueue {
   #sending = false;
   /** Waiters to wake when the queue changes. */
   readonly #waiting = new Set<() => void>();
+  readonly #memory: MemoryHolder | undefined;
+  #queuedBytes = 0;
+
+  constructor(memory: MemoryHolder | undefined) {
+    this.#memory = memory;
+  }
 
   /**
    * Enqueues a batch, or drops all of it if the queue is already full. An accepted batch may
@@ -138,11 +170,13 @@ class FrameQueue {
   add({ entries, dropped = [], unlistedDropCount = 0 }: TailBatch): void {
     this.#drop(dropped);
     this.#dropped.addUnlisted(unlistedDropCount);
-    if (this.#frames.length >= MAX_QUEUED_FRAMES) {
+    if (this.#isFull()) {
       this.#drop(entries);
     } else {
-      for (let offset = 0; offset < entries.length; offset += MAX_ENTRIES_PER_FRAME)
-        this.#frames.push(entries.slice(offset, offset + MAX_ENTRIES_PER_FRAME));
+      const bytes = estimateBytes(entries);
+      this.#memory?.forceReserve(bytes);
+      this.#queuedBytes += bytes;
+      for (const frame of splitIntoFrames(entries)) this.#frames.push(frame);
     }
     this.#wake();
   }
@@ -156,7 +190,7 @@ class FrameQueue {
     const { listed: dropped, unlistedCount: unlistedDropCount } =
       this.#dropped.take(MAX_DROPS_PER_FRAME);
     this.#sending = true;
-    return { entries: this.#frames.shift() ?? [], dropped, unlistedDropCount };
+    return { entries: this.#takeFrame(), dropped, unlistedDropCount };
   }
 
   markSent(): void {
@@ -170,6 +204,25 @@ class FrameQueue {
     while (!isEmpty() && !signal.aborted) {
       await this.#waitForChange(signal);
     }
+  }
+
+  /** Discards the unsent frames and releases their memory. */
+  close(): void {
+    while (this.#frames.length > 0) this.#takeFrame();
+  }
+
+  #isFull(): boolean {
+    if (this.#frames.length >= MAX_QUEUED_FRAMES) return true;
+    if (this.#memory === undefined || this.#queuedBytes < MAX_FRAME_BYTES) return false;
+    return this.#memory.usedBytes > CROWDED_FRACTION * this.#memory.limitBytes;
+  }
+
+  #takeFrame(): readonly TailEntry[] {
+    const entries = this.#frames.shift() ?? [];
+    const bytes = estimateBytes(entries);
+    this.#memory?.release(bytes);
+    this.#queuedBytes -= bytes;
+    return entries;
   }
 
   #drop(entries: readonly DroppedEntry[]): void {

@@ -2,8 +2,10 @@
 import { quote } from "../../lib/go/quote.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { resultBytes } from "../../model/result.ts";
 import { parseContextSize, parseLineTimestamp } from "../http/params.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { chargeUntilSent } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   CONTEXT_PARAMETERS,
@@ -41,15 +43,17 @@ export function contextRoutes(deps: ReadRouteDeps): Route[] {
       ...(hash === "" ? {} : { lineHash: parseHash(hash) }),
       ...parseContextSize(form, DEFAULT_CONTEXT_LINES),
     };
-    const result = await readRequest.execute(
+    const output = await readRequest.execute(
       withStrictCheck(readRequest, (signal) =>
         readRequest.service.context(tenants, request, signal),
       ),
     );
-    return createQueryResponse(result, {
+    const response = createQueryResponse(output, {
       categorize: wantsCategorizedLabels(call.request),
       direction: "forward",
     });
+    const memory = deps.services.responseMemory;
+    return chargeUntilSent(response, call.request, memory, resultBytes(output.result));
   }
 
   return [

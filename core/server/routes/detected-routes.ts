@@ -12,9 +12,11 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
 import { parseLogQuery, parseSelector } from "../../logql/syntax/parse.ts";
 import type { Labels } from "../../model/labels.ts";
+import { resultBytes } from "../../model/result.ts";
 import { NS_PER_MS } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Form } from "../http/form.ts";
+import { jsonListResponse } from "../http/list-response.ts";
 import { parseBounds, parseLimit, parseStep } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -63,7 +65,11 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   }
 
   /** Detects fields in the newest `line_limit` lines of the query. */
-  async function detectFields(readRequest: ReadRequest, maxFields: number): Promise<Detected> {
+  async function detectFields(
+    readRequest: ReadRequest,
+    maxFields: number,
+    onlyField?: string,
+  ): Promise<Detected> {
     const { form, tenants } = readRequest;
     // Reject metric queries, which have no fields.
     parseLogQuery(form.get("query"));
@@ -72,8 +78,15 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
     return await readRequest.execute(async (signal) => {
       const { result, warnings } = await run(signal);
       const pacer = new Pacer(services.clock, signal);
-      const detector = new FieldDetector({ maxFields, pacer, search: portableSearch });
-      if (result.kind === "streams") await detector.add(result.streams);
+      const detector = new FieldDetector({ maxFields, onlyField, pacer, search: portableSearch });
+      // The query has released its memory, but its lines are still in use.
+      const bytes = resultBytes(result);
+      services.responseMemory?.forceReserve(bytes);
+      try {
+        if (result.kind === "streams") await detector.add(result.streams);
+      } finally {
+        services.responseMemory?.release(bytes);
+      }
       return { fields: detector.fields, warnings };
     });
   }
@@ -93,19 +106,14 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
   async function handleFieldValues(call: RouteCall): Promise<Response> {
     const readRequest = await parseReadRequest(deps, call);
     const limit = parseFieldLimit(readRequest.form);
-    // Here `limit` counts values. Fields are unlimited, so that the requested one is never left
-    // out.
-    const { fields, warnings } = await detectFields(readRequest, Number.POSITIVE_INFINITY);
-    const normalized = Array.from(
-      fields.get(call.params["name"]!)?.values ?? [],
-      normalizeFieldValue,
-    );
+    const name = call.params["name"]!;
+    const { fields, warnings } = await detectFields(readRequest, 1, name);
+    const normalized = Array.from(fields.get(name)?.values ?? [], normalizeFieldValue);
     const distinctValues = [...new Set(normalized)].sort(compareText);
-    const list = distinctValues.slice(0, limit).map(quoteJson).join(",");
-    return listResponse(
-      distinctValues.length === 0 ? "{}" : `{"values":[${list}],"limit":${limit}}`,
-      warnings,
-    );
+    if (distinctValues.length === 0) return listResponse("{}", warnings);
+    const items = distinctValues.slice(0, limit);
+    const body = { prefix: '{"values":', items, suffix: `,"limit":${limit}}`, warnings };
+    return jsonListResponse(body, call.request, services.responseMemory);
   }
 
   const methods = ["GET", "POST"] as const;

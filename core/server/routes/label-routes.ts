@@ -1,12 +1,12 @@
 /** Routes for label names, label values and series, including their legacy paths. */
 
-import { jsonList } from "../../lib/go/json-text.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { SelectorRequest } from "../../ports/query-service.ts";
 import type { Form } from "../http/form.ts";
 import { LabelJsonCache } from "../http/label-json-cache.ts";
+import { jsonListResponse } from "../http/list-response.ts";
 import { parseBounds } from "../http/params.ts";
 import {
   parseReadRequest,
@@ -43,10 +43,15 @@ const LEGACY_RESPONSE_DOC = jsonResponseDoc(
   '{"values":["app"]}',
 );
 
+const DATA_PREFIX = '{"status":"success","data":';
+
+type LabelList = WithWarnings<readonly string[]>;
+
 export function labelRoutes(deps: ReadRouteDeps): Route[] {
   const jsonCache = new LabelJsonCache();
+  const memory = deps.services.responseMemory;
 
-  async function queryLabelNames(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
+  async function queryLabelNames(call: RouteCall): Promise<LabelList> {
     const readRequest = await parseReadRequest(deps, call);
     const request = parseSelectorRequest(readRequest);
     return readRequest.executeWithWarnings((warn, signal) =>
@@ -54,7 +59,7 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     );
   }
 
-  async function queryLabelValues(call: RouteCall): Promise<WithWarnings<readonly string[]>> {
+  async function queryLabelValues(call: RouteCall): Promise<LabelList> {
     const readRequest = await parseReadRequest(deps, call);
     const request = parseSelectorRequest(readRequest, { checked: true });
     const name = call.params["name"]!;
@@ -75,22 +80,32 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
     const { result, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
       readRequest.service.series(readRequest.tenants, { ...request, warn }, signal),
     );
-    const data = result.map((labels) => jsonCache.encode(labels)).join(",");
-    const rest = trailingWarnings(warnings);
-    return jsonResponse(
-      `{"status":"success","data":[${data}]${rest}}\n`,
-      JSON_TYPE.upperCaseCharset,
-      200,
-      warningHeaders(warnings),
-    );
+    const items = result.map((labels) => jsonCache.encode(labels));
+    const suffix = `${trailingWarnings(warnings)}}`;
+    const body = { prefix: DATA_PREFIX, items, isEncoded: true, suffix, warnings };
+    return jsonListResponse(body, call.request, memory);
+  }
+
+  /** As in Loki, an empty list has no `data` member. */
+  function listResponse(call: RouteCall, { result: items, warnings }: LabelList): Response {
+    const suffix = `${trailingWarnings(warnings)}}`;
+    if (items.length === 0) return emptyResponse(`{"status":"success"${suffix}`, warnings);
+    return jsonListResponse({ prefix: DATA_PREFIX, items, suffix, warnings }, call.request, memory);
+  }
+
+  function legacyResponse(call: RouteCall, { result: items, warnings }: LabelList): Response {
+    if (items.length === 0) return emptyResponse("{}", warnings);
+    const body = { prefix: '{"values":', items, suffix: "}", warnings };
+    return jsonListResponse(body, call.request, memory);
   }
 
   const methods = ["GET", "POST"] as const;
-  const handleNames = async (call: RouteCall) => listResponse(await queryLabelNames(call));
-  const handleValues = async (call: RouteCall) => listResponse(await queryLabelValues(call));
-  const handleLegacyNames = async (call: RouteCall) => legacyResponse(await queryLabelNames(call));
+  const handleNames = async (call: RouteCall) => listResponse(call, await queryLabelNames(call));
+  const handleValues = async (call: RouteCall) => listResponse(call, await queryLabelValues(call));
+  const handleLegacyNames = async (call: RouteCall) =>
+    legacyResponse(call, await queryLabelNames(call));
   const handleLegacyValues = async (call: RouteCall) =>
-    legacyResponse(await queryLabelValues(call));
+    legacyResponse(call, await queryLabelValues(call));
   return [
     route(methods, "/loki/api/v1/labels", handleNames, {
       errorsEndWithNewline: false,
@@ -150,16 +165,8 @@ export function labelRoutes(deps: ReadRouteDeps): Route[] {
   ];
 }
 
-/** As in Loki, an empty list has no `data` member. */
-function listResponse({ result, warnings }: WithWarnings<readonly string[]>): Response {
-  const data = result.length === 0 ? "" : `,"data":${jsonList(result)}`;
-  const text = `{"status":"success"${data}${trailingWarnings(warnings)}}\n`;
-  return jsonResponse(text, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
-}
-
-function legacyResponse({ result, warnings }: WithWarnings<readonly string[]>): Response {
-  const text = result.length === 0 ? "{}" : `{"values":${jsonList(result)}}`;
-  return jsonResponse(`${text}\n`, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
+function emptyResponse(json: string, warnings: readonly string[]): Response {
+  return jsonResponse(`${json}\n`, JSON_TYPE.upperCaseCharset, 200, warningHeaders(warnings));
 }
 
 function trailingWarnings(warnings: readonly string[]): string {

@@ -96,7 +96,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
 
   function chargeResult(response: Response, call: RouteCall, { result }: QueryOutput): Response {
     const memory = deps.services.responseMemory;
-    return memory ? chargeUntilSent(response, call.request, memory, resultBytes(result)) : response;
+    return chargeUntilSent(response, call.request, memory, resultBytes(result));
   }
 
   async function handleLegacy(call: RouteCall): Promise<Response> {

@@ -87,6 +87,7 @@ export function tailRoutes(deps: ReadRouteDeps, upgrade: Upgrade): Route[] {
       try {
         await runTailSession({
           socket,
+          memory: services.responseMemory,
           clock,
           encode: (frame) => {
             metered.recordFrame(frame);

@@ -46,8 +46,8 @@ export async function readLineContext(
     const batches = readOrderedLines({ pipeline, request, limit: Infinity, budget, context });
     for await (const batch of batches) {
       for (const entry of batch) {
-        budget.reserve(estimateLineMemory(entry));
         if (exactLabels !== undefined && !labelsEqual(entry.stream.labels, exactLabels)) continue;
+        budget.reserve(estimateLineMemory(entry));
         if (lines.push(entry) === count) return lines;
       }
     }
