@@ -19,7 +19,7 @@ import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import { DAY_MS, type Schema } from "../../core/model/schema.ts";
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import type { Logger } from "../../core/ports/logger.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
 import type { WalFile } from "../../core/ports/wal-disk.ts";
 import { SimClock } from "../../core/sim/clock.ts";
@@ -162,10 +162,15 @@ class IngesterProcess {
   readonly acknowledged: string[];
   readonly #clock = new SimClock(START);
   readonly #openFiles: WalFile[] = [];
-  #isDead = false;
+  readonly #failedToFreeSpace = Promise.withResolvers<void>();
 
   constructor(disk: SmallDisk, acknowledged: string[] = []) {
-    const deps = { codecs: portableCodecs, clock: this.#clock, limits, logger: NOOP_LOGGER };
+    const logger: Logger = {
+      log: (_level, message) => {
+        if (message === "failed to free disk space for the WAL") this.#failedToFreeSpace.resolve();
+      },
+    };
+    const deps = { codecs: portableCodecs, clock: this.#clock, limits, logger };
     const objects = new DiskObjectStore(join(disk.folder, "bucket"));
     const bucket = new Bucket({
       ...deps,
@@ -184,16 +189,21 @@ class IngesterProcess {
     wal.append = async (path) => {
       const file = await append.call(wal, path);
       this.#openFiles.push(file);
-      // Also close a file that was still being opened at the time of the crash.
-      if (this.#isDead) await file.close();
       return file;
     };
     this.lifecycle = new IngesterLifecycle(this.ingester, bucket, wal);
   }
 
+  /**
+   * The first rejected push starts a flush in the background, which would outlive `crash` and use
+   * any space that the test frees. No other flush follows, because the clock stands still.
+   */
+  waitForFailedFlush(): Promise<void> {
+    return this.#failedToFreeSpace.promise;
+  }
+
   /** Simulates a crash by only closing the open files. */
   async crash(): Promise<void> {
-    this.#isDead = true;
     for (const file of this.#openFiles) await file.close().catch(() => {});
   }
 
@@ -262,6 +272,7 @@ test(
     // The 500 kB of free space must have held at least ten lines of 20 kB.
     assert.ok(next > 10);
     await assert.rejects(first.push(next++), isDiskFullError);
+    await first.waitForFailedFlush();
     // After a crash, the next process starts on the full disk and serves reads.
     await first.crash();
     disk.fill();
@@ -270,6 +281,7 @@ test(
     assert.equal(second.lifecycle.phase.name, "running");
     await second.assertNoLoss();
     await assert.rejects(second.push(next++), isDiskFullError);
+    await second.waitForFailedFlush();
     await second.assertNoLoss();
     // Once space is freed, pushes resume without a restart.
     disk.free();
