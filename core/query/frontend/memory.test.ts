@@ -80,10 +80,11 @@ test("label, series, count, explain and pattern responses that do not fit are re
 /** Returns queriers that have memory for so many requests at once, and reject the others. */
 function createCrowdedQueriers(capacity: number): Queriers {
   const text = "too many outstanding requests: no memory became free within querier.memory_wait";
+  const headers = [{ key: "Retry-After", values: ["10"] }];
   let running = 0;
   return {
     async sendRequest(...request) {
-      if (running >= capacity) return { code: 429, headers: [], body: utf8(text) };
+      if (running >= capacity) return { code: 429, headers, body: utf8(text) };
       running++;
       await new Promise((resolve) => setTimeout(resolve));
       running--;
@@ -101,7 +102,7 @@ test("the parts of a query take turns if they compete for a querier's memory", a
 
 test("a query gets the querier's 429 if none of its parts finds memory", async () => {
   const { frontend } = setUp(createCrowdedQueriers(0));
-  await assert.rejects(queryResult(frontend, rangeRequest(QUERY)), { status: 429 });
+  await assert.rejects(queryResult(frontend, rangeRequest(QUERY)), { status: 429, retryAfter: 10 });
 });
 
 for (const ending of ["reads it", "cancels it", "disconnects"]) {

@@ -227,11 +227,13 @@ function checkPolicyApplied({ code, headers }: HttpResponseMessage): void {
   }
 }
 
-function responseError({ code, body }: HttpResponseMessage): Error {
+function responseError({ code, headers, body }: HttpResponseMessage): Error {
   const text = fromUtf8(body).replace(/\n$/, "");
   // Not retried: the query would time out again.
   if (code === 504) return Object.assign(new Error(text), { name: "TimeoutError" });
-  return code < 500 ? new BadRequest(text, { status: code }) : new Unavailable(text);
+  if (code >= 500) return new Unavailable(text);
+  const retryAfter = Number(headers.find(({ key }) => key === "Retry-After")?.values[0]);
+  return new BadRequest(text, { status: code, ...(retryAfter > 0 && { retryAfter }) });
 }
 
 /** Returns the URL parameters that query and explain requests share. */
