@@ -365,6 +365,11 @@ export class MemoryReservation {
     return this.#holder.limitBytes;
   }
 
+  /** What this reservation leaves of `limitBytes`. Negative if the limit has fallen below it. */
+  get remainingBytes(): number {
+    return this.limitBytes - this.#usedBytes;
+  }
+
   /** The largest size requested so far, even if it was denied, rounded up to a step. */
   get peakBytes(): number {
     return this.#peakBytes;

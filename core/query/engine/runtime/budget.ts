@@ -19,6 +19,12 @@ export class Budget {
     return Math.min(this.#limitBytes || Infinity, this.#reservation?.limitBytes ?? Infinity);
   }
 
+  /** How much more the query could hold if it ran alone. */
+  get remainingBytes(): number {
+    const withinLimit = (this.#limitBytes || Infinity) - this.#usedBytes;
+    return Math.max(0, Math.min(withinLimit, this.#reservation?.remainingBytes ?? Infinity));
+  }
+
   /**
    * Charges bytes to the query. Throws LimitExceeded past the query's limit, and MemoryExhausted if
    * the shared pool is full.

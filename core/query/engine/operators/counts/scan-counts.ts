@@ -32,10 +32,6 @@ type RowBatch = Pick<MatchedRows, "count" | "labelsOf" | "time" | "line">;
 /** Reads the query's rows in any order. They have at least the labels that `output` keeps. */
 type ReadRows = (output: Grouping | undefined) => AsyncIterable<RowBatch>;
 
-/** The values of `top_values` may take this fraction of the query's memory, up to a maximum. */
-const VALUES_FRACTION = 1 / 2;
-const MAX_VALUES_BYTES = 256 << 20;
-
 /** Counts the lines of the log query by value, by level or by field, as the request specifies. */
 export function scanCounts(
   request: CountKind,
@@ -88,8 +84,7 @@ async function countValues(
   { field, limit }: { field: string; limit: number },
   budget: Budget,
 ): Promise<TopValues> {
-  const maxBytes = Math.min(MAX_VALUES_BYTES, VALUES_FRACTION * budget.maxBytes);
-  const tally = new ValueTally(budget, maxBytes);
+  const tally = new ValueTally(budget);
   for await (const rows of read(groupingForLabels([field]))) {
     for (let index = 0; index < rows.count; index++) {
       const value = labelValue(rows.labelsOf(index).labels, field);

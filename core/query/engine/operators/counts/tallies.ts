@@ -20,6 +20,7 @@ import { Heap } from "../heap.ts";
 export const MAX_COUNTED_FIELDS = 1000;
 /** Names that first occur after this many others are not counted. */
 const MAX_TRACKED_FIELDS = 20_000;
+const MAX_VALUES_BYTES = 256 << 20;
 /** The estimated heap size of a map entry and its string key, apart from the characters. */
 const ENTRY_BYTES = 96;
 /** The estimated heap size of a field or a series, apart from its name. */
@@ -31,13 +32,12 @@ export function byFrequency(a: ValueCount, b: ValueCount): number {
 }
 
 /**
- * Counts lines by value. The counts are exact while they fit in `maxBytes`. After that, the rarer
- * half of the values is evicted whenever memory is full. Frequent values survive, and the number of
- * distinct values is estimated.
+ * Counts lines by value. The counts are exact while they take less memory than the query has left,
+ * which changes as it runs. Whenever they take more, the rarer half of the values is evicted.
+ * Frequent values survive, and the number of distinct values is estimated.
  */
 export class ValueTally {
   readonly #budget: Budget;
-  readonly #maxBytes: number;
   readonly #counts = new Map<string, number>();
   /** The evicted values. `result` adds the others. */
   readonly #distinct = new DistinctCount();
@@ -46,16 +46,16 @@ export class ValueTally {
   /** The most lines that one value can have lost to evictions. */
   #maxError = 0;
 
-  constructor(budget: Budget, maxBytes: number) {
+  constructor(budget: Budget) {
     this.#budget = budget;
-    this.#maxBytes = maxBytes;
   }
 
   add(value: string): void {
     this.#lines++;
     const count = this.#counts.get(value) ?? 0;
     if (count === 0) {
-      if (this.#bytes > this.#maxBytes) this.#evictRarerHalf();
+      if (this.#bytes > Math.min(MAX_VALUES_BYTES, this.#budget.remainingBytes))
+        this.#evictRarerHalf();
       this.#budget.reserve(ENTRY_BYTES + value.length);
       this.#bytes += ENTRY_BYTES + value.length;
     }
