@@ -74,9 +74,7 @@ export const SERVER_ENGINE = {
   // Seconds without heap growth before a full collection. The default of 10 spans only one timer
   // tick, so a busy heap that was just collected would look idle.
   BUN_IDLE_GC_SECONDS: "30,110,480",
-  // A server pauses between any two requests. Let the allocator search for memory to return at most
-  // once a second, and start no thread that prepares heap blocks in advance.
-  MIMALLOC_PURGE_HOLES_MIN_INTERVAL: "1000",
+  // A server pauses between any two requests. Start no thread that prepares heap blocks in advance.
   BUN_JSC_useWarmUpMarkedBlocks: "0",
   ...LESS_COMPILING,
 };

@@ -19,3 +19,10 @@ test("watchLimit() keeps garbage from taking a process over its limit", () => {
   const { stdout } = spawnSync(process.execPath, [program, "340"], { encoding: "utf8" });
   assert.ok(Number(stdout) > 200 && Number(stdout) < 340, `took ${stdout} MB`);
 });
+
+test("watchLimit() returns fragmented memory although the event loop is never idle", () => {
+  // The program ends only once the memory has been returned.
+  const program = join(import.meta.dirname, "testing/busy-fragmented.ts");
+  const { stdout } = spawnSync(process.execPath, [program], { encoding: "utf8", timeout: 30_000 });
+  assert.equal(stdout, "kept 1024 buffers\n");
+});

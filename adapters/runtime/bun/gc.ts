@@ -90,6 +90,11 @@ const NEAR_GROWTH_RATIO = 1 / 32;
  * a fifth of an idle process's CPU use.
  */
 const SLOW_POLL_MS = 400;
+/**
+ * Bun's allocator returns the free parts of its pages only while the thread sleeps. A long query
+ * never lets it sleep, so each collection near the limit is followed by a pause of this length.
+ */
+const ALLOCATOR_PAUSE_MS = 5;
 
 /**
  * Runs blocking collections when memory use nears `limit`, spending at most half of the time on
@@ -107,6 +112,7 @@ export function watchLimit(signal: AbortSignal, limit: number, onCollected = () 
     if (rss < Math.max(NEAR_RATIO * limit, baseline + NEAR_GROWTH_RATIO * limit)) return POLL_MS;
     releasePooledBuffers();
     const tookMs = collectBlocking();
+    Bun.sleepSync(ALLOCATOR_PAUSE_MS);
     baseline = process.memoryUsage.rss();
     onCollected();
     return Math.max(POLL_MS, tookMs);
