@@ -60,8 +60,9 @@ export const SERVER_ENGINE = {
   // Run a full collection when the old objects have grown by 5 %. With the default of 1/3, every
   // second collection would be a full one.
   BUN_JSC_minEdenToOldGenerationRatio: "0.25",
-  // Keep compiled code for hours after its last use. By default, a minute without queries drops it.
-  BUN_JSC_codeBlockAgingLeaseMultiplier: "1000",
+  // Keep unused compiled code about seven times as long as the default, with which a minute without
+  // queries drops it. Keeping it for hours lets rarely run code accumulate.
+  BUN_JSC_codeBlockAgingLeaseMultiplier: "20",
   // The engine's timers count long-released buffers, and would run a full collection every two
   // seconds.
   BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
