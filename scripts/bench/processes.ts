@@ -81,8 +81,15 @@ export async function measureCpuMs(pid: number, work: () => Promise<unknown>): P
 
 /** Peak resident memory. */
 export function peakBytes(pid: number): number {
+  return memoryBytes(pid, "VmHWM");
+}
+
+/** Returns the peak, the total or the anonymous part of a process's resident memory. */
+export function memoryBytes(pid: number, field: "VmHWM" | "VmRSS" | "RssAnon"): number {
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
-  return Number(/VmHWM:\s+(\d+)/.exec(status)![1]) * 1024;
+  const kib = new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(status)?.[1];
+  if (kib === undefined) throw new Error(`process ${pid} has exited`);
+  return 1024 * Number(kib);
 }
 
 /** Waits until a process has used less than 5% of a core for IDLE_WINDOW_MS. */

@@ -1,8 +1,9 @@
 /**
  * A soak test for memory leaks. Pods come and go, a dashboard refreshes, lines are deleted on
- * request, and retention removes old chunks.
+ * request, and retention removes old chunks. The server runs as `npm start` runs it, and is observed
+ * only from outside.
  *
- * Usage: bun scripts/bench/soak-churn.ts [--minutes 120] [--speed 1] [-- SERVER_FLAG...]
+ * Usage: bun scripts/bench/soak-churn.ts [--minutes 120] [--speed 1]
  *
  * A default server needs days to reach a steady state, because it keeps chunks in memory for two
  * hours and retains lines for much longer. The test shortens those periods to minutes, so that the
@@ -10,18 +11,20 @@
  * raises the load by the same factor, which shows a leak sooner.
  *
  * Exits with 1 if a request fails, if no delete request or retention took effect, or if resident
- * memory grows by 5 MB an hour or more over the second half.
+ * memory grows by 5 MB an hour or more over the second half. The anonymous part must pass on its own
+ * too, because the kernel may drop pages of mapped files at any time, which would hide a leak.
  */
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { getOrInsert } from "../../core/model/maps.ts";
 import { corpus } from "./corpus.ts";
-import { MB, mean, type Sample, startMonitoredServer } from "./monitored-server.ts";
+import { Lokits, stopServer } from "./fleet/subjects.ts";
+import { MB, mean } from "./monitored-server.ts";
+import { memoryBytes } from "./processes.ts";
 
-const { values: flags, positionals: serverFlags } = parseArgs({
-  allowPositionals: true,
+const { values: flags } = parseArgs({
   options: {
     minutes: { type: "string", default: "120" },
     speed: { type: "string", default: "1" },
@@ -32,6 +35,8 @@ const durationMinutes = Number(flags.minutes);
 const MINUTE_MS = 60_000 / Number(flags.speed);
 
 const MAX_GROWTH_MB_PER_HOUR = 5;
+const SAMPLE_INTERVAL_MS = 1000;
+const SCRAPE_INTERVAL_MS = 15_000;
 const LINES_PER_PUSH = 100;
 const PUSHES_PER_MINUTE = 60;
 const PODS_PER_APP = 20;
@@ -44,9 +49,19 @@ const DASHBOARD = [
   'sum by (http_status) (count_over_time({app="checkout"} | json | __error__="" [1m]))',
 ];
 
+interface Sample {
+  readonly minute: number;
+  readonly megabytes: number;
+}
+
+const samples: Record<"resident" | "anonymous" | "heap", Sample[]> = {
+  resident: [],
+  anonymous: [],
+  heap: [],
+};
 const folder = mkdtempSync(join(tmpdir(), "lokits-soak-"));
-writeFileSync(join(folder, "config.yaml"), JSON.stringify(serverConfig()));
-const server = await startMonitoredServer(folder, ["-config.file=config.yaml", ...serverFlags]);
+const server = await (await Lokits.open()).start({ folder }, shortenedPeriods());
+const { pid } = server.processes.get("all")!;
 /** An endless supply of lines. `push` ignores their timestamps, so `span` is arbitrary. */
 const lines = corpus({ seed: 1, lines: Number.MAX_SAFE_INTEGER, pods: PODS_PER_APP, span: 1 });
 const startMs = Date.now();
@@ -58,50 +73,26 @@ await Promise.all([
   repeat(MINUTE_MS / PUSHES_PER_MINUTE, push),
   repeat(MINUTE_MS / 2, refreshDashboard),
   repeat(5 * MINUTE_MS, requestDelete),
+  repeat(SAMPLE_INTERVAL_MS, sampleMemory),
+  repeat(SCRAPE_INTERVAL_MS, sampleHeap),
   repeat(60_000, printProgress),
 ]);
 
-/** Half of the run is 30 seconds for each of its minutes. */
-const secondHalf = server.samples.filter(({ second }) => second >= 30 * durationMinutes);
-const growth = slopePerHour(secondHalf, ({ rss }) => rss);
-const heapGrowth = slopePerHour(secondHalf, ({ heap }) => heap / MB);
+const isFlat =
+  Math.max(reportGrowth("resident"), reportGrowth("anonymous")) < MAX_GROWTH_MB_PER_HOUR;
+reportGrowth("heap");
 const processedDeletes = await countProcessedDeletes();
 const hasExpired = await haveFirstStreamsExpired();
 console.log(
-  `second half: resident ${growth.toFixed(1)} MB an hour, heap ${heapGrowth.toFixed(1)} MB an hour`,
-);
-console.log(
   `${failedRequests} failed requests, ${processedDeletes} processed deletes, retention applied: ${hasExpired}`,
 );
-server.child.kill();
-await new Promise((resolve) => server.child.once("exit", resolve));
+await stopServer(server);
 rmSync(folder, { recursive: true, force: true });
-const hasPassed =
-  growth < MAX_GROWTH_MB_PER_HOUR && failedRequests === 0 && processedDeletes > 0 && hasExpired;
-process.exit(hasPassed ? 0 : 1);
+process.exit(isFlat && failedRequests === 0 && processedDeletes > 0 && hasExpired ? 0 : 1);
 
-function serverConfig() {
+function shortenedPeriods() {
   const minutes = (count: number) => `${Math.round(count * MINUTE_MS)}ms`;
   return {
-    auth_enabled: false,
-    server: { http_listen_address: "127.0.0.1", http_listen_port: 0, grpc_listen_port: 0 },
-    common: {
-      path_prefix: folder,
-      replication_factor: 1,
-      ring: { kvstore: { store: "inmemory" } },
-      storage: { filesystem: { chunks_directory: join(folder, "store") } },
-    },
-    schema_config: {
-      configs: [
-        {
-          from: "2020-01-01",
-          store: "tsdb",
-          object_store: "filesystem",
-          schema: "v13",
-          index: { prefix: "index_", period: "24h" },
-        },
-      ],
-    },
     ingester: {
       chunk_idle_period: minutes(2),
       max_chunk_age: minutes(5),
@@ -185,21 +176,46 @@ async function request(route: string, options?: RequestInit): Promise<string> {
   return body;
 }
 
+function sampleMemory(): void {
+  record(samples.resident, memoryBytes(pid, "VmRSS"));
+  record(samples.anonymous, memoryBytes(pid, "RssAnon"));
+}
+
+async function sampleHeap(): Promise<void> {
+  const metrics = await (await fetch(`${server.url}/metrics`)).text();
+  record(samples.heap, Number(/^go_memstats_heap_inuse_bytes (\S+)/m.exec(metrics)![1]));
+}
+
+function record(series: Sample[], bytes: number): void {
+  series.push({ minute: elapsedMinutes(), megabytes: bytes / MB });
+}
+
+function elapsedMinutes(): number {
+  return (Date.now() - startMs) / 60_000;
+}
+
 function printProgress(): void {
-  const recent = server.samples.slice(-60);
-  const minute = Math.round((Date.now() - startMs) / 60_000);
-  const residentMb = mean(recent.map(({ rss }) => rss)).toFixed(1);
-  const heapMb = mean(recent.map(({ heap }) => heap / MB)).toFixed(1);
-  const objectCount = Math.min(...recent.map(({ objects }) => objects));
-  console.log(
-    `${minute} min: resident ${residentMb} MB, heap ${heapMb} MB, ${objectCount} objects`,
-  );
+  const now = elapsedMinutes();
+  const figures = Object.entries(samples).map(([name, series]) => {
+    const recent = series.filter(({ minute }) => minute > now - 1);
+    return `${name} ${mean(recent.map(({ megabytes }) => megabytes)).toFixed(1)} MB`;
+  });
+  console.log(`${Math.round(now)} min: ${figures.join(", ")}`);
+}
+
+/** Prints and returns the growth over the second half of the run, in MB an hour. */
+function reportGrowth(name: keyof typeof samples): number {
+  const secondHalf = samples[name].filter(({ minute }) => minute >= durationMinutes / 2);
+  const level = mean(secondHalf.map(({ megabytes }) => megabytes));
+  const growth = slopePerHour(secondHalf);
+  console.log(`second half: ${name} ${level.toFixed(0)} MB, ${growth.toFixed(1)} MB an hour`);
+  return growth;
 }
 
 /** Returns the slope of the least-squares line through the samples. */
-function slopePerHour(samples: readonly Sample[], getValue: (sample: Sample) => number): number {
-  const meanSecond = mean(samples.map(({ second }) => second));
-  const covariance = mean(samples.map((sample) => (sample.second - meanSecond) * getValue(sample)));
-  const variance = mean(samples.map(({ second }) => (second - meanSecond) ** 2));
-  return (3600 * covariance) / variance;
+function slopePerHour(series: readonly Sample[]): number {
+  const middle = mean(series.map(({ minute }) => minute));
+  const covariance = mean(series.map(({ minute, megabytes }) => (minute - middle) * megabytes));
+  const variance = mean(series.map(({ minute }) => (minute - middle) ** 2));
+  return (60 * covariance) / variance;
 }
