@@ -11,7 +11,7 @@ import { type SegmentBuild, startInlineBuild } from "../../core/storage/store/se
 import type { BackgroundTask } from "../background-thread.ts";
 import { maxIndexedChunkBytes } from "./memory.ts";
 import { runtime } from "./runtime.ts";
-import { canStartThreads, maxPoolThreads } from "./thread-support.ts";
+import { canStartThreads, maxPoolThreads, threadProgram } from "./thread-support.ts";
 
 /**
  * Segments with less input than this are built on the calling thread, which is faster than starting
@@ -24,12 +24,14 @@ const HAS_THREADS = canStartThreads();
 // The builder has a higher priority (lower niceness) than query threads. Otherwise slow queries on
 // unindexed chunks would starve the indexing that speeds them up.
 const builderThread = new ThreadPool<BackgroundTask, unknown>({
+  program: threadProgram("background-thread"),
   role: "background",
   maxThreads: 1,
   niceness: 8,
   getTransferList: listDisposableBuffers,
 });
 const compressorThreads = new ThreadPool<BackgroundTask, Uint8Array>({
+  program: threadProgram("background-thread"),
   role: "background",
   maxThreads: maxPoolThreads(),
   niceness: 12,

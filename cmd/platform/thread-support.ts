@@ -1,6 +1,6 @@
-/** Decides whether this process can start worker threads. */
+/** Decides whether this process can start worker threads, how many, and which file they run. */
 
-import { basename } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { mainFile } from "../../adapters/runtime/bun/thread-pool.ts";
 import { cpuLimit } from "./cgroup.ts";
 import { memoryLimit } from "./memory.ts";
@@ -12,13 +12,25 @@ const MIN_MEMORY_BYTES = 500 << 20;
 const LIMIT_BYTES_PER_THREAD = 250 << 20;
 
 /**
- * Whether the process's main file is lokits itself. Worker threads re-execute the main file, so
- * they cannot be used from tests or from applications that import the library.
+ * Whether the process's main file is lokits itself. Worker threads are started from that file or
+ * one beside it, so they cannot be used from tests or from applications that import the library.
  */
 const IS_PROGRAM = programState.isProgram && /^lokits(\.[jt]s|\.exe)?$/.test(basename(mainFile()));
 
 export function canStartThreads(): boolean {
   return IS_PROGRAM && memoryLimit() >= MIN_MEMORY_BYTES;
+}
+
+/** Defined by scripts/build/bundles.ts, only in a bundle that has the threads' bundles beside it. */
+declare const HAS_THREAD_BUNDLES: true | undefined;
+
+/**
+ * Returns the file that a thread with this entry module runs. Each thread reads a private copy of
+ * its whole bundle, and that of the program would take 27 MB.
+ */
+export function threadProgram(entry: "thread" | "background-thread"): string {
+  if (typeof HAS_THREAD_BUNDLES === "undefined") return mainFile();
+  return join(dirname(mainFile()), `${entry}.js`);
 }
 
 /** Returns how many threads a pool may have: one for each core, if the memory limit allows it. */

@@ -9,7 +9,7 @@ import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
 import type { QueryTask, TaskResult, TaskWorkers } from "../../core/query/engine/exchange/tasks.ts";
 import { threadStartBytes } from "./thread-start-threshold.ts";
-import { canStartThreads, maxPoolThreads } from "./thread-support.ts";
+import { canStartThreads, maxPoolThreads, threadProgram } from "./thread-support.ts";
 
 /** Scanning fewer bytes than this is faster than sending them to a thread. */
 const MAX_INLINE_BYTES = 1 << 20;
@@ -35,6 +35,7 @@ export function queryWorkers(deps: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = NEVER_ABORTED) => runTask(task, deps, signal);
   const threads = canStartThreads()
     ? new ThreadPool<QueryTask, TaskResult>({
+        program: threadProgram("thread"),
         maxThreads: maxPoolThreads(),
         getTransferList: transferList,
         prepareTask: toSharedTask,

@@ -27,10 +27,20 @@ let cachedUiPlugin: Promise<BunPlugin> | undefined;
 
 /** Writes all bundles that the npm package ships in `dist/bundle`. */
 export async function writeBundles(folder: string): Promise<void> {
-  await build({ ...BUN_BUILD_OPTIONS, entrypoints: [PROGRAM], outdir: folder });
+  await writeProgramBundle(folder);
   await writeQueryBundle(join(folder, "query"));
   await writePortable(join(folder, "portable"));
   await Bun.write(join(folder, "worker.mjs"), await bundleWorker());
+}
+
+/** Writes the program for Bun, and beside it a small bundle for each kind of worker thread. */
+export async function writeProgramBundle(outdir: string): Promise<void> {
+  await build({
+    ...BUN_BUILD_OPTIONS,
+    entrypoints: [PROGRAM, join(cmdDir, "thread.ts"), join(cmdDir, "background-thread.ts")],
+    outdir,
+    define: { HAS_THREAD_BUNDLES: "true" },
+  });
 }
 
 /**

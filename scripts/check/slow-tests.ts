@@ -172,6 +172,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/storage/wal/segment-reader.test.ts",
   "scripts/bench/index-memory.test.ts",
   "scripts/bench/stream-memory.test.ts",
+  "scripts/build/bundles.test.ts",
   "scripts/check/chart/install.test.ts",
   "scripts/check/chart/monitoring.test.ts",
   "scripts/check/chart/templates.test.ts",

@@ -1,6 +1,6 @@
 /**
- * A worker thread pool. Each thread runs the program's own file, so no separate worker script is
- * shipped; cmd/lokits.ts branches on `isMainThread`.
+ * A worker thread pool. By default each thread runs the program's own file, so that an executable
+ * needs no separate worker script; cmd/lokits.ts branches on `isMainThread`.
  */
 import { availableParallelism, getPriority, platform, setPriority } from "node:os";
 import { parentPort, Worker, workerData } from "node:worker_threads";
