@@ -9,6 +9,7 @@
  */
 
 import { parseArgs } from "node:util";
+import { program } from "../../cmd/program.mjs";
 import { QUERY_SCENARIOS } from "./memory/query-scenarios.ts";
 import { type Scenario, Testbed } from "./memory/testbed.ts";
 import { WRITE_SCENARIOS } from "./memory/write-scenarios.ts";
@@ -24,6 +25,10 @@ const { values, positionals } = parseArgs({
     port: { type: "string" },
   },
 });
+
+// Run what `npm start` runs: a bundle does not take the same memory as the sources.
+process.env["LOKITS_BINARY"] ??= program();
+console.log(`testing ${process.env["LOKITS_BINARY"]}`);
 
 for (const scenario of selectScenarios(positionals)) {
   const testbed = new Testbed({
