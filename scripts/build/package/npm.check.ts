@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { testedRuntime } from "../../../cmd/testing/process.ts";
 import manifest from "../../../package.json" with { type: "json" };
+import lock from "../../../package-lock.json" with { type: "json" };
 import { npmPack, ROOT, runTool, StagingDir } from "./files.ts";
 import {
   asNobody,
@@ -39,16 +40,19 @@ test("a clone installs within the size limit, and both the clone and its packed 
   using stage = new StagingDir();
   const clone = join(stage.path, "clone");
   runTool(["git", "clone", "--quiet", ROOT, clone]);
-  runTool(
-    [
-      "env",
-      `PATH=${OLDEST_NODE_BIN}:${process.env["PATH"]}`,
-      ...NPM,
-      "ci",
-      "--omit=dev",
-      "--engine-strict",
-    ],
-    clone,
+  const install = [
+    "env",
+    `PATH=${OLDEST_NODE_BIN}:${process.env["PATH"]}`,
+    ...NPM,
+    "ci",
+    "--omit=dev",
+  ];
+  const output = runTool(["sh", "-c", '"$@" 2>&1', "sh", ...install], clone);
+  // `--engine-strict` would also reject the development dependencies that this npm omits.
+  const unsupported = Array.from(output.matchAll(/EBADENGINE +package: '(.+)'/g), ([, id]) => id!);
+  assert.deepEqual(
+    unsupported.filter((id) => !isDevelopmentOnly(id)),
+    [],
   );
   // Measure file sizes rather than disk blocks, which vary between file systems.
   const [, bytes] = /(\d+)\ttotal/.exec(runTool(["du", "-sbc", "node_modules", "dist"], clone))!;
@@ -166,4 +170,12 @@ async function checkInstallation(
     [],
   );
   assert.ok(listFiles(join(cwd, "lokits-data")).length > 0);
+}
+
+/** Whether the lock file has this `name@version`, and only for development. */
+function isDevelopmentOnly(id: string): boolean {
+  const copies = Object.entries(lock.packages).filter(([path, { version }]) =>
+    `${path}@${version}`.endsWith(`node_modules/${id}`),
+  );
+  return copies.length > 0 && copies.every(([, entry]) => "dev" in entry);
 }
