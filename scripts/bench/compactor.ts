@@ -6,7 +6,7 @@
  * bun scripts/bench/compactor.ts [compact|retention] [--files 1000] [--keep DIR] [--watch]
  */
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
@@ -30,6 +30,7 @@ import { ChunkStore } from "../../core/storage/store/chunks/chunk-store.ts";
 import { withTenant } from "../../core/storage/tsdb/table.ts";
 import { readToc } from "../../core/storage/tsdb/toc.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
+import { memoryBytes, peakBytes } from "./processes.ts";
 
 const SERIES = 10_000;
 const TENANT = "bench";
@@ -111,7 +112,7 @@ async function runScenario(scenario: string, folder: string): Promise<void> {
     retention: { enabled: true, sizeBytes: 0, confirmed: true, tableTimeoutMs: 0 },
     sweepSettings: { delayMs: 0, workers: 150 },
   };
-  const before = readMemory();
+  const initialBytes = memoryBytes(process.pid, "VmRSS");
   const { peakHeap, timer } = sampleHeap();
   if (scenario === "compact") {
     const { filesIn, filesOut, bytes, failures } = await runCompaction(options);
@@ -132,9 +133,9 @@ async function runScenario(scenario: string, folder: string): Promise<void> {
     printTiming(`sweep: ${chunksDeleted} chunks`, sweepMs);
   }
   clearInterval(timer);
-  const { peak } = readMemory();
+  const peak = peakBytes(process.pid);
   console.log(
-    `memory: peak ${formatMib(peak)}, initial ${formatMib(before.now)}, peak live heap ${formatMib(peakHeap.bytes)}`,
+    `memory: peak ${formatMib(peak)}, initial ${formatMib(initialBytes)}, peak live heap ${formatMib(peakHeap.bytes)}`,
   );
 }
 
@@ -147,7 +148,7 @@ function sampleHeap() {
     peakHeap.bytes = Math.max(peakHeap.bytes, heapUsed + external);
     if (!flags.watch || count++ % 10 > 0) return;
     console.log(
-      `  ${formatMib(readMemory().now)}, of it live ${formatMib(heapUsed)} + ${formatMib(external)}`,
+      `  ${formatMib(memoryBytes(process.pid, "VmRSS"))}, of it live ${formatMib(heapUsed)} + ${formatMib(external)}`,
     );
   }, 200);
   return { peakHeap, timer };
@@ -158,14 +159,6 @@ function printTiming(what: string, startMs: number): void {
   const cpu = ((userCPUTime + systemCPUTime) / 1e6).toFixed(1);
   // On a shared machine, only CPU time is comparable between runs.
   console.log(`${what} in ${((Date.now() - startMs) / 1000).toFixed(1)} s, ${cpu} s of CPU so far`);
-}
-
-/** Returns the current and peak resident memory of this process in bytes. Linux only. */
-function readMemory(): { now: number; peak: number } {
-  const status = readFileSync("/proc/self/status", "utf8");
-  const readField = (name: string) =>
-    1024 * Number(new RegExp(`^${name}:\\s+(\\d+) kB`, "m").exec(status)?.[1]);
-  return { now: readField("VmRSS"), peak: readField("VmHWM") };
 }
 
 function formatMib(bytes: number): string {

@@ -7,7 +7,7 @@
  * Groups are spread over 48 pods and have different thresholds. With --distinct each also has its
  * own filter, so that groups cannot share results.
  */
-import { readFileSync, renameSync } from "node:fs";
+import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -16,7 +16,7 @@ import { inFolder, type RunningServer, startServer } from "../../cmd/testing/pro
 import { corpus, START_MS } from "./corpus.ts";
 import { Lokits, stopServer } from "./fleet/subjects.ts";
 import { LOAD, postCorpus } from "./load.ts";
-import { cpuMs, peakBytes } from "./processes.ts";
+import { cpuMs, memoryBytes, peakBytes } from "./processes.ts";
 
 const { values } = parseArgs({
   options: {
@@ -126,6 +126,5 @@ async function measureRounds(server: RunningServer): Promise<void> {
 }
 
 function formatMemory(pid: number): string {
-  const kib = Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, "utf8"))![1]);
-  return `${Math.round((kib * 1024) / 1e6)} MB (${Math.round(peakBytes(pid) / 1e6)} at most)`;
+  return `${Math.round(memoryBytes(pid, "VmRSS") / 1e6)} MB (${Math.round(peakBytes(pid) / 1e6)} at most)`;
 }
