@@ -1,6 +1,6 @@
 /**
  * The entry point of the `lokits` program. On the main thread it runs the requested command. Worker
- * threads start from this file too, and load their own entry module.
+ * threads that have no bundle of their own start from this file too, and load their entry module.
  */
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
 import { COMMANDS, describeCommands, SUBCOMMAND_NAMES } from "./cli/commands.ts";
