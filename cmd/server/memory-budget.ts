@@ -4,6 +4,7 @@
  */
 
 import { every, watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
+import { scaleJitThresholds } from "../../adapters/runtime/bun/jit.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import type { Config } from "../../core/config/config.ts";
 import type { Role } from "../../core/config/targets.ts";
@@ -78,6 +79,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   };
   watchGarbage(signal);
   watchBufferPool(signal);
+  scaleJitThresholds(signal);
   const checkLimit = watchLimit(signal, limitBytes, () =>
     untracked.setUsedBytes(measureUntracked()),
   );
