@@ -6,8 +6,9 @@ import { test } from "node:test";
 
 function optimizedFunctions(mode: "plain" | "scaled"): string {
   const program = join(import.meta.dirname, "testing/rare-calls.ts");
-  // Compiling on the calling thread makes the result independent of timing.
-  const env = { BUN_JSC_useConcurrentJIT: "0" };
+  // Compiling on the calling thread makes the result independent of timing. Without inlining, each
+  // function is compiled on its own.
+  const env = { BUN_JSC_useConcurrentJIT: "0", BUN_JSC_maximumInliningDepth: "1" };
   return execFileSync(process.execPath, [program, mode], { env, encoding: "utf8" }).trim();
 }
 

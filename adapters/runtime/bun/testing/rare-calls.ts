@@ -2,7 +2,7 @@
  * Simulates a server's uptime for jit.test.ts, and prints which of three functions were optimized.
  * With the argument `scaled`, it runs under `scaleJitThresholds`.
  */
-import { noInline, numberOfDFGCompiles } from "bun:jsc";
+import { numberOfDFGCompiles } from "bun:jsc";
 import { mock } from "node:test";
 import { scaleJitThresholds } from "../jit.ts";
 
@@ -17,7 +17,6 @@ function call(name: keyof typeof functions, times: number): void {
   for (let index = 0; index < times; index++) functions[name](index);
 }
 
-for (const fn of Object.values(functions)) noInline(fn);
 mock.timers.enable({ apis: ["setInterval"] });
 if (process.argv[2] === "scaled") scaleJitThresholds(new AbortController().signal);
 for (let minute = 0; minute < 120; minute++) {
