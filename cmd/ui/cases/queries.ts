@@ -144,3 +144,22 @@ uiTest("search terms are checked, completed and highlighted", async ({ page, use
   await user.pressKeys("Tab", "Enter");
   await user.waitForText(/^102 lines/, ".result-bar");
 });
+
+uiTest(
+  "a dialog that is opened while the page loads stays open",
+  async ({ page, user, url }) => {
+    // The search in the URL starts only once the session has loaded.
+    const isDialogOpen = Promise.withResolvers<void>();
+    await page.route("**/session", async (route) => {
+      await isDialogOpen.promise;
+      await route.continue();
+    });
+    await user.visit(`${url}/#q=certificate&from=now-3h`);
+    await user.activate("Keyboard shortcuts");
+    await page.locator("dialog").waitFor();
+    isDialogOpen.resolve();
+    await user.waitForText(/^2 lines/, ".result-bar");
+    assert.equal(await page.locator("dialog").count(), 1);
+  },
+  { usesNewTab: true },
+);

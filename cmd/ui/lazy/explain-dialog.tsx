@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { runSearch, setQuery, setRange, toLogQl } from "../state/actions.ts";
 import { fetchData } from "../state/api.ts";
 import { costToConfirm, formatCost } from "../state/cost.ts";
-import { openDialog } from "../state/dialog.ts";
+import { closeDialog, openDialog } from "../state/dialog.ts";
 import { chartStep, resolveQuery } from "../state/search.ts";
 import { LAST_HOUR, nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
@@ -72,6 +72,10 @@ export function ExplainDialog() {
 }
 
 export function CostDialog() {
+  const runAnyway = () => {
+    closeDialog();
+    void runSearch({ ignoreCost: true, fromUrl: true });
+  };
   return (
     <Dialog title="This query may be expensive">
       <p>
@@ -79,7 +83,7 @@ export function CostDialog() {
         shorten the time range to read less.
       </p>
       <div class="row">
-        <Button className="main" onClick={() => runSearch({ ignoreCost: true, fromUrl: true })}>
+        <Button className="main" onClick={runAnyway}>
           Run anyway
         </Button>
         {view.value.range.from !== LAST_HOUR.from && (

@@ -65,7 +65,8 @@ export async function runSearch({
   live = isLive.value,
 }: RunOptions = {}): Promise<void> {
   const signal = resetSearch();
-  closeDialog();
+  // The URL's search can start late, after the user has opened a dialog.
+  if (!fromUrl) closeDialog();
   try {
     const typed = fromUrl ? view.value.query : draftQuery.value;
     const input = splitInput(typed, view.value.query);
