@@ -68,6 +68,7 @@ uiTest(
         await fixture.user.waitForText(/^web.*102 errors/, "li.service");
         await createLatencyAlert(fixture);
         await editAndDeleteAlert(fixture);
+        await fixture.user.leave();
       } finally {
         await server.stop("SIGKILL");
       }

@@ -129,6 +129,7 @@ uiTest(
       await user.fill("Tenant, or several as a|b", "bank", "Enter");
       await user.activate("till");
       await expectLines("loan paid", "loan given");
+      await user.leave();
     }),
   { requiredPrograms: ["nginx"], usesNewTab: true, expectedErrors: /status of 401/ },
 );
@@ -152,6 +153,7 @@ uiTest(
       for (const name of ["reader · shop", "Sign out"]) await secondTab.activate(name);
       await secondTab.waitForText("Sign in to");
       await user.waitForText("Sign in to");
+      await Promise.all([user.leave(), secondTab.leave()]);
     } finally {
       await server.stop();
     }

@@ -131,32 +131,38 @@ uiTest(
         await user.waitForText(/forever.*Total size[1-9]/);
         await user.activate("Deletes");
         await user.waitForText("compactor.retention_enabled enables it");
+        await user.leave();
       } finally {
         await server.stop("SIGKILL");
       }
     });
   },
-  { requiredPrograms: ["curl"] },
+  { requiredPrograms: ["curl"], usesNewTab: true },
 );
 
-uiTest("the sidebar shows the pattern ingester's patterns", async ({ user }) => {
-  const server = await startUiServer("auth_enabled: false\npattern_ingester: {enabled: true}");
-  try {
-    await push(server.url, [
-      createStream(
-        { app: "till" },
-        Array.from({ length: 60 }, (_, index) => `paid by card ${index}`),
-        Date.now() - MINUTE_MS,
-      ),
-    ]);
-    await user.visit(server.url);
-    await user.activate("Search");
-    await user.activate("Patterns");
-    await user.waitForText(/paid by card <_>.*recently ingested lines/, ".side");
-  } finally {
-    await server.stop();
-  }
-});
+uiTest(
+  "the sidebar shows the pattern ingester's patterns",
+  async ({ user }) => {
+    const server = await startUiServer("auth_enabled: false\npattern_ingester: {enabled: true}");
+    try {
+      await push(server.url, [
+        createStream(
+          { app: "till" },
+          Array.from({ length: 60 }, (_, index) => `paid by card ${index}`),
+          Date.now() - MINUTE_MS,
+        ),
+      ]);
+      await user.visit(server.url);
+      await user.activate("Search");
+      await user.activate("Patterns");
+      await user.waitForText(/paid by card <_>.*recently ingested lines/, ".side");
+      await user.leave();
+    } finally {
+      await server.stop();
+    }
+  },
+  { usesNewTab: true },
+);
 
 uiTest(
   "an outage of the object store is shown above the screen",

@@ -38,6 +38,11 @@ export class User {
     await this.#page.goto(address.href);
   }
 
+  /** Call before stopping a server. The page's remaining requests would otherwise log errors. */
+  async leave(): Promise<void> {
+    await this.#page.goto("about:blank");
+  }
+
   /** Activates a control by its name or, in keyboard mode, by the shortcut `key`. */
   async activate(target: string | RegExp | Locator, key?: string): Promise<void> {
     if (this.byKeyboard && key !== undefined) return await this.pressKeys(key);
