@@ -24,12 +24,14 @@ import {
   parseSecondsByFile,
   RUNNERS,
   runBatch,
+  summarizeFailedTests,
   toolPath,
 } from "./test-runner.ts";
 
 /** Test runners are single-threaded and often wait for a server, so three keep two cores busy. */
 const CONCURRENCY = 3;
 const MAX_FAILURE_OUTPUT = 60_000;
+const MAX_REPEATED_TESTS = 5;
 
 const { values: options, positionals } = parseArgs({
   options: {
@@ -45,6 +47,8 @@ const { values: options, positionals } = parseArgs({
 
 const totals: Counts = { passed: 0, failed: 0, skipped: 0 };
 const failures: string[] = [];
+/** Repeated in the summary, because a CI service may keep only the end of the output. */
+const failedTests: string[] = [];
 const durations: [file: string, seconds: number][] = [];
 
 if (!options.tests) runStaticChecks();
@@ -152,6 +156,7 @@ async function runAndReport(batch: Batch): Promise<void> {
   }
   if (failed > 0) {
     console.log(omitPassingTests(output).slice(-MAX_FAILURE_OUTPUT));
+    failedTests.push(...summarizeFailedTests(output));
     const files = await findFailedFiles(batch, output);
     for (const file of files) failures.push(`${file} on ${batch.runtime}`);
     if (files.length === 0) failures.push(`${title} (each file passes when run alone)`);
@@ -160,6 +165,7 @@ async function runAndReport(batch: Batch): Promise<void> {
 
 function printSummary(): void {
   console.log();
+  for (const test of failedTests.slice(0, MAX_REPEATED_TESTS)) console.log(test);
   for (const failure of failures) console.log(`FAILED ${failure}`);
   if (options.static || options.coverage) return;
   const { passed, failed, skipped } = totals;

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { inFolder } from "../../cmd/testing/process.ts";
-import { findFailedFiles, runBatch } from "./test-runner.ts";
+import { findFailedFiles, runBatch, summarizeFailedTests } from "./test-runner.ts";
 
 const FAILURES = {
   "fails a test": 'test("fails", () => { throw new Error("wrong"); });',
@@ -24,3 +24,15 @@ for (const runtime of ["bun", "node", "deno"] as const)
         assert.ok(failed > 0, output);
         assert.deepEqual(await findFailedFiles(batch, output, cwd), ["bad.test.ts"], output);
       }));
+
+test("a failed test on Bun is summarized with its name and error", () =>
+  inFolder(async (cwd) => {
+    const source = `import { test } from "node:test";
+      test("passes", () => console.error("error: harmless"));
+      ${FAILURES["fails a test"]}`;
+    writeFileSync(join(cwd, "mixed.test.ts"), source);
+    const batch = { title: "sample", runtime: "bun", files: ["mixed.test.ts"] } as const;
+    const summaries = summarizeFailedTests((await runBatch(batch, cwd)).output);
+    assert.equal(summaries.length, 1);
+    assert.match(summaries[0]!, /^\(fail\) fails.*\n {2}error: wrong\n/);
+  }));

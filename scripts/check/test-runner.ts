@@ -25,6 +25,8 @@ interface Runner {
 const FEWER_ROUNDS = { TEST_ROUNDS: "0.25" };
 
 const BUN_FILE_HEADING = /^(?:::group::)?(\S+\.test\.tsx?):$/;
+const BUN_FAILURE_LIST = /^\d+ tests? failed:$/;
+const ERROR_LINES = 8;
 
 export const RUNNERS: Readonly<Record<Runtime, Runner>> = {
   bun: {
@@ -113,11 +115,25 @@ function parseBunFailures(output: string): string[] {
   const failed = new Set<string>();
   let file: string | undefined;
   for (const line of output.split("\n")) {
-    if (/^\d+ tests? failed:$/.test(line)) break;
+    if (BUN_FAILURE_LIST.test(line)) break;
     file = line.match(BUN_FILE_HEADING)?.[1] ?? file;
     if (file !== undefined && /^(\(fail\)|# Unhandled error)/.test(line)) failed.add(file);
   }
   return [...failed];
+}
+
+/** Returns the name and the start of the error of each failed test in Bun's output. */
+export function summarizeFailedTests(output: string): string[] {
+  const summaries: string[] = [];
+  let errorLines: string[] = [];
+  for (const line of output.split("\n")) {
+    if (BUN_FAILURE_LIST.test(line)) break;
+    if (line.startsWith("(fail)"))
+      summaries.push([line, ...errorLines.slice(0, ERROR_LINES)].join("\n  "));
+    if (/^\((pass|fail)\)/.test(line)) errorLines = [];
+    else if (errorLines.length > 0 || /^(error|\w*Error): /.test(line)) errorLines.push(line);
+  }
+  return summaries;
 }
 
 export function omitPassingTests(output: string): string {
