@@ -16,6 +16,6 @@ test("by default, the engine optimizes even a rarely called function in the end"
   assert.equal(optimizedFunctions("plain"), "rare frequent late");
 });
 
-test("scaleJitThresholds() leaves it alone, but not hot code, even after a month", () => {
+test("scaleJitThresholds() lets only hot functions be optimized, even after a month", () => {
   assert.equal(optimizedFunctions("scaled"), "frequent late");
 });
