@@ -46,3 +46,12 @@ test("matchers are anchored and see a missing label as empty", () => {
   check("nope", "!=", "x", true);
   check("nope", "=~", ".+", false);
 });
+
+test("a matcher's dot matches a newline, unless the pattern turns that off", () => {
+  const matches = (value: string) =>
+    compileMatcher({ name: "sql", op: "=~", value }).test("select 1\nfrom t");
+  for (const pattern of [".*", ".+", "select.*", "(?i).*FROM.*", ".*1.f.*"])
+    assert.ok(matches(pattern), pattern);
+  for (const pattern of ["select 1", "from.*", "(?-s).*", "[^\\n]*"])
+    assert.ok(!matches(pattern), pattern);
+});

@@ -4,7 +4,7 @@ import type { Labels } from "../../model/labels.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import { quote } from "../go/quote.ts";
 import { parseRegex } from "../regex/parse.ts";
-import { compileRegex, type Regex } from "../regex/regex.ts";
+import { compileLabelRegex, type Regex } from "../regex/regex.ts";
 import { labelValue } from "./labels.ts";
 
 export interface CompiledMatcher extends Matcher {
@@ -61,7 +61,7 @@ function compileAnchored(pattern: string): Pick<Regex, "test"> {
     const words = new Set(pattern.split("|"));
     return { test: (value) => words.has(value) };
   }
-  const regex = compileRegex(pattern, { anchored: true });
+  const regex = compileLabelRegex(pattern);
   // The result is unused; the call throws if the pattern is invalid.
   if (pattern.includes(")")) parseRegex(pattern);
   return regex;

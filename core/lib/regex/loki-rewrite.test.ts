@@ -108,7 +108,7 @@ test("findLokiDifference() gives a text on which Loki and RE2 disagree", () => {
     ["label", ["warn|warning"], "xwarn", true],
     ["label", ["prod|"], "", false],
     ["label", [""], "x", true],
-    ["label", [".*a.*"], "xax\n", true],
+    ["label", ["(?-s).*a.*"], "xax\n", true],
   ] as const)
     assert.deepEqual(findLokiDifference(patterns, mode), { kind: "example", text, matchesInLoki });
   for (const pattern of ["(?i)σφάλμα", "(?i)İstanbul"])
@@ -118,7 +118,7 @@ test("findLokiDifference() gives a text on which Loki and RE2 disagree", () => {
 test("findLokiDifference() returns undefined when Loki agrees with RE2", () => {
   for (const pattern of ["", ".*", "a.*", "warn|warning", "(?i)disk", "(?i)ошибка", "a.*b"])
     assert.equal(findLokiDifference([pattern], "line"), undefined, pattern);
-  for (const pattern of ["foo", "foo|bar", "(?i)Zürich", "5..", "(?s).*a.*"])
+  for (const pattern of ["foo", "foo|bar", "(?i)Zürich", "5..", "(?s).*a.*", ".*a.*", ".+"])
     assert.equal(findLokiDifference([pattern], "label"), undefined, pattern);
 });
 

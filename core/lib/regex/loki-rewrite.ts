@@ -8,7 +8,7 @@
  */
 import { type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
-import { compileRegex } from "./regex.ts";
+import { compileLabelRegex, compileRegex } from "./regex.ts";
 import type { SimplifyMode } from "./simplify.ts";
 
 export type LokiRewrite =
@@ -52,7 +52,7 @@ export function findLokiDifference(
 ): LokiDifference | undefined {
   const operands = patterns.map((pattern) => ({
     rewrite: lokiRewrite(pattern, mode),
-    regex: compileRegex(pattern, { anchored: mode === "label" }),
+    regex: mode === "label" ? compileLabelRegex(pattern) : compileRegex(pattern),
   }));
   const filters = operands.flatMap(({ rewrite }) => collectTextFilters(rewrite));
   if (filters.some(({ literal, fold }) => fold && foldsIrregularly(literal)))

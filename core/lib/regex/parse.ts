@@ -14,8 +14,8 @@ const UNBOUNDED = -1;
 const REPEAT_KINDS = { "*": "star", "+": "plus", "?": "quest" } as const;
 
 /** Throws BadRequest with Go's message for an invalid pattern. */
-export function parseRegex(pattern: string): Node {
-  const node = new Parser(pattern).parse();
+export function parseRegex(pattern: string, { dotAll = false } = {}): Node {
+  const node = new Parser(pattern, dotAll).parse();
   if (isDeeperThan(node, MAX_NESTING)) throw regexError("expression nests too deeply", pattern);
   return node;
 }
@@ -34,7 +34,7 @@ export function getGroupNames(node: Node): string[] {
 class Parser {
   readonly #pattern: string;
   readonly #stack = new NodeStack();
-  #flags: Flags = { fold: false, multiline: false, dotAll: false, ungreedy: false };
+  #flags: Flags;
   #captureCount = 0;
   #nesting = 0;
   /**
@@ -42,8 +42,9 @@ class Parser {
    */
   #repeatOffset: number | undefined;
 
-  constructor(pattern: string) {
+  constructor(pattern: string, dotAll: boolean) {
     this.#pattern = pattern;
+    this.#flags = { fold: false, multiline: false, dotAll, ungreedy: false };
   }
 
   parse(): Node {

@@ -39,10 +39,10 @@ export class Regex {
   /** Null if the pattern cannot run natively. */
   #native: NativeRegex | null | undefined;
 
-  constructor(pattern: string, { anchored }: { anchored: boolean }) {
+  constructor(pattern: string, { anchored = false, dotAll = false }) {
     // Loki anchors by wrapping the pattern's text, and users see the wrapped text in errors.
     const text = anchored ? `^(?:${pattern})$` : pattern;
-    const node = parseRegex(text);
+    const node = parseRegex(text, { dotAll });
     this.source = pattern;
     this.literals = extractLiterals(node).map((literal) => ENCODER.encode(literal));
     this.requiredLiteral = this.literals.length === 1 ? this.literals[0] : undefined;
@@ -175,7 +175,15 @@ const MAX_PREFIX_ATTEMPTS = 4;
 
 /** Throws BadRequest with Go's message for an invalid pattern. */
 export function compileRegex(pattern: string, options: { anchored?: boolean } = {}): Regex {
-  return new Regex(pattern, { anchored: options.anchored ?? false });
+  return new Regex(pattern, options);
+}
+
+/**
+ * Compiles the pattern of a selector or label filter. It must match the whole value, so its dot
+ * matches newlines: otherwise `.*error.*` would miss every value that has a stack trace.
+ */
+export function compileLabelRegex(pattern: string): Regex {
+  return new Regex(pattern, { anchored: true, dotAll: true });
 }
 
 /** Strips the `^` and `$` from an anchored pattern. */

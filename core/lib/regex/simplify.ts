@@ -6,7 +6,7 @@
 import { Memo } from "../cache/cache.ts";
 import { type Literal, type Node, runesToString } from "./ast.ts";
 import { parseRegex } from "./parse.ts";
-import { compileRegex, type Regex } from "./regex.ts";
+import { compileLabelRegex, compileRegex, type Regex } from "./regex.ts";
 
 /**
  * A line filter may match anywhere in the line, whereas a label filter must match the whole value.
@@ -19,10 +19,7 @@ interface Filters {
    * empty literal always matches.
    */
   line: { readonly kind: "contains"; readonly literal: string; readonly fold: boolean };
-  /**
-   * A test of the whole value. `prefix`, `suffix` and `infix` replace a `.*`, which does not match
-   * newlines, so they must reject values that contain one.
-   */
+  /** A test of the whole value. `prefix`, `suffix` and `infix` replace a `.*`. */
   label: { readonly kind: "equals" | "prefix" | "suffix" | "infix"; readonly literal: string };
 }
 
@@ -48,7 +45,7 @@ const cache = new Memo<Simplified<SimplifyMode>[]>(4);
 const NOT_ASCII = /[^\x00-\x7f]/;
 
 function lineFilters(pattern: string): Simplified<"line">[] {
-  const branches = toBranches(parseRegex(pattern));
+  const branches = toBranches(parseRegex(pattern), "anyNotNewline");
   if (branches === undefined || branches.some(({ text, fold }) => fold && NOT_ASCII.test(text)))
     return [{ kind: "regex", regex: compileRegex(pattern) }];
   return branches.map(({ text, fold }) => ({
@@ -60,9 +57,9 @@ function lineFilters(pattern: string): Simplified<"line">[] {
 
 function labelFilters(pattern: string): Simplified<"label">[] {
   // Compiled first, so that an error quotes the anchored pattern.
-  const regex = compileRegex(pattern, { anchored: true });
-  const branches = toBranches(parseRegex(pattern));
-  if (branches === undefined || branches.some(({ text, fold }) => fold || text.includes("\n")))
+  const regex = compileLabelRegex(pattern);
+  const branches = toBranches(parseRegex(pattern, { dotAll: true }), "any");
+  if (branches === undefined || branches.some(({ fold }) => fold))
     return [{ kind: "regex", regex }];
   return branches.map(({ text: literal, openStart, openEnd }) => {
     if (openStart) return { kind: openEnd ? "infix" : "suffix", literal };
@@ -96,7 +93,8 @@ const MAX_PREFIX_CHARS = 1 << 18;
 const MAX_CONCAT_ELEMENTS = 4;
 
 /** Expands a node into equivalent branches, or returns undefined if that is not possible. */
-function toBranches(node: Node): Branch[] | undefined {
+function toBranches(node: Node, dot: "any" | "anyNotNewline"): Branch[] | undefined {
+  const expand = (sub: Node) => toBranches(sub, dot);
   switch (node.kind) {
     case "empty":
       return [EMPTY_BRANCH];
@@ -104,14 +102,14 @@ function toBranches(node: Node): Branch[] | undefined {
       if (!isVerbatim(node)) return undefined;
       return [{ ...EMPTY_BRANCH, text: runesToString(node.runes), fold: node.fold }];
     case "capture":
-      return toBranches(node.sub);
+      return expand(node.sub);
     case "star":
-      return node.sub.kind === "anyNotNewline" ? [WILDCARD] : undefined;
+      return node.sub.kind === dot ? [WILDCARD] : undefined;
     case "alternate":
-      return allDefined(node.subs.map(toBranches))?.flat();
+      return allDefined(node.subs.map(expand))?.flat();
     case "concat":
       if (node.subs.length > MAX_CONCAT_ELEMENTS) return undefined;
-      return node.subs.map(toBranches).reduce(concatenate);
+      return node.subs.map(expand).reduce(concatenate);
     default:
       return undefined;
   }

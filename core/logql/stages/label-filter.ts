@@ -197,7 +197,7 @@ type ValuePredicate = (value: string) => boolean;
 
 /** Returns a predicate that is true if the pattern matches the whole value. */
 function compileRegexPredicate(pattern: string): ValuePredicate {
-  if (pattern === ".+") return (value) => value !== "" && isOneLine(value);
+  if (pattern === ".+") return (value) => value !== "";
   const tests = simplifyRegex(pattern, "label").map(compileSimplified);
   return tests.length === 1 ? tests[0]! : (value) => tests.some((test) => test(value));
 }
@@ -209,15 +209,10 @@ function compileSimplified(filter: Simplified<"label">): ValuePredicate {
     case "equals":
       return (value) => value === literal;
     case "prefix":
-      return (value) => value.startsWith(literal) && isOneLine(value);
+      return (value) => value.startsWith(literal);
     case "suffix":
-      return (value) => value.endsWith(literal) && isOneLine(value);
+      return (value) => value.endsWith(literal);
     case "infix":
-      return (value) => value.includes(literal) && isOneLine(value);
+      return (value) => value.includes(literal);
   }
-}
-
-/** The string comparisons stand in for `.*` and `.+`, which do not match a newline. */
-function isOneLine(value: string): boolean {
-  return !value.includes("\n");
 }

@@ -61,8 +61,7 @@ function describeDifference({ patterns, mode }: RegexFilter): string | undefined
     if (difference.kind === "folding") return "Loki misses some spellings of these letters";
     const { text, matchesInLoki } = difference;
     if (!matchesInLoki) return `the regex matches ${quote(text)} here, but not in Loki`;
-    const advice = text.includes("\n") ? "; with (?s), a dot matches newlines" : "";
-    return `the regex matches ${quote(text)} in Loki, but not here${advice}`;
+    return `the regex matches ${quote(text)} in Loki, but not here`;
   } catch (error) {
     // Ignore an invalid or too expensive regex here. It is reported when the query runs.
     if (error instanceof BadRequest || error instanceof LimitExceeded) return undefined;

@@ -121,7 +121,7 @@ const JSON_ENTRIES = toEntries(TEXTS.map((field) => JSON.stringify({ field }))).
 );
 
 const quote = JSON.stringify;
-const anchored = (pattern: string) => `^(?:${pattern})$`;
+const anchored = (pattern: string) => `^(?s:${pattern})$`;
 const parseStages = (pipeline: string) => parseLogQuery(`{app="x"} ${pipeline}`).stages;
 
 /** Returns the indexes of the texts in which re2js finds the pattern. */

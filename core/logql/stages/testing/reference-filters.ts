@@ -40,7 +40,7 @@ export function passesFilter(row: FilteredRow, filter: LabelFilter): boolean {
       const holds =
         op === "=" || op === "!="
           ? text === value
-          : compileRegex(value, { anchored: true }).test(text);
+          : compileRegex(`(?s)${value}`, { anchored: true }).test(text);
       return holds !== op.startsWith("!");
     }
     case "ip": {
