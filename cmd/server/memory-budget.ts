@@ -69,7 +69,8 @@ const UPDATE_INTERVAL_MS = 500;
 export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   const limitBytes = memoryLimit();
   const headroomBytes = Math.max(MIN_HEADROOM_BYTES, Math.floor(HEADROOM_FRACTION * limitBytes));
-  const untracked = budget.holder("untracked");
+  const untracked = budget.holder("untracked").createReservation();
+  const threads = budget.holder("threads").createReservation();
   // Reservations are estimates. If the budget has more room than the process, this holder takes the
   // difference, so that caches shrink and new work waits.
   const measureUntracked = () => {
@@ -80,9 +81,7 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   watchGarbage(signal);
   watchBufferPool(signal);
   scaleJitThresholds(signal);
-  const checkLimit = watchLimit(signal, limitBytes, () =>
-    untracked.setUsedBytes(measureUntracked()),
-  );
+  const checkLimit = watchLimit(signal, limitBytes, () => untracked.resize(measureUntracked()));
   let grownBytes = 0;
   budget.onGrowth = (bytes) => {
     grownBytes += bytes;
@@ -91,10 +90,10 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
     checkLimit();
   };
   every(UPDATE_INTERVAL_MS, signal, () => {
-    budget.holder("threads").setUsedBytes(THREAD_BYTES * ThreadPool.runningThreads);
+    threads.resize(THREAD_BYTES * ThreadPool.runningThreads);
     // Between collections the figure may only fall, because growth may be garbage.
     if (untracked.usedBytes > 0)
-      untracked.setUsedBytes(Math.min(untracked.usedBytes, measureUntracked()));
+      untracked.resize(Math.min(untracked.usedBytes, measureUntracked()));
     budget.reclaim();
   });
   sharedLabelCache.reserveFrom(budget.holder("label_cache"));

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { cpuUsage } from "node:process";
 import { test } from "node:test";
 import { portableSearch } from "../lib/bytes/search.ts";
+import { unlimitedMemory } from "../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../lib/labels/labels.ts";
 import { compileRegex } from "../lib/regex/regex.ts";
 import { DEFAULT_LIMITS } from "../model/default-limits.ts";
@@ -63,6 +64,7 @@ async function runQuery(
         search: portableSearch,
         clock: CLOCK,
         stats: newScanStats(),
+        memory: unlimitedMemory(),
       },
     );
   } finally {

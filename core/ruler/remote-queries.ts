@@ -8,6 +8,7 @@ import { asTenant } from "../cluster/rpc/call-metadata.ts";
 import { HTTP } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import { utf8 } from "../lib/bytes/text.ts";
+import { unlimitedMemory } from "../lib/concurrency/memory-budget.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { QueryOutput, QueryRequest } from "../ports/query-service.ts";
@@ -71,5 +72,6 @@ export function createRemoteQuerier({
     throw failure;
   };
   const api = new QuerierApi({ queriers: { sendRequest: send }, maxAttempts: 1 });
-  return (tenant, request) => api.query(request, { tenants: [tenant], signal });
+  return (tenant, request) =>
+    api.query(request, { memory: unlimitedMemory(), tenants: [tenant], signal });
 }

@@ -5,6 +5,7 @@
 
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
+import { unlimitedMemory } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import { parseLogQuery, parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { newScanStats } from "../../../core/model/stats.ts";
@@ -91,7 +92,12 @@ export function queryFileLines(
     getColourAwareQuery,
     selectWorker,
   };
-  const { batches, hasMore } = queryFiles(inputs, query, { search, clock, stats: scan });
+  const { batches, hasMore } = queryFiles(inputs, query, {
+    search,
+    clock,
+    stats: scan,
+    memory: unlimitedMemory(),
+  });
   const stats = () => ({ scan, execMs: clock.ticksMs() - startMs, ...NO_QUEUE });
   return {
     kind: "lines",

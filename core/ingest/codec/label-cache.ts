@@ -1,6 +1,6 @@
 /** Caches parsed label sets by their source text, since clients send the same texts for hours. */
 
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
@@ -28,7 +28,7 @@ export class LabelCache {
   readonly #entries = new Map<string, Entry>();
   #maxBytes: number;
   #bytes = 0;
-  #memory: MemoryHolder | undefined;
+  #memory: MemoryReservation | undefined;
 
   constructor(maxBytes = MAX_BYTES) {
     this.#maxBytes = maxBytes;
@@ -36,7 +36,7 @@ export class LabelCache {
 
   /** Makes the cache count against the process's memory budget. */
   reserveFrom(memory: MemoryHolder): void {
-    this.#memory = memory;
+    this.#memory = memory.createReservation();
     this.#maxBytes = Math.min(this.#maxBytes, memory.maxBytes);
   }
 
@@ -46,7 +46,7 @@ export class LabelCache {
       if (!entry.wasUsed) this.#evict(text);
       entry.wasUsed = false;
     }
-    this.#memory?.setUsedBytes(this.#bytes);
+    this.#memory?.resize(this.#bytes);
   }
 
   /** Returns the parsed labels. Throws BadRequest if the text is not a valid label set. */
@@ -83,7 +83,7 @@ export class LabelCache {
       if (this.#bytes <= this.#maxBytes) break;
       this.#evict(oldest);
     }
-    this.#memory?.setUsedBytes(this.#bytes);
+    this.#memory?.resize(this.#bytes);
   }
 
   #evict(text: string): void {

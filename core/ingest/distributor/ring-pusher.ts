@@ -90,9 +90,10 @@ export class RingPusher implements Pusher {
   ): Promise<void> {
     const bytes = streams.reduce((sum, { rows }) => sum + lineBytes(rows), 0);
     this.#backlog.set(id, (this.#backlog.get(id) ?? 0) + bytes);
-    this.#deps.memory?.forceReserve(BACKLOG_COPIES * bytes);
+    const memory = this.#deps.memory?.createReservation();
+    memory?.forceReserve(BACKLOG_COPIES * bytes);
     await sent;
-    this.#deps.memory?.release(BACKLOG_COPIES * bytes);
+    memory?.close();
     const left = (this.#backlog.get(id) ?? 0) - bytes;
     if (left > 0) this.#backlog.set(id, left);
     else this.#backlog.delete(id);

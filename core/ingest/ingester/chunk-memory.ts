@@ -10,7 +10,7 @@
  * Measuring visits every chunk, so between measurements the growth is estimated from the pushes.
  */
 
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import { Unavailable } from "../../model/errors.ts";
@@ -42,7 +42,6 @@ const MIN_EARLY_CUT_BYTES = 16 << 10;
 const MAX_WAITING_BYTES = 256 << 20;
 
 const PUSH_WAIT_MS = 3000;
-const PUSH_POLL_MS = 20;
 const SPILL_RETRY_MS = 10_000;
 
 export interface ChunkMemoryDeps {
@@ -70,6 +69,7 @@ export interface ChunkUsage {
 export class ChunkMemory {
   readonly holder: MemoryHolder;
   readonly #deps: ChunkMemoryDeps;
+  readonly #reservation: MemoryReservation;
   #spillFiles: SpillFiles | undefined;
   #spillPausedUntilMs = 0;
   #unmeasuredBytes = 0;
@@ -78,6 +78,7 @@ export class ChunkMemory {
   constructor(deps: ChunkMemoryDeps) {
     this.#deps = deps;
     this.holder = deps.holder;
+    this.#reservation = deps.holder.createReservation();
   }
 
   /** Without spill files, chunks leave memory only through a flush. */
@@ -92,7 +93,7 @@ export class ChunkMemory {
 
   reserve(estimatedBytes: number): void {
     this.#unmeasuredBytes += estimatedBytes;
-    this.holder.forceReserve(estimatedBytes);
+    this.#reservation.forceReserve(estimatedBytes);
   }
 
   /** Whether the chunks have grown so much that `relieve` should be called. */
@@ -113,9 +114,8 @@ export class ChunkMemory {
   /** Waits until a push may be appended. Throws Unavailable if that takes too long. */
   async waitForRoom(): Promise<void> {
     const { clock, meter } = this.#deps;
-    const deadlineMs = clock.ticksMs() + PUSH_WAIT_MS;
     if (this.#unmeasuredBytes > 0) void this.relieve();
-    while (this.isFull && clock.ticksMs() < deadlineMs) await clock.sleep(PUSH_POLL_MS);
+    await this.holder.waitQueue.wait({ isReady: () => !this.isFull }, { clock, ms: PUSH_WAIT_MS });
     const { usedBytes, maxBytes } = this.holder;
     if (usedBytes <= maxBytes) return;
     meter.count("lokits_pushes_refused_total", 1, { limit: "memory" });
@@ -140,7 +140,7 @@ export class ChunkMemory {
       }
     }
     this.#unmeasuredBytes = 0;
-    this.holder.setUsedBytes(usage.overheadBytes + usage.dataBytes);
+    this.#reservation.resize(usage.overheadBytes + usage.dataBytes);
     this.#deps.meter.gauge("lokits_ingester_spilled_bytes", usage.spilledBytes);
     return usage;
   }

@@ -98,8 +98,9 @@ class Testbed {
 
   /** Lets another holder take all memory but `leftBytes` for a moment. */
   squeezeMemory(leftBytes: number): void {
-    assert.ok(this.budget.holder("queries").tryReserve(BUDGET_BYTES - leftBytes));
-    this.budget.holder("queries").release(BUDGET_BYTES - leftBytes);
+    const query = this.budget.holder("queries").createReservation();
+    query.reserve(BUDGET_BYTES - leftBytes);
+    query.close();
   }
 
   async spans(): Promise<MemorySpan[]> {
@@ -254,11 +255,12 @@ test("segments give way to other holders of memory, and are rebuilt later", asyn
   // set again.
   await testbed.index();
   assert.ok(testbed.memory.usedBytes > 0);
-  assert.ok(testbed.budget.holder("queries").tryReserve(BUDGET_BYTES));
+  const query = testbed.budget.holder("queries").createReservation();
+  query.reserve(BUDGET_BYTES);
   await testbed.index();
   assert.equal(testbed.memory.usedBytes, 0);
   assert.equal(await testbed.coveredRows(), 0);
-  testbed.budget.holder("queries").release(BUDGET_BYTES);
+  query.close();
   await testbed.index();
   assert.equal(await testbed.coveredRows(), 100);
 });

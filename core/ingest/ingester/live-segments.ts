@@ -11,10 +11,9 @@
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { release } from "../../lib/bytes/release.ts";
 import { compareText } from "../../lib/bytes/text.ts";
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { lineBytes } from "../../model/block.ts";
-import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { BlockHandle } from "../../ports/log-source.ts";
@@ -44,13 +43,13 @@ const MAX_OVERLAPPING_BYTES = MAX_LINE_BYTES;
 const BUILD_BYTES_PER_ROW = 128;
 
 export class LiveSegments {
-  readonly #memory: MemoryHolder;
+  readonly #memory: MemoryReservation;
   /** Oldest first. The runs of every chunk are in this order too. */
   readonly #segments: LiveSegment[] = [];
   #hasNewLargeSegment = false;
 
   constructor(memory: MemoryHolder) {
-    this.#memory = memory;
+    this.#memory = memory.createReservation();
   }
 
   get list(): readonly LiveSegment[] {
@@ -138,7 +137,7 @@ export class LiveSegments {
     if (draft.isEmpty) return;
     const { group, runs } = await draft.finish();
     const segment = new LiveSegment(group, runs.size, this.#remove);
-    reserveOrThrow(this.#memory, segment.memoryBytes);
+    this.#memory.reserve(segment.memoryBytes);
     const firstInput = this.#segments.findIndex((other) => inputs?.has(other));
     this.#segments.splice(firstInput < 0 ? this.#segments.length : firstInput, 0, segment);
     for (const [coverage, { firstRow, rows, minTime, maxTime }] of runs)
@@ -163,14 +162,13 @@ interface DraftRun {
 
 /** A segment under construction. It reserves its builder's memory until `finish` or `reset`. */
 class SegmentDraft {
-  readonly #memory: MemoryHolder;
+  readonly #memory: MemoryReservation;
   readonly #pacer: Pacer;
   #lazyBuilder: MemoryGroupBuilder | undefined;
   #runs = new Map<ChunkCoverage, DraftRun>();
-  #reservedBytes = 0;
 
-  constructor(memory: MemoryHolder, pacer: Pacer) {
-    this.#memory = memory;
+  constructor(memory: MemoryReservation, pacer: Pacer) {
+    this.#memory = memory.child();
     this.#pacer = pacer;
   }
 
@@ -225,8 +223,7 @@ class SegmentDraft {
   }
 
   reset(): void {
-    this.#memory.release(this.#reservedBytes);
-    this.#reservedBytes = 0;
+    this.#memory.resize(0);
     this.#lazyBuilder = undefined;
     this.#runs = new Map();
   }
@@ -262,13 +259,8 @@ class SegmentDraft {
 
   #reserve(rows: number, textBytes: number): void {
     const bytes = BUILD_BYTES_PER_ROW * rows + Math.ceil(textBytes / 2);
-    reserveOrThrow(this.#memory, bytes);
-    this.#reservedBytes += bytes;
+    this.#memory.reserve(bytes);
   }
-}
-
-function reserveOrThrow(memory: MemoryHolder, bytes: number): void {
-  if (!memory.tryReserve(bytes)) throw new MemoryExhausted(bytes);
 }
 
 /** Places similar streams together, so that a selector touches few segments. */

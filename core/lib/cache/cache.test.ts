@@ -131,7 +131,7 @@ test("the cache evicts when other work needs the memory, and refills only what i
   cache.reserveFrom(budget);
   const region = cache.region<string>("test", { maxBytes: 4096 });
   for (const key of ["a", "b", "c", "d"]) region.set(key, key, 1024);
-  assert.ok(budget.holder("queries").tryReserve(2048));
+  budget.holder("queries").createReservation().reserve(2048);
   // Keys are listed from the most recently used.
   assert.deepEqual(region.keys(), ["d", "c"]);
   region.set("e", "e", 1024);

@@ -6,7 +6,7 @@
 
 import { LRUCache } from "lru-cache";
 import type { Meter } from "../../ports/meter.ts";
-import type { HolderName, MemoryBudget, MemoryHolder } from "../concurrency/memory-budget.ts";
+import type { HolderName, MemoryBudget, MemoryReservation } from "../concurrency/memory-budget.ts";
 import { unlessAborted } from "../concurrency/unless-aborted.ts";
 
 export interface RegionOptions {
@@ -35,7 +35,7 @@ interface Budget {
   readonly maxBytes: number;
   bytes: number;
   /** The cache's part of the process's memory budget, if there is one. */
-  holder?: MemoryHolder;
+  memory?: MemoryReservation;
   /**
    * The regions that have entries. Empty ones are left out, so that they can be garbage collected.
    */
@@ -65,9 +65,9 @@ export class MemoryCache {
     this.#processBudget = processBudget;
     const holder = processBudget.holder(name);
     const budget = this.#budget;
-    budget.holder = holder;
+    budget.memory = holder.createReservation();
     holder.onReclaim((bytes) => shrink(budget, budget.bytes - bytes));
-    holder.forceReserve(budget.bytes);
+    budget.memory.resize(budget.bytes);
   }
 
   /** Creates a cache that does not compete with this one, as another holder of the same process. */
@@ -175,7 +175,7 @@ export class CacheRegion<T> {
   set(key: string, value: T, bytes: number): void {
     this.delete(key);
     const budget = this.#budget;
-    const availableBytes = budget.holder?.availableBytes ?? Number.POSITIVE_INFINITY;
+    const availableBytes = budget.memory?.holder.availableBytes ?? Number.POSITIVE_INFINITY;
     const maxCacheBytes = Math.min(budget.maxBytes, budget.bytes + availableBytes);
     if (bytes > Math.min(this.maxBytes, maxCacheBytes) && !this.#keepsOversized) return;
     while (this.#bytes > 0 && this.#bytes + bytes > this.maxBytes) this.evictOldest();
@@ -259,8 +259,7 @@ export class CacheRegion<T> {
     this.#budget.bytes += bytes;
     if (this.#bytes > 0) this.#budget.regions.add(this);
     else this.#budget.regions.delete(this);
-    if (bytes > 0) this.#budget.holder?.forceReserve(bytes);
-    else this.#budget.holder?.release(-bytes);
+    this.#budget.memory?.resize(this.#budget.bytes);
   }
 }
 

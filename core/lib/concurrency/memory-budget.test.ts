@@ -10,14 +10,14 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { SimClock } from "../../sim/clock.ts";
-import { MemoryBudget, MemoryReservation } from "./memory-budget.ts";
+import { MemoryBudget, MemoryHolder } from "./memory-budget.ts";
 
 const MB = 1 << 20;
 
 test("reservations are limited by the holder, and closing one releases its memory", () => {
   const queries = new MemoryBudget(64 * MB).holder("queries");
-  const one = queries.createReservation();
-  const other = queries.createReservation();
+  const one = queries.createReservation("ordinary");
+  const other = queries.createReservation("ordinary");
   one.reserve(40 * MB);
   assert.throws(() => other.reserve(20 * MB), MemoryExhausted);
   assert.equal(queries.usedBytes, 40 * MB);
@@ -36,18 +36,18 @@ test("reservations are limited by the holder, and closing one releases its memor
 
 test("small reservations succeed after large ones have reached their limit", () => {
   const queries = new MemoryBudget(64 * MB).holder("queries");
-  const large = queries.createReservation();
+  const large = queries.createReservation("ordinary");
   large.reserve(56 * MB);
   assert.throws(() => large.reserve(MB), MemoryExhausted);
-  for (let count = 0; count < 4; count++) queries.createReservation().reserve(2 * MB);
-  assert.throws(() => queries.createReservation().reserve(1), MemoryExhausted);
+  for (let count = 0; count < 4; count++) queries.createReservation("ordinary").reserve(2 * MB);
+  assert.throws(() => queries.createReservation("ordinary").reserve(1), MemoryExhausted);
 });
 
 test("a priority reservation stops other large ones from growing", () => {
   const queries = new MemoryBudget(64 * MB).holder("queries");
-  const other = queries.createReservation();
+  const other = queries.createReservation("ordinary");
   other.reserve(8 * MB);
-  const prioritized = queries.createReservation({ hasPriority: true });
+  const prioritized = queries.createReservation("priority");
   assert.throws(() => other.reserve(MB), MemoryExhausted);
   prioritized.reserve(48 * MB);
   prioritized.close();
@@ -56,7 +56,7 @@ test("a priority reservation stops other large ones from growing", () => {
 
 test("a reservation on another thread counts against the same holder", () => {
   const queries = new MemoryBudget(64 * MB).holder("queries");
-  const onWorker = new MemoryReservation(queries.createReservation().claim);
+  const onWorker = MemoryHolder.redeem(queries.createReservation("ordinary").claim);
   onWorker.reserve(3 * MB);
   assert.equal(queries.usedBytes, 3 * MB);
   onWorker.close();
@@ -65,7 +65,7 @@ test("a reservation on another thread counts against the same holder", () => {
 
 test("optional memory is granted only while half of the holder is free", () => {
   const queries = new MemoryBudget(64 * MB).holder("queries");
-  const reservation = queries.createReservation();
+  const reservation = queries.createReservation("ordinary");
   assert.equal(reservation.tryReserveOptional(20 * MB), true);
   assert.equal(reservation.tryReserveOptional(20 * MB), false);
   reservation.reserve(20 * MB);
@@ -74,10 +74,23 @@ test("optional memory is granted only while half of the holder is free", () => {
 
 test("a holder may use all free memory except the guarantees of the others", () => {
   const budget = new MemoryBudget(64 * MB, { pushes: { guaranteedBytes: 8 * MB } });
-  assert.equal(budget.holder("queries").tryReserve(57 * MB), false);
-  assert.equal(budget.holder("queries").tryReserve(56 * MB), true);
+  assert.throws(
+    () =>
+      budget
+        .holder("queries")
+        .createReservation()
+        .reserve(57 * MB),
+    MemoryExhausted,
+  );
+  budget
+    .holder("queries")
+    .createReservation()
+    .reserve(56 * MB);
   // The guarantee holds even when the other holders have overdrawn the budget.
-  budget.holder("threads").forceReserve(20 * MB);
+  budget
+    .holder("threads")
+    .createReservation()
+    .forceReserve(20 * MB);
   assert.equal(budget.holder("pushes").availableBytes, 8 * MB);
 });
 
@@ -85,26 +98,34 @@ test("the cache gives way first, down to its guarantee, and then the live segmen
   const budget = new MemoryBudget(64 * MB, { cache: { guaranteedBytes: 4 * MB } });
   const reclaimable = [budget.holder("cache"), budget.holder("live_segments")];
   for (const holder of reclaimable) {
-    holder.onReclaim((bytes) => holder.release(bytes));
-    assert.ok(holder.tryReserve(32 * MB));
+    const memory = holder.createReservation();
+    holder.onReclaim((bytes) => memory.release(bytes));
+    memory.reserve(32 * MB);
   }
   const usedMegabytes = () => reclaimable.map((holder) => holder.usedBytes / MB);
-  assert.equal(budget.holder("cache").tryReserve(MB), false);
-  assert.ok(budget.holder("queries").tryReserve(20 * MB));
+  assert.throws(() => budget.holder("cache").createReservation().reserve(MB), MemoryExhausted);
+  budget
+    .holder("queries")
+    .createReservation()
+    .reserve(20 * MB);
   assert.deepEqual(usedMegabytes(), [12, 32]);
-  assert.ok(budget.holder("queries").tryReserve(20 * MB));
+  budget
+    .holder("queries")
+    .createReservation()
+    .reserve(20 * MB);
   assert.deepEqual(usedMegabytes(), [4, 20]);
 });
 
 test("work waits in order for memory, and is rejected when the wait times out", async () => {
   const clock = new SimClock(0n);
   const pushes = new MemoryBudget(64 * MB).holder("pushes");
-  pushes.forceReserve(60 * MB);
-  const first = pushes.reserveWhenAvailable(62 * MB, { clock, ms: 100 });
+  const earlier = pushes.createReservation();
+  earlier.reserve(60 * MB);
+  const first = pushes.createReservation().reserveWhenAvailable(62 * MB, { clock, ms: 100 });
   // This would fit now, but must queue behind the first request, which then leaves only 2 MB.
-  const second = pushes.reserveWhenAvailable(3 * MB, { clock, ms: 100 });
+  const second = pushes.createReservation().reserveWhenAvailable(3 * MB, { clock, ms: 100 });
   const rejection = assert.rejects(second, /memory limit/);
-  pushes.release(60 * MB);
+  earlier.close();
   for (let step = 0; step < 20; step++) await clock.advance(10);
   await first;
   await rejection;
@@ -114,7 +135,10 @@ test("work waits in order for memory, and is rejected when the wait times out", 
 test("background work runs even without free memory, but only one task at a time", async () => {
   const clock = new SimClock(0n);
   const budget = new MemoryBudget(64 * MB);
-  budget.holder("chunks").forceReserve(64 * MB);
+  budget
+    .holder("chunks")
+    .createReservation()
+    .forceReserve(64 * MB);
   const builds = budget.holder("segment_builds");
   const tasks = [
     builds.reserveForBackground(8 * MB, clock),
@@ -124,8 +148,53 @@ test("background work runs even without free memory, but only one task at a time
     // Background work waits two seconds for memory before it runs anyway.
     await clock.advance(3000);
     assert.equal(builds.usedBytes, 8 * MB);
-    const release = await task;
-    release();
+    (await task).close();
   }
   assert.equal(builds.usedBytes, 0);
+});
+
+test("a child is limited, counts toward its parent, and is released only once", () => {
+  const budget = new MemoryBudget(64 * MB);
+  const parent = budget.holder("queries").createReservation();
+  const early = parent.child({ maxBytes: 4 * MB, createError: () => new RangeError("too large") });
+  const late = parent.child();
+  early.child().reserve(3 * MB);
+  late.reserve(5 * MB);
+  assert.throws(() => early.reserve(2 * MB), RangeError);
+  assert.throws(() => late.reserve(60 * MB), MemoryExhausted);
+  assert.deepEqual([early.remainingBytes, late.remainingBytes], [MB, 56 * MB]);
+  early.close();
+  early.release(3 * MB);
+  assert.deepEqual(budget.heldByTasks(), { queries: 5 * MB });
+  parent.close();
+  late.reserve(MB);
+  late.close();
+  assert.deepEqual(budget.heldByTasks(), {});
+});
+
+test("a release wakes the waiters of other holders at once, and leaves no timer", async () => {
+  const clock = new SimClock(0n);
+  const budget = new MemoryBudget(64 * MB);
+  const query = budget.holder("queries").createReservation();
+  await query.reserveWhenAvailable(60 * MB, { clock, ms: 100 });
+  const push = budget.holder("pushes").createReservation();
+  const waiting = push.reserveWhenAvailable(8 * MB, { clock, ms: 100 });
+  query.close();
+  await waiting;
+  assert.deepEqual(budget.heldByTasks(), { pushes: 8 * MB });
+  assert.deepEqual([budget.waitCount, clock.sleepers], [1, 0]);
+});
+
+test("a waiter notices a release on another thread, and takes nothing if its task has ended", async () => {
+  const clock = new SimClock(0n);
+  const budget = new MemoryBudget(64 * MB);
+  const onWorker = MemoryHolder.redeem(budget.holder("queries").createReservation().claim);
+  onWorker.reserve(60 * MB);
+  const push = budget.holder("pushes").createReservation();
+  const waiting = push.reserveWhenAvailable(8 * MB, { clock, ms: 100 });
+  push.close();
+  onWorker.close();
+  await clock.advance(50);
+  await waiting;
+  assert.deepEqual(budget.heldByTasks(), {});
 });

@@ -5,8 +5,8 @@
  * A holder is one kind of use, such as queries or the cache. A holder may use whatever the others
  * leave free, up to its own maximum. It may also have a guarantee, which the others cannot take, so
  * that queries cannot starve pushes. A reclaimable holder keeps only data that can be rebuilt: its
- * memory counts as free, and it must evict when another holder needs the room. A reservation is the
- * part of a holder's memory that belongs to one task.
+ * memory counts as free, and it must evict when another holder needs the room. All memory is
+ * held through reservations, each of which belongs to one task or one long-lived structure.
  *
  * The counters are in shared memory, so reservations on worker threads count too.
  */
@@ -14,8 +14,8 @@
 import { MemoryExhausted } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { Semaphore } from "./semaphore.ts";
-import { type Timeout, withTimeout } from "./timeout.ts";
+import { MemoryWaitQueue } from "./memory-wait-queue.ts";
+import type { Timeout } from "./timeout.ts";
 
 /** The reclaimable holders, in the order in which they give way. */
 const RECLAIMABLE_HOLDERS = ["cache", "live_segments"] as const;
@@ -35,6 +35,8 @@ const HOLDERS = [
 
 /** The holders whose work ends by itself, usually within seconds. */
 const BACKGROUND_HOLDERS = ["segment_builds", "compactor"] as const;
+/** The holders that hold nothing while the process is idle. */
+const TASK_HOLDERS = ["pushes", "queries", "frontend", ...BACKGROUND_HOLDERS] as const;
 
 export type HolderName = (typeof HOLDERS)[number];
 
@@ -56,9 +58,6 @@ interface SharedBudget {
 }
 
 const KIB = 1024;
-/** Waiting work polls, because a worker thread cannot announce that it has released memory. */
-const WAIT_POLL_MS = 10;
-const BACKGROUND_POLL_MS = 100;
 /** How long background work waits for other holders to free memory. */
 const BACKGROUND_WAIT_MS = 2000;
 /** How long it waits for tasks that have run short of memory. */
@@ -67,6 +66,7 @@ const BACKGROUND_YIELD_MS = 60_000;
 export class MemoryBudget {
   readonly capacityBytes: number;
   readonly #holders: readonly MemoryHolder[];
+  readonly #waitQueue = new MemoryWaitQueue();
   /** Called with the added bytes whenever a holder grows on this thread. */
   onGrowth: ((bytes: number) => void) | undefined;
 
@@ -90,7 +90,9 @@ export class MemoryBudget {
       this.reclaim();
       this.onGrowth?.(bytes);
     };
-    this.#holders = HOLDERS.map((name) => new MemoryHolder(shared, name, onGrowth));
+    this.#holders = HOLDERS.map(
+      (name) => new MemoryHolder(shared, name, this.#waitQueue, onGrowth),
+    );
   }
 
   holder(name: HolderName): MemoryHolder {
@@ -99,6 +101,16 @@ export class MemoryBudget {
 
   get usedBytes(): number {
     return this.#holders.reduce((sum, holder) => sum + holder.usedBytes, 0);
+  }
+
+  get waitCount(): number {
+    return this.#waitQueue.waitCount;
+  }
+
+  /** Returns the bytes of unfinished tasks by holder. In an idle process, any entry is a leak. */
+  heldByTasks(): Partial<Record<HolderName, number>> {
+    const entries = TASK_HOLDERS.map((name) => [name, this.holder(name).usedBytes] as const);
+    return Object.fromEntries(entries.filter(([, bytes]) => bytes !== 0));
   }
 
   /**
@@ -130,16 +142,23 @@ export class MemoryHolder {
   readonly name: HolderName;
   /** The most that this holder may use even if all other memory is free. */
   readonly maxBytes: number;
+  /** All holders of a budget share it. */
+  readonly waitQueue: MemoryWaitQueue;
   readonly #shared: SharedBudget;
   readonly #index: number;
   readonly #onGrowth: ((bytes: number) => void) | undefined;
   readonly #evictors: ((bytes: number) => void)[] = [];
-  readonly #waitQueue = new Semaphore(1);
   /** The exact bytes reserved on this thread. The shared counter has them rounded up to KiB. */
   #localBytes = 0;
   #backgroundTasks = 0;
 
-  constructor(shared: SharedBudget, name: HolderName, onGrowth?: (bytes: number) => void) {
+  constructor(
+    shared: SharedBudget,
+    name: HolderName,
+    waitQueue = new MemoryWaitQueue(),
+    onGrowth?: (bytes: number) => void,
+  ) {
+    this.waitQueue = waitQueue;
     this.name = name;
     this.#shared = shared;
     this.#index = HOLDERS.indexOf(name);
@@ -173,72 +192,43 @@ export class MemoryHolder {
     return this.limitBytes - this.usedBytes;
   }
 
-  /** Reserves bytes if they are available, and returns whether it did. */
-  tryReserve(bytes: number): boolean {
-    if (bytes > this.availableBytes) return false;
-    this.forceReserve(bytes);
-    return true;
+  /**
+   * Creates an empty reservation, which its creator must close. A query passes its rank. Only one
+   * reservation of a holder may have priority at a time.
+   */
+  createReservation(rank?: QueryRank): MemoryReservation {
+    if (rank !== "priority") return this.#open(rank);
+    const { priorityFlags } = this.#shared;
+    Atomics.store(priorityFlags, this.#index, 1);
+    return this.#open(rank, () => Atomics.store(priorityFlags, this.#index, 0));
+  }
+
+  /** Creates a reservation on a worker thread, with the rights of the one that gave the claim. */
+  static redeem({ budget, holder, rank }: MemoryClaim): MemoryReservation {
+    return new MemoryHolder(budget, holder).#open(rank);
   }
 
   /**
-   * Reserves bytes as soon as they are available; callers are served in order. Rejects with
-   * MemoryExhausted on timeout, or at once if the bytes can never fit. With a smaller `minAvailableBytes`, it waits
-   * only for that much and takes the rest regardless.
+   * Reserves memory for work that must neither fail nor starve. If the memory does not become free,
+   * the work runs anyway once it is the holder's only such task, and the other holders shrink to
+   * make up for it.
    */
-  async reserveWhenAvailable(
-    bytes: number,
-    timeout: Timeout,
-    minAvailableBytes = bytes,
-  ): Promise<void> {
-    if (bytes > this.maxBytes) throw new MemoryExhausted(bytes);
-    if (this.#waitQueue.isIdle && this.tryReserve(bytes)) return;
-    let isReserved = false;
-    const poll = async (signal: AbortSignal) => {
-      while (!signal.aborted) {
-        isReserved = minAvailableBytes <= this.availableBytes;
-        if (isReserved) return this.forceReserve(bytes);
-        await timeout.clock.sleep(WAIT_POLL_MS, signal);
-      }
-    };
-    try {
-      await withTimeout(
-        timeout,
-        (signal) => this.#waitQueue.run(() => poll(signal), signal),
-        () => new MemoryExhausted(bytes),
-      );
-    } catch (error) {
-      // The timeout may coincide with success.
-      if (isReserved) this.release(bytes);
-      throw error;
-    }
-  }
-
-  /**
-   * Reserves memory for work that must neither fail nor starve, and returns a function that releases
-   * it. If the memory does not become free, the work runs anyway once it is the holder's only such
-   * task, and the other holders shrink to make up for it.
-   */
-  async reserveForBackground(
-    wantedBytes: number,
-    clock: Pick<Clock, "sleep">,
-  ): Promise<() => void> {
+  async reserveForBackground(wantedBytes: number, clock: Clock): Promise<MemoryReservation> {
     const bytes = Math.min(wantedBytes, this.maxBytes);
-    const mustWait = (waitedMs: number) => {
-      if (this.#shared.urgentTasks > 0 && waitedMs < BACKGROUND_YIELD_MS) return true;
-      if (bytes <= this.availableBytes) return false;
-      return waitedMs < BACKGROUND_WAIT_MS || this.#backgroundTasks > 0;
+    const reservation = this.#open(undefined, () => this.#backgroundTasks--);
+    const startMs = clock.ticksMs();
+    const isReady = () => {
+      const waitedMs = clock.ticksMs() - startMs;
+      if (this.#shared.urgentTasks > 0 && waitedMs < BACKGROUND_YIELD_MS) return false;
+      if (bytes <= this.availableBytes) return true;
+      return waitedMs >= BACKGROUND_WAIT_MS && this.#backgroundTasks === 0;
     };
-    for (let waitedMs = 0; mustWait(waitedMs); waitedMs += BACKGROUND_POLL_MS)
-      await clock.sleep(BACKGROUND_POLL_MS);
-    this.forceReserve(bytes);
-    this.#backgroundTasks++;
-    let isReleased = false;
-    return () => {
-      if (isReleased) return;
-      isReleased = true;
-      this.#backgroundTasks--;
-      this.release(bytes);
+    const onReady = () => {
+      this.#backgroundTasks++;
+      reservation.forceReserve(bytes);
     };
+    await this.waitQueue.wait({ isReady, onReady }, { clock, ms: Infinity });
+    return reservation;
   }
 
   /** Runs a task that is short of memory. Meanwhile, new background work is postponed. */
@@ -249,23 +239,6 @@ export class MemoryHolder {
     } finally {
       this.#shared.urgentTasks--;
     }
-  }
-
-  /** Counts memory that is already allocated or cannot be refused, even beyond the limit. */
-  forceReserve(bytes: number): void {
-    this.setUsedBytes(this.#localBytes + bytes);
-  }
-
-  release(bytes: number): void {
-    this.setUsedBytes(this.#localBytes - bytes);
-  }
-
-  /** Replaces the count, for a holder whose only user measures its own size. */
-  setUsedBytes(bytes: number): void {
-    const addedKib = Math.ceil(bytes / KIB) - Math.ceil(this.#localBytes / KIB);
-    this.#localBytes = bytes;
-    Atomics.add(this.#shared.usedKib, this.#index, addedKib);
-    if (addedKib > 0) this.#onGrowth?.(KIB * addedKib);
   }
 
   /**
@@ -285,21 +258,49 @@ export class MemoryHolder {
     }
   }
 
-  /**
-   * Creates an empty reservation for one task. Only one reservation of a holder may have priority
-   * at a time.
-   */
-  createReservation({ hasPriority = false } = {}): MemoryReservation {
-    const { priorityFlags } = this.#shared;
-    if (hasPriority) Atomics.store(priorityFlags, this.#index, 1);
-    const claim = { budget: this.#shared, holder: this.name, hasPriority };
-    return new MemoryReservation(claim, this, () => {
-      if (hasPriority) Atomics.store(priorityFlags, this.#index, 0);
+  #open(rank: QueryRank | undefined, onClose?: () => void): MemoryReservation {
+    const stepBytes = rank === undefined ? 1 : QUERY_STEP_BYTES;
+    const roundUp = (bytes: number) => stepBytes * Math.ceil(bytes / stepBytes);
+    let heldBytes = 0;
+    const hold = (bytes: number) => {
+      const addedBytes = bytes - heldBytes;
+      heldBytes = bytes;
+      this.#add(addedBytes);
+    };
+    return new MemoryReservation({
+      holder: this,
+      claim: { budget: this.#shared, holder: this.name, rank },
+      fits: (bytes) =>
+        bytes <= heldBytes ||
+        this.usedBytes + roundUp(bytes) - heldBytes <= this.#fillLimit(roundUp(bytes), rank),
+      resize(bytes) {
+        // A query keeps a spare step, so that small fluctuations do not touch the shared counters.
+        const spareBytes = rank === undefined ? 0 : 2 * stepBytes;
+        if (bytes > heldBytes || bytes < heldBytes - spareBytes) hold(roundUp(bytes));
+      },
+      close() {
+        onClose?.();
+        hold(0);
+      },
     });
   }
 
-  get hasPriorityReservation(): boolean {
-    return Atomics.load(this.#shared.priorityFlags, this.#index) === 1;
+  /** Returns how far a reservation of the given size may fill this holder. */
+  #fillLimit(sizeBytes: number, rank: QueryRank | undefined): number {
+    const { limitBytes } = this;
+    if (rank === undefined || sizeBytes <= SMALL_FRACTION * limitBytes) return limitBytes;
+    const isOutranked =
+      rank !== "priority" && Atomics.load(this.#shared.priorityFlags, this.#index) === 1;
+    return isOutranked ? 0 : LARGE_FRACTION * limitBytes;
+  }
+
+  #add(bytes: number): void {
+    const addedKib =
+      Math.ceil((this.#localBytes + bytes) / KIB) - Math.ceil(this.#localBytes / KIB);
+    this.#localBytes += bytes;
+    Atomics.add(this.#shared.usedKib, this.#index, addedKib);
+    if (addedKib > 0) this.#onGrowth?.(KIB * addedKib);
+    else if (addedKib < 0) this.waitQueue.notifyReleased();
   }
 
   /** Returns how much of the capacity another holder makes unavailable to this one. */
@@ -315,115 +316,179 @@ export class MemoryHolder {
   }
 }
 
-/** Reservations grow in steps of this many bytes, so that atomic operations are rare. */
-const STEP_BYTES = 256 * KIB;
 /**
- * Fractions of the holder's limit: the largest small reservation, and how far large and optional
- * ones may fill the holder.
+ * A large query may grow only until its holder is 7/8 full. The last eighth is kept for small ones,
+ * which use at most 1/32 each. While one query has priority, the other large ones cannot grow.
  */
+export type QueryRank = "ordinary" | "priority";
 const SMALL_FRACTION = 1 / 32;
 const LARGE_FRACTION = 7 / 8;
+/** Optional memory may fill this fraction of its holder. */
 const OPTIONAL_FRACTION = 1 / 2;
+/** Queries take memory from their holder in steps, so that atomic operations are rare. */
+const QUERY_STEP_BYTES = 256 * KIB;
 
 /** What a worker thread needs to reserve memory on behalf of a task. */
 export interface MemoryClaim {
   readonly budget: SharedBudget;
   readonly holder: HolderName;
-  readonly hasPriority: boolean;
+  readonly rank: QueryRank | undefined;
+}
+
+/** The holder's side of a reservation and its children. Sizes are those of them all. */
+interface Account {
+  readonly holder: MemoryHolder;
+  readonly claim: MemoryClaim;
+  fits(sizeBytes: number): boolean;
+  resize(sizeBytes: number): void;
+  close(): void;
+}
+
+export interface ReservationLimit {
+  readonly maxBytes: number;
+  readonly createError: (wantedBytes: number) => Error;
+}
+
+let unlimitedAccount: Account | undefined;
+
+/** Returns a reservation for work that runs without a budget, as in a command. It need not be closed. */
+export function unlimitedMemory(): MemoryReservation {
+  if (unlimitedAccount === undefined) {
+    const { holder, claim } = new MemoryBudget().holder("queries").createReservation("ordinary");
+    unlimitedAccount = { holder, claim, fits: () => true, resize() {}, close() {} };
+  }
+  return new MemoryReservation(unlimitedAccount);
 }
 
 /**
- * The memory of one task that grows as it runs. Its creator must close it.
- *
- * A large reservation may grow only until its holder is 7/8 full. The last eighth is kept for small
- * reservations, which use at most 1/32 each. While one reservation has priority, the other large
- * ones cannot grow.
+ * The memory of one task or structure. Closing it releases all that it and its children hold. Later
+ * calls have no effect, so work that outlives its task can neither leak nor release twice.
  */
 export class MemoryReservation {
-  readonly claim: MemoryClaim;
-  readonly #holder: MemoryHolder;
-  readonly #onClose: () => void;
+  readonly #account: Account;
+  readonly #parent: MemoryReservation | undefined;
+  readonly #root: MemoryReservation;
+  readonly #limit: ReservationLimit | undefined;
   #usedBytes = 0;
-  /** The bytes reserved from the holder, a multiple of STEP_BYTES. */
-  #reservedBytes = 0;
   #peakBytes = 0;
   #isClosed = false;
 
-  /** A worker thread passes only the claim. */
-  constructor(
-    claim: MemoryClaim,
-    holder = new MemoryHolder(claim.budget, claim.holder),
-    onClose = () => {},
-  ) {
-    this.claim = claim;
-    this.#holder = holder;
-    this.#onClose = onClose;
+  constructor(account: Account, parent?: MemoryReservation, limit?: ReservationLimit) {
+    this.#account = account;
+    this.#parent = parent;
+    this.#root = parent === undefined ? this : parent.#root;
+    this.#limit = limit;
   }
 
-  /** The most that all reservations of the holder may use now. */
+  get holder(): MemoryHolder {
+    return this.#account.holder;
+  }
+
+  get claim(): MemoryClaim {
+    return this.#account.claim;
+  }
+
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  /** The most that it could hold now if it had its holder to itself. */
   get limitBytes(): number {
-    return this.#holder.limitBytes;
+    return Math.min(this.#limit?.maxBytes ?? Infinity, (this.#parent ?? this.holder).limitBytes);
   }
 
-  /** What this reservation leaves of `limitBytes`. Negative if the limit has fallen below it. */
+  /** How much more it could hold if its task had the holder to itself. */
   get remainingBytes(): number {
-    return this.limitBytes - this.#usedBytes;
+    const ownBytes = Math.max(0, this.limitBytes - this.#usedBytes);
+    return Math.min(ownBytes, this.#parent?.remainingBytes ?? Infinity);
   }
 
-  /** The largest size requested so far, even if it was denied, rounded up to a step. */
+  /** The largest size that `reserve` was asked for, even if it was denied. */
   get peakBytes(): number {
     return this.#peakBytes;
   }
 
+  /** Creates a part of this reservation that can be closed earlier, or has a limit of its own. */
+  child(limit?: ReservationLimit): MemoryReservation {
+    return new MemoryReservation(this.#account, this, limit);
+  }
+
   /** Reserves additional bytes, or throws MemoryExhausted if they are not available. */
   reserve(bytes: number): void {
-    if (!this.#tryReserve(bytes)) throw new MemoryExhausted(roundToStep(this.#usedBytes + bytes));
+    if (this.#isClosed) return;
+    const sizeBytes = this.#usedBytes + bytes;
+    if (sizeBytes > this.#peakBytes) this.#peakBytes = sizeBytes;
+    if (this.#limit !== undefined && sizeBytes > this.#limit.maxBytes)
+      throw this.#limit.createError(sizeBytes);
+    if (this.#parent !== undefined) this.#parent.reserve(bytes);
+    else if (!this.#account.fits(sizeBytes)) throw new MemoryExhausted(Math.ceil(sizeBytes));
+    this.#setSize(sizeBytes);
   }
 
   /** Reserves optional memory unless the holder would be over half full. Returns whether it did. */
   tryReserveOptional(bytes: number): boolean {
-    const { usedBytes, limitBytes } = this.#holder;
-    return usedBytes + bytes <= OPTIONAL_FRACTION * limitBytes && this.#tryReserve(bytes);
+    const { usedBytes, limitBytes } = this.holder;
+    if (usedBytes + bytes > OPTIONAL_FRACTION * limitBytes) return false;
+    if (!this.#account.fits(this.#root.#usedBytes + bytes)) return false;
+    this.reserve(bytes);
+    return true;
+  }
+
+  /**
+   * Reserves bytes as soon as they are available; callers are served in order. Rejects with
+   * MemoryExhausted on timeout, or at once if the bytes can never fit. With a smaller
+   * `minAvailableBytes`, it waits only for that much and takes the rest regardless.
+   */
+  async reserveWhenAvailable(
+    bytes: number,
+    timeout: Timeout,
+    minAvailableBytes = bytes,
+  ): Promise<void> {
+    const { holder } = this;
+    const waiter = {
+      lane: holder.name,
+      isReady: () => minAvailableBytes <= holder.availableBytes,
+      onReady: () => this.forceReserve(bytes),
+    };
+    if (bytes <= holder.maxBytes && (await holder.waitQueue.wait(waiter, timeout))) return;
+    timeout.signal?.throwIfAborted();
+    throw new MemoryExhausted(bytes);
+  }
+
+  /** Counts memory that is already allocated or cannot be refused, even beyond the limit. */
+  forceReserve(bytes: number): void {
+    if (this.#isClosed) return;
+    this.#setSize(this.#usedBytes + bytes);
+    this.#parent?.forceReserve(bytes);
   }
 
   release(bytes: number): void {
-    this.#usedBytes -= bytes;
-    // Keep one step, so that small fluctuations do not touch the shared counters.
-    const surplusBytes = this.#reservedBytes - roundToStep(this.#usedBytes) - STEP_BYTES;
-    if (surplusBytes <= 0 || this.#isClosed) return;
-    this.#reservedBytes -= surplusBytes;
-    this.#holder.release(surplusBytes);
+    this.forceReserve(-bytes);
+  }
+
+  /** Replaces the count, for a structure that measures its own size. */
+  resize(bytes: number): void {
+    this.forceReserve(bytes - this.#usedBytes);
+  }
+
+  /** Runs `work`, and closes the reservation when it ends. */
+  async use<T>(work: (memory: MemoryReservation) => Promise<T>): Promise<T> {
+    try {
+      return await work(this);
+    } finally {
+      this.close();
+    }
   }
 
   close(): void {
     if (this.#isClosed) return;
+    this.resize(0);
     this.#isClosed = true;
-    this.#holder.release(this.#reservedBytes);
-    this.#onClose();
+    if (this.#parent === undefined) this.#account.close();
   }
 
-  #tryReserve(bytes: number): boolean {
-    if (this.#usedBytes + bytes > this.#reservedBytes && !this.#isClosed) {
-      const totalBytes = roundToStep(this.#usedBytes + bytes);
-      const addedBytes = totalBytes - this.#reservedBytes;
-      this.#peakBytes = Math.max(this.#peakBytes, totalBytes);
-      if (this.#holder.usedBytes + addedBytes > this.#holderLimitFor(totalBytes)) return false;
-      this.#holder.forceReserve(addedBytes);
-      this.#reservedBytes = totalBytes;
-    }
-    this.#usedBytes += bytes;
-    return true;
+  #setSize(bytes: number): void {
+    this.#usedBytes = bytes;
+    if (this.#parent === undefined) this.#account.resize(bytes);
   }
-
-  /** Returns how far a reservation of the given size may fill its holder. */
-  #holderLimitFor(totalBytes: number): number {
-    const { limitBytes, hasPriorityReservation } = this.#holder;
-    if (totalBytes <= SMALL_FRACTION * limitBytes) return limitBytes;
-    if (hasPriorityReservation && !this.claim.hasPriority) return 0;
-    return LARGE_FRACTION * limitBytes;
-  }
-}
-
-function roundToStep(bytes: number): number {
-  return STEP_BYTES * Math.ceil(bytes / STEP_BYTES);
 }

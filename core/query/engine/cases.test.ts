@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -55,6 +56,7 @@ async function run({ query, options, form, entries }: Case, blockRows = 500): Pr
       search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
+      memory: unlimitedMemory(),
     },
   );
 }

@@ -9,6 +9,7 @@ import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
@@ -224,7 +225,11 @@ test("prefetched bytes stay within the bound in any order of consumption", async
   const random = new Random(3);
   for (const size of [1, 10, 99]) {
     const tracked = new TrackedSpans(200, { estimatedBytes: size, actualBytes: size });
-    const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 1000 });
+    const prefetcher = new Prefetcher(
+      tracked.spans,
+      { bytes: 100, spans: 1000 },
+      unlimitedMemory(),
+    );
     // Shuffle the spans locally, moving each by at most five places.
     const order = tracked.spans.map((span, index) => ({ span, rank: index + random.int(0, 6) }));
     for (const { span } of order.sort((a, b) => a.rank - b.rank)) {
@@ -240,7 +245,7 @@ test("prefetched bytes stay within the bound in any order of consumption", async
 
 test("an underestimated span counts at its actual size once fetched", async () => {
   const tracked = new TrackedSpans(400, { estimatedBytes: 1, actualBytes: 10 });
-  const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 8 });
+  const prefetcher = new Prefetcher(tracked.spans, { bytes: 100, spans: 8 }, unlimitedMemory());
   let steadyStatePeak = 0;
   for (const [index, span] of tracked.spans.entries()) {
     await prefetcher.take(span);

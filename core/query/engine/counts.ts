@@ -5,6 +5,7 @@
  * every matching line.
  */
 
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -36,7 +37,7 @@ import {
 import type { QueryParams } from "./plan/params.ts";
 import { makePlan } from "./plan/plan.ts";
 import { lastStep } from "./plan/steps.ts";
-import { Budget } from "./runtime/budget.ts";
+import { createBudget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
 export interface CountContext {
@@ -123,7 +124,7 @@ export async function aggregateFields(
   const plan = makePlan(expr, { ...params, start: params.end, instant: true, limits });
   const result = await runPlan(plan, limits, context);
   assert(result.kind === "vector", "an instant count did not return a vector");
-  const tally = new FieldTally(new Budget(limits.maxQueryMemoryBytes, context.memory));
+  const tally = new FieldTally(createBudget(limits.maxQueryMemoryBytes, context.memory));
   for (const { labels, value } of result.samples) tally.add(labels, value);
   return tally.result();
 }
@@ -134,7 +135,10 @@ export async function aggregateFields(
  */
 async function aggregateLevels(plan: LineCountsPlan, context: CountContext): Promise<LineCounts> {
   const { by, stepMs } = plan;
-  const tally = new LevelTally(new Budget(context.limits.maxQueryMemoryBytes), stepMs);
+  const tally = new LevelTally(
+    createBudget(context.limits.maxQueryMemoryBytes, unlimitedMemory()),
+    stepMs,
+  );
   let storedLevels = true;
   for (const query of plan.stored) {
     await visitSamples(query, context, (labels, lines, startMs) => {

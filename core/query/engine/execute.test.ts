@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
@@ -59,6 +60,7 @@ function runQuery(
     scanner,
     search: portableSearch,
     clock: options.clock ?? CLOCK,
+    memory: unlimitedMemory(),
     stats: options.stats ?? newScanStats(),
     ...(options.signal === undefined ? {} : { signal: options.signal }),
   });
@@ -256,6 +258,7 @@ test("`last` reads from the end and stops, whatever the direction", async () => 
     search: portableSearch,
     clock: CLOCK,
     stats: newScanStats(),
+    memory: unlimitedMemory(),
   });
   assert.deepEqual(
     flattenLines(result).map((line) => line.split(" ")[1]),

@@ -14,7 +14,7 @@ import { planMetricScan } from "./plan/physical.ts";
 import type { LogPlan, MetricPlan, Plan } from "./plan/plan.ts";
 import { withRanking } from "./plan/ranking.ts";
 import { rangeCrossesSplits } from "./plan/time-splits.ts";
-import { Budget } from "./runtime/budget.ts";
+import { createBudget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 
 /**
@@ -47,7 +47,7 @@ export function buildLogResult(plan: LogPlan, lines: readonly LineEntry[]): Quer
  */
 async function runMetrics(plan: MetricPlan, limits: Limits, context: QueryContext) {
   const { steps } = plan;
-  const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+  const budget = createBudget(limits.maxQueryMemoryBytes, context.memory);
   const leaves = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
   const leafRuns = createLeafRuns({ leaves, steps }, budget);
   for (const scan of plan.scans) {

@@ -15,6 +15,7 @@ import {
   resultToJson,
 } from "../../../fixtures/logql/recorded.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -85,6 +86,7 @@ async function handleRequest(request: Recorded, scanner: MemoryScanner): Promise
       search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
+      memory: unlimitedMemory(),
     });
     return { status: 200, body: { status: "success", data: resultToJson(result) } };
   } catch (error) {

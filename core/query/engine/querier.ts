@@ -3,7 +3,7 @@
  * Servers, direct bucket access and file queries all use it, with different sources.
  */
 
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import { type MemoryReservation, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
@@ -58,7 +58,7 @@ import type { QueryParams } from "./plan/params.ts";
 import { logPlan } from "./plan/plan.ts";
 import { collectPage, collectWithContext, runWithStats } from "./response.ts";
 import { restrictSource, restrictTail } from "./restricted-source.ts";
-import { Budget } from "./runtime/budget.ts";
+import { createBudget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
 import { createQueryScope, type Scope, type ScopeDeps } from "./scope.ts";
 import { type SubscribeToTail, tail } from "./tail.ts";
@@ -122,7 +122,7 @@ export class Querier implements QueryService {
         return await this.#run(query, signal, fullQuery, request.partialSeries);
       return await this.#withMemory(signal, (memory) => {
         const lines = startReading(signal, memory);
-        const budget = new Budget(query.scope.limits.maxQueryMemoryBytes, memory);
+        const budget = createBudget(query.scope.limits.maxQueryMemoryBytes, memory);
         if (isPage) return collectPage(this.#deps.clock, lines, budget);
         return collectWithContext(this.#deps.clock, lines, request.direction, budget);
       });
@@ -136,7 +136,7 @@ export class Querier implements QueryService {
     checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const startReading = this.#createLineReader({ ...query, expr }, request);
-    const memory = this.#deps.memory?.createReservation();
+    const memory = this.#deps.memory?.createReservation() ?? unlimitedMemory();
     const response = startReading(signal, memory);
     return { ...response, batches: releaseMemoryAfter(response.batches, memory) };
   }
@@ -312,18 +312,11 @@ export class Querier implements QueryService {
    * Runs `work` with a memory reservation, and restarts it if other queries have exhausted the
    * pool.
    */
-  #withMemory<T>(
-    signal: AbortSignal,
-    work: (memory?: MemoryReservation) => Promise<T>,
-  ): Promise<T> {
-    return this.#deps.memory?.run(work, signal) ?? work();
+  #withMemory<T>(signal: AbortSignal, work: (memory: MemoryReservation) => Promise<T>): Promise<T> {
+    return this.#deps.memory?.run(work, signal) ?? work(unlimitedMemory());
   }
 
-  #createContext(
-    { scanner, limits }: Scope,
-    signal: AbortSignal,
-    memory: MemoryReservation | undefined,
-  ) {
+  #createContext({ scanner, limits }: Scope, signal: AbortSignal, memory: MemoryReservation) {
     const { search, clock } = this.#deps;
     const timeLimit = new TimeLimit(limits.queryTimeoutMs, clock, signal);
     const context = {
@@ -344,7 +337,7 @@ export class Querier implements QueryService {
     if (around !== undefined) checkContextSize(around, expr);
     const after = cursor ? parseCursor(cursor, request) : undefined;
     const plan = logPlan(expr, params);
-    return (signal: AbortSignal, memory?: MemoryReservation): LinesOutput => {
+    return (signal: AbortSignal, memory: MemoryReservation): LinesOutput => {
       const { timeLimit, context } = this.#createContext(scope, signal, memory);
       const query = new LogQuery(plan, params.limits, context, { after });
       async function* batches() {
@@ -397,13 +390,10 @@ async function* coalesce(batches: LinesOutput["batches"]) {
   if (lines.length > 0) yield lines;
 }
 
-async function* releaseMemoryAfter(
-  batches: LinesOutput["batches"],
-  memory: MemoryReservation | undefined,
-) {
+async function* releaseMemoryAfter(batches: LinesOutput["batches"], memory: MemoryReservation) {
   try {
     yield* batches;
   } finally {
-    memory?.close();
+    memory.close();
   }
 }

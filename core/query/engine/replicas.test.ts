@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
 import { newScanStats } from "../../model/stats.ts";
@@ -72,7 +73,12 @@ for (const direction of ["forward", "backward"] as const) {
       ]);
       const blocks: Block[] = [];
       const request = { matchers: [], from: 0n, through: 10_000n, direction };
-      const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+      const context = {
+        search: portableSearch,
+        clock: new SimClock(0n),
+        stats: newScanStats(),
+        memory: unlimitedMemory(),
+      };
       for await (const { block } of scanner.scan(request, context)) blocks.push(block);
       if (direction === "backward") blocks.reverse();
       const found = blocks.flatMap(formatRows);

@@ -1,11 +1,12 @@
 /** Builds query responses, which combine a result with execution statistics and warnings. */
+
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { newScanStats, type ScanStats } from "../../model/stats.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Direction, LinesOutput, QueryOutput } from "../../ports/query-service.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
-import type { Budget } from "./runtime/budget.ts";
 
 /**
  * Times `run`, and returns its result with the statistics and warnings that it recorded in `scan`.
@@ -26,7 +27,7 @@ export async function runWithStats(
 export async function collectPage(
   clock: Clock,
   lines: LinesOutput,
-  budget?: Budget,
+  budget?: MemoryReservation,
 ): Promise<QueryOutput> {
   const collect = async () =>
     ({ kind: "streams", streams: groupLines(await collectLines(lines.batches, budget)) }) as const;
@@ -43,7 +44,7 @@ export function collectWithContext(
   clock: Clock,
   lines: LinesOutput,
   direction: Direction,
-  budget: Budget,
+  budget: MemoryReservation,
 ): Promise<QueryOutput> {
   const sign = direction === "forward" ? 1 : -1;
   const collect = async (): Promise<QueryResult> => {

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { parseQuery } from "../../logql/syntax/parse.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -55,7 +56,13 @@ async function countYields(
       instant: false,
       limits: { ...DEFAULT_LIMITS, splitQueriesByIntervalMs: 0 },
     },
-    { scanner: new MemoryScanner(lines), search: portableSearch, clock, stats: newScanStats() },
+    {
+      scanner: new MemoryScanner(lines),
+      search: portableSearch,
+      clock,
+      stats: newScanStats(),
+      memory: unlimitedMemory(),
+    },
   );
   return yields;
 }

@@ -6,6 +6,7 @@
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
@@ -104,6 +105,7 @@ export function metadataService(
       return fetchCached({ kind: "stats", path: "index/stats", params }, request, {
         tenants,
         signal,
+        memory: unlimitedMemory(),
       });
     },
 

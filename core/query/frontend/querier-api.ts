@@ -4,7 +4,7 @@
  */
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
-import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import { type MemoryReservation, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
@@ -42,7 +42,7 @@ export interface RequestContext extends Partial<Record<"tags" | "actor", string 
   /** Set if the response may be cached. */
   readonly generation?: CacheGeneration | undefined;
   /** The memory of the client's query in the frontend. */
-  readonly memory?: MemoryReservation | undefined;
+  readonly memory: MemoryReservation;
 }
 
 /** The estimated memory of a request while it waits for a querier. */
@@ -55,7 +55,7 @@ const PARSING_FACTOR = 4;
  * restarted for lack of memory runs one at a time.
  */
 export function lookaheadFor({ memory }: RequestContext, parallelism: number): number {
-  return memory?.claim.hasPriority ? 0 : Math.max(0, parallelism - 1);
+  return memory.claim.rank === "priority" ? 0 : Math.max(0, parallelism - 1);
 }
 
 /**
@@ -64,10 +64,10 @@ export function lookaheadFor({ memory }: RequestContext, parallelism: number): n
  */
 export function runWithinMemory<T>(
   queryMemory: QueryMemory | undefined,
-  context: RequestContext,
+  context: Omit<RequestContext, "memory">,
   work: (context: RequestContext) => Promise<T>,
 ): Promise<T> {
-  const attempt = async (memory?: MemoryReservation) => {
+  const attempt = async (memory: MemoryReservation) => {
     const done = new AbortController();
     const signal = deriveSignal(context.signal, done.signal);
     try {
@@ -77,12 +77,12 @@ export function runWithinMemory<T>(
       done.abort(new Error("the query has ended"));
     }
   };
-  return queryMemory?.run(attempt, context.signal) ?? attempt();
+  return queryMemory?.run(attempt, context.signal) ?? attempt(unlimitedMemory());
 }
 
 /** Parses a response body, which stays charged to the context's memory. */
 export function parseJsonBody<T>(body: Uint8Array, { memory }: RequestContext): T {
-  memory?.reserve(PARSING_FACTOR * body.length);
+  memory.reserve(PARSING_FACTOR * body.length);
   return JSON.parse(fromUtf8(body));
 }
 
@@ -119,8 +119,8 @@ export class QuerierApi implements PatternSource {
     const body = await this.#fetchQueryBody(request, context);
     const time = request.kind === "instant" ? request.time : undefined;
     const response = parseQuerierResponse(parseJsonBody(body, context), time);
-    context.memory?.release(PARSING_FACTOR * body.length);
-    context.memory?.reserve(resultBytes(response.result));
+    context.memory.release(PARSING_FACTOR * body.length);
+    context.memory.reserve(resultBytes(response.result));
     return response;
   }
 
@@ -150,7 +150,7 @@ export class QuerierApi implements PatternSource {
   /** Returns the IDs of all tenants that have data. */
   async listTenants(signal: AbortSignal): Promise<string[]> {
     // Every request needs a tenant, so `*` serves as a placeholder.
-    const context = { tenants: [literalTenant("*")], signal };
+    const context = { tenants: [literalTenant("*")], signal, memory: unlimitedMemory() };
     const { data } = await this.get<{ data: string[] }>("/lokits/api/v1/tenants", {}, context);
     return data;
   }
@@ -198,9 +198,9 @@ export class QuerierApi implements PatternSource {
     });
     const request = { method: "GET", url: `${path}?${queryString(params)}`, headers };
     const { memory } = context;
-    memory?.reserve(PENDING_REQUEST_BYTES);
+    memory.reserve(PENDING_REQUEST_BYTES);
     const response = await this.#sendWithRetries(tenant, request, context.signal).finally(() =>
-      memory?.release(PENDING_REQUEST_BYTES),
+      memory.release(PENDING_REQUEST_BYTES),
     );
     context.generation?.observe(response);
     return response.body;

@@ -92,7 +92,7 @@ export async function lookUpSplits(
     return `${prefix}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
   });
   const entries = (await cache.get(keys)).map((bytes) => {
-    memory?.reserve(DECODED_SIZE_FACTOR * (bytes?.length ?? 0));
+    memory.reserve(DECODED_SIZE_FACTOR * (bytes?.length ?? 0));
     return decodeExtents(bytes);
   });
   return {

@@ -23,7 +23,7 @@ import { inBatches } from "../engine/operators/vector/series.ts";
 import { ADD, type Combine, canSplitPlan, getShardCombiner } from "../engine/plan/distribution.ts";
 import { type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
 import { lastStep, stepTimeMs } from "../engine/plan/steps.ts";
-import { Budget } from "../engine/runtime/budget.ts";
+import { createBudget } from "../engine/runtime/budget.ts";
 import type { ValidatedQuery } from "../engine/validate-query.ts";
 import { buildMergedResponse, mergeLines } from "./merge.ts";
 import { lookaheadFor, type RequestContext } from "./querier-api.ts";
@@ -70,7 +70,7 @@ export async function runSharded(
       const result = buildLogResult(plan, await mergeLines(parts, plan));
       merged = buildMergedResponse(result, parts, { shards: count });
       releaseResponses(parts, context);
-      context.memory?.reserve(resultBytes(result));
+      context.memory.reserve(resultBytes(result));
     }
     return merged;
   }
@@ -81,7 +81,7 @@ export async function runSharded(
       plan.leaves.map((_, leaf) => sendToAllShards({ ...aligned, query: leafQuery(plan, leaf) })),
     );
     const pacer = new Pacer(query.clock, context.signal);
-    const budget = new Budget(params.limits.maxQueryMemoryBytes, context.memory);
+    const budget = createBudget(params.limits.maxQueryMemoryBytes, context.memory);
     const leaves = plan.leaves.map(({ op }, leaf) => ({
       series: () => combineShards(responses[leaf]!, getShardCombiner(op)!, plan, pacer),
     }));
@@ -98,7 +98,7 @@ export async function runSharded(
 }
 
 function releaseResponses(responses: readonly QueryOutput[], { memory }: RequestContext): void {
-  for (const { result } of responses) memory?.release(resultBytes(result));
+  for (const { result } of responses) memory.release(resultBytes(result));
 }
 
 function allowsSharding({ expr, params, clock, isSharding }: FrontendQuery, request: QueryRequest) {

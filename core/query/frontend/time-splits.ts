@@ -99,7 +99,7 @@ async function runMetricSplits(
   const { responses, stats } = await new GapFetcher(run, context).fetchAll();
   const extents = [...(cached?.hits ?? []), ...responses].sort((a, b) => Number(a.start - b.start));
   const parts = extents.flatMap((extent) => extent.series);
-  context.memory?.reserve(resultBytes({ kind: "matrix", series: parts }));
+  context.memory.reserve(resultBytes({ kind: "matrix", series: parts }));
   const series = concatSeries(parts);
   const response = buildMergedResponse({ kind: "matrix", series }, responses, stats);
   // Each split is within the series limit, but their union may not be.

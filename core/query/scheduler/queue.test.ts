@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SimClock } from "../../sim/clock.ts";
@@ -158,7 +159,7 @@ for (const kind of ["scheduler", "frontend"] as const) {
     const response = new QuerierApi({ queriers, maxAttempts: 2 }).get(
       "/a",
       {},
-      { tenants: [SINGLE_TENANT], signal },
+      { memory: unlimitedMemory(), tenants: [SINGLE_TENANT], signal },
     );
     await clock.advance(100);
     // Stop the querier as well as killing it, so that it does not reconnect.
@@ -197,7 +198,7 @@ for (const kind of ["scheduler", "frontend"] as const) {
     const order: string[] = [];
     for (const actor of ["a", "a", "a", "b"]) {
       void api
-        .get("/", {}, { tenants: [SINGLE_TENANT], signal, actor })
+        .get("/", {}, { memory: unlimitedMemory(), tenants: [SINGLE_TENANT], signal, actor })
         .then(() => order.push(actor));
       await clock.advance(1000);
     }

@@ -5,7 +5,6 @@
 
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
-import { MemoryExhausted } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
 /** The memory of a request's objects and of its two connections. */
@@ -27,16 +26,19 @@ export async function forwardWithinMemory(
   // Accessing `request.body` would make the runtime buffer it, even if the request is rejected.
   const hasBody = request.method !== "GET" && request.method !== "HEAD";
   const requestBytes = REQUEST_BYTES + (hasBody ? estimateBufferedBytes(request) : 0);
-  if (!memory.tryReserve(requestBytes)) throw new MemoryExhausted(requestBytes);
-  const response = await forward().finally(() => memory.release(requestBytes));
+  const response = await memory.createReservation().use((reservation) => {
+    reservation.reserve(requestBytes);
+    return forward();
+  });
   const { body } = response;
   if (body === null || request.method === "HEAD") return response;
   const responseBytes = estimateBufferedBytes(response);
   // A small response goes straight into the socket's buffer.
   if (responseBytes <= REQUEST_BYTES) return response;
   const { signal } = request;
+  const reservation = memory.createReservation();
   try {
-    await memory.reserveWhenAvailable(responseBytes, { clock, ms: RESPONSE_WAIT_MS, signal });
+    await reservation.reserveWhenAvailable(responseBytes, { clock, ms: RESPONSE_WAIT_MS, signal });
   } catch (error) {
     await body.cancel();
     throw error;
@@ -44,7 +46,7 @@ export async function forwardWithinMemory(
   const { readable, writable } = new TransformStream<Uint8Array, Uint8Array>();
   // An aborted pipe still waits for its pending write, which a disconnected client never reads.
   const piped = body.pipeTo(writable, { signal }).catch(() => {});
-  void unlessAborted(signal, piped).then(() => memory.release(responseBytes));
+  void unlessAborted(signal, piped).then(() => reservation.close());
   return new Response(readable, response);
 }
 

@@ -55,7 +55,10 @@ test("a push waits for memory, and is rejected if the pushes before it stall", a
 test("a single push proceeds whatever queries hold, unless it could never fit", async () => {
   const { budget, receive } = setUp();
   // Queries take everything except the 8 MB that is guaranteed to pushes.
-  assert.ok(budget.holder("queries").tryReserve(56 * MB));
+  budget
+    .holder("queries")
+    .createReservation()
+    .reserve(56 * MB);
   const permit = receive(10 * MB);
   await permit.reserveDecoded(20 * MB);
   // Reservations add up, and 70 MB exceeds the whole budget.

@@ -4,7 +4,11 @@
  * that is made. An excess push is rejected with 503, which agents retry.
  */
 
-import { MemoryBudget, type MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import {
+  MemoryBudget,
+  type MemoryHolder,
+  type MemoryReservation,
+} from "../../lib/concurrency/memory-budget.ts";
 import type { Timeout } from "../../lib/concurrency/timeout.ts";
 import { LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -61,32 +65,31 @@ export class InflightPushLimiter {
       throw this.#recordMemoryRejection();
     this.#pushCount++;
     this.#updateGauges();
-    let bodyBytes = 0;
-    let decodedBytes = 0;
+    const body = this.#memory.createReservation();
+    const decoded = this.#memory.createReservation();
     let isReleased = false;
     const deadlineMs = clock.ticksMs() + MAX_WAIT_MS;
     return {
       reserveBody: (bytes) => {
         // A body may go on arriving after its request has timed out.
         if (isReleased) throw new Unavailable("the push has ended");
-        this.#reserveBody(bytes);
-        bodyBytes += bytes;
+        this.#reserveBody(body, bytes);
       },
       reserveDecoded: async (bytes) => {
-        this.#rejectIfTooLarge(decodedBytes + bytes);
+        this.#rejectIfTooLarge(decoded.usedBytes + bytes);
         // Only the first reservation waits, so that two pushes never wait for each other.
-        if (decodedBytes > 0) this.#memory.forceReserve(bytes);
+        if (decoded.usedBytes > 0) decoded.forceReserve(bytes);
         else {
           const remainingMs = Math.max(0, deadlineMs - clock.ticksMs());
-          await this.#waitForMemory(bytes, { clock, ms: remainingMs });
+          await this.#waitForMemory(decoded, bytes, { clock, ms: remainingMs });
         }
-        decodedBytes += bytes;
       },
       release: () => {
         isReleased = true;
         this.#pushCount--;
-        this.#totalBodyBytes -= bodyBytes;
-        this.#memory.release(bodyBytes + decodedBytes);
+        this.#totalBodyBytes -= body.usedBytes;
+        body.close();
+        decoded.close();
         this.#updateGauges();
       },
     };
@@ -102,8 +105,7 @@ export class InflightPushLimiter {
     );
   }
 
-  async #waitForMemory(bytes: number, timeout: Timeout): Promise<void> {
-    const memory = this.#memory;
+  async #waitForMemory(memory: MemoryReservation, bytes: number, timeout: Timeout): Promise<void> {
     // A push that is alone never waits, whatever queries hold.
     if (this.#pushCount === 1) return memory.forceReserve(bytes);
     const awaitedBytes = Math.min(bytes, Math.floor(MAX_WAIT_FRACTION * memory.limitBytes));
@@ -112,7 +114,7 @@ export class InflightPushLimiter {
     });
   }
 
-  #reserveBody(bytes: number): void {
+  #reserveBody(body: MemoryReservation, bytes: number): void {
     const { maxBytes } = this.#options;
     if (this.#totalBodyBytes + bytes > maxBytes) {
       throw this.#recordRejection(
@@ -125,7 +127,7 @@ export class InflightPushLimiter {
       this.#totalBodyBytes + bytes <= GUARANTEED_BODIES_FRACTION * this.#memory.limitBytes;
     if (this.#pushCount > 1 && !fitsQueue && bytes > this.#memory.availableBytes)
       throw this.#recordMemoryRejection();
-    this.#memory.forceReserve(bytes);
+    body.forceReserve(bytes);
     this.#totalBodyBytes += bytes;
   }
 

@@ -83,11 +83,12 @@ export function chargeUntilSent(
     return response;
   const reader = response.body.getReader();
   const cancel = () => void reader.cancel().catch(() => {});
+  const reservation = memory.createReservation();
   const release = () => {
     signal.removeEventListener("abort", cancel);
-    memory.release(bytes);
+    reservation.close();
   };
-  memory.forceReserve(bytes);
+  reservation.forceReserve(bytes);
   signal.addEventListener("abort", cancel);
   reader.closed.then(release, release);
   const body = new ReadableStream<Uint8Array>({

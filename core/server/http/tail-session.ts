@@ -6,7 +6,11 @@
  * frame.
  */
 
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import {
+  type MemoryHolder,
+  type MemoryReservation,
+  unlimitedMemory,
+} from "../../lib/concurrency/memory-budget.ts";
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -65,7 +69,8 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   const end = () => controller.abort();
   socket.gone.addEventListener("abort", end, { once: true });
   if (socket.gone.aborted) end();
-  const queue = new FrameQueue(options.memory);
+  const memory = options.memory?.createReservation() ?? unlimitedMemory();
+  const queue = new FrameQueue(memory);
   try {
     const reason = await Promise.race([
       runReadLoop(options, queue, controller.signal),
@@ -81,7 +86,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   } finally {
     socket.gone.removeEventListener("abort", end);
     end();
-    queue.close();
+    memory.close();
   }
 }
 
@@ -156,10 +161,9 @@ class FrameQueue {
   #sending = false;
   /** Waiters to wake when the queue changes. */
   readonly #waiting = new Set<() => void>();
-  readonly #memory: MemoryHolder | undefined;
-  #queuedBytes = 0;
+  readonly #memory: MemoryReservation;
 
-  constructor(memory: MemoryHolder | undefined) {
+  constructor(memory: MemoryReservation) {
     this.#memory = memory;
   }
 
@@ -173,9 +177,7 @@ class FrameQueue {
     if (this.#isFull()) {
       this.#drop(entries);
     } else {
-      const bytes = estimateBytes(entries);
-      this.#memory?.forceReserve(bytes);
-      this.#queuedBytes += bytes;
+      this.#memory.forceReserve(estimateBytes(entries));
       for (const frame of splitIntoFrames(entries)) this.#frames.push(frame);
     }
     this.#wake();
@@ -206,22 +208,15 @@ class FrameQueue {
     }
   }
 
-  /** Discards the unsent frames and releases their memory. */
-  close(): void {
-    while (this.#frames.length > 0) this.#takeFrame();
-  }
-
   #isFull(): boolean {
     if (this.#frames.length >= MAX_QUEUED_FRAMES) return true;
-    if (this.#memory === undefined || this.#queuedBytes < MAX_FRAME_BYTES) return false;
-    return this.#memory.usedBytes > CROWDED_FRACTION * this.#memory.limitBytes;
+    const { usedBytes, holder } = this.#memory;
+    return usedBytes >= MAX_FRAME_BYTES && holder.usedBytes > CROWDED_FRACTION * holder.limitBytes;
   }
 
   #takeFrame(): readonly TailEntry[] {
     const entries = this.#frames.shift() ?? [];
-    const bytes = estimateBytes(entries);
-    this.#memory?.release(bytes);
-    this.#queuedBytes -= bytes;
+    this.#memory.release(estimateBytes(entries));
     return entries;
   }
 

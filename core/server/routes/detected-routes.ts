@@ -80,12 +80,12 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       const pacer = new Pacer(services.clock, signal);
       const detector = new FieldDetector({ maxFields, onlyField, pacer, search: portableSearch });
       // The query has released its memory, but its lines are still in use.
-      const bytes = resultBytes(result);
-      services.responseMemory?.forceReserve(bytes);
+      const memory = services.responseMemory?.createReservation();
+      memory?.forceReserve(resultBytes(result));
       try {
         if (result.kind === "streams") await detector.add(result.streams);
       } finally {
-        services.responseMemory?.release(bytes);
+        memory?.close();
       }
       return { fields: detector.fields, warnings };
     });

@@ -3,7 +3,7 @@
  * that it uses. Work that can be divided, such as merging chunks, sizes its batches with
  * `limitToShare`. CLI commands have no budget, so they are not limited.
  */
-import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -16,7 +16,6 @@ export interface MemoryDeps {
 /** A reservation of this size waits, up to `MAX_WAIT_MS`, for the other holders to make room. */
 const LARGE_RESERVATION_BYTES = 1 << 20;
 const MAX_WAIT_MS = 2000;
-const POLL_MS = 100;
 
 /** Returns `wantedBytes`, or the given fraction of the compactor's memory if that is less. */
 export function limitToShare(
@@ -51,14 +50,15 @@ export async function withTaskMemory<T>(
  */
 export class TaskMemory {
   readonly #deps: MemoryDeps;
-  #reservedBytes = 0;
+  readonly #reservation: MemoryReservation | undefined;
 
   constructor(deps: MemoryDeps) {
     this.#deps = deps;
+    this.#reservation = deps.memory?.createReservation();
   }
 
   get reservedBytes(): number {
-    return this.#reservedBytes;
+    return this.#reservation?.usedBytes ?? 0;
   }
 
   /** Throws Unavailable, with `subject` in its message, if the bytes cannot fit. */
@@ -72,15 +72,15 @@ export class TaskMemory {
       );
     }
     // Reserving before the wait keeps the other holders from taking what becomes free.
-    memory.forceReserve(bytes);
-    this.#reservedBytes += bytes;
+    this.#reservation?.forceReserve(bytes);
     if (bytes < LARGE_RESERVATION_BYTES) return;
-    for (let waitedMs = 0; memory.availableBytes < 0 && waitedMs < MAX_WAIT_MS; waitedMs += POLL_MS)
-      await clock.sleep(POLL_MS);
+    await memory.waitQueue.wait(
+      { isReady: () => memory.availableBytes >= 0 },
+      { clock, ms: MAX_WAIT_MS },
+    );
   }
 
   releaseAll(): void {
-    this.#deps.memory?.release(this.#reservedBytes);
-    this.#reservedBytes = 0;
+    this.#reservation?.resize(0);
   }
 }

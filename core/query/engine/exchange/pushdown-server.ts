@@ -3,7 +3,7 @@
  * data and returns partial aggregates instead of lines. pushdown.ts is the querier's side.
  */
 
-import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -13,7 +13,7 @@ import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import { createLeafRuns, packResult } from "../operators/partial-aggregate.ts";
 import { decodeFragment, encodeMessage, MAX_PARTIAL_RESULT_BYTES } from "../plan/message.ts";
 import { planMetricScan } from "../plan/physical.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { QueryMemory } from "../runtime/query-memory.ts";
 import { aggregateSpans } from "../scan/aggregate-scan.ts";
 import type { PartialResultCache } from "../scan/partial-results.ts";
@@ -58,11 +58,11 @@ export async function aggregateWindows(
     streams.push({ stream, spans: clippedSpans.sort(byLow) });
     await pacer.step();
   }
-  const aggregate = async (memory?: MemoryReservation) => {
+  const aggregate = async (memory: MemoryReservation) => {
     const stats = newScanStats();
     const controller = new AbortController();
     const signal = deriveSignal(options.signal, controller.signal);
-    const leaves = createLeafRuns(plan, new Budget(maxMemoryBytes, memory));
+    const leaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
     const context = { stats, signal, search, clock, memory };
     try {
       await aggregateSpans(streams, plan, leaves, context, { workers, maxMemoryBytes, cache });
@@ -71,5 +71,5 @@ export async function aggregateWindows(
     }
     return encodeMessage(packResult(plan, leaves, stats));
   };
-  return await (options.memory?.run(aggregate, options.signal) ?? aggregate());
+  return await (options.memory?.run(aggregate, options.signal) ?? aggregate(unlimitedMemory()));
 }

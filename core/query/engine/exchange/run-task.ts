@@ -5,7 +5,7 @@
  * aggregates part of a log file.
  */
 
-import { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { MemoryHolder, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
@@ -21,7 +21,7 @@ import { openSpan, readBlockOrWarn } from "../../../storage/store/open-span.ts";
 import { runTextTask } from "../files/file-scanner.ts";
 import { aggregateBlocks, type PartialResult } from "../operators/partial-aggregate.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { BlockDecoder } from "../scan/block-decoder.ts";
 import { readInOrder } from "../scan/ordered-scan.ts";
@@ -62,7 +62,8 @@ const ALWAYS_COPIED_BYTES = 256 << 10;
 
 /** Runs a task on the current thread. The result includes the task's own scan statistics. */
 export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): Promise<TaskResult> {
-  const context = { ...deps, stats: newScanStats(), signal };
+  // The caller has reserved the memory for reading the chunks.
+  const context = { ...deps, stats: newScanStats(), signal, memory: unlimitedMemory() };
   if (task.kind === "text") return runTextTask(task, context);
   return task.kind === "metric" ? runMetricTask(task, context) : runFilterTask(task, context);
 }
@@ -77,15 +78,14 @@ async function runMetricTask(task: MetricTask, context: TaskContext): Promise<Pa
   const window: ScanWindow = { ...plan.scan, direction: "forward" };
   const decoder = new BlockDecoder(context, plan.literals);
   const spans = createTaskSpans(streams, window, decoder, context);
-  const reservation = claim && new MemoryReservation(claim);
+  const reservation = MemoryHolder.redeem(claim);
   try {
     const mayNeedMetadata = createMetadataNeedTest(plan.consumers, context.search);
     const blocks = readStreams(spans, window, decoder, mayNeedMetadata, context);
-    return await aggregateBlocks(blocks, plan, new Budget(maxMemoryBytes, reservation), context);
+    return await aggregateBlocks(blocks, plan, createBudget(maxMemoryBytes, reservation), context);
   } finally {
-    reservation?.close();
-    if (reservation !== undefined && reservation.peakBytes >= GC_THRESHOLD_BYTES)
-      context.collect?.();
+    reservation.close();
+    if (reservation.peakBytes >= GC_THRESHOLD_BYTES) context.collect?.();
   }
 }
 

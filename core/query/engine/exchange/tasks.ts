@@ -48,7 +48,7 @@ export interface MetricTask {
   /** The task's memory limit; 0 means unlimited. */
   readonly maxMemoryBytes: number;
   /** The query's reservation in the shared memory pool. */
-  readonly claim?: MemoryClaim;
+  readonly claim: MemoryClaim;
 }
 
 /** Runs a log query's pipeline over some spans and returns the matching rows. */

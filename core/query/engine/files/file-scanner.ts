@@ -14,10 +14,9 @@ import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
 import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
 import { aggregateBlocks, mergeResult } from "../operators/partial-aggregate.ts";
-import type { PipelineContext } from "../operators/pipeline.ts";
 import { hasName } from "../plan/label-usage.ts";
 import { type LogConsumer, type MetricScan, planLogScan } from "../plan/physical.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext, Scanner, ScanRequest, SequenceBlock } from "../runtime/context.ts";
 import {
   type FileStream,
@@ -215,7 +214,7 @@ async function* runTextTasks(
 }
 
 /** Parses one part of a file and aggregates its lines for a metric query. */
-export async function runTextTask(task: TextTask, context: PipelineContext): Promise<TextResult> {
+export async function runTextTask(task: TextTask, context: ScanContext): Promise<TextResult> {
   const { plan, stream, text, isMultiline } = task;
   // Detect per-line labels only if the query uses them, because detection doubles the cost of a
   // count.
@@ -229,8 +228,9 @@ export async function runTextTask(task: TextTask, context: PipelineContext): Pro
   const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
   const sorted = sortedByTime(block);
   const blocks = [{ stream, block: sorted }];
-  const budget = new Budget(task.maxMemoryBytes);
-  const result = await aggregateBlocks(blocks, plan, budget, { ...context, stats });
+  const result = await createBudget(task.maxMemoryBytes, context.memory).use((budget) =>
+    aggregateBlocks(blocks, plan, budget, { ...context, stats }),
+  );
   return {
     ...result,
     lines: block.rows,

@@ -6,6 +6,7 @@
  */
 
 import { compareText } from "../../../lib/bytes/text.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import type { LabelSet } from "../../../logql/stages/label-set.ts";
@@ -13,7 +14,6 @@ import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import type { Labels } from "../../../model/labels.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LogPlan } from "../plan/plan.ts";
-import type { Budget } from "../runtime/budget.ts";
 import { sortCooperatively } from "./cooperative-sort.ts";
 
 /** The estimated heap size of a string in a Set, apart from its characters. */
@@ -41,7 +41,7 @@ export function chooseScanOrder(stages: readonly ExtensionStage[], { direction, 
  * Returns a filter that passes only the first line with each combination of values of the named
  * labels. The estimated size of each remembered combination is charged to `budget`.
  */
-export function createDistinctFilter(names: readonly string[], budget?: Budget) {
+export function createDistinctFilter(names: readonly string[], budget?: MemoryReservation) {
   const seen = new Set<string>();
   return ({ labels }: Labelled): boolean => {
     const key = JSON.stringify(names.map((name) => labelValue(labels.labels, name)));

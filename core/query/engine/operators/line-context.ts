@@ -12,7 +12,7 @@ import type { Limits } from "../../../model/limits.ts";
 import type { QueryResult } from "../../../model/result.ts";
 import { msToNs, NS_PER_SECOND } from "../../../model/time.ts";
 import type { ContextRequest } from "../../../ports/query-service.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { groupLines } from "./group-by-stream.ts";
 import { estimateLineMemory, type OrderedLine, readOrderedLines } from "./ordered-rows.ts";
@@ -34,7 +34,7 @@ export async function readLineContext(
   context: QueryContext,
 ): Promise<QueryResult> {
   const { from, through } = searchRange(time, limits, context.clock.now());
-  const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+  const budget = createBudget(limits.maxQueryMemoryBytes, context.memory);
   const pipeline = new LinePipeline({ kind: "log", matchers, stages: [] }, context);
   /**
    * Reads up to `count` lines. A selector also matches streams with extra labels, so the last

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../../lib/labels/fingerprint.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -68,6 +69,7 @@ function generateCase(seed: number, { timestampCount }: { timestampCount: number
     search: portableSearch,
     clock,
     stats: newScanStats(),
+    memory: unlimitedMemory(),
   });
   return { entries, params, context, random };
 }

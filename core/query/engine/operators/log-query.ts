@@ -3,6 +3,7 @@
  * cursor, `interval` sampling, global stages such as `sort`, and the limit.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -13,7 +14,7 @@ import type { Position } from "../cursor.ts";
 import { planLogScan } from "../plan/physical.ts";
 import type { LogPlan } from "../plan/plan.ts";
 import { getSplitIndex } from "../plan/time-splits.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { applyGlobalStages, chooseScanOrder, createDistinctFilter } from "./global-stages.ts";
 import { readMatchesWithContext } from "./match-context.ts";
@@ -49,13 +50,13 @@ export class LogQuery {
   position: Position | undefined;
   /** Whether the limit left lines out. Known once all lines have been taken. */
   hasMore = false;
-  readonly budget: Budget;
+  readonly budget: MemoryReservation;
   readonly #plan: LogPlan;
   readonly #context: QueryContext;
   readonly #options: LogQueryOptions;
 
   constructor(plan: LogPlan, limits: Limits, context: QueryContext, options: LogQueryOptions = {}) {
-    this.budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+    this.budget = createBudget(limits.maxQueryMemoryBytes, context.memory);
     this.#plan = plan;
     this.#context = context;
     this.#options = options;

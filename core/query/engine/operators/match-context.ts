@@ -7,6 +7,7 @@
  * show. Rows are numbered in scan order, so a backward query swaps `before` and `after`.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/pipeline.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
@@ -19,7 +20,6 @@ import type { ContextSize, LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import type { Position } from "../cursor.ts";
 import type { LogPlan } from "../plan/plan.ts";
-import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext } from "../runtime/context.ts";
 import { estimateBatchMemory, lineAt, type OrderedLine } from "./ordered-rows.ts";
 import { LinePipeline } from "./pipeline.ts";
@@ -108,7 +108,7 @@ interface ContextOptions {
   readonly contextSize: ContextSize;
   /** If set, the matches after this position are ignored. */
   readonly lastMatch: Position | undefined;
-  readonly budget: Budget;
+  readonly budget: MemoryReservation;
 }
 
 interface StreamState {

@@ -4,8 +4,9 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Random } from "../../../sim/random.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import { mergeRuns, type Run } from "./merge.ts";
 
 /** The budget has room for only four of up to forty runs. */
@@ -62,7 +63,7 @@ test("mergeRuns() equals a stable sort, and under a limit holds few runs at a ti
     const inputs = generateSortedInputs(random, sign);
     const runs = inputs.map((items) => makeRun(items, RUN_BYTES, random));
     // A budget of 0 is unlimited.
-    const budget = new Budget(limit === Infinity ? 0 : BUDGET_BYTES);
+    const budget = createBudget(limit === Infinity ? 0 : BUDGET_BYTES, unlimitedMemory());
     const merged: Item[] = [];
     for await (const batch of mergeRuns(runs, { direction, limit, budget, size: () => 100 }))
       merged.push(...batch);

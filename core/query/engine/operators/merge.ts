@@ -4,9 +4,9 @@
  * both log lines and samples.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { Direction } from "../../../ports/query-service.ts";
-import type { Budget } from "../runtime/budget.ts";
 import type { Cutoff } from "../runtime/context.ts";
 import { Heap } from "./heap.ts";
 
@@ -41,7 +41,7 @@ export interface MergeOptions<T> {
   readonly limit?: number;
   /** Receives the timestamp of the last item within the limit, among those seen so far. */
   readonly cutoff?: Cutoff | undefined;
-  readonly budget?: Budget;
+  readonly budget?: MemoryReservation;
   readonly pacer?: Pacer;
 }
 
@@ -79,7 +79,7 @@ export async function* mergeRuns<T>(
 ): AsyncGenerator<readonly T[]> {
   const isForward = direction === "forward";
   const heap = new Heap<Cursor<T>>((a, b) => precedes(a, b, isForward));
-  const compactBytes = Math.min(COMPACT_BYTES, COMPACT_FRACTION * (budget?.maxBytes ?? Infinity));
+  const compactBytes = Math.min(COMPACT_BYTES, COMPACT_FRACTION * (budget?.limitBytes ?? Infinity));
   let order = 0;
   let openBytes = 0;
   let compactedBytes = 0;

@@ -4,6 +4,7 @@
  * about one block per stream. Equal timestamps are ordered by stream fingerprint, then by arrival.
  */
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import { hashText } from "../../../logql/stages/decode-text.ts";
@@ -16,7 +17,6 @@ import type { LineEntry } from "../../../ports/query-service.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { TENANT_ID } from "../multi-tenant.ts";
 import { scanMatchers } from "../plan/stream-matchers.ts";
-import type { Budget } from "../runtime/budget.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
@@ -43,7 +43,7 @@ export interface LinesInput {
   readonly pipeline: LinePipeline;
   readonly request: ScanRequest;
   readonly limit: number;
-  readonly budget: Budget;
+  readonly budget: MemoryReservation;
   readonly context: QueryContext;
 }
 
@@ -85,7 +85,7 @@ export function estimateBatchMemory(lines: readonly LineEntry[]): number {
 /** Reads all batches into one array, and charges the lines to the budget. */
 export async function collectLines<Line extends LineEntry>(
   batches: AsyncIterable<readonly Line[]>,
-  budget?: Budget,
+  budget?: MemoryReservation,
 ): Promise<Line[]> {
   const lines: Line[] = [];
   for await (const batch of batches) {
@@ -136,7 +136,7 @@ function createLineReader(
   return async (openRuns) => {
     if (first >= end) return undefined;
     if (limit > minShare) {
-      const share = budget.maxBytes / MEMORY_PER_BATCHED_LINE / openRuns;
+      const share = budget.limitBytes / MEMORY_PER_BATCHED_LINE / openRuns;
       limit = Math.min(limit, Math.ceil(Math.max(minShare, share)));
     }
     const passed = await pipeline.run(input, { first, end }, { limit, backward });

@@ -7,12 +7,12 @@
  * `rate` calls.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { addStats, type ScanStats } from "../../../model/stats.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import type { MetricFragment, MetricScan } from "../plan/physical.ts";
-import type { Budget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { SamplePipeline } from "./pipeline.ts";
 import { LeafRun } from "./range/leaf.ts";
@@ -34,7 +34,7 @@ export interface PartialResult {
 export async function aggregateBlocks(
   blocks: AsyncIterable<StreamBlock> | Iterable<StreamBlock>,
   plan: MetricScan,
-  budget: Budget,
+  budget: MemoryReservation,
   context: ScanContext,
 ): Promise<PartialResult> {
   const pacer = new Pacer(context.clock, context.signal);
@@ -65,7 +65,10 @@ export async function aggregateBlocks(
 }
 
 /** Creates the empty aggregation state of each leaf, and charges its growth to the budget. */
-export function createLeafRuns({ leaves, steps }: Omit<MetricFragment, "scan">, budget: Budget) {
+export function createLeafRuns(
+  { leaves, steps }: Omit<MetricFragment, "scan">,
+  budget: MemoryReservation,
+) {
   return leaves.map((leaf) => new LeafRun(leaf, steps, (bytes) => budget.reserve(bytes)));
 }
 

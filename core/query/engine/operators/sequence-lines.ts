@@ -4,12 +4,12 @@
  * pipe, so it is read once and forward, regardless of the query's direction.
  */
 import { rawText } from "../../../lib/bytes/raw-text.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { ContextSize } from "../../../ports/query-service.ts";
-import type { Budget } from "../runtime/budget.ts";
 import type { Sequence, SequenceBlock } from "../runtime/context.ts";
 import { ContextWindow } from "./match-context.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
@@ -171,7 +171,12 @@ async function* firstMatches(batches: Batches, limit: number, after: number): Ba
  * Returns the last `limit` matches with their context lines, using memory proportional to the
  * limit.
  */
-async function lastMatches(batches: Batches, limit: number, before: number, budget?: Budget) {
+async function lastMatches(
+  batches: Batches,
+  limit: number,
+  before: number,
+  budget?: MemoryReservation,
+) {
   const lines: OrderedLine[] = [];
   let matches = 0;
   let isTruncated = false;

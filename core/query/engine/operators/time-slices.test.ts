@@ -7,6 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { concatMatchedRows, MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import type { RunOptions } from "../../../logql/stages/pipeline.ts";
@@ -202,6 +203,7 @@ test("a query returns the same result in batches as over whole blocks", async ()
               search: portableSearch,
               clock,
               stats: newScanStats(),
+              memory: unlimitedMemory(),
             },
           );
         // Each reading advances this clock by a second, which forces the smallest batches.
@@ -237,7 +239,14 @@ test("a query can be aborted in the middle of a block", async () => {
     };
     const stats = newScanStats();
     const scanner = new MemoryScanner(lines, { blockRows: 20_000 });
-    const context = { scanner, search: portableSearch, clock, stats, signal: controller.signal };
+    const context = {
+      scanner,
+      search: portableSearch,
+      clock,
+      stats,
+      memory: unlimitedMemory(),
+      signal: controller.signal,
+    };
     const params = { ...PARAMS, limit: 100_000 };
     await assert.rejects(evaluate(parseQuery(query), params, context), /stopped/);
     assert.equal(yields, 5);

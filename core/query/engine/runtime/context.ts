@@ -17,11 +17,7 @@ export interface ScanContext {
   readonly search: ByteSearch;
   readonly clock: Clock;
   readonly stats: ScanStats;
-  /**
-   * The query's reservation in the shared memory pool. Without one, only the per-query limit
-   * applies.
-   */
-  readonly memory?: MemoryReservation | undefined;
+  readonly memory: MemoryReservation;
   /** When aborted, the query rejects with the signal's reason at the next block. */
   readonly signal?: AbortSignal | undefined;
   /**

@@ -84,7 +84,7 @@ test("a query larger than the pool is rejected with advice", async () => {
 
 test("a query that waits too long for memory gets a 429 with a retry delay", async () => {
   const { clock, pool, memory } = setUp();
-  pool.createReservation().reserve(50 * MB);
+  pool.createReservation("ordinary").reserve(50 * MB);
   const rejection = assert.rejects(
     memory.run(createGrowingQuery(clock, 40), neverAborted),
     (error) => {
@@ -103,7 +103,7 @@ test("a query that waits too long for memory gets a 429 with a retry delay", asy
 test("a query waits for the memory of background work instead of being called too large", async () => {
   const { clock, budget, memory } = setUp();
   const runQuery = (sizeMb: number) => memory.run(createGrowingQuery(clock, sizeMb), neverAborted);
-  const endBuild = await budget.holder("segment_builds").reserveForBackground(30 * MB, clock);
+  const build = await budget.holder("segment_builds").reserveForBackground(30 * MB, clock);
   const rejection = assert.rejects(runQuery(40), { status: 429 });
   for (let ms = 0; ms < 1100; ms++) await clock.advance(1);
   await rejection;
@@ -111,7 +111,7 @@ test("a query waits for the memory of background work instead of being called to
   const result = runQuery(40);
   const tooLarge = assert.rejects(runQuery(70), { status: 400 });
   for (let ms = 0; ms < 200; ms++) await clock.advance(1);
-  endBuild();
+  build.close();
   for (let ms = 0; ms < 200; ms++) await clock.advance(1);
   assert.equal(await result, 40);
   await tooLarge;
@@ -122,9 +122,9 @@ test("a backlog of segment builds pauses for a query that waits for memory", asy
   let finishedBuilds = 0;
   async function runBuilds() {
     for (; finishedBuilds < 10; finishedBuilds++) {
-      const endBuild = await budget.holder("segment_builds").reserveForBackground(50 * MB, clock);
+      const build = await budget.holder("segment_builds").reserveForBackground(50 * MB, clock);
       await clock.sleep(200);
-      endBuild();
+      build.close();
     }
   }
   const builds = runBuilds();
@@ -137,7 +137,7 @@ test("a backlog of segment builds pauses for a query that waits for memory", asy
 
 test("aborting a waiting query rejects it immediately", async () => {
   const { clock, pool, memory } = setUp();
-  pool.createReservation().reserve(50 * MB);
+  pool.createReservation("ordinary").reserve(50 * MB);
   const controller = new AbortController();
   const rejection = assert.rejects(
     memory.run(createGrowingQuery(clock, 40), controller.signal),
@@ -151,7 +151,7 @@ test("aborting a waiting query rejects it immediately", async () => {
 
 test("a small query is retried when competing queries have since released their memory", async () => {
   const { pool, memory } = setUp();
-  const other = pool.createReservation();
+  const other = pool.createReservation("ordinary");
   other.reserve(50 * MB);
   // The first attempt fails, because 50 + 20 MB exceed the pool. It then releases the competitor's
   // memory.

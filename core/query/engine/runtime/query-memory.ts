@@ -32,7 +32,6 @@ const MAX_OTHER_WORK_FRACTION = 1 / 4;
  * query is judged too large, and restarts wait.
  */
 const MIN_POOL_FRACTION = 1 / 4;
-const POLL_MS = 25;
 /**
  * Garbage is collected after a query that held at least this many bytes and this fraction of the
  * process's memory.
@@ -78,7 +77,7 @@ export class QueryMemory {
 
   /** Returns a reservation for small work that cannot restart. The caller must close it. */
   createReservation(): MemoryReservation {
-    return this.#deps.pool.createReservation();
+    return this.#deps.pool.createReservation("ordinary");
   }
 
   /** Runs `work` in its turn, and restarts it if other queries hold the memory that it needs. */
@@ -96,7 +95,7 @@ export class QueryMemory {
   }
 
   async #restart<T>(work: (reservation: MemoryReservation) => Promise<T>, signal: AbortSignal) {
-    const { clock, waitMs } = this.#deps;
+    const { pool, clock, waitMs } = this.#deps;
     const timeout = new AbortController();
     void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(WAIT_EXPIRED));
     const waiting = AbortSignal.any([signal, timeout.signal]);
@@ -104,8 +103,8 @@ export class QueryMemory {
       return await this.#priorityLock.run(async () => {
         for (let isFirst = true; ; isFirst = false) {
           // Priority over other queries is usually enough. If it was not, wait for all the memory.
-          const mustWait = () => (isFirst ? this.#isContended() : !this.#isPoolFree());
-          while (mustWait() && !waiting.aborted) await clock.sleep(POLL_MS, waiting);
+          const isReady = () => (isFirst ? !this.#isContended() : this.#isPoolFree());
+          await pool.waitQueue.wait({ isReady }, { clock, ms: Infinity, signal: waiting });
           waiting.throwIfAborted();
           const result = await this.#attempt(work, { hasPriority: true });
           if (result !== RETRY) return result;
@@ -134,7 +133,7 @@ export class QueryMemory {
     { hasPriority }: { hasPriority: boolean },
   ) {
     const { pool } = this.#deps;
-    const reservation = pool.createReservation({ hasPriority });
+    const reservation = pool.createReservation(hasPriority ? "priority" : "ordinary");
     let wasExhausted = false;
     try {
       return await work(reservation);
@@ -142,7 +141,7 @@ export class QueryMemory {
       if (!(error instanceof MemoryExhausted)) throw error;
       wasExhausted = true;
       reservation.close();
-      const wanted = Math.max(error.wanted, reservation.peakBytes);
+      const wanted = Math.max(error.wanted, Math.ceil(reservation.peakBytes));
       // Other queries may have finished since the failure, so a small query is judged too large
       // only if it had priority. A frontend's query needs less memory when it restarts.
       const isLarge = wanted > pool.limitBytes / 2 && pool.name !== "frontend";

@@ -287,24 +287,24 @@ async function* runTasks(
   const pacer = new Pacer(clock, signal);
   const fetchPartition = createTaskFetcher(stats);
   const run = async (partition: Partition, bytes: number) => {
-    memory?.reserve(bytes);
+    memory.reserve(bytes);
     const task: MetricTask = {
       kind: "metric",
       plan,
       streams: await fetchPartition(partition),
       lineBytes: partition.lineBytes,
       maxMemoryBytes,
-      ...(memory && { claim: memory.claim }),
+      claim: memory.claim,
     };
     const result = (await workers.run(task, signal)) as PartialResult;
-    memory?.release(bytes);
+    memory.release(bytes);
     return result;
   };
   const running: { readonly result: Promise<PartialResult>; readonly bytes: number }[] = [];
   for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.maxThreads })) {
     const spans = partition.ranges.flatMap((range) => range.spans);
     const bytes = spans.reduce((sum, { span }) => sum + worstCaseBytes(span), 0);
-    const limitBytes = memory?.limitBytes ?? Infinity;
+    const limitBytes = memory.limitBytes;
     if (bytes > TASK_MEMORY_FRACTION * limitBytes) {
       while (running.length > 0) yield await running.shift()!.result;
       yield await aggregateLargePartition(partition, plan, maxMemoryBytes, context);

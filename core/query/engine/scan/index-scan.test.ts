@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
@@ -40,7 +41,12 @@ test("a query with very many literals runs a bounded number of searches", async 
   // Twenty copies of this filter have 520 literals, which exceeds the limit per row group.
   const filter = `|~ "${words.join("|")}"`;
   const consumer = planLogScan(parseLogQuery(`{app="x"} ${filter.repeat(20)}`));
-  const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+  const context = {
+    search: portableSearch,
+    clock: new SimClock(0n),
+    stats: newScanStats(),
+    memory: unlimitedMemory(),
+  };
   await new IndexScan([consumer], [], context).run(targets);
   assert.ok(
     searches.total <= MAX_SEARCHES_PER_GROUP * targets.length,

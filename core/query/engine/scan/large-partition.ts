@@ -1,15 +1,9 @@
-/**
- * Aggregates a part of a metric query's input (a partition) that is too large to hand to a worker.
- * That happens when many chunks of a stream overlap in time, since they must be read together. A
- * worker would need them all in memory, whereas the ordered scan fetches them again as needed.
- */
-import { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { deriveStoredSpan, isFilling, type Span } from "../../../ports/log-source.ts";
 import { clipToRange, type Partition } from "../exchange/partition.ts";
 import { aggregateBlocks, type PartialResult } from "../operators/partial-aggregate.ts";
 import type { MetricScan } from "../plan/physical.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { readInOrder } from "./ordered-scan.ts";
 import { clipBlock, type OrderedSpan } from "./scan-order.ts";
@@ -34,12 +28,9 @@ export async function aggregateLargePartition(
     context,
   );
   // The partial result has its own reservation, because it is dropped once it has been merged.
-  const reservation = context.memory && new MemoryReservation(context.memory.claim);
-  try {
-    return await aggregateBlocks(blocks, plan, new Budget(maxMemoryBytes, reservation), context);
-  } finally {
-    reservation?.close();
-  }
+  return await createBudget(maxMemoryBytes, context.memory).use((budget) =>
+    aggregateBlocks(blocks, plan, budget, context),
+  );
 }
 
 /** Returns a span that has only the rows from `low` through `high`. */

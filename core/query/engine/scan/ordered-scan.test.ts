@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
 import { newScanStats } from "../../../model/stats.ts";
@@ -16,7 +17,7 @@ import { toBlockHandle } from "../../../storage/store/open-span.ts";
 import { readOrderedLines } from "../operators/ordered-rows.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { planLogScan } from "../plan/physical.ts";
-import { Budget } from "../runtime/budget.ts";
+import { createBudget } from "../runtime/budget.ts";
 import { blockOf } from "./memory-scanner.ts";
 import { FETCH_BOUNDS } from "./prefetch.ts";
 import { SourceScanner } from "./scanner.ts";
@@ -58,7 +59,12 @@ async function countFetches(
   const window = { from: 0n, through: BigInt(10 * CHUNKS), direction };
   const counts: number[] = [];
   const consumer = planLogScan(parseLogQuery(query));
-  const context = { search: portableSearch, clock: new SimClock(0n), stats: newScanStats() };
+  const context = {
+    search: portableSearch,
+    clock: new SimClock(0n),
+    stats: newScanStats(),
+    memory: unlimitedMemory(),
+  };
   for await (const _ of scanner.scan({ ...window, matchers: [], consumer }, context))
     counts.push(count);
   return counts;
@@ -122,12 +128,13 @@ async function readLines(streamSpans: StreamSpans[], direction: "forward" | "bac
     search: portableSearch,
     clock: new SimClock(0n),
     stats: newScanStats(),
+    memory: unlimitedMemory(),
   };
   const batches = readOrderedLines({
     pipeline: new LinePipeline(FILTERED.log, context),
     request: { matchers: [], from: 0n, through: 100n, direction, consumer: FILTERED },
     limit: Infinity,
-    budget: new Budget(0),
+    budget: createBudget(0, unlimitedMemory()),
     context,
   });
   const lines: string[] = [];

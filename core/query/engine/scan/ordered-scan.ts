@@ -87,12 +87,12 @@ export async function* readInOrder(
 ): AsyncGenerator<ScannedBlock> {
   const scan = new OrderedScan(request, context, options);
   const listBytes = QUEUED_SPAN_BYTES * queue.length;
-  context.memory?.reserve(listBytes);
+  context.memory.reserve(listBytes);
   try {
     yield* request.byStream ? scan.readByStream(queue.splice(0)) : scan.readByTime(queue);
   } finally {
     scan.close();
-    context.memory?.release(listBytes);
+    context.memory.release(listBytes);
   }
 }
 
@@ -125,7 +125,7 @@ class OrderedScan {
     this.#options = options;
     this.#pacer = new Pacer(clock, signal);
     this.#prefetcher = new Prefetcher(this.#fetchOrder, options.fetch ?? FETCH_BOUNDS, memory);
-    const unloadBytes = UNLOAD_FRACTION * (memory?.limitBytes ?? Infinity);
+    const unloadBytes = UNLOAD_FRACTION * memory.limitBytes;
     const maxOpenBytes = request.cutoff ? Math.min(DRAIN_BYTES, unloadBytes) : unloadBytes;
     this.#reader = new StreamReader(request, this.#prefetcher, context, maxOpenBytes);
   }

@@ -23,7 +23,7 @@ function createSpans(count: number, bytes: number) {
 test("prefetching is charged to the shared pool and shrinks when memory is scarce", async () => {
   const { spans, opened } = createSpans(20, 4 * MB);
   const pool = new MemoryBudget(64 * MB).holder("queries");
-  const reservation = pool.createReservation();
+  const reservation = pool.createReservation("ordinary");
   const prefetcher = new Prefetcher(spans, FETCH_BOUNDS, reservation);
   await prefetcher.take(spans[0]!);
   // Prefetching stops at half of the pool (8 spans of 4 MB), below the per-scan limit of 48 MB.
@@ -37,7 +37,7 @@ test("prefetching is charged to the shared pool and shrinks when memory is scarc
 test("taking a span that does not fit in the pool throws MemoryExhausted", async () => {
   const { spans } = createSpans(2, 16 * MB);
   const pool = new MemoryBudget(64 * MB).holder("queries");
-  pool.createReservation().reserve(48 * MB);
-  const prefetcher = new Prefetcher(spans, FETCH_BOUNDS, pool.createReservation());
+  pool.createReservation("ordinary").reserve(48 * MB);
+  const prefetcher = new Prefetcher(spans, FETCH_BOUNDS, pool.createReservation("ordinary"));
   await assert.rejects(prefetcher.take(spans[0]!), MemoryExhausted);
 });

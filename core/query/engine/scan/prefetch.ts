@@ -52,7 +52,7 @@ export function worstCaseBytes({ kind, bytes }: Span): number {
 export class Prefetcher {
   readonly #spans: readonly Span[];
   readonly #bounds: FetchBounds;
-  readonly #memory: MemoryReservation | undefined;
+  readonly #memory: MemoryReservation;
   readonly #pending = new Map<Span, PendingFetch>();
   readonly #taken = new Set<Span>();
   /** Set by `expectEarlyEnd`. */
@@ -69,10 +69,10 @@ export class Prefetcher {
    * `spans` must be in roughly the order in which they will be taken. The caller may append to the
    * array later.
    */
-  constructor(spans: readonly Span[], bounds = FETCH_BOUNDS, memory?: MemoryReservation) {
+  constructor(spans: readonly Span[], bounds: FetchBounds, memory: MemoryReservation) {
     this.#spans = spans;
     this.#bounds = bounds;
-    this.#memory = memory;
+    this.#memory = memory.child();
   }
 
   /**
@@ -99,18 +99,18 @@ export class Prefetcher {
     } finally {
       this.#pending.delete(span);
       this.#pendingBytes -= pending.bytes;
-      this.#memory?.release(pending.reservedBytes);
+      this.#memory.release(pending.reservedBytes);
     }
   }
 
   /** Releases the memory of the spans that were prefetched but never taken. */
   close(): void {
-    for (const { reservedBytes } of this.#pending.values()) this.#memory?.release(reservedBytes);
+    this.#memory.close();
     this.#pending.clear();
   }
 
   #openNow(span: Span): PendingFetch {
-    this.#memory?.reserve(worstCaseBytes(span));
+    this.#memory.reserve(worstCaseBytes(span));
     return this.#open(span);
   }
 
@@ -131,8 +131,7 @@ export class Prefetcher {
       // Remote spans arrive in batches, so a large guess would delay the spans that are needed.
       const isGuess = requiredBytes !== undefined && !isRequired;
       if (isGuess && span.kind === "remote" && this.#pendingBytes > this.#takenBytes) return;
-      if (span.bytes > 0 && this.#memory?.tryReserveOptional(worstCaseBytes(span)) === false)
-        return;
+      if (span.bytes > 0 && !this.#memory.tryReserveOptional(worstCaseBytes(span))) return;
       this.#open(span);
     }
   }
@@ -162,7 +161,7 @@ export class Prefetcher {
     if (this.#pending.get(span) !== pending || span.kind !== "stored") return;
     const actualBytes = Math.max(span.heldBytes(), openSpanBytes(span, handles));
     const surplusBytes = Math.max(0, pending.reservedBytes - actualBytes);
-    this.#memory?.release(surplusBytes);
+    this.#memory.release(surplusBytes);
     pending.reservedBytes -= surplusBytes;
     this.#pendingBytes += actualBytes - pending.bytes;
     pending.bytes = actualBytes;

@@ -122,14 +122,14 @@ export class SourceScanner implements Scanner {
   ): Promise<SourceSpan[]> {
     // The list lives until the scan ends, which aborts its signal.
     let reservedBytes = 0;
-    signal.addEventListener("abort", () => memory?.release(reservedBytes), { once: true });
+    signal.addEventListener("abort", () => memory.release(reservedBytes), { once: true });
     const reserve = (bytes: number) => {
       signal.throwIfAborted();
-      memory?.reserve(bytes);
+      memory.reserve(bytes);
       reservedBytes += bytes;
     };
     const release = (bytes: number) => {
-      if (!signal.aborted) memory?.release(bytes);
+      if (!signal.aborted) memory.release(bytes);
       reservedBytes -= bytes;
     };
     const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, reserve, release };

@@ -83,7 +83,7 @@ export class StreamReader {
     if (progress.pending.length === pendingBefore) return;
     const symbolBytes = handles.reduce((max, handle) => Math.max(max, handle.symbolBytes ?? 0), 0);
     const bytes = SPAN_OVERHEAD_BYTES + symbolBytes + openSpanBytes(span, handles);
-    this.#context.memory?.reserve(bytes);
+    this.#context.memory.reserve(bytes);
     this.#openBytes += bytes;
     // Only a stored chunk whose blocks are still encoded can be unloaded and fetched again.
     const canRefetch = span.kind === "stored" && !handles[0]!.isDecoded;
@@ -125,11 +125,11 @@ export class StreamReader {
   }
 
   close(): void {
-    this.#context.memory?.release(this.#openBytes);
+    this.#context.memory.release(this.#openBytes);
   }
 
   #isTooLarge(progress: StreamProgress): boolean {
-    const maxBytes = MAX_STREAM_FRACTION * (this.#context.memory?.limitBytes ?? Infinity);
+    const maxBytes = MAX_STREAM_FRACTION * this.#context.memory.limitBytes;
     if (this.#openBytes <= maxBytes) return false;
     let bytes = this.#mergeBytes.get(progress) ?? 0;
     for (const span of new Set(progress.pending.map(({ span }) => span)))
@@ -146,8 +146,8 @@ export class StreamReader {
       .filter(({ span }) => this.#encodedSpans.has(span))
       .reduce((sum, { handle }) => sum + handle.bytes, 0);
     const addedBytes = bytes - (this.#mergeBytes.get(progress) ?? 0);
-    if (addedBytes > 0) this.#context.memory?.reserve(addedBytes);
-    else this.#context.memory?.release(-addedBytes);
+    if (addedBytes > 0) this.#context.memory.reserve(addedBytes);
+    else this.#context.memory.release(-addedBytes);
     this.#openBytes += addedBytes;
     if (bytes > 0) this.#mergeBytes.set(progress, bytes);
     else this.#mergeBytes.delete(progress);
@@ -157,7 +157,7 @@ export class StreamReader {
     const bytes = this.#openSpans.get(span)?.bytes ?? 0;
     this.#openSpans.delete(span);
     this.#openBytes -= bytes;
-    this.#context.memory?.release(bytes);
+    this.#context.memory.release(bytes);
   }
 
   /**

@@ -1,6 +1,7 @@
 /** Runs one random query over malformed lines on the engine and on the reference implementation. */
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { compareText } from "../../../lib/bytes/text.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { PipelineError } from "../../../logql/stages/pipeline-error.ts";
 import { evaluate as rowOf } from "../../../logql/stages/testing/reference.ts";
@@ -117,7 +118,13 @@ async function runEngine(
   scanner: MemoryScanner,
 ): Promise<ResultRows> {
   try {
-    const context = { scanner, search: portableSearch, clock: CLOCK, stats: newScanStats() };
+    const context = {
+      scanner,
+      search: portableSearch,
+      clock: CLOCK,
+      stats: newScanStats(),
+      memory: unlimitedMemory(),
+    };
     return flattenResult(await evaluate(expr, params, context));
   } catch (error) {
     if (error instanceof PipelineError || error instanceof MatchError) return undefined;

@@ -3,6 +3,7 @@
  * crash, and so is a query that does not round-trip through the printer.
  */
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { compileMatcher, matchesAll } from "../../../lib/labels/matcher.ts";
 import { blockOf, streamOf } from "../../../logql/stages/testing/blocks.ts";
@@ -41,6 +42,7 @@ export async function runFuzzCase(seed: number, index: number): Promise<FuzzOutc
       search: portableSearch,
       clock: CLOCK,
       stats: newScanStats(),
+      memory: unlimitedMemory(),
     });
     return { text, kind: "answered" };
   } catch (error) {

@@ -15,6 +15,7 @@ import {
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { xxhash64 } from "../../../lib/bytes/xxhash64.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import type { Expr, RangeAggregation } from "../../../logql/syntax/ast.ts";
@@ -175,7 +176,13 @@ function createQueryContext(
     getCallTenant(call),
     sources.map(createSourceRestrictor(request, call, deps)),
   );
-  return { ...deps, scanner, stats: newScanStats(), signal: call.signal };
+  return {
+    ...deps,
+    scanner,
+    stats: newScanStats(),
+    memory: unlimitedMemory(),
+    signal: call.signal,
+  };
 }
 
 /**

@@ -6,7 +6,6 @@ import { toRpcFailure } from "../../../cluster/rpc/status.ts";
 import { decodeProto } from "../../../ingest/codec/decode-proto.ts";
 import { sharedLabelCache } from "../../../ingest/codec/label-cache.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
-import { MemoryExhausted } from "../../../model/errors.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 
@@ -26,12 +25,12 @@ export function servePusher(
     [path]: {
       unary: async (bytes, call) => {
         const reservedBytes = COPIES_PER_PUSH * bytes.length;
-        // A push is always admitted if no other is in progress, so that a large one is not rejected
-        // forever.
-        if (memory.usedBytes > 0 && reservedBytes > memory.availableBytes)
-          throw toRpcFailure(new MemoryExhausted(reservedBytes));
-        memory.forceReserve(reservedBytes);
+        const reservation = memory.createReservation();
         try {
+          // A push is always admitted if no other is in progress, so that a large one is not
+          // rejected forever.
+          if (memory.usedBytes === 0) reservation.forceReserve(reservedBytes);
+          else reservation.reserve(reservedBytes);
           const streams = decodeProto(bytes).map(({ labelText, rows }) => {
             const labelSet = sharedLabelCache.get(labelText);
             return { labels: labelSet.labels, labelText: labelSet.text, rows };
@@ -41,7 +40,7 @@ export function servePusher(
         } catch (error) {
           throw toRpcFailure(error);
         } finally {
-          memory.release(reservedBytes);
+          reservation.close();
         }
       },
     },

@@ -12,6 +12,7 @@ import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -85,7 +86,13 @@ export async function narrowByIndex(
   const consumer = planLogScan(expr);
   if (!consumer.hasFilter) return streams;
   const targets = listSpans([streams]);
-  const index = new IndexScan([consumer], [], { clock, search, signal, stats: newScanStats() });
+  const index = new IndexScan([consumer], [], {
+    clock,
+    search,
+    signal,
+    stats: newScanStats(),
+    memory: unlimitedMemory(),
+  });
   await index.run(targets, { low: from, high: through - 1n });
   const narrowed = new Map<StreamId, Span[]>();
   for (const { stream, span } of targets)

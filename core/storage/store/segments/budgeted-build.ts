@@ -3,7 +3,7 @@
  * memory limit. A build's memory is estimated from the weight of its chunks, which is roughly their
  * uncompressed size in KiB (see `chunkWeight`).
  */
-import type { MemoryHolder } from "../../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { chunkWeight, type StartBuild } from "./build.ts";
 
@@ -27,9 +27,9 @@ export function withMemoryBudget(
     Math.min(MAX_GROUP_BYTES, GROUP_BYTES_PER_WEIGHT * weight) + BYTES_PER_WEIGHT * weight;
   return (expectedKb) => {
     const build = startBuild(expectedKb);
-    let reserving: Promise<() => void> | undefined;
+    let reserving: Promise<MemoryReservation> | undefined;
     let weight = 0;
-    const release = () => void reserving?.then((releaseMemory) => releaseMemory());
+    const release = () => void reserving?.then((reservation) => reservation.close());
     return {
       async add(inputs) {
         reserving ??= memory.reserveForBackground(estimateBytes(expectedKb), clock);

@@ -5,7 +5,11 @@
  * later builds any missing segments.
  */
 
-import type { MemoryHolder } from "../../../lib/concurrency/memory-budget.ts";
+import {
+  type MemoryHolder,
+  type MemoryReservation,
+  unlimitedMemory,
+} from "../../../lib/concurrency/memory-budget.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { chunkInObject } from "../../chunk/object.ts";
 import { parsedLinesBytes } from "../../segment/line-parser.ts";
@@ -65,12 +69,13 @@ export class SegmentWriter {
   readonly #smallSegments = new Map<string, number>();
   readonly #queued = new Set<Batch>();
   #queue: Promise<void> = Promise.resolve();
-  #bufferedBytes = 0;
+  readonly #buffer: MemoryReservation;
   #pendingChunks = 0;
   #droppedChunks = 0;
 
   constructor(options: WriterOptions) {
     this.#options = options;
+    this.#buffer = options.buildMemory?.createReservation() ?? unlimitedMemory();
     this.startBuild = options.startBuild;
   }
 
@@ -92,7 +97,7 @@ export class SegmentWriter {
   async add({ tenant, fingerprint, ref, labels, object, parsed = [] }: StoredChunk): Promise<void> {
     if (!this.#options.inBackground) {
       if (this.#pendingChunks >= MAX_PENDING_CHUNKS) await this.drain();
-      else if (this.#bufferedBytes + object.length > BUFFER_BYTES) await this.#queue;
+      else if (this.#buffer.usedBytes + object.length > BUFFER_BYTES) await this.#queue;
     }
     if (this.#pendingChunks >= MAX_PENDING_CHUNKS) {
       this.#droppedChunks++;
@@ -109,7 +114,7 @@ export class SegmentWriter {
     const id = chunkId({ fingerprint, ref });
     if (batch.chunks.has(id)) return;
     const size = parsed.reduce((sum, lines) => sum + parsedLinesBytes(lines), object.length);
-    const fits = this.#bufferedBytes + size <= this.#maxBufferedBytes();
+    const fits = this.#buffer.usedBytes + size <= this.#maxBufferedBytes();
     const content = fits ? { bytes: new Uint8Array(chunkInObject(object)), parsed } : undefined;
     const bufferedBytes = fits ? size : 0;
     this.#openBatches.set(prefix, batch);
@@ -185,15 +190,12 @@ export class SegmentWriter {
 
   /** Chunks may stay buffered for minutes, so they leave most of the memory to builds and queries. */
   #maxBufferedBytes(): number {
-    const limitBytes = this.#options.buildMemory?.limitBytes ?? Number.POSITIVE_INFINITY;
-    return Math.min(BUFFER_BYTES, limitBytes / 4);
+    return Math.min(BUFFER_BYTES, this.#buffer.limitBytes / 4);
   }
 
   #adjustPending(chunks: number, bytes: number): void {
     this.#pendingChunks += chunks;
-    this.#bufferedBytes += bytes;
-    if (bytes > 0) this.#options.buildMemory?.forceReserve(bytes);
-    else this.#options.buildMemory?.release(-bytes);
+    this.#buffer.forceReserve(bytes);
     this.#options.meter.gauge("lokits_segment_pending_chunks", this.#pendingChunks);
   }
 }

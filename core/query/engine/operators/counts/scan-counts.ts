@@ -3,6 +3,7 @@
  * and is the fallback for those that cannot be counted as metric queries.
  */
 
+import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
 import { labelValue } from "../../../../lib/labels/labels.ts";
 import { lineLevel } from "../../../../lib/log-format/line-level.ts";
 import { SOURCES_GROUPING } from "../../../../logql/stages/label-set-cache.ts";
@@ -21,7 +22,7 @@ import type {
 } from "../../../../ports/counts.ts";
 import { planLogScan } from "../../plan/physical.ts";
 import type { LogPlan } from "../../plan/plan.ts";
-import { Budget } from "../../runtime/budget.ts";
+import { createBudget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { LogQuery } from "../log-query.ts";
 import { LinePipeline } from "../pipeline.ts";
@@ -39,7 +40,7 @@ export function scanCounts(
   limits: Limits,
   context: QueryContext,
 ): Promise<Counts> {
-  const budget = new Budget(limits.maxQueryMemoryBytes, context.memory);
+  const budget = createBudget(limits.maxQueryMemoryBytes, context.memory);
   const read: ReadRows = (output) => readRows(plan, output, limits, context);
   switch (request.kind) {
     case "top_values":
@@ -82,7 +83,7 @@ async function* readRows(
 async function countValues(
   read: ReadRows,
   { field, limit }: { field: string; limit: number },
-  budget: Budget,
+  budget: MemoryReservation,
 ): Promise<TopValues> {
   const tally = new ValueTally(budget);
   for await (const rows of read(groupingForLabels([field]))) {
@@ -97,7 +98,7 @@ async function countValues(
 async function countLevels(
   read: ReadRows,
   { by, stepMs }: { by: string; stepMs: number },
-  budget: Budget,
+  budget: MemoryReservation,
 ): Promise<LineCounts> {
   const tally = new LevelTally(budget, stepMs);
   // This stays true only if every line has a `detected_level` label.
@@ -114,7 +115,7 @@ async function countLevels(
   return { storedLevels, series: tally.result() };
 }
 
-async function countFields(read: ReadRows, budget: Budget): Promise<FieldCounts> {
+async function countFields(read: ReadRows, budget: MemoryReservation): Promise<FieldCounts> {
   const tally = new FieldTally(budget);
   for await (const rows of read(SOURCES_GROUPING)) {
     // Consecutive rows usually have the same fields, and are added together.

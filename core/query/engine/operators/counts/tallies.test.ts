@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBudget } from "../../../../lib/concurrency/memory-budget.ts";
-import { Budget } from "../../runtime/budget.ts";
+import { createBudget } from "../../runtime/budget.ts";
 import { ValueTally } from "./tallies.ts";
 
 const MB = 1 << 20;
@@ -11,9 +11,13 @@ const UNIQUE_VALUES = 100_000;
 for (const competitor of ["the query's scan", "another holder"]) {
   test(`top values finish if ${competitor} takes most of the memory after the start`, () => {
     const memory = new MemoryBudget(8 * MB);
-    const reservation = memory.holder("queries").createReservation();
-    const tally = new ValueTally(new Budget(0, reservation));
-    if (competitor === "another holder") memory.holder("untracked").forceReserve(5 * MB);
+    const reservation = memory.holder("queries").createReservation("ordinary");
+    const tally = new ValueTally(createBudget(0, reservation));
+    if (competitor === "another holder")
+      memory
+        .holder("untracked")
+        .createReservation()
+        .forceReserve(5 * MB);
     else reservation.reserve(5 * MB);
     for (let index = 0; index < UNIQUE_VALUES; index++) {
       tally.add("frequent");

@@ -3,6 +3,7 @@
  * Each tally has a bound on its memory, and builds its route's result.
  */
 import { compareText } from "../../../../lib/bytes/text.ts";
+import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
 import { DistinctCount } from "../../../../lib/text/distinct-count.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
@@ -13,7 +14,6 @@ import {
   type TopValues,
   type ValueCount,
 } from "../../../../ports/counts.ts";
-import type { Budget } from "../../runtime/budget.ts";
 import { Heap } from "../heap.ts";
 
 /** The maximum number of fields that `field_counts` reports. */
@@ -37,7 +37,7 @@ export function byFrequency(a: ValueCount, b: ValueCount): number {
  * Frequent values survive, and the number of distinct values is estimated.
  */
 export class ValueTally {
-  readonly #budget: Budget;
+  readonly #budget: MemoryReservation;
   readonly #counts = new Map<string, number>();
   /** The evicted values. `result` adds the others. */
   readonly #distinct = new DistinctCount();
@@ -46,7 +46,7 @@ export class ValueTally {
   /** The most lines that one value can have lost to evictions. */
   #maxError = 0;
 
-  constructor(budget: Budget) {
+  constructor(budget: MemoryReservation) {
     this.#budget = budget;
   }
 
@@ -102,11 +102,11 @@ export class ValueTally {
 
 /** Counts the lines that have each field. */
 export class FieldTally {
-  readonly #budget: Budget;
+  readonly #budget: MemoryReservation;
   readonly #fields = new Map<string, { lines: number; sources: Set<string> }>();
   #lines = 0;
 
-  constructor(budget: Budget) {
+  constructor(budget: MemoryReservation) {
     this.#budget = budget;
   }
 
@@ -141,14 +141,14 @@ export class FieldTally {
 
 /** Counts lines by time step, level and the value of one label. */
 export class LevelTally {
-  readonly #budget: Budget;
+  readonly #budget: MemoryReservation;
   readonly #stepMs: number;
   readonly #series = new Map<
     string,
     { value: string; level: string; steps: Map<number, number> }
   >();
 
-  constructor(budget: Budget, stepMs: number) {
+  constructor(budget: MemoryReservation, stepMs: number) {
     this.#budget = budget;
     this.#stepMs = stepMs;
   }

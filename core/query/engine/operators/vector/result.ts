@@ -1,12 +1,12 @@
 /** Builds the result of a metric query from its finished range aggregations. */
 import { compareText } from "../../../../lib/bytes/text.ts";
+import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { compareLabels } from "../../../../lib/labels/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../../../model/result.ts";
 import { addWarning } from "../../../../model/stats.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import { stepTimeMs } from "../../plan/steps.ts";
-import type { Budget } from "../../runtime/budget.ts";
 import type { QueryContext } from "../../runtime/context.ts";
 import { sortCooperatively } from "../cooperative-sort.ts";
 import { createSeriesLimitError } from "../range/series-limit.ts";
@@ -14,7 +14,7 @@ import { type EvaluationContext, evaluateNode } from "./evaluate-node.ts";
 import { type Series, seriesBytes } from "./series.ts";
 
 interface ResultOptions {
-  readonly budget: Budget;
+  readonly budget: MemoryReservation;
   readonly context: Pick<QueryContext, "partialSeries" | "stats">;
   readonly pacer: Pacer;
 }

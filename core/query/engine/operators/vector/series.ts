@@ -5,10 +5,10 @@
  */
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
+import type { MemoryReservation } from "../../../../lib/concurrency/memory-budget.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { printLabels } from "../../../../lib/labels/labels.ts";
 import type { Labels } from "../../../../model/labels.ts";
-import type { Budget } from "../../runtime/budget.ts";
 
 export interface Series {
   readonly labels: Labels;
@@ -30,7 +30,7 @@ export type SeriesBatches = AsyncIterable<readonly Series[]>;
 
 export interface VectorContext {
   readonly stepCount: number;
-  readonly budget: Budget;
+  readonly budget: MemoryReservation;
   readonly pacer: Pacer;
 }
 
@@ -70,7 +70,10 @@ export async function* mapSeries(
 }
 
 /** Materializes the input and charges it to the budget. */
-export async function collectSeries(input: SeriesBatches, budget: Budget): Promise<Series[]> {
+export async function collectSeries(
+  input: SeriesBatches,
+  budget: MemoryReservation,
+): Promise<Series[]> {
   const all: Series[] = [];
   for await (const batch of input) {
     budget.reserve(batch.reduce((sum, series) => sum + seriesBytes(series), 0));
