@@ -30,7 +30,7 @@ async function start(): Promise<void> {
   if (thread === undefined || thread.isMainThread) {
     process.exitCode = await run(process.argv.slice(2));
   } else if (thread.workerData?.entry === "select") {
-    (await import("./cli/query/select-thread.ts")).serveSelectTasks();
+    (await import("./query/files/select-thread.ts")).serveSelectTasks();
   } else if (thread.workerData?.role === "background") {
     await import("./background-thread.ts");
   } else {

@@ -3,6 +3,8 @@
  * variables match those of logcli, Loki's CLI.
  */
 import type { ArgsDef } from "citty";
+import { type Flags, UsageError } from "../terminal/flags.ts";
+import type { ClientOptions } from "./client.ts";
 
 export const CLIENT_ARGS: ArgsDef = {
   addr: { type: "string", description: "Server URL (LOKI_ADDR)", valueHint: "URL" },
@@ -132,3 +134,33 @@ export const GLOBAL_ARGS: ArgsDef = {
   cpuprofile: { type: "string", description: "Not supported; use bun --cpu-prof" },
   memprofile: { type: "string", description: "Not supported; use bun --heap-prof" },
 };
+
+export function parseClientOptions(flags: Flags): ClientOptions {
+  return {
+    address: flags.text("addr"),
+    tenant: flags.text("org-id"),
+    queryTags: flags.text("query-tags"),
+    authHeader: flags.text("auth-header"),
+    username: flags.text("username"),
+    password: flags.text("password"),
+    bearerToken: flags.text("bearer-token"),
+    bearerTokenFile: flags.text("bearer-token-file"),
+    caFile: flags.text("ca-cert"),
+    certFile: flags.text("cert"),
+    keyFile: flags.text("key"),
+    proxyUrl: flags.text("proxy-url"),
+    bypassesCache: flags.isEnabled("nocache"),
+    skipsTlsVerification: flags.isEnabled("tls-skip-verify"),
+    usesEnvironmentProxy: flags.isEnabled("envproxy"),
+    retries: flags.integer("retries"),
+    minBackoffSeconds: flags.integer("min-backoff"),
+    maxBackoffSeconds: flags.integer("max-backoff"),
+    headers: Object.fromEntries(flags.list("header").map(parseHeaderFlag)),
+  };
+}
+
+function parseHeaderFlag(header: string): [name: string, value: string] {
+  const colon = header.indexOf(":");
+  if (colon <= 0) throw new UsageError(`--header has no colon, want "Name: value"`);
+  return [header.slice(0, colon).trim(), header.slice(colon + 1).trim()];
+}

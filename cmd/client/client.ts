@@ -11,7 +11,7 @@ import type { Transport } from "../../core/lib/net/transport.ts";
 import { fetchWithTransport } from "../platform/network.ts";
 import { resolveProxy } from "../platform/proxy.ts";
 import { VERSION } from "../platform/version.ts";
-import { type Flags, UsageError } from "../terminal/flags.ts";
+import { UsageError } from "../terminal/flags.ts";
 import { logToStderr } from "../terminal/stderr-log.ts";
 import { describeConnectionError, readResponseJson } from "./response.ts";
 
@@ -32,37 +32,63 @@ export function withParams(path: string, params: URLSearchParams): string {
   return sorted.size === 0 ? path : `${path}?${sorted}`;
 }
 
+/** How to reach a server. Errors name the flag that corresponds to an option. */
+export interface ClientOptions {
+  readonly address?: string | undefined;
+  readonly tenant?: string | undefined;
+  readonly queryTags?: string | undefined;
+  readonly authHeader?: string | undefined;
+  readonly username?: string | undefined;
+  readonly password?: string | undefined;
+  readonly bearerToken?: string | undefined;
+  readonly bearerTokenFile?: string | undefined;
+  readonly caFile?: string | undefined;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
+  readonly proxyUrl?: string | undefined;
+  readonly bypassesCache?: boolean | undefined;
+  readonly skipsTlsVerification?: boolean | undefined;
+  readonly usesEnvironmentProxy?: boolean | undefined;
+  readonly retries?: number | undefined;
+  readonly minBackoffSeconds?: number | undefined;
+  readonly maxBackoffSeconds?: number | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
 export class Client {
   readonly baseUrl: string;
   readonly transport: Transport;
   readonly retries: number;
-  readonly #flags: Flags;
+  readonly #options: ClientOptions;
   readonly #failurePrefix: FailurePrefix;
   /** Cancels every request of this client. */
   readonly #signal: AbortSignal | undefined;
   readonly #backoff: Backoff;
 
-  /** Throws UsageError if flags conflict or name unreadable files. */
-  constructor(flags: Flags, failure: FailurePrefix = "Error doing request", signal?: AbortSignal) {
-    this.baseUrl = parseBaseUrl(flags.text("addr") ?? DEFAULT_ADDR);
-    this.transport = createTransport(flags);
-    this.retries = flags.integer("retries") ?? 0;
-    const seconds = (name: string) => flags.integer(name) ?? 0;
-    const minSeconds = Math.max(0.5, seconds("min-backoff"));
+  /** Throws UsageError if options conflict or name unreadable files. */
+  constructor(
+    options: ClientOptions,
+    failure: FailurePrefix = "Error doing request",
+    signal?: AbortSignal,
+  ) {
+    this.baseUrl = parseBaseUrl(options.address ?? DEFAULT_ADDR);
+    this.transport = createTransport(options);
+    this.retries = options.retries ?? 0;
+    const minSeconds = Math.max(0.5, options.minBackoffSeconds ?? 0);
     this.#backoff = {
       minMs: 1000 * minSeconds,
-      maxMs: 1000 * Math.max(minSeconds, seconds("max-backoff")),
+      maxMs: 1000 * Math.max(minSeconds, options.maxBackoffSeconds ?? 0),
     };
-    this.#flags = flags;
+    this.#options = options;
     this.#failurePrefix = failure;
     this.#signal = signal;
-    // Report invalid header flags now instead of at the first request.
-    buildHeaders(flags);
+    // Report invalid headers now instead of at the first request.
+    buildHeaders(options);
   }
 
   /** Headers are rebuilt for each request, because the token file may have changed. */
   get headers(): Readonly<Record<string, string>> {
-    return buildHeaders(this.#flags);
+    return buildHeaders(this.#options);
   }
 
   /**
@@ -94,7 +120,7 @@ export class Client {
       const retriesLeft = this.retries - attempt;
       const outcome = await this.#attempt(path, init, retriesLeft);
       if (outcome instanceof Response) return outcome;
-      this.#signal?.throwIfAborted();
+      (init.signal ?? this.#signal)?.throwIfAborted();
       if (retriesLeft <= 0 || outcome.isPermanent) throw outcome.error;
       logToStderr(outcome.error.message);
       const waitMs = backoffMs(this.#backoff, attempt + 1);
@@ -207,22 +233,18 @@ function connectionError(method: string, url: string, error: unknown): Error {
 // Builds request headers: tenant, query tags, authorization, user agent and `--header` values.
 
 /** Throws UsageError for an invalid header. The message omits the value, which may be a secret. */
-function buildHeaders(flags: Flags): Record<string, string> {
-  const org = flags.text("org-id");
-  const tags = flags.text("query-tags");
+function buildHeaders(options: ClientOptions): Record<string, string> {
+  const org = options.tenant;
+  const tags = options.queryTags;
   const headers: Record<string, string> = {
     "User-Agent": `lokits/${VERSION}`,
     ...(org !== undefined && { "X-Scope-OrgID": org }),
     ...(tags !== undefined && { "X-Query-Tags": tags }),
-    ...(flags.isEnabled("nocache") && { "Cache-Control": "no-cache" }),
+    ...(options.bypassesCache && { "Cache-Control": "no-cache" }),
+    ...options.headers,
   };
-  for (const header of flags.list("header")) {
-    const colon = header.indexOf(":");
-    if (colon <= 0) throw new UsageError(`--header has no colon, want "Name: value"`);
-    headers[header.slice(0, colon).trim()] = header.slice(colon + 1).trim();
-  }
-  const auth = buildAuthorization(flags);
-  if (auth !== undefined) headers[flags.text("auth-header") ?? "Authorization"] = auth;
+  const auth = buildAuthorization(options);
+  if (auth !== undefined) headers[options.authHeader ?? "Authorization"] = auth;
   for (const [name, value] of Object.entries(headers)) assertHeader(name, value);
   return headers;
 }
@@ -236,11 +258,11 @@ function assertHeader(name: string, value: string): void {
     throw new UsageError(`the value of header ${name} contains invalid characters`);
 }
 
-function buildAuthorization(flags: Flags): string | undefined {
-  const user = flags.text("username");
-  const password = flags.text("password");
-  const token = flags.text("bearer-token");
-  const file = flags.text("bearer-token-file");
+function buildAuthorization(options: ClientOptions): string | undefined {
+  const user = options.username;
+  const password = options.password;
+  const token = options.bearerToken;
+  const file = options.bearerTokenFile;
   const hasUser = user !== undefined || password !== undefined;
   if (hasUser && (token !== undefined || file !== undefined)) {
     throw new UsageError(
@@ -256,7 +278,7 @@ function buildAuthorization(flags: Flags): string | undefined {
   if (user !== undefined && password !== undefined) return encodeBasicAuth(user, password);
   if (token !== undefined) return `Bearer ${token}`;
   if (file !== undefined) return `Bearer ${readOptionFile("bearer-token-file", file).trim()}`;
-  return readUrlCredentials(flags.text("addr"));
+  return readUrlCredentials(options.address);
 }
 
 /** Reads credentials from `http://user:password@host`, as curl does. */
@@ -275,21 +297,21 @@ function encodeBasicAuth(user: string, password: string): string {
 // TLS certificates and the proxy of the client's connections.
 
 /** Throws UsageError for an unreadable or invalid certificate file, or an invalid proxy URL. */
-function createTransport(flags: Flags): Transport {
+function createTransport(options: ClientOptions): Transport {
   const tls = {
-    ...loadCaCertificate(flags),
-    ...loadClientCertificate(flags),
-    ...readSkipVerify(flags),
+    ...loadCaCertificate(options),
+    ...loadClientCertificate(options),
+    ...readSkipVerify(options),
   };
-  const proxy = chooseProxy(flags);
+  const proxy = chooseProxy(options);
   return {
     ...(Object.keys(tls).length > 0 && { tls }),
     ...(proxy !== undefined && { proxy }),
   };
 }
 
-function loadCaCertificate(flags: Flags): { ca?: string } {
-  const file = flags.text("ca-cert");
+function loadCaCertificate(options: ClientOptions): { ca?: string } {
+  const file = options.caFile;
   if (file === undefined) return {};
   const ca = readOptionFile("ca-cert", file);
   if (!/-----BEGIN [A-Z ]*CERTIFICATE-----/.test(ca))
@@ -298,9 +320,9 @@ function loadCaCertificate(flags: Flags): { ca?: string } {
   return { ca };
 }
 
-function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
-  const certFile = flags.text("cert");
-  const keyFile = flags.text("key");
+function loadClientCertificate(options: ClientOptions): { cert?: string; key?: string } {
+  const certFile = options.certFile;
+  const keyFile = options.keyFile;
   if (certFile === undefined && keyFile === undefined) return {};
   if (certFile === undefined || keyFile === undefined)
     throw new UsageError("--cert and --key must be used together");
@@ -313,8 +335,8 @@ function loadClientCertificate(flags: Flags): { cert?: string; key?: string } {
   return { cert, key };
 }
 
-function readSkipVerify(flags: Flags): { rejectUnauthorized?: boolean } {
-  return flags.isEnabled("tls-skip-verify") ? { rejectUnauthorized: false } : {};
+function readSkipVerify(options: ClientOptions): { rejectUnauthorized?: boolean } {
+  return options.skipsTlsVerification ? { rejectUnauthorized: false } : {};
 }
 
 /**
@@ -332,18 +354,18 @@ function validateTls(options: { ca?: string; cert?: string; key?: string }, prob
   }
 }
 
-function chooseProxy(flags: Flags): string | undefined {
+function chooseProxy(options: ClientOptions): string | undefined {
   const { env } = process;
-  const url = new URL(flags.text("addr") ?? "http://localhost");
+  const url = new URL(options.address ?? "http://localhost");
   const envProxy = resolveProxy(url, env);
-  const flagProxy = flags.text("proxy-url");
+  const flagProxy = options.proxyUrl;
   if (flagProxy !== undefined) {
     // The message omits the URL, which may contain a password.
     if (!/^https?:\/\//.test(flagProxy) || !URL.canParse(flagProxy))
       throw new UsageError("--proxy-url is not a valid URL, want http://host:port");
     return flagProxy;
   }
-  return flags.isEnabled("envproxy") ? envProxy : undefined;
+  return options.usesEnvironmentProxy ? envProxy : undefined;
 }
 
 /** Reads the file given by a flag such as `--ca-cert`. Throws UsageError if it is unreadable. */

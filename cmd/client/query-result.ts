@@ -93,3 +93,20 @@ function parseSampleValue(text: string): number {
   if (text === "-Inf") return Number.NEGATIVE_INFINITY;
   return Number(text);
 }
+
+/** The `stats` object in Loki's JSON query response. */
+export interface QueryStatsJson {
+  readonly summary: StatsByName;
+  readonly querier: { readonly store: StoreStatsJson };
+  readonly ingester: StatsByName & { readonly store: StoreStatsJson };
+  readonly cache: Readonly<Record<string, StatsByName | undefined>>;
+}
+
+export type StatsByName = Readonly<Record<string, number>>;
+
+export interface StoreStatsJson {
+  readonly totalChunksRef: number;
+  readonly totalChunksDownloaded: number;
+  readonly chunksDownloadTime: number;
+  readonly chunk: StatsByName;
+}

@@ -61,6 +61,18 @@ test("openFiles() accepts plain text or LogQL, and rereads files for each query"
   });
 });
 
+test("openFiles() looks through colour codes and container prefixes, as the CLI does", async () => {
+  await inFolder(async (folder) => {
+    const count = async (line: string, query: string) => {
+      writeFileSync(join(folder, "app.log"), `${line}\n`);
+      return (await Array.fromAsync(library.openFiles(folder).lines(query))).length;
+    };
+    assert.equal(await count("\x1b[31merror\x1b[0m: disk full", "error: disk"), 1);
+    const wrapped = '2026-12-18T10:00:00.000000000Z stdout F {"user":"ann"}';
+    assert.equal(await count(wrapped, '| json | user="ann"'), 1);
+  });
+});
+
 test("openServer() sends its options and ignores the CLI's environment variables", async () => {
   process.env["LOKI_BEARER_TOKEN"] = "of somebody else";
   try {

@@ -1,47 +1,58 @@
 /**
  * Implements the public JavaScript API (`import { openBucket } from "lokits"`), which types.d.ts
- * documents. Options are converted to CLI flags, so that the library shares the code of `lokits
- * query`.
+ * documents. Variables such as LOKI_BEARER_TOKEN are ignored, since they may be meant for another
+ * server.
  */
 
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import type { TimeContext } from "../../core/analysis/logfile/time-expression.ts";
 import type { Labels } from "../../core/model/labels.ts";
 import type { QueryResult } from "../../core/model/result.ts";
-import { openBucketForQueries } from "../cli/query/bucket.ts";
-import { queryInputFiles } from "../cli/query/file-query.ts";
-import { searchToLogql } from "../cli/query/grep-to-logql.ts";
-import { openFiles as openPlainFiles, parseLabelFlag } from "../cli/query/input-files.ts";
-import { buildUserQuery, parseQueryFlags } from "../cli/query/query-args.ts";
-import { queryServer } from "../cli/query/server.ts";
-import { isMetric, type QueryResponse, type UserQuery } from "../cli/query/user-query.ts";
-import type { Flags } from "../terminal/flags.ts";
+import { createFileLabel } from "../query/files/file-label.ts";
+import { queryInputFiles } from "../query/files/file-query.ts";
+import { planFileSearch } from "../query/files/file-search.ts";
+import { openFiles as openPlainFiles } from "../query/files/input-files.ts";
+import { openRemoteSource, type RemoteLocation } from "../query/remote-source.ts";
+import {
+  buildUnlimitedQuery,
+  type QueryResponse,
+  type QueryRunner,
+  type UserQuery,
+} from "../query/user-query.ts";
+import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
+import { UsageError } from "../terminal/flags.ts";
+import { parseDuration, parseTime, parseTimeRange } from "../terminal/time-flags.ts";
+import { localZone } from "../terminal/timezone.ts";
 import type * as Api from "./types.d.ts";
 import type { Line, Series, Time, WindowOptions } from "./types.d.ts";
-
-const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
-
-type RunQuery = (userQuery: UserQuery) => Promise<QueryResponse>;
 
 export async function openBucket(
   address: string,
   { tenant, configFile, onWarning }: Api.BucketOptions = {},
 ): Promise<Api.Logs> {
-  const sourceFlags = { store: address, "org-id": tenant, "config.file": configFile };
-  return createLogs(sourceFlags, await openBucketForQueries(toFlags(sourceFlags)), { onWarning });
+  const { runQuery } = await openRemoteSource({
+    kind: "bucket",
+    store: toText(address),
+    config: toText(configFile),
+    tenant: toText(tenant),
+  });
+  return createLogs(runQuery, onWarning);
 }
 
 export function openServer(url: string, options: Api.ServerOptions = {}): Api.Logs {
   const { tenant, username, password, bearerToken, headers = {}, onWarning } = options;
-  const sourceFlags = {
-    addr: url,
-    "org-id": tenant,
-    username,
-    password,
-    "bearer-token": bearerToken,
-    header: Object.entries(headers).map(([name, value]) => `${name}: ${value}`),
-    quiet: true,
+  const location: RemoteLocation = {
+    kind: "server",
+    address: toText(url),
+    tenant: toText(tenant),
+    username: toText(username),
+    password: toText(password),
+    bearerToken: toText(bearerToken),
+    headers: Object.fromEntries(
+      Object.entries(headers).map(([name, value]) => [name.trim(), String(value).trim()]),
+    ),
   };
-  const flags = toFlags(sourceFlags);
-  return createLogs(sourceFlags, (userQuery) => queryServer(userQuery, flags), { onWarning });
+  return createLogs(async (query) => (await openRemoteSource(location)).runQuery(query), onWarning);
 }
 
 export function openFiles(
@@ -53,50 +64,29 @@ export function openFiles(
   // An empty list would read standard input, which belongs to the host application.
   if (names.length === 0) throw new Error("openFiles() needs at least one file, folder or glob");
   const readOptions = {
-    labels: Object.entries(labels).map(([name, value]) => parseLabelFlag(`${name}=${value}`)),
+    labels: Object.entries(labels).map(([name, value]) => createFileLabel(name, String(value))),
     zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
     layout: timeFormat,
     isMultiline: multiline === true,
     onReadError: onWarning,
     onNote: () => {},
   };
-  const runQuery: RunQuery = async (request) => {
-    // Plain text becomes a line filter on a selector that matches every file.
-    const text = searchToLogql(request.text, '{filename=~".+"}', DEFAULT_SEARCH);
+  const runQuery: QueryRunner = async (request) => {
+    const { readMode, adapt } = planFileSearch(request);
     // Reopen the files for each query, because they may have grown or been rotated.
-    const files = await openPlainFiles(names, { ...readOptions, isMetricQuery: isMetric(text) });
-    return await queryInputFiles({ ...request, text }, files, { ...readOptions, numbered: false });
+    const files = await openPlainFiles(names, { ...readOptions, ...readMode });
+    return await queryInputFiles(adapt(files), files, { ...readOptions, numbered: false });
   };
-  return createLogs({}, runQuery, { onWarning, isFileSearch: true });
+  return createLogs(runQuery, onWarning);
 }
 
-function createLogs(
-  sourceFlags: Options,
-  runQuery: RunQuery,
-  {
-    onWarning = warn,
-    isFileSearch = false,
-  }: { onWarning?: Api.CommonOptions["onWarning"]; isFileSearch?: boolean },
-): Api.Logs {
-  const execute = (text: string, options: Options) =>
-    runQuery(
-      buildUserQuery(toFlags({ ...sourceFlags, ...options }), {
-        text,
-        // A query still becomes instant if the `now` option is set.
-        instant: false,
-        isFileSearch,
-      }),
-    );
+function createLogs(runQuery: QueryRunner, onWarning: OnWarning = warn): Api.Logs {
   return {
-    async *lines(query, { limit = 0, direction = "forward", ...window } = {}) {
-      // The direction becomes the flag --forward or --backward.
-      const options = { limit: String(limit), [direction]: true, ...windowOptions(window) };
-      yield* extractLines(await execute(query, options), onWarning);
+    async *lines(query, options = {}) {
+      yield* extractLines(await runQuery(buildLogQuery(query, options)), onWarning);
     },
-    series: async (query, { step, at, ...window } = {}) => {
-      const options = { step, now: formatTimeOption(at), ...windowOptions(window) };
-      return extractSeries(await execute(query, options), onWarning);
-    },
+    series: async (query, options = {}) =>
+      extractSeries(await runQuery(buildMetricQuery(query, options)), onWarning),
   };
 }
 
@@ -104,30 +94,45 @@ function warn(text: string): void {
   console.error(`lokits: ${text}`);
 }
 
-// Converts library options to command-line flags.
+// Converts the library's options to queries. Invalid options throw the errors of `lokits query`.
 
-/** Option values by flag name; undefined if unset. */
-type Options = Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
-
-/**
- * Throws UsageError for invalid options. Variables such as LOKI_BEARER_TOKEN are ignored, since
- * they may be meant for another server.
- */
-function toFlags(options: Options): Flags {
-  const argv = Object.entries(options).flatMap(([name, value]) => {
-    if (typeof value === "boolean") return value ? [`--${name}`] : [];
-    return [value ?? []].flat().map((text) => `--${name}=${text}`);
-  });
-  // The empty object replaces the environment variables.
-  return parseQueryFlags(argv, {});
+function buildLogQuery(
+  text: string,
+  { limit = 0, direction = "forward", ...window }: Api.LinesOptions,
+): UserQuery {
+  const maxLines = Number(limit);
+  if (!Number.isInteger(maxLines) || maxLines < 0)
+    throw new UsageError(`--limit is "${limit}", want a whole number of at least 0`);
+  if (direction !== "forward" && direction !== "backward")
+    throw new UsageError(`direction is "${direction}", want forward or backward`);
+  return { ...buildQuery(text, window), direction, limit: maxLines || Number.POSITIVE_INFINITY };
 }
 
-function windowOptions({ from, to, since }: WindowOptions): Options {
-  return { from: formatTimeOption(from), to: formatTimeOption(to), since };
+function buildMetricQuery(text: string, options: Api.SeriesOptions): UserQuery {
+  const step = toText(options.step);
+  const at = toText(options.at);
+  return {
+    ...buildQuery(text, options),
+    // With a limit, a query that only the server can parse is not assumed to return lines.
+    limit: 30,
+    step: step === undefined ? undefined : parseDuration("step", step),
+    instantTime: at === undefined ? undefined : parseTime("now", at, getTimeContext()),
+  };
 }
 
-function formatTimeOption(time: Time | undefined): string | undefined {
-  return time instanceof Date ? time.toISOString() : time;
+function buildQuery(text: string, { from, to, since }: WindowOptions): UserQuery {
+  const range = { from: toText(from), to: toText(to), since: toText(since) };
+  const window = parseTimeRange(range, getTimeContext());
+  return { ...buildUnlimitedQuery(expandAngleSelectors(text), window), categorize: false };
+}
+
+function getTimeContext(): TimeContext {
+  return { zone: localZone(), now: systemClock.now(), prefersPast: true };
+}
+
+/** An empty option counts as unset, since options often come from environment variables. */
+function toText(value: Time | undefined): string | undefined {
+  return value instanceof Date ? value.toISOString() : String(value ?? "") || undefined;
 }
 
 // Converts query responses to the library's public types.

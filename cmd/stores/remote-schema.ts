@@ -6,8 +6,19 @@
 import { readFile } from "node:fs/promises";
 import { replaceSchemaConfig } from "../../core/config/replace-schema-config.ts";
 import { literalTenant, SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { type Flags, UsageError } from "../terminal/flags.ts";
+import { UsageError } from "../terminal/flags.ts";
 import { resolveStores } from "./open-buckets.ts";
+
+export interface BucketLocation {
+  readonly store: string | undefined;
+  /** The path of Loki's configuration file. */
+  readonly config: string | undefined;
+  /** May be undefined if the bucket has only one tenant. */
+  readonly tenant: string | undefined;
+  readonly hasRemoteSchema?: boolean;
+  /** The store that holds the remote schema; by default the first. */
+  readonly schemaStore?: string | undefined;
+}
 
 /**
  * Returns a function that reads a configuration file and replaces its `schema_config` with the one
@@ -15,29 +26,25 @@ import { resolveStores } from "./open-buckets.ts";
  * no schema.
  */
 export async function createRemoteSchemaConfigReader(
-  flags: Flags,
-  location: { readonly store: string | undefined; readonly config: string | undefined },
+  location: BucketLocation,
 ): Promise<((path: string) => Promise<string>) | undefined> {
-  if (!flags.isEnabled("remote-schema")) return undefined;
+  if (!location.hasRemoteSchema) return undefined;
   if (location.config === undefined)
     throw new UsageError("--remote-schema needs --config.file; --store alone finds its schema");
-  const schema = await fetchRemoteSchema(flags, location);
+  const schema = await fetchRemoteSchema(location);
   return async (path) => replaceSchemaConfig(await readFile(path, "utf8"), schema);
 }
 
-async function fetchRemoteSchema(
-  flags: Flags,
-  location: { readonly store: string | undefined; readonly config: string | undefined },
-): Promise<string> {
+async function fetchRemoteSchema(location: BucketLocation): Promise<string> {
   const { stores } = await resolveStores(location);
-  const name = flags.text("schema-store");
+  const name = location.schemaStore;
   const store =
     name === undefined ? stores[0] : stores.find((candidate) => candidate.name.startsWith(name));
   if (store === undefined) {
     const names = stores.map((candidate) => candidate.name).join(", ");
     throw new UsageError(`--schema-store is "${name}", want one of ${names}`);
   }
-  const org = flags.text("org-id");
+  const org = location.tenant;
   const tenant = org === undefined ? SINGLE_TENANT : literalTenant(org);
   const keys = [`${tenant}-schemaconfig.yaml`, "schemaconfig.yaml"];
   for (const key of keys) {

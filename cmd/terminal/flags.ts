@@ -216,8 +216,3 @@ function getDefault(def: ArgsDef[string] | undefined): string | undefined {
     ? def.default
     : undefined;
 }
-
-/** Adds --quiet, for internal follow-up queries. */
-export function withQuiet(flags: Flags): Flags {
-  return { ...flags, isEnabled: (name) => name === "quiet" || flags.isEnabled(name) };
-}

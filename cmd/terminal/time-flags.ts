@@ -15,20 +15,21 @@ export interface Window {
   readonly end: bigint | undefined;
 }
 
-/**
- * Reads the time range from the flags. `--since` counts back from the end, and is ignored if
- * `--from` is set.
- */
 export function parseTimeRangeFlags(flags: Flags, now: bigint): Window {
-  const to = flags.text("to");
-  const from = flags.text("from");
-  const since = flags.text("since");
-  const context = { zone: resolveTimezone(flags), now, prefersPast: true };
+  const range = { from: flags.text("from"), to: flags.text("to"), since: flags.text("since") };
+  return parseTimeRange(range, { zone: resolveTimezone(flags), now, prefersPast: true });
+}
+
+/** `since` counts back from the end, and is ignored if `from` is set. */
+export function parseTimeRange(
+  { from, to, since }: Readonly<Record<"from" | "to" | "since", string | undefined>>,
+  context: TimeContext,
+): Window {
   const end =
     to === undefined ? undefined : parseTime("to", to, { ...context, prefersPast: false });
   if (from !== undefined) return { start: parseTime("from", from, context), end };
   if (since !== undefined) {
-    const resolvedEnd = end ?? now;
+    const resolvedEnd = end ?? context.now;
     return { start: resolvedEnd - parseDuration("since", since), end: resolvedEnd };
   }
   return { start: undefined, end };

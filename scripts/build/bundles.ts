@@ -16,12 +16,7 @@ const BUN_BUILD_OPTIONS = { target: "bun", format: "cjs", bytecode: true } as co
 const NODE_20_POLYFILL =
   "Promise.withResolvers??=function(){const all={};all.promise=new this((resolve,reject)=>Object.assign(all,{resolve,reject}));return all};";
 
-const NOT_IN_QUERY_BUNDLE = [
-  "./bucket.ts",
-  "./bucket-api.ts",
-  "./cli/help/help.ts",
-  "./background-thread.ts",
-];
+const NOT_IN_QUERY_BUNDLE = ["./bucket/bucket.ts", "./cli/help/help.ts", "./background-thread.ts"];
 
 let cachedUiPlugin: Promise<BunPlugin> | undefined;
 

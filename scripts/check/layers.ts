@@ -20,7 +20,7 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/ingest": "codec ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",
   "core/server": "auth telemetry < http < routes grpc settings lifecycle",
-  cmd: "platform < terminal ui < stores client < server < agent edge < cli < library",
+  cmd: "platform < terminal ui < stores client < server < agent edge query < cli library",
 };
 
 const VISIBLE_TO_ADAPTERS = ["core/model/", "core/ports/", "core/lib/", "core/storage/objstore/"];

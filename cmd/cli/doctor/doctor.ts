@@ -8,6 +8,7 @@ import { nsToMs } from "../../../core/model/time.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
+  parseClientOptions,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { programState } from "../../platform/program-state.ts";
@@ -103,7 +104,7 @@ async function startChecks(
     throw new UsageError("--addr cannot be combined with server flags or --loki-version");
   }
   const { Client } = await import("../../client/client.ts");
-  return checkRunningServer(new Client(flags), options);
+  return checkRunningServer(new Client(parseClientOptions(flags)), options);
 }
 
 /** Separates doctor's flags from the server's. Both kinds may have a single dash. */

@@ -19,6 +19,8 @@ import {
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
+import { openFiles } from "../../query/files/input-files.ts";
+import { describeGuessedTimes } from "../../query/files/timestamp-notes.ts";
 import { DistinctEntries } from "../../stores/import/distinct-entries.ts";
 import {
   type Batch,
@@ -33,9 +35,12 @@ import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { openFiles, parseLabelFlag } from "../query/input-files.ts";
-import { MULTILINE_ARG, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
-import { describeGuessedTimes } from "../query/timestamp-notes.ts";
+import {
+  MULTILINE_ARG,
+  parseLabelFlag,
+  TIME_FIELD_ARG,
+  TIME_FORMAT_ARG,
+} from "../query/query-flags.ts";
 import { ServerSink } from "./server-sink.ts";
 
 const args: ArgsDef = {

@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Block, Entry, StreamId } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { Client } from "../../client/client.ts";
+import { parseClientOptions } from "../../client/client-flags.ts";
 import { entryAt } from "../../stores/import/blocks.ts";
 import type { DistinctEntries } from "../../stores/import/distinct-entries.ts";
 import type { Batch } from "../../stores/import/line-reader.ts";
@@ -74,7 +75,7 @@ class PushWriter implements SortedWriter {
 
   constructor(flags: Flags) {
     this.#metadataFallback = new MetadataFallback({ isExport: flags.isEnabled("from-json") });
-    this.#client = new Client(flags);
+    this.#client = new Client(parseClientOptions(flags));
     this.#progress = new Progress("send", { quiet: flags.isEnabled("quiet") });
     // An explicit --retries leaves all retrying to the client.
     this.#rateLimitRetries = flags.text("retries") === undefined ? RATE_LIMIT_RETRIES : 0;

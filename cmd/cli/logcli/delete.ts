@@ -4,6 +4,7 @@
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { printSeconds } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
+import { parseClientOptions } from "../../client/client-flags.ts";
 import { getListField, readResponseJson } from "../../client/response.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
@@ -144,7 +145,7 @@ async function printOutcome(
 }
 
 async function send(flags: Flags, method: string, params: URLSearchParams): Promise<Response> {
-  const client = new Client(flags);
+  const client = new Client(parseClientOptions(flags));
   if (!flags.isEnabled("quiet")) client.logRequest(PATH, params);
   return await client.send(withParams(PATH, params), { method }).catch((error: Error) => {
     if (error.message.includes("404 page not found"))

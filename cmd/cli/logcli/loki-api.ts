@@ -4,7 +4,6 @@
  */
 
 import type { ArgsDef } from "citty";
-import { Client } from "../../client/client.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
@@ -12,6 +11,7 @@ import {
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { buildWindowParams, openRemoteSource } from "../../query/remote-source.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import {
   type Flags,
@@ -20,8 +20,13 @@ import {
   rejectExtraArgs,
   UsageError,
 } from "../../terminal/flags.ts";
-import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
-import { OUTPUT_ARG, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import {
+  OUTPUT_ARG,
+  parseRemoteLocation,
+  STORE_ARGS,
+  TIME_RANGE_ARGS,
+} from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 
 export interface LokiApi {
@@ -57,39 +62,22 @@ export function parseApiFlags(
  * Opens the bucket given by --store or --config.file, or else a client for the server. Query parse
  * errors get a syntax hint.
  */
-export async function openApi(flags: Flags, signal?: AbortSignal): Promise<LokiApi> {
+export async function openApi(flags: Flags): Promise<LokiApi> {
   if (flags.isEnabled("stdin"))
     throw new UsageError("--stdin is not supported here, only by query");
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  const isLocal = store !== undefined || config !== undefined;
-  const api = isLocal
-    ? await (await import("./bucket-api.ts")).openBucketApi(flags, { store, config }, signal)
-    : createServerApi(flags, signal);
+  const source = await openRemoteSource(parseRemoteLocation(flags), {
+    quiet: flags.isEnabled("quiet"),
+  });
+  const range = await buildWindowParams(source, parseTimeRangeFlags(flags, runtime.clock.now()));
   const get: LokiApi["get"] = async (path, params) => {
     try {
-      return await api.get(path, params);
+      return await source.get(path, params);
     } catch (error) {
       const queries = ["query", "match", "match[]"].flatMap((name) => params.getAll(name));
       throw withSyntaxHint(error, ...queries);
     }
   };
-  return { ...api, get };
-}
-
-function createServerApi(flags: Flags, signal?: AbortSignal): LokiApi {
-  const client = new Client(flags, "Error doing request", signal);
-  return {
-    get: async (path, params) => {
-      if (!flags.isEnabled("quiet")) client.logRequest(path, params);
-      return await client.get(path, params);
-    },
-    timeRangeParams: () => {
-      const now = runtime.clock.now();
-      const { start, end } = defaultToLastHour(parseTimeRangeFlags(flags, now), now);
-      return new URLSearchParams({ start: String(start), end: String(end) });
-    },
-  };
+  return { get, timeRangeParams: () => new URLSearchParams(range) };
 }
 
 /** Prints the warnings of a response, which mean that results may be incomplete. */

@@ -10,29 +10,22 @@ import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import type { ByteStream, LogFile } from "../../../core/ports/log-file.ts";
+import { explainEmptyResult } from "../../query/empty-result.ts";
+import { describeFileError, expandPaths } from "../../query/files/expand-paths.ts";
+import { findFileBlindSpot } from "../../query/files/file-gate-check.ts";
+import { queryInputFiles } from "../../query/files/file-query.ts";
+import { ALL_FILES, planFileSearch } from "../../query/files/file-search.ts";
+import type { InputFile } from "../../query/files/input-file.ts";
+import { type NamedLog, openResolvedFiles } from "../../query/files/input-files.ts";
+import { describeGuessedTimes, describeMissingTimes } from "../../query/files/timestamp-notes.ts";
+import { adaptToWrappedLogs } from "../../query/files/wrapped-query.ts";
+import { getLooksLikeRegexWarning, NO_GREP_OPTIONS } from "../../query/grep-to-logql.ts";
+import { readFileLines } from "../../query/read-lines.ts";
+import { parseSearchInput, translateForFiles } from "../../query/search-syntax.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { explainEmptyResult } from "../query/empty-result.ts";
-import { describeFileError, expandPaths } from "../query/expand-paths.ts";
-import { findFileBlindSpot } from "../query/file-gate-check.ts";
-import { queryInputFiles } from "../query/file-query.ts";
-import {
-  buildColourAwareFilters,
-  getLooksLikeRegexWarning,
-  isPlainSearch,
-  searchToLogql,
-} from "../query/grep-to-logql.ts";
-import type { InputFile } from "../query/input-file.ts";
-import { type NamedLog, openResolvedFiles } from "../query/input-files.ts";
-import { parseSearchInput, translateForFiles } from "../query/search-syntax.ts";
-import { describeGuessedTimes, describeMissingTimes } from "../query/timestamp-notes.ts";
-import { adaptToWrappedLogs } from "../query/wrapped-query.ts";
-import { readFileLines } from "../summary/read-lines.ts";
 import type { LogSource } from "./source.ts";
-
-const ALL_FILES = '{filename=~".+"}';
-const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };
 
 /** Creates the source for the paths on the command line. Throws if one of them cannot be opened. */
 export async function openFileSource(flags: Flags): Promise<LogSource> {
@@ -75,10 +68,8 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
       return {
         translateSearch: async (text) => translateForFiles(parseSearchInput(text)),
         runQuery(query) {
-          const text = isPlainSearch(query.text, DEFAULT_SEARCH)
-            ? `${ALL_FILES} ${buildColourAwareFilters(query.text, DEFAULT_SEARCH)}`
-            : adaptToWrappedLogs(searchToLogql(query.text, ALL_FILES, DEFAULT_SEARCH), inputs);
-          if (getLooksLikeRegexWarning(query.text, DEFAULT_SEARCH) !== undefined)
+          const { text } = planFileSearch(query).adapt(files);
+          if (getLooksLikeRegexWarning(query.text, NO_GREP_OPTIONS) !== undefined)
             addWarning(
               'the query was taken as literal text; a regular expression is written {} |~ "…"',
             );
@@ -94,12 +85,10 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
         },
         async explainEmpty(request) {
           if (inputs.length === 0) return "there are no files";
-          const query = {
+          const { userQuery: query, isPlainText: isTextSearch } = planFileSearch({
             ...request,
-            text: searchToLogql(request.text, ALL_FILES, DEFAULT_SEARCH),
             signal,
-          };
-          const isTextSearch = isPlainSearch(request.text, DEFAULT_SEARCH);
+          });
           // A blind spot is a reason why an empty result proves nothing. The kind "empty" (no lines
           // in the time range) gets the general explanation below.
           const blindSpot = await findFileBlindSpot(query, files, { zone, isTextSearch });
@@ -111,8 +100,7 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
             {
               runQuery: (other) =>
                 queryInputFiles(other, files, { zone, numbered: false, onNote: () => {} }),
-              isFileSearch: true,
-              isServer: false,
+              kind: "files",
             },
           );
           return reason?.replace(ALL_FILES, "{}");

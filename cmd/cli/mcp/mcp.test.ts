@@ -11,9 +11,9 @@ import { test } from "node:test";
 import { Client } from "@modelcontextprotocol/client";
 import { StdioClientTransport } from "@modelcontextprotocol/client/stdio";
 import type { ArgsDef } from "citty";
+import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { parseFlags } from "../../terminal/flags.ts";
 import { inFolder, lokits, program } from "../../testing/process.ts";
-import { buildUnlimitedQuery } from "../summary/read-lines.ts";
 import { openFileSource } from "./file-source.ts";
 import { command as mcpCommand } from "./mcp.ts";
 

@@ -11,7 +11,12 @@ import {
 } from "../../client/client-flags.ts";
 import { parseFlags, UsageError } from "../../terminal/flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import { STORE_ARGS, TIME_FIELD_ARG, TIME_FORMAT_ARG } from "../query/query-flags.ts";
+import {
+  parseRemoteLocation,
+  STORE_ARGS,
+  TIME_FIELD_ARG,
+  TIME_FORMAT_ARG,
+} from "../query/query-flags.ts";
 
 const args: ArgsDef = {
   files: {
@@ -56,7 +61,7 @@ Examples:
       throw new UsageError("--time-format and --timestamp-field are for files");
     const source = hasFiles
       ? await (await import("./file-source.ts")).openFileSource(flags)
-      : await (await import("./remote-source.ts")).openRemoteSource(flags);
+      : await (await import("./remote-source.ts")).openServerOrBucket(parseRemoteLocation(flags));
     // The MCP SDK is imported lazily, because --help loads every command module. The server runs
     // until stdin is closed.
     (await import("./tools.ts")).serveTools(source, resolveTimezone(flags));

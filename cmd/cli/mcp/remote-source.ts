@@ -4,52 +4,42 @@
  */
 
 import { getListField } from "../../client/response.ts";
-import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import type { Flags } from "../../terminal/flags.ts";
-import { openApi } from "../logcli/loki-api.ts";
-import { explainEmptyResult } from "../query/empty-result.ts";
-import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts";
+import { explainEmptyResult } from "../../query/empty-result.ts";
+import { readQueryLines } from "../../query/read-lines.ts";
 import {
-  buildUnlimitedQuery,
-  hasBucketFlag,
-  openBucketOrServer,
-  type QueryRunner,
-  readQueryLines,
-} from "../summary/read-lines.ts";
+  buildWindowParams,
+  openRemoteSource,
+  type RemoteLocation,
+} from "../../query/remote-source.ts";
+import { parseSearchInput, translateForRemote } from "../../query/search-syntax.ts";
+import { buildUnlimitedQuery, type QueryRunner } from "../../query/user-query.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { LogSource } from "./source.ts";
 
 /**
  * Creates the source. A bucket is reopened for each tool call, so that results reflect new lines
  * and deletions.
  */
-export async function openRemoteSource(flags: Flags): Promise<LogSource> {
+export async function openServerOrBucket(location: RemoteLocation): Promise<LogSource> {
   // Open the source once now, so that invalid flags or a missing bucket fail at startup.
-  await openApi(flags);
+  await openRemoteSource(location);
   return {
-    kind: hasBucketFlag(flags) ? "bucket" : "server",
+    kind: location.kind,
     async open(addWarning, signal) {
-      const remote = await openBucketOrServer(flags);
-      const runQuery: QueryRunner = (query) => remote({ ...query, signal });
+      const remote = await openRemoteSource(location);
+      const runQuery: QueryRunner = (query) => remote.runQuery({ ...query, signal });
       return {
         runQuery,
         translateSearch: (text, window) =>
-          translateForRemote(parseSearchInput(text), flags, { window, signal }),
-        explainEmpty: (query) =>
-          explainEmptyResult(query, {
-            runQuery,
-            isFileSearch: false,
-            isServer: !hasBucketFlag(flags),
-          }),
-        async labels(name, { start, end }) {
-          const api = await openApi(flags, signal);
-          const params = api.timeRangeParams();
-          if (start !== undefined) params.set("start", String(start));
-          if (end !== undefined) params.set("end", String(end));
-          const body = await api.get(
+          translateForRemote(parseSearchInput(text), location, { window, signal }),
+        explainEmpty: (query) => explainEmptyResult(query, { kind: location.kind, runQuery }),
+        async labels(name, window) {
+          const body = await remote.get(
             name === undefined
               ? "/loki/api/v1/labels"
               : `/loki/api/v1/label/${encodeURIComponent(name)}/values`,
-            params,
+            await buildWindowParams(remote, window),
+            signal,
           );
           (body as { warnings?: string[] }).warnings?.forEach(addWarning);
           return getListField<string>(body, "data");

@@ -3,12 +3,13 @@
  * interface hides from those tools whether the logs are in files, in a bucket or on a server. The
  * source is chosen at startup, so a tool call cannot reach other files, servers or tenants.
  */
+
+import type { LineBatches } from "../../query/read-lines.ts";
+import type { QueryRunner, QuerySource, UserQuery } from "../../query/user-query.ts";
 import type { Window } from "../../terminal/time-flags.ts";
-import type { UserQuery } from "../query/user-query.ts";
-import type { LineBatches, QueryRunner } from "../summary/read-lines.ts";
 
 export interface LogSource {
-  readonly kind: "files" | "bucket" | "server";
+  readonly kind: QuerySource["kind"];
   /**
    * Opens a session for one tool call. The callback receives warnings for the result, and `signal`
    * cancels the call.

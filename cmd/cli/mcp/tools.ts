@@ -10,6 +10,8 @@ import { stripColours } from "../../../core/lib/log-format/unwrap.ts";
 import { printNanos } from "../../../core/model/time.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { VERSION } from "../../platform/version.ts";
+import type { UserQuery } from "../../query/user-query.ts";
+import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { formatMetricJsonLines } from "../../terminal/metric-format.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
@@ -19,8 +21,6 @@ import {
   parseTime,
   type Window,
 } from "../../terminal/time-flags.ts";
-import type { UserQuery } from "../query/user-query.ts";
-import { buildUnlimitedQuery } from "../summary/read-lines.ts";
 import { renderText } from "../summary/render.ts";
 import { summarize } from "../summary/summarize.ts";
 import type { LogSource, ToolCallSession } from "./source.ts";

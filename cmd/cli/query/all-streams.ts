@@ -4,16 +4,15 @@
  */
 
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import {
+  getLooksLikeRegexWarning,
+  hasNoSelector,
+  searchToLogql,
+} from "../../query/grep-to-logql.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
-import {
-  GREP_FLAGS,
-  getLooksLikeRegexWarning,
-  hasNoSelector,
-  parseGrepFlags,
-  searchToLogql,
-} from "./grep-to-logql.ts";
+import { GREP_FLAGS, parseGrepFlags } from "./query-flags.ts";
 
 /**
  * Matches input such as `app="shop"`. The user probably forgot the braces, so it should cause a

@@ -11,8 +11,8 @@ import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { hasColours, selectFiles, sumBytes } from "../../../core/query/engine/files/file-reader.ts";
 import { ParallelSelector } from "../../../core/query/engine/files/parallel-selector.ts";
 import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
+import { type InputFiles, selectWorker } from "../../query/files/input-files.ts";
 import { Output, type OutputEntry } from "../../terminal/output.ts";
-import { type InputFiles, selectWorker } from "./input-files.ts";
 
 /** The number of matching lines by file name. */
 type Counts = ReadonlyMap<string, number>;

@@ -5,7 +5,10 @@
  * passes. Then 1 means that the flag's condition was met, and other failures exit with 3.
  */
 import { ExitError } from "../../platform/exit-error.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
+import type { BlindSpot } from "../../query/gate-check.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { warn } from "../../terminal/stderr-log.ts";
 
 /** The exit code of a gate that could not do its check. */
 export const EXIT_GATE_ERROR = 3;
@@ -52,4 +55,15 @@ export function withExitCode(flags: Flags, error: unknown): unknown {
 
 function isGate(flags: Flags): boolean {
   return flags.isEnabled("fail-on-match") || flags.isEnabled("fail-on-empty");
+}
+
+/** Warns, or throws if the gate must fail. */
+export function reportBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
+  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.isEnabled("allow-empty")))
+    return;
+  const message = escapeForTerminal(blindSpot.message);
+  const isFatalSelector = blindSpot.kind === "selector" && !flags.isEnabled("allow-empty");
+  if (flags.isEnabled("fail-on-empty") || isFatalSelector) throw new Error(message);
+  const allowEmptyHint = blindSpot.kind === "empty" ? ", --allow-empty accepts it" : "";
+  warn(`${message} (--fail-on-empty fails on that${allowEmptyHint})`);
 }

@@ -5,11 +5,11 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { unpack } from "../../../fixtures/unpack.ts";
+import { queryInputFiles } from "../../query/files/file-query.ts";
+import { openFiles } from "../../query/files/input-files.ts";
+import { searchToLogql } from "../../query/grep-to-logql.ts";
+import type { UserQuery } from "../../query/user-query.ts";
 import { type CommandResult, inFolder, lokits, program } from "../../testing/process.ts";
-import { queryInputFiles } from "./file-query.ts";
-import { searchToLogql } from "./grep-to-logql.ts";
-import { openFiles } from "./input-files.ts";
-import type { UserQuery } from "./user-query.ts";
 
 const SAMPLES_DIR = unpack("files/samples.tar.gz");
 const DEFAULT_SEARCH = { isFixed: false, ignoresCase: false, wholeWords: false, isInverted: false };

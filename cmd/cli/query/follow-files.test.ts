@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { openFollowedFile } from "../../../adapters/disk/followed-file.ts";
 import { until } from "../../../adapters/runtime/bun/testing/until.ts";
+import { followFiles } from "../../query/files/follow-files.ts";
 import { inFolder } from "../../testing/process.ts";
-import { followFiles } from "./follow-files.ts";
 
 test("following a file through rotation loses and splits no line", async () => {
   await inFolder(async (folder) => {

@@ -9,11 +9,11 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { gzipSync, zstdCompressSync } from "node:zlib";
 import { Random } from "../../../core/sim/random.ts";
+import { queryInputFiles } from "../../query/files/file-query.ts";
+import { openFiles } from "../../query/files/input-files.ts";
+import type { UserQuery } from "../../query/user-query.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import { inFolder } from "../../testing/process.ts";
-import { queryInputFiles } from "./file-query.ts";
-import { openFiles } from "./input-files.ts";
-import type { UserQuery } from "./user-query.ts";
 
 const START = Date.parse("2026-03-14T21:30:00Z");
 const LINES = 1000;

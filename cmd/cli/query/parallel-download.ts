@@ -10,15 +10,16 @@ import { join } from "node:path";
 import type { ArgsDef } from "citty";
 import { mapConcurrent } from "../../../core/lib/concurrency/map-concurrent.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
+import { parseClientOptions } from "../../client/client-flags.ts";
+import type { BoundedQuery } from "../../query/server/pagination.ts";
+import type { UserQuery } from "../../query/user-query.ts";
+import { isMetric } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { getWriter, Output } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
 import { parseDuration } from "../../terminal/time-flags.ts";
-import type { BoundedQuery } from "./pagination.ts";
 import { Printer } from "./print.ts";
 import { buildLineOptions } from "./query-flags.ts";
-import type { UserQuery } from "./user-query.ts";
-import { isMetric } from "./user-query.ts";
 
 export const PARTS_ARGS: ArgsDef = {
   "parallel-duration": {
@@ -116,8 +117,8 @@ export async function downloadParts(
   // The network code is imported lazily, because local file searches also load this module for its
   // flag definitions.
   const { Client } = await import("../../client/client.ts");
-  const { fetchLines, withDefaultTimeRange } = await import("./server.ts");
-  const client = new Client(flags, "Query failed");
+  const { fetchLines, withDefaultTimeRange } = await import("../../query/server/server.ts");
+  const client = new Client(parseClientOptions(flags), "Query failed");
   const quiet = flags.isEnabled("quiet");
   const parts = splitIntoParts(
     { ...withDefaultTimeRange(userQuery), limit: Number.POSITIVE_INFINITY },

@@ -3,6 +3,7 @@
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
+import type { Diagnostics, Page, QueryResponse } from "../../query/user-query.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
 import {
   formatMetricCsv,
@@ -15,7 +16,6 @@ import { getWriter, Output, type OutputEntry } from "../../terminal/output.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
 import { labelFilterNotes, type PrinterOptions } from "./query-flags.ts";
 import { formatStats } from "./statistics.ts";
-import type { Diagnostics, Page, QueryResponse } from "./user-query.ts";
 
 /** Writes to the pager if there is one, else to stdout. */
 export function createOutput({ mode, pager }: Pick<PrinterOptions, "mode" | "pager">): Output {

@@ -8,6 +8,7 @@ import {
   CLIENT_ENVIRONMENT,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
+import type { UserQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { parseDuration, parseTime, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
@@ -20,7 +21,6 @@ import {
   STORE_ARGS,
   TIME_RANGE_ARGS,
 } from "./query-flags.ts";
-import type { UserQuery } from "./user-query.ts";
 
 export const QUERY_ARGS: ArgsDef = {
   query: {

@@ -1,9 +1,13 @@
 /**
  * Defines the flags that the query commands share (time range, text search, bucket and output
- * format), and converts them to printing options.
+ * format), and converts them to the options of queries and of printing.
  */
 import type { ArgsDef } from "citty";
-import { GLOBAL_ARGS } from "../../client/client-flags.ts";
+import type { Label } from "../../../core/model/labels.ts";
+import { GLOBAL_ARGS, parseClientOptions } from "../../client/client-flags.ts";
+import { createFileLabel } from "../../query/files/file-label.ts";
+import type { GrepOptions } from "../../query/grep-to-logql.ts";
+import type { RemoteLocation } from "../../query/remote-source.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Highlighter } from "../../terminal/highlight.ts";
 import {
@@ -239,4 +243,48 @@ export function labelFilterNotes({ exclude, include }: LineOptions): string[] {
     ...(exclude.length > 0 ? [`Ignoring labels key: ${exclude.join(",")}`] : []),
     ...(include.length > 0 ? [`Print only labels key: ${include.join(",")}`] : []),
   ];
+}
+
+/** Returns the bucket of --store or --config.file, or else the server. */
+export function parseRemoteLocation(flags: Flags): RemoteLocation {
+  if (!hasBucketFlag(flags)) return { kind: "server", ...parseClientOptions(flags) };
+  return {
+    kind: "bucket",
+    store: flags.text("store"),
+    config: flags.text("config.file"),
+    tenant: flags.text("org-id"),
+    hasRemoteSchema: flags.isEnabled("remote-schema"),
+    schemaStore: flags.text("schema-store"),
+  };
+}
+
+export function hasBucketFlag(flags: Flags): boolean {
+  return (flags.text("store") ?? flags.text("config.file")) !== undefined;
+}
+
+export const GREP_FLAGS = [
+  "ignore-case",
+  "word-regexp",
+  "invert-match",
+  "fixed-strings",
+  "extended-regexp",
+];
+
+export function parseGrepFlags(flags: Flags): GrepOptions {
+  if (flags.isEnabled("fixed-strings") && flags.isEnabled("extended-regexp"))
+    throw new UsageError("use either -F or -E, not both");
+  return {
+    isRegex: flags.isEnabled("extended-regexp"),
+    isFixed: flags.isEnabled("fixed-strings"),
+    ignoresCase: flags.isEnabled("ignore-case"),
+    wholeWords: flags.isEnabled("word-regexp"),
+    isInverted: flags.isEnabled("invert-match"),
+  };
+}
+
+/** Parses the `k=v` of `--label`. */
+export function parseLabelFlag(text: string): Label {
+  const equalsIndex = text.indexOf("=");
+  if (equalsIndex <= 0) throw new UsageError(`--label is "${text}", want name=value`);
+  return createFileLabel(text.slice(0, equalsIndex), text.slice(equalsIndex + 1));
 }

@@ -8,33 +8,46 @@
 
 import { existsSync, fstatSync } from "node:fs";
 import { defineCommand } from "citty";
+import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
-import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, UsageError, withQuiet } from "../../terminal/flags.ts";
-import { closedPipe, print } from "../../terminal/output.ts";
-import { logToStderr, warn } from "../../terminal/stderr-log.ts";
-import { toAllStreamsQuery } from "./all-streams.ts";
-import { explainEmptyResult } from "./empty-result.ts";
-import { EXIT_GATE_ERROR, getExitCode, isStrictGate, withExitCode } from "./exit-code.ts";
+import { explainEmptyResult } from "../../query/empty-result.ts";
 import {
-  GREP_FLAGS,
   getLooksLikeRegexWarning,
   getLooksLikeSearchWarning,
   getQueryHighlights,
   hasNoSelector,
   isPlainSearch,
-  parseGrepFlags,
   searchToLogql,
-} from "./grep-to-logql.ts";
+} from "../../query/grep-to-logql.ts";
+import { openRemoteSource } from "../../query/remote-source.ts";
+import type { UserQuery } from "../../query/user-query.ts";
+import { isMetric, tryParseQuery } from "../../query/user-query.ts";
+import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { closedPipe, print } from "../../terminal/output.ts";
+import { logToStderr, warn } from "../../terminal/stderr-log.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import { toAllStreamsQuery } from "./all-streams.ts";
+import {
+  EXIT_GATE_ERROR,
+  getExitCode,
+  isStrictGate,
+  reportBlindSpot,
+  withExitCode,
+} from "./exit-code.ts";
 import { downloadParts, planParts } from "./parallel-download.ts";
 import { createOutput, Printer } from "./print.ts";
 import { buildUserQuery, parseQueryFlags, QUERY_ARGS } from "./query-args.ts";
-import { buildPrinterOptions } from "./query-flags.ts";
+import {
+  buildPrinterOptions,
+  GREP_FLAGS,
+  hasBucketFlag,
+  parseGrepFlags,
+  parseRemoteLocation,
+} from "./query-flags.ts";
 import { withSyntaxHint } from "./syntax-hints.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
-import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { isMetric, tryParseQuery } from "./user-query.ts";
 
 export const command = defineCommand({
   meta: {
@@ -115,12 +128,14 @@ async function usesSearchSyntax(flags: Flags, { text, files }: CommandInput): Pr
 }
 
 async function runSearch(flags: Flags, input: CommandInput): Promise<number> {
-  const syntax = await import("./search-syntax.ts");
+  const syntax = await import("../../query/search-syntax.ts");
   const search = syntax.parseSearchInput(input.text);
   const isFileSearch = searchesFiles(flags, input.text, input.files);
   const text = isFileSearch
     ? syntax.translateForFiles(search)
-    : await syntax.translateForRemote(search, flags);
+    : await syntax.translateForRemote(search, parseRemoteLocation(flags), {
+        window: parseTimeRangeFlags(flags, systemClock.now()),
+      });
   if (flags.isEnabled("format")) {
     await print([text]);
     return 0;
@@ -149,7 +164,7 @@ async function runQuery(flags: Flags, { text, files, instant }: CommandInput): P
     // fails.
     return code === 0 && looksLikeRegex && isStrictGate(flags) ? EXIT_GATE_ERROR : code;
   }
-  const remoteSource = isServer(flags) ? "server" : "bucket";
+  const remoteSource = hasBucketFlag(flags) ? "bucket" : "server";
   const source = isFileSearch ? "files" : remoteSource;
   // The placeholder selector only makes the query parsable for `isMetric`.
   const fullQuery = isFileSearch ? searchToLogql(logql, '{a="b"}', parseGrepFlags(flags)) : logql;
@@ -176,12 +191,12 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
   const patterns = getQueryHighlights(userQuery.text);
   const options = buildPrinterOptions(flags, { batch: userQuery.batch, patterns });
   const printer = new Printer(createOutput(options), options);
-  const found = await printer.print(await fetchResponse(flags, userQuery));
-  const querySource = {
-    runQuery: (followUp: UserQuery) => fetchResponse(withQuiet(flags), followUp),
-    isFileSearch: false,
-    isServer: isServer(flags),
-  };
+  const location = parseRemoteLocation(flags);
+  const source = await openRemoteSource(location, { quiet: flags.isEnabled("quiet") });
+  const found = await printer.print(await source.runQuery(userQuery));
+  // The URLs of follow-up requests are not logged.
+  const querySource =
+    found === 0 && source.kind === "server" ? await openRemoteSource(location) : source;
   // With --fail-on-match an empty result is expected and needs no explanation.
   const wantsReason =
     !flags.isEnabled("quiet") && !flags.isEnabled("fail-on-match") && !userQuery.explain;
@@ -191,7 +206,7 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
   }
   if (flags.isEnabled("stats")) printer.printStats();
   if (found === 0 && flags.isEnabled("fail-on-match") && !printer.hasWarnings) {
-    const { findBlindSpot, reportBlindSpot } = await import("./gate-check.ts");
+    const { findBlindSpot } = await import("../../query/gate-check.ts");
     const blindSpot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({
       kind: "empty" as const,
       message: `cannot tell whether the query could have matched: ${message}`,
@@ -222,14 +237,5 @@ function searchesFiles(flags: Flags, text: string, files: readonly string[]): bo
 }
 
 function hasExplicitSource(flags: Flags): boolean {
-  return flags.wasPassed("addr") || !isServer(flags);
-}
-
-function isServer(flags: Flags): boolean {
-  return (flags.text("store") ?? flags.text("config.file")) === undefined;
-}
-
-async function fetchResponse(flags: Flags, userQuery: UserQuery): Promise<QueryResponse> {
-  if (isServer(flags)) return await (await import("./server.ts")).queryServer(userQuery, flags);
-  return await (await import("./bucket.ts")).queryBucket(userQuery, flags);
+  return flags.wasPassed("addr") || hasBucketFlag(flags);
 }

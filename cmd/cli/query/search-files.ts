@@ -10,33 +10,33 @@ import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { logToStderr, warn } from "../../terminal/stderr-log.ts";
-import { resolveTimezone } from "../../terminal/timezone.ts";
-import { countInRawBytes, countResultLines, createQueryCounter, printCounts } from "./counts.ts";
-import { explainEmptyResult } from "./empty-result.ts";
-import { EXIT_GATE_ERROR, getExitCode, isStrictGate } from "./exit-code.ts";
-import {
-  buildColourAwareFilters,
-  getLooksLikeRegexWarning,
-  getSearchHighlights,
-  isPlainSearch,
-  parseGrepFlags,
-  searchToLogql,
-} from "./grep-to-logql.ts";
-import type { FileQueryOptions } from "./input-files.ts";
+import { explainEmptyResult } from "../../query/empty-result.ts";
+import { ALL_FILES, planFileSearch } from "../../query/files/file-search.ts";
+import type { FileQueryOptions } from "../../query/files/input-files.ts";
 import {
   type InputFiles,
   type InputFilesOptions,
   openFiles,
-  parseLabelFlag,
-} from "./input-files.ts";
+} from "../../query/files/input-files.ts";
+import {
+  describeGuessedTimes,
+  describeMissingTimes,
+  hasNoTimes,
+} from "../../query/files/timestamp-notes.ts";
+import { getLooksLikeRegexWarning, getSearchHighlights } from "../../query/grep-to-logql.ts";
+import type { UserQuery } from "../../query/user-query.ts";
+import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { logToStderr, warn } from "../../terminal/stderr-log.ts";
+import { resolveTimezone } from "../../terminal/timezone.ts";
+import { countInRawBytes, countResultLines, createQueryCounter, printCounts } from "./counts.ts";
+import { EXIT_GATE_ERROR, getExitCode, isStrictGate, reportBlindSpot } from "./exit-code.ts";
 import { createOutput, Printer } from "./print.ts";
-import { buildPrinterOptions, type PrinterOptions } from "./query-flags.ts";
-import { describeGuessedTimes, describeMissingTimes, hasNoTimes } from "./timestamp-notes.ts";
-import type { UserQuery } from "./user-query.ts";
-import { isMetric } from "./user-query.ts";
-import { adaptToWrappedLogs, parsesJson } from "./wrapped-query.ts";
+import {
+  buildPrinterOptions,
+  type PrinterOptions,
+  parseGrepFlags,
+  parseLabelFlag,
+} from "./query-flags.ts";
 
 /**
  * Searches the files that match `patterns`, or standard input if there are none. Returns the exit
@@ -52,10 +52,12 @@ export async function searchFiles(
     if (!quiet) logToStderr(escapeForTerminal(text));
   };
   const search = parseGrepFlags(flags);
-  const isPlainText = isPlainSearch(typedQuery.text, search);
   const isStdin = patterns.every((pattern) => pattern === "-");
-  const selector = isStdin ? '{source="logcli"}' : '{filename=~".+"}';
-  const userQuery = { ...typedQuery, text: searchToLogql(typedQuery.text, selector, search) };
+  const selector = isStdin ? '{source="logcli"}' : ALL_FILES;
+  const { userQuery, isPlainText, readMode, adapt } = planFileSearch(typedQuery, {
+    selector,
+    search,
+  });
   const zone = resolveTimezone(flags).name;
   const readOptions = {
     labels: flags.list("label").map(parseLabelFlag),
@@ -63,9 +65,7 @@ export async function searchFiles(
     layout: flags.text("time-format"),
     field: flags.text("timestamp-field"),
     isMultiline: flags.isEnabled("multiline"),
-    joinsJson: !isPlainText && parsesJson(userQuery.text),
-    isTextSearch: isPlainText,
-    isMetricQuery: isMetric(userQuery.text),
+    ...readMode,
     // Warnings about missing lines are printed even with --quiet.
     onReadError: warn,
     onNote: logNote,
@@ -80,13 +80,6 @@ export async function searchFiles(
     numbered: isNumbered,
     isMeasured: flags.isEnabled("stats"),
     onNote: logNote,
-  };
-  /** Rewrites the query so that line prefixes and colour codes in the files do not hide matches. */
-  const adapt = ({ inputs }: InputFiles, { mayHaveColours = true } = {}): UserQuery => {
-    if (!isPlainText) return { ...userQuery, text: adaptToWrappedLogs(userQuery.text, inputs) };
-    return mayHaveColours
-      ? { ...userQuery, text: `${selector} ${buildColourAwareFilters(typedQuery.text, search)}` }
-      : userQuery;
   };
   if (flags.isEnabled("follow") || flags.isEnabled("tail"))
     return await follow(userQuery, patterns, {
@@ -127,8 +120,7 @@ export async function searchFiles(
       const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
       // An empty result passes a CI job, so check whether the query could have missed lines.
-      const { findFileBlindSpot } = await import("./file-gate-check.ts");
-      const { reportBlindSpot } = await import("./gate-check.ts");
+      const { findFileBlindSpot } = await import("../../query/files/file-gate-check.ts");
       reportBlindSpot(
         flags,
         await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlainText }),
@@ -146,7 +138,7 @@ export async function searchFiles(
   const onlyNames = flags.isEnabled("files-with-matches");
   if (counts !== undefined) return await finish(await printCounts(counts, { onlyNames }));
   // The query engine is loaded only now, because a count seldom needs it.
-  const { queryInputFiles } = await import("./file-query.ts");
+  const { queryInputFiles } = await import("../../query/files/file-query.ts");
   const printsTextOnly = (mode === "lines" || mode === "raw") && options.colour === "none";
   const response = await queryInputFiles(adaptedQuery, files, {
     ...queryOptions,
@@ -268,7 +260,7 @@ async function follow(
     FileQueryOptions & { printer: PrinterOptions; adapt: (files: InputFiles) => UserQuery },
 ): Promise<number> {
   if (patterns.length === 0) throw new UsageError("piped input is always followed; omit -f");
-  const { followFiles } = await import("./follow-files.ts");
+  const { followFiles } = await import("../../query/files/follow-files.ts");
   const stop = new AbortController();
   const removeHandlers = onStop(["SIGINT", "SIGTERM"], () => stop.abort());
   try {
@@ -301,13 +293,12 @@ async function logEmptyReason(
   files: InputFiles,
   zone: string,
 ): Promise<void> {
-  const { queryInputFiles, readTails } = await import("./file-query.ts");
+  const { queryInputFiles, readTails } = await import("../../query/files/file-query.ts");
   const tails = await readTails(files);
   const options = { zone, numbered: false, onNote: () => {} };
   const reason = await explainEmptyResult(userQuery, {
     runQuery: (followUp) => queryInputFiles(followUp, tails, options),
-    isFileSearch: true,
-    isServer: false,
+    kind: "files",
   });
   if (reason === undefined) return;
   // Hide the implicit selector, which the user did not type.

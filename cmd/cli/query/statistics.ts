@@ -4,23 +4,7 @@
  */
 import { printSpacedByteSize } from "../../../core/lib/go/byte-size.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
-
-/** The `stats` object in Loki's JSON query response. */
-export interface QueryStatsJson {
-  readonly summary: StatsByName;
-  readonly querier: { readonly store: StoreStatsJson };
-  readonly ingester: StatsByName & { readonly store: StoreStatsJson };
-  readonly cache: Readonly<Record<string, StatsByName | undefined>>;
-}
-
-type StatsByName = Readonly<Record<string, number>>;
-
-interface StoreStatsJson {
-  readonly totalChunksRef: number;
-  readonly totalChunksDownloaded: number;
-  readonly chunksDownloadTime: number;
-  readonly chunk: StatsByName;
-}
+import type { QueryStatsJson, StatsByName, StoreStatsJson } from "../../client/query-result.ts";
 
 /** Formats the statistics as aligned `key<tab>value` lines. */
 export function formatStats({ summary, querier, ingester, cache }: QueryStatsJson): string[] {

@@ -30,14 +30,14 @@ import {
 import { Client } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
+import { openBucketSource } from "../../query/bucket/bucket.ts";
 import { rulerNetwork } from "../../server/ruler/ruler-network.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Output } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
-import { openBucketQuerier } from "../logcli/bucket-api.ts";
 import { printWarnings } from "../logcli/loki-api.ts";
-import { STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
+import { parseRemoteLocation, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
 import {
   FILES_ARG,
   INTERVAL_ARG,
@@ -176,13 +176,13 @@ async function loadRecordingRules(flags: Flags): Promise<Recording[]> {
 async function createQuerier(
   flags: Flags,
 ): Promise<(request: RangeRequest) => Promise<QueryOutput>> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  if (store !== undefined || config !== undefined) {
-    const { query, tenant } = await openBucketQuerier(flags, { store, config });
+  const location = parseRemoteLocation(flags);
+  if (location.kind === "bucket") {
+    const { createQuerier, tenant } = await openBucketSource(location);
+    const query = createQuerier();
     return (request) => query.prepare([tenant], request).run(new AbortController().signal);
   }
-  const client = new Client(flags, "Query failed");
+  const client = new Client(location, "Query failed");
   return async ({ query, start, end, stepMs }) => {
     const params = new URLSearchParams({
       query,

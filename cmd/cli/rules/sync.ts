@@ -9,7 +9,7 @@ import { GroupReader } from "../../../core/ruler/rules/parse.ts";
 import { printGroup } from "../../../core/ruler/rules/print.ts";
 import { YamlFields } from "../../../core/ruler/rules/yaml-fields.ts";
 import { Client } from "../../client/client.ts";
-import { CLIENT_ARGS } from "../../client/client-flags.ts";
+import { CLIENT_ARGS, parseClientOptions } from "../../client/client-flags.ts";
 import { excerpt } from "../../client/response.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import type { Flags } from "../../terminal/flags.ts";
@@ -51,7 +51,7 @@ Examples:
   args: diffArgs,
   run: async ({ rawArgs }) => {
     const flags = parseSubcommandFlags(rawArgs, diffArgs);
-    const changes = await planChanges(flags, new Client(flags));
+    const changes = await planChanges(flags, new Client(parseClientOptions(flags)));
     for (const change of changes) await printChange(flags, change, formatDiff(change));
     console.error(`${pluralize(changes.length, "group")} to change`);
     return changes.length > 0 && flags.isEnabled("fail-on-diff") ? 1 : 0;
@@ -70,7 +70,7 @@ Examples:
   args: syncArgs,
   run: async ({ rawArgs }) => {
     const flags = parseSubcommandFlags(rawArgs, syncArgs);
-    const client = new Client(flags);
+    const client = new Client(parseClientOptions(flags));
     const changes = await planChanges(flags, client);
     for (const change of changes) {
       await applyChange(client, change);

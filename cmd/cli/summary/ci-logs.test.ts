@@ -11,8 +11,8 @@ import { readableText } from "../../../core/analysis/logfile/line-layout.ts";
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
 import { nsToMs } from "../../../core/model/time.ts";
+import { nanosecondHalvesToMs } from "../../query/read-lines.ts";
 import { inFolder, lokits } from "../../testing/process.ts";
-import { nanosecondHalvesToMs } from "./read-lines.ts";
 import { renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 
 const RENDER_OPTIONS = { top: 5, zone: UTC, width: 200 };

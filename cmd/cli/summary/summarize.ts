@@ -1,6 +1,6 @@
 /** Runs the summarizer over batches of log lines, for `lokits summary` and `lokits mcp`. */
 import { Summarizer, type Summary } from "../../../core/analysis/summary/summarizer.ts";
-import type { LineBatches } from "./read-lines.ts";
+import type { LineBatches } from "../../query/read-lines.ts";
 
 /**
  * Summarizes `current`, and compares it with `baseline` (the log of a good run or an earlier

@@ -13,6 +13,17 @@ import {
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
+import type { InputFile } from "../../query/files/input-file.ts";
+import { openFiles } from "../../query/files/input-files.ts";
+import { describeGuessedTimes, hasNoTimes } from "../../query/files/timestamp-notes.ts";
+import {
+  findDuplicateStepFiles,
+  READ_SIZE_BYTES,
+  readFileLines,
+  readQueryLines,
+} from "../../query/read-lines.ts";
+import { openRemoteSource } from "../../query/remote-source.ts";
+import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { print, wantsColour } from "../../terminal/output.ts";
@@ -26,24 +37,14 @@ import {
   type Window,
 } from "../../terminal/time-flags.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
-import type { InputFile } from "../query/input-file.ts";
-import { openFiles } from "../query/input-files.ts";
 import {
+  hasBucketFlag,
+  parseRemoteLocation,
   STORE_ARGS,
   TIME_FIELD_ARG,
   TIME_FORMAT_ARG,
   TIME_RANGE_ARGS,
 } from "../query/query-flags.ts";
-import { describeGuessedTimes, hasNoTimes } from "../query/timestamp-notes.ts";
-import {
-  buildUnlimitedQuery,
-  findDuplicateStepFiles,
-  hasBucketFlag,
-  openBucketOrServer,
-  READ_SIZE_BYTES,
-  readFileLines,
-  readQueryLines,
-} from "./read-lines.ts";
 import { renderGithub, renderJsonLines, renderMarkdown, renderText } from "./render.ts";
 import { summarize } from "./summarize.ts";
 
@@ -163,7 +164,8 @@ async function run(flags: Flags): Promise<number> {
     return inputs;
   };
   const inputFiles = query === undefined ? await open(flags.positionals) : [];
-  const runQuery = query === undefined ? undefined : await openBucketOrServer(flags);
+  const runQuery =
+    query === undefined ? undefined : (await openRemoteSource(parseRemoteLocation(flags))).runQuery;
   const read = (range: Window) =>
     runQuery === undefined
       ? readFileLines(inputFiles, range, progress)

@@ -9,16 +9,23 @@ import { Client, withParams } from "../../client/client.ts";
 import {
   CLIENT_ARGS,
   CLIENT_ENVIRONMENT,
+  parseClientOptions,
   REPEATABLE_CLIENT_FLAGS,
 } from "../../client/client-flags.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { onStop } from "../../platform/stop-signals.ts";
+import { parseSearchInput, translateForRemote } from "../../query/search-syntax.ts";
+import { fetchLines } from "../../query/server/server.ts";
+import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
 import { logToStderr } from "../../terminal/stderr-log.ts";
-import { LINE_FORMAT_ARGS, REPEATABLE_LINE_FLAGS } from "../query/query-flags.ts";
-import { parseSearchInput, translateForRemote } from "../query/search-syntax.ts";
-import { fetchLines } from "../query/server.ts";
+import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
+import {
+  LINE_FORMAT_ARGS,
+  parseRemoteLocation,
+  REPEATABLE_LINE_FLAGS,
+} from "../query/query-flags.ts";
 import { withSyntaxHint } from "../query/syntax-hints.ts";
 import {
   CLOSE_ABNORMAL,
@@ -85,7 +92,10 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
   rejectExtraArgs(flags, args);
-  const logql = await translateForRemote(parseSearchInput(query), flags);
+  const window = parseTimeRangeFlags(flags, runtime.clock.now());
+  const logql = await translateForRemote(parseSearchInput(query), parseRemoteLocation(flags), {
+    window,
+  });
   return await follow(flags, logql).catch((error) => {
     throw withSyntaxHint(error, logql);
   });
@@ -103,7 +113,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
   };
   const stop = new AbortController();
   onStop(["SIGINT"], () => stop.abort());
-  const client = new Client(flags);
+  const client = new Client(parseClientOptions(flags));
   let hasConnected = false;
   // Each iteration is one connection. A frame or a successful catch-up resets the count of
   // failures.
@@ -147,17 +157,7 @@ export async function follow(flags: Flags, query: string): Promise<number> {
  * the query succeeded.
  */
 async function catchUp(client: Client, text: string, printer: TailPrinter): Promise<boolean> {
-  const userQuery = {
-    text,
-    instantTime: undefined,
-    step: undefined,
-    interval: 0n,
-    around: undefined,
-    explain: undefined,
-    limit: Number.POSITIVE_INFINITY,
-    batch: CATCH_UP_PAGE_SIZE,
-    direction: "forward" as const,
-  };
+  const userQuery = { ...buildUnlimitedQuery(text, {}), categorize: false };
   try {
     await printer.catchUp(async (start) => {
       // The server's clock may be ahead of ours.
@@ -173,6 +173,3 @@ async function catchUp(client: Client, text: string, printer: TailPrinter): Prom
     printer.expectReplayedLines();
   }
 }
-
-/** Lines per request; Loki's default limit is 5000. */
-const CATCH_UP_PAGE_SIZE = 1000;

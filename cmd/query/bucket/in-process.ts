@@ -5,34 +5,31 @@
 
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { InstantRequest, LineEntry, RangeRequest } from "../../../core/ports/query-service.ts";
-import { Querier } from "../../../core/query/engine/querier.ts";
+import type { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import {
   ALL_TIME,
   createDiagnostics,
   defaultStep,
+  NEVER_ABORTED,
   type QueryResponse,
+  type RemoteSource,
   type UserQuery,
-} from "./user-query.ts";
+} from "../user-query.ts";
 
-export interface LocalQuery extends UserQuery {
+export interface LocalSource extends Pick<RemoteSource, "resolveWindow"> {
   readonly tenant: Tenant;
-  readonly sources: readonly LogSource[];
-  /** Returns the time span of the sources, for queries without bounds. */
-  readonly bounds: () => Promise<{ start: bigint; end: bigint }>;
+  createQuerier(): Querier;
 }
 
-export const NEVER_ABORTED = new AbortController().signal;
+type LocalQuery = UserQuery & LocalSource;
 
 export async function queryInProcess(userQuery: LocalQuery): Promise<QueryResponse> {
-  const { sources, explain } = userQuery;
-  const querier = new Querier({ sources, limits: COMMAND_LIMITS, ...runtime });
+  const querier = userQuery.createQuerier();
   const isLogQuery = parseQuery(userQuery.text).kind === "log";
-  if (explain !== undefined) return await explainQuery(querier, userQuery, isLogQuery);
+  if (userQuery.explain !== undefined) return await explainQuery(querier, userQuery, isLogQuery);
   return isLogQuery ? queryLines(querier, userQuery) : await queryMetric(querier, userQuery);
 }
 
@@ -72,7 +69,7 @@ async function explainQuery(
   isLogQuery: boolean,
 ): Promise<QueryResponse> {
   const request = isLogQuery
-    ? buildLogRequest(await resolveBounds(userQuery), userQuery)
+    ? buildLogRequest(await userQuery.resolveWindow(userQuery), userQuery)
     : await buildMetricRequest(userQuery);
   const options = {
     analyze: userQuery.explain === "analyze",
@@ -98,16 +95,10 @@ async function buildMetricRequest(userQuery: LocalQuery): Promise<RangeRequest |
   const { text: query, instantTime, direction } = userQuery;
   if (instantTime !== undefined)
     return { kind: "instant", query, time: instantTime, limit: 0, direction };
-  const { start, end } = await resolveBounds(userQuery);
+  const { start, end } = await userQuery.resolveWindow(userQuery);
   const step = userQuery.step ?? defaultStep(start, end);
   const stepMs = Math.max(1, Number(step / 1_000_000n));
   return { kind: "range", query, start, end, stepMs, interval: 0n, limit: 0, direction };
-}
-
-async function resolveBounds({ start, end, bounds }: LocalQuery) {
-  if (start !== undefined && end !== undefined) return { start, end };
-  const dataRange = await bounds();
-  return { start: start ?? dataRange.start, end: end ?? dataRange.end };
 }
 
 async function* toOutputEntries(

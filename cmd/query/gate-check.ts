@@ -7,30 +7,27 @@
  * so even a label on a single line is found.
  */
 
-import { labelValue } from "../../../core/lib/labels/labels.ts";
-import { compileMatcher, printMatchers } from "../../../core/lib/labels/matcher.ts";
-import { levelByName } from "../../../core/lib/log-format/message-level.ts";
-import { nearest } from "../../../core/lib/text/nearest.ts";
+import { labelValue } from "../../core/lib/labels/labels.ts";
+import { compileMatcher, printMatchers } from "../../core/lib/labels/matcher.ts";
+import { levelByName } from "../../core/lib/log-format/message-level.ts";
+import { nearest } from "../../core/lib/text/nearest.ts";
 import {
   describeTextConditions,
   TEXT_MATCH_PREFIX,
-} from "../../../core/logql/search/text-conditions.ts";
-import { getLabelName } from "../../../core/logql/stages/parser-hints.ts";
-import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
-import type { LogRange } from "../../../core/logql/syntax/ast.ts";
-import type { LabelFilter, Stage } from "../../../core/logql/syntax/ast-stages.ts";
-import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import { printStage } from "../../../core/logql/syntax/print.ts";
-import { collectRanges } from "../../../core/logql/syntax/visit.ts";
-import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../../core/model/levels.ts";
-import { LEVEL_LABELS } from "../../../core/model/line-level.ts";
-import type { Matcher } from "../../../core/model/matcher.ts";
-import { escapeForTerminal } from "../../platform/terminal-escape.ts";
-import type { Flags } from "../../terminal/flags.ts";
-import type { OutputEntry } from "../../terminal/output.ts";
-import { warn } from "../../terminal/stderr-log.ts";
-import { fetchNewestLines, getScannedRange, type QuerySource } from "./empty-result.ts";
-import type { UserQuery } from "./user-query.ts";
+} from "../../core/logql/search/text-conditions.ts";
+import { getLabelName } from "../../core/logql/stages/parser-hints.ts";
+import { isExtensionStage } from "../../core/logql/stages/reorder.ts";
+import type { LogRange } from "../../core/logql/syntax/ast.ts";
+import type { LabelFilter, Stage } from "../../core/logql/syntax/ast-stages.ts";
+import { parseQuery } from "../../core/logql/syntax/parse.ts";
+import { printStage } from "../../core/logql/syntax/print.ts";
+import { collectRanges } from "../../core/logql/syntax/visit.ts";
+import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../core/model/levels.ts";
+import { LEVEL_LABELS } from "../../core/model/line-level.ts";
+import type { Matcher } from "../../core/model/matcher.ts";
+import type { OutputEntry } from "../terminal/output.ts";
+import { fetchNewestLines, getScannedRange } from "./empty-result.ts";
+import type { QuerySource, UserQuery } from "./user-query.ts";
 
 /** A reason why an empty result proves nothing. */
 export interface BlindSpot {
@@ -72,17 +69,6 @@ export async function findBlindSpot(
   return empty.length === scans.length ? empty[0] : undefined;
 }
 
-/** Warns, or throws if the gate must fail. */
-export function reportBlindSpot(flags: Flags, blindSpot: BlindSpot | undefined): void {
-  if (blindSpot === undefined || (blindSpot.kind === "empty" && flags.isEnabled("allow-empty")))
-    return;
-  const message = escapeForTerminal(blindSpot.message);
-  const isFatalSelector = blindSpot.kind === "selector" && !flags.isEnabled("allow-empty");
-  if (flags.isEnabled("fail-on-empty") || isFatalSelector) throw new Error(message);
-  const allowEmptyHint = blindSpot.kind === "empty" ? ", --allow-empty accepts it" : "";
-  warn(`${message} (--fail-on-empty fails on that${allowEmptyHint})`);
-}
-
 /**
  * Checks one selector and its pipeline: first that the selector has lines, then that the label
  * filters can match.
@@ -93,7 +79,7 @@ async function checkScan(
   querySource: QuerySource,
 ): Promise<BlindSpot | undefined> {
   const { log, range, offset } = scan;
-  const { isFileSearch } = querySource;
+  const isFileSearch = querySource.kind === "files";
   const allTime = { start: undefined, end: undefined };
   // Without --now, an instant query on files runs at their last timestamp, so all of their lines
   // are considered.

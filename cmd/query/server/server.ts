@@ -5,10 +5,11 @@
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { isExtensionStage } from "../../../core/logql/stages/reorder.ts";
-import { Client } from "../../client/client.ts";
+import { Client, type ClientOptions } from "../../client/client.ts";
 import { parseQueryResult } from "../../client/query-result.ts";
-import type { Flags } from "../../terminal/flags.ts";
 import { defaultToLastHour } from "../../terminal/time-flags.ts";
+import type { QueryResponse, UserQuery } from "../user-query.ts";
+import { isMetric, type RemoteSource, tryParseQuery } from "../user-query.ts";
 import { openLineStream, readStreamedEntries } from "./line-stream.ts";
 import {
   type BoundedQuery,
@@ -21,16 +22,30 @@ import {
   parseEntries,
   ServerDiagnostics,
 } from "./pagination.ts";
-import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { isMetric, tryParseQuery } from "./user-query.ts";
+
+export function createServerSource(
+  options: ClientOptions,
+  { quiet }: { quiet: boolean },
+): RemoteSource {
+  const client = new Client(options);
+  return {
+    kind: "server",
+    runQuery: (userQuery) =>
+      queryServer(new Client(options, "Query failed", userQuery.signal), userQuery, quiet),
+    get: (path, params, signal) => getAndLogUrl(client, path, params, quiet, signal && { signal }),
+    resolveWindow: async (window) => defaultToLastHour(window, systemClock.now()),
+  };
+}
 
 /**
  * Runs the query. If it cannot be parsed locally it is sent anyway, and the first response shows
  * whether it returns lines or metrics.
  */
-export async function queryServer(userQuery: UserQuery, flags: Flags): Promise<QueryResponse> {
-  const client = new Client(flags, "Query failed", userQuery.signal);
-  const quiet = flags.isEnabled("quiet");
+async function queryServer(
+  client: Client,
+  userQuery: UserQuery,
+  quiet: boolean,
+): Promise<QueryResponse> {
   const query = withDefaultTimeRange(userQuery);
   const isLogQuery = !isMetric(userQuery.text);
   if (userQuery.explain !== undefined) return await explainQuery(client, query, isLogQuery);

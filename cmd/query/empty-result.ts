@@ -4,34 +4,25 @@
  * the selected streams and runs the pipeline on it stage by stage.
  */
 
-import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import { portableSearch } from "../../../core/lib/bytes/search.ts";
-import { formatTime } from "../../../core/lib/go/time-layout.ts";
-import { printMatchers } from "../../../core/lib/labels/matcher.ts";
-import { describeTextConditions } from "../../../core/logql/search/text-conditions.ts";
-import { findDroppingStage } from "../../../core/logql/stages/explain-empty.ts";
-import type { Expr, LogExpr } from "../../../core/logql/syntax/ast.ts";
-import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import { collectLogExprs, longestLookback } from "../../../core/logql/syntax/visit.ts";
-import type { OutputEntry } from "../../terminal/output.ts";
-import { defaultToLastHour } from "../../terminal/time-flags.ts";
-import { localZone } from "../../terminal/timezone.ts";
-import type { QueryResponse, UserQuery } from "./user-query.ts";
+import { systemClock } from "../../adapters/runtime/bun/clock.ts";
+import { portableSearch } from "../../core/lib/bytes/search.ts";
+import { formatTime } from "../../core/lib/go/time-layout.ts";
+import { printMatchers } from "../../core/lib/labels/matcher.ts";
+import { describeTextConditions } from "../../core/logql/search/text-conditions.ts";
+import { findDroppingStage } from "../../core/logql/stages/explain-empty.ts";
+import type { Expr, LogExpr } from "../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../core/logql/syntax/parse.ts";
+import { collectLogExprs, longestLookback } from "../../core/logql/syntax/visit.ts";
+import type { OutputEntry } from "../terminal/output.ts";
+import { defaultToLastHour } from "../terminal/time-flags.ts";
+import { localZone } from "../terminal/timezone.ts";
+import type { QuerySource, UserQuery } from "./user-query.ts";
 
 const SAMPLE_LINES = 200;
 /**
  * How far back to search a server for lines outside the range: Loki's default maximum query length.
  */
 const SERVER_LOOKBACK_NS = 30n * 86_400_000_000_000n;
-
-/** The source that the query ran on, used for follow-up queries that fetch sample lines. */
-export interface QuerySource {
-  readonly runQuery: (userQuery: UserQuery) => Promise<QueryResponse>;
-  /** True for files and standard input, which have no default time range and need no selector. */
-  readonly isFileSearch: boolean;
-  /** On a server, a query without bounds covers the last hour. */
-  readonly isServer: boolean;
-}
 
 /**
  * Returns a sentence that explains why the query found nothing, or undefined if the sample is
@@ -42,7 +33,7 @@ export async function explainEmptyResult(
   source: QuerySource,
 ): Promise<string | undefined> {
   try {
-    const lacksSelector = source.isFileSearch && /^\s*[|!]/.test(userQuery.text);
+    const lacksSelector = source.kind === "files" && /^\s*[|!]/.test(userQuery.text);
     // A bare pipeline gets a placeholder selector so that it parses.
     const expr = parseQuery(lacksSelector ? `{a="b"} ${userQuery.text}` : userQuery.text);
     for (const log of collectLogExprs(expr)) {
@@ -74,13 +65,14 @@ async function findReason(log: LogExpr, context: DiagnosisContext): Promise<stri
   if (lines.length > 0) return describeDroppingStage(log, lines);
   const { selector = "the text", window, source } = context;
   const now = systemClock.now();
-  const widestRange = source.isServer
-    ? { start: now - SERVER_LOOKBACK_NS, end: now }
-    : { start: undefined, end: undefined };
+  const widestRange =
+    source.kind === "server"
+      ? { start: now - SERVER_LOOKBACK_NS, end: now }
+      : { start: undefined, end: undefined };
   const isBounded = window.start !== undefined || window.end !== undefined;
   const [newestOutsideRange] = isBounded ? await fetchNewestLines(context, widestRange, 1) : [];
   if (newestOutsideRange === undefined) {
-    const when = source.isServer ? " in the last 30 days" : "";
+    const when = source.kind === "server" ? " in the last 30 days" : "";
     return context.selector === undefined
       ? "there are no lines"
       : `no stream matches ${selector}${when}`;
@@ -136,10 +128,11 @@ function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): str
 export function getScannedRange(
   expr: Expr,
   { start, end, instantTime }: UserQuery,
-  { isServer }: QuerySource,
+  { kind }: QuerySource,
 ): Pick<UserQuery, "start" | "end"> {
   const lookback = longestLookback(expr);
   if (instantTime !== undefined) return { start: instantTime - lookback, end: instantTime + 1n };
-  const window = isServer ? defaultToLastHour({ start, end }, systemClock.now()) : { start, end };
+  const window =
+    kind === "server" ? defaultToLastHour({ start, end }, systemClock.now()) : { start, end };
   return { ...window, start: window.start === undefined ? undefined : window.start - lookback };
 }

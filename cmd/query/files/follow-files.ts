@@ -12,11 +12,11 @@ import { isLogExpr } from "../../../core/logql/syntax/visit.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
+import type { UserQuery } from "../user-query.ts";
 import { expandPaths } from "./expand-paths.ts";
 import { queryFileLines } from "./file-query.ts";
 import type { FileQueryOptions } from "./input-files.ts";
 import { type InputFiles, type InputFilesOptions, openResolvedFiles } from "./input-files.ts";
-import type { UserQuery } from "./user-query.ts";
 
 export interface FollowResult {
   readonly files: InputFiles;

@@ -8,7 +8,6 @@ import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import type { SelectWorker } from "../../../core/query/engine/files/parallel-selector.ts";
-import { UsageError } from "../../terminal/flags.ts";
 import { describeFileError, expandPaths } from "./expand-paths.ts";
 import { InputFile } from "./input-file.ts";
 
@@ -218,18 +217,6 @@ function compareByAge(a: InputFile, b: InputFile): number {
 /** Returns the 2 of `app.log.2` or `app.log.2.gz`, or 0 if the name has no rotation number. */
 function getRotationIndex({ name }: InputFile): number {
   return Number(/\.(\d{1,4})(\.\w+)?$/.exec(name)?.[1] ?? 0);
-}
-
-/** Parses the `k=v` of `--label`. */
-export function parseLabelFlag(text: string): Label {
-  const equalsIndex = text.indexOf("=");
-  if (equalsIndex <= 0) throw new UsageError(`--label is "${text}", want name=value`);
-  const name = text.slice(0, equalsIndex);
-  if (!/^[a-zA-Z_][a-zA-Z0-9_]*$/.test(name))
-    throw new UsageError(
-      `--label: invalid name "${name}"; use letters, digits and underscores, and do not start with a digit`,
-    );
-  return [name, text.slice(equalsIndex + 1)];
 }
 
 function preferredReadBytes({ isMetricQuery, isTextSearch }: InputFilesOptions): number {

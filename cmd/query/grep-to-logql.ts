@@ -3,14 +3,14 @@
  * LogQL, and converts the text and grep's flags (-i, -w, -v, -F, -E) to a LogQL line filter. It
  * also completes LogQL that lacks a selector, such as `| json`.
  */
-import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../../core/lib/log-format/unwrap.ts";
-import { compileRegex } from "../../../core/lib/regex/regex.ts";
-import { ParseError } from "../../../core/logql/syntax/errors.ts";
-import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import { collectLogExprs, collectSelectors } from "../../../core/logql/syntax/visit.ts";
-import { type Flags, UsageError } from "../../terminal/flags.ts";
-import { getHighlightPatterns, literalPattern } from "../../terminal/highlight.ts";
-import { buildStagesOnStrippedLine } from "./wrapped-query.ts";
+import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../core/lib/log-format/unwrap.ts";
+import { compileRegex } from "../../core/lib/regex/regex.ts";
+import { ParseError } from "../../core/logql/syntax/errors.ts";
+import { parseQuery } from "../../core/logql/syntax/parse.ts";
+import { collectLogExprs, collectSelectors } from "../../core/logql/syntax/visit.ts";
+import { UsageError } from "../terminal/flags.ts";
+import { getHighlightPatterns, literalPattern } from "../terminal/highlight.ts";
+import { buildStagesOnStrippedLine } from "./files/wrapped-query.ts";
 
 /** The grep-style flags of a text search. */
 export interface GrepOptions {
@@ -23,25 +23,12 @@ export interface GrepOptions {
   readonly isInverted: boolean;
 }
 
-export const GREP_FLAGS = [
-  "ignore-case",
-  "word-regexp",
-  "invert-match",
-  "fixed-strings",
-  "extended-regexp",
-];
-
-export function parseGrepFlags(flags: Flags): GrepOptions {
-  if (flags.isEnabled("fixed-strings") && flags.isEnabled("extended-regexp"))
-    throw new UsageError("use either -F or -E, not both");
-  return {
-    isRegex: flags.isEnabled("extended-regexp"),
-    isFixed: flags.isEnabled("fixed-strings"),
-    ignoresCase: flags.isEnabled("ignore-case"),
-    wholeWords: flags.isEnabled("word-regexp"),
-    isInverted: flags.isEnabled("invert-match"),
-  };
-}
+export const NO_GREP_OPTIONS: GrepOptions = {
+  isFixed: false,
+  ignoresCase: false,
+  wholeWords: false,
+  isInverted: false,
+};
 
 /**
  * Matches a LogQL function call with a selector. A mistake in it is a syntax error, not text to

@@ -4,12 +4,12 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
-import { compileSearch } from "../../../core/logql/search/translate.ts";
+import { compileSearch } from "../../core/logql/search/translate.ts";
+import { withSyntaxHint } from "../cli/query/syntax-hints.ts";
 import { explainEmptyResult } from "./empty-result.ts";
-import { queryInputFiles } from "./file-query.ts";
+import { queryInputFiles } from "./files/file-query.ts";
+import { openFiles } from "./files/input-files.ts";
 import { searchToLogql } from "./grep-to-logql.ts";
-import { openFiles } from "./input-files.ts";
-import { withSyntaxHint } from "./syntax-hints.ts";
 import type { UserQuery } from "./user-query.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "lokits-reasons-"));
@@ -46,10 +46,7 @@ const runQuery = async (userQuery: UserQuery) => {
 };
 
 const explain = (text: string, bounds: Partial<UserQuery> = {}) =>
-  explainEmptyResult(
-    { ...USER_QUERY, ...bounds, text },
-    { runQuery, isFileSearch: true, isServer: false },
-  );
+  explainEmptyResult({ ...USER_QUERY, ...bounds, text }, { runQuery, kind: "files" });
 
 test("the explanation names the stage that dropped the last line, and the label's values", async () => {
   assert.equal(await explain('|= "zzz"'), '|= "zzz" matched none of the remaining 3 lines');

@@ -15,10 +15,10 @@ import type { FileStream } from "../../../core/query/engine/files/file-reader.ts
 import type { OrderedLine } from "../../../core/query/engine/operators/ordered-rows.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
+import type { QueryResponse, UserQuery } from "../user-query.ts";
+import { ALL_TIME, createDiagnostics } from "../user-query.ts";
 import type { InputFile } from "./input-file.ts";
 import { type FileQueryOptions, type InputFiles, selectWorker } from "./input-files.ts";
-import type { QueryResponse, UserQuery } from "./user-query.ts";
-import { ALL_TIME, createDiagnostics } from "./user-query.ts";
 
 /**
  * Runs any query on opened files. The code for metric queries and --explain is loaded only when

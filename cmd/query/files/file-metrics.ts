@@ -19,15 +19,15 @@ import { createFileSource } from "../../../core/query/engine/files/file-source.t
 import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import { NEVER_ABORTED } from "./in-process.ts";
-import type { FileQueryOptions, InputFiles } from "./input-files.ts";
 import {
   ALL_TIME,
   createDiagnostics,
   defaultStep,
+  NEVER_ABORTED,
   type QueryResponse,
   type UserQuery,
-} from "./user-query.ts";
+} from "../user-query.ts";
+import type { FileQueryOptions, InputFiles } from "./input-files.ts";
 
 /**
  * Runs a metric query. The default time range is the files' "span", from their earliest to their

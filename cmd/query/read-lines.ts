@@ -3,20 +3,19 @@
  * querying a bucket or server.
  */
 
-import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-splitter.ts";
-import type { SummaryLine } from "../../../core/analysis/summary/summarizer.ts";
-import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
-import { labelValue, printLabels } from "../../../core/lib/labels/labels.ts";
-import { levelByName } from "../../../core/lib/log-format/message-level.ts";
-import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
-import { nsToMs } from "../../../core/model/time.ts";
-import { type Flags, UsageError, withQuiet } from "../../terminal/flags.ts";
-import type { Progress } from "../../terminal/progress.ts";
-import type { Window } from "../../terminal/time-flags.ts";
-import type { InputFile } from "../query/input-file.ts";
-import { queryServer } from "../query/server.ts";
-import type { QueryResponse, UserQuery } from "../query/user-query.ts";
-import { isMetric } from "../query/user-query.ts";
+import { LineBounds, rowTexts } from "../../core/analysis/logfile/line-splitter.ts";
+import type { SummaryLine } from "../../core/analysis/summary/summarizer.ts";
+import { toLanes } from "../../core/lib/bytes/timestamp-lanes.ts";
+import { labelValue, printLabels } from "../../core/lib/labels/labels.ts";
+import { levelByName } from "../../core/lib/log-format/message-level.ts";
+import { DETECTED_LEVEL } from "../../core/model/levels.ts";
+import { nsToMs } from "../../core/model/time.ts";
+import { UsageError } from "../terminal/flags.ts";
+import type { Progress } from "../terminal/progress.ts";
+import type { Window } from "../terminal/time-flags.ts";
+import type { InputFile } from "./files/input-file.ts";
+import type { UserQuery } from "./user-query.ts";
+import { isMetric, type QueryRunner } from "./user-query.ts";
 
 export type LineBatches = AsyncIterable<readonly SummaryLine[]>;
 
@@ -109,38 +108,6 @@ export function findDuplicateStepFiles(files: readonly InputFile[]): Set<InputFi
       return job !== undefined && job.bytes >= bytes && wrapping.hasPrefixes;
     }),
   );
-}
-
-/** Builds a query for all lines of a window, oldest first. */
-export function buildUnlimitedQuery(text: string, { start, end }: Partial<Window>): UserQuery {
-  return {
-    text,
-    start,
-    end,
-    instantTime: undefined,
-    step: undefined,
-    interval: 0n,
-    limit: Number.POSITIVE_INFINITY,
-    batch: 1000,
-    direction: "forward",
-    categorize: true,
-    around: undefined,
-    explain: undefined,
-  };
-}
-
-export function hasBucketFlag(flags: Flags): boolean {
-  return (flags.text("store") ?? flags.text("config.file")) !== undefined;
-}
-
-export type QueryRunner = (query: UserQuery) => Promise<QueryResponse>;
-
-/** Opens the bucket or server that the flags name. */
-export async function openBucketOrServer(flags: Flags): Promise<QueryRunner> {
-  if (hasBucketFlag(flags))
-    return await (await import("../query/bucket.ts")).openBucketForQueries(flags);
-  const quietFlags = withQuiet(flags);
-  return (query) => queryServer(query, quietFlags);
 }
 
 /**

@@ -4,17 +4,18 @@
  * core/logql/search. This file tells the compiler which names are stream labels in the files,
  * bucket or server that is being searched.
  */
-import { printMatchers } from "../../../core/lib/labels/matcher.ts";
-import { type SearchInput, splitInput } from "../../../core/logql/search/input.ts";
-import { compileSearch, translateSearch } from "../../../core/logql/search/translate.ts";
-import { parseLogQuery } from "../../../core/logql/syntax/parse.ts";
-import { BadRequest } from "../../../core/model/errors.ts";
-import { ALL_STREAMS, type Matcher } from "../../../core/model/matcher.ts";
-import { getListField } from "../../client/response.ts";
-import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
-import { type Flags, UsageError, withQuiet } from "../../terminal/flags.ts";
-import type { Window } from "../../terminal/time-flags.ts";
-import type { LokiApi } from "../logcli/loki-api.ts";
+import { printMatchers } from "../../core/lib/labels/matcher.ts";
+import { type SearchInput, splitInput } from "../../core/logql/search/input.ts";
+import { compileSearch, translateSearch } from "../../core/logql/search/translate.ts";
+import { parseLogQuery } from "../../core/logql/syntax/parse.ts";
+import { BadRequest } from "../../core/model/errors.ts";
+import { ALL_STREAMS, type Matcher } from "../../core/model/matcher.ts";
+import { getListField } from "../client/response.ts";
+import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
+import { UsageError } from "../terminal/flags.ts";
+import type { Window } from "../terminal/time-flags.ts";
+import { buildWindowParams, openRemoteSource, type RemoteLocation } from "./remote-source.ts";
+import type { RemoteSource } from "./user-query.ts";
 
 /** Splits the text into LogQL and a search. Throws UsageError if the search is invalid. */
 export function parseSearchInput(text: string): SearchInput {
@@ -36,21 +37,19 @@ export function translateForFiles({ logql, words }: SearchInput): string {
 
 /**
  * Translates a search of a server or bucket to LogQL. If the search compares fields, it asks that
- * source which of them are stream labels. `window` overrides the time range of the flags.
+ * source which of them are stream labels.
  */
 export async function translateForRemote(
   input: SearchInput,
-  flags: Flags,
-  { window = {}, signal }: { window?: Partial<Window>; signal?: AbortSignal } = {},
+  location: RemoteLocation,
+  { window, signal }: { window: Window; signal?: AbortSignal },
 ): Promise<string> {
-  let api: LokiApi | undefined;
+  let source: RemoteSource | undefined;
   const listLabelNames = async (matchers: readonly Matcher[]) => {
-    api ??= await (await import("../logcli/loki-api.ts")).openApi(withQuiet(flags), signal);
-    const params = api.timeRangeParams();
-    if (window.start !== undefined) params.set("start", String(window.start));
-    if (window.end !== undefined) params.set("end", String(window.end));
+    source ??= await openRemoteSource(location);
+    const params = await buildWindowParams(source, window);
     params.set("query", printMatchers(matchers));
-    return getListField<string>(await api.get("/loki/api/v1/labels", params), "data");
+    return getListField<string>(await source.get("/loki/api/v1/labels", params, signal), "data");
   };
   // A name counts as a stream label only if every selected stream has it. The second request looks
   // for streams that lack it.

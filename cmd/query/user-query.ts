@@ -1,15 +1,16 @@
 /**
- * The query and response types of `lokits query`. They are the same whether the source is a server,
- * a bucket or local files.
+ * The query and response types of the commands and the library. They are the same whether the source
+ * is a server, a bucket or local files.
  */
 
-import type { Expr } from "../../../core/logql/syntax/ast.ts";
-import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import type { QueryResult } from "../../../core/model/result.ts";
-import type { ContextSize, Explanation, QueryStats } from "../../../core/ports/query-service.ts";
-import { encodeQueryStats } from "../../../core/server/http/stats-json.ts";
-import type { OutputEntry } from "../../terminal/output.ts";
-import type { QueryStatsJson } from "./statistics.ts";
+import type { Expr } from "../../core/logql/syntax/ast.ts";
+import { parseQuery } from "../../core/logql/syntax/parse.ts";
+import type { QueryResult } from "../../core/model/result.ts";
+import type { ContextSize, Explanation, QueryStats } from "../../core/ports/query-service.ts";
+import { encodeQueryStats } from "../../core/server/http/stats-json.ts";
+import type { QueryStatsJson } from "../client/query-result.ts";
+import type { OutputEntry } from "../terminal/output.ts";
+import type { Window } from "../terminal/time-flags.ts";
 
 export interface UserQuery {
   readonly text: string;
@@ -48,6 +49,43 @@ export interface UserQuery {
    * measurements.
    */
   readonly explain: "plan" | "analyze" | undefined;
+}
+
+export type QueryRunner = (userQuery: UserQuery) => Promise<QueryResponse>;
+
+export interface QuerySource {
+  /**
+   * A query without bounds covers the last hour on a server, and everything elsewhere. Only files
+   * need no selector.
+   */
+  readonly kind: "files" | "bucket" | "server";
+  readonly runQuery: QueryRunner;
+}
+
+/** A server or a bucket. Both also answer the metadata requests of Loki's HTTP API. */
+export interface RemoteSource extends QuerySource {
+  /** Returns the parsed JSON body. An error response throws with its message. */
+  get(path: string, params: URLSearchParams, signal?: AbortSignal): Promise<unknown>;
+  /** Replaces missing bounds with this source's defaults. */
+  resolveWindow(window: Window): Promise<{ start: bigint; end: bigint }>;
+}
+
+/** Builds a query for all lines of a window, oldest first. */
+export function buildUnlimitedQuery(text: string, { start, end }: Partial<Window>): UserQuery {
+  return {
+    text,
+    start,
+    end,
+    instantTime: undefined,
+    step: undefined,
+    interval: 0n,
+    limit: Number.POSITIVE_INFINITY,
+    batch: 1000,
+    direction: "forward",
+    categorize: true,
+    around: undefined,
+    explain: undefined,
+  };
 }
 
 /** The log lines of one response from a server that is queried page by page. */
@@ -128,3 +166,5 @@ export function tryParseQuery(text: string): Expr | undefined {
     return undefined;
   }
 }
+
+export const NEVER_ABORTED = new AbortController().signal;

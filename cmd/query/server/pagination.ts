@@ -2,10 +2,9 @@
 import { byName, compareLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { EmittedLines } from "../../../core/model/emitted-lines.ts";
 import type { Client } from "../../client/client.ts";
-import { parseQueryResult } from "../../client/query-result.ts";
+import { parseQueryResult, type QueryStatsJson } from "../../client/query-result.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
-import type { QueryStatsJson } from "./statistics.ts";
-import type { Diagnostics, Page, QueryResponse, UserQuery } from "./user-query.ts";
+import type { Diagnostics, Page, QueryResponse, UserQuery } from "../user-query.ts";
 
 /** A query whose time range is resolved to [start, end), in Unix nanoseconds. */
 export type BoundedQuery = UserQuery & { readonly start: bigint; readonly end: bigint };

@@ -11,11 +11,11 @@ import { COLOUR_STARTS, DOCKER_START } from "../../../core/lib/log-format/unwrap
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { printStage } from "../../../core/logql/syntax/print.ts";
 import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
-import { fetchNewestLines, type QuerySource } from "./empty-result.ts";
+import { fetchNewestLines } from "../empty-result.ts";
+import { type BlindSpot, findBlindSpot } from "../gate-check.ts";
+import type { QuerySource, UserQuery } from "../user-query.ts";
 import { queryInputFiles } from "./file-query.ts";
-import { type BlindSpot, findBlindSpot } from "./gate-check.ts";
 import type { InputFiles } from "./input-files.ts";
-import type { UserQuery } from "./user-query.ts";
 import { adaptToWrappedLogs, STRIP_COLOURS_TEMPLATE } from "./wrapped-query.ts";
 
 /**
@@ -30,8 +30,7 @@ export async function findFileBlindSpot(
 ): Promise<BlindSpot | undefined> {
   const { inputs, hidden = [] } = files;
   const querySource: QuerySource = {
-    isFileSearch: true,
-    isServer: false,
+    kind: "files",
     // Follow-up queries run forward: they need only some matching lines, and can then stop early.
     runQuery: (query) => {
       // LogQL has no empty selector, so `{}` is replaced by a matcher that every input satisfies.

@@ -9,9 +9,9 @@ import { createMemoryFile } from "../../../adapters/disk/log-file.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { Random } from "../../../core/sim/random.ts";
+import { buildUserQuery, parseQueryFlags } from "../../cli/query/query-args.ts";
 import { queryInputFiles } from "./file-query.ts";
 import { openResolvedFiles } from "./input-files.ts";
-import { buildUserQuery, parseQueryFlags } from "./query-args.ts";
 
 /**
  * Counts lines by level, and the passes over the file, each of which has its own timestamper. A

@@ -1,0 +1,42 @@
+/**
+ * Lets commands such as `lokits labels --store …` work without a server. They normally call Loki's
+ * HTTP API, so this file runs the server's own routes in this process, on top of the bucket. It is
+ * imported on demand, so that queries do not load the routes.
+ */
+
+import { mountRoutes } from "../../../core/server/http/router.ts";
+import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
+import { TENANT_HEADER } from "../../../core/server/http/tenant.ts";
+import { detectedRoutes } from "../../../core/server/routes/detected-routes.ts";
+import { indexRoutes } from "../../../core/server/routes/index-routes.ts";
+import { labelRoutes } from "../../../core/server/routes/label-routes.ts";
+import { Metrics } from "../../../core/server/telemetry/metrics.ts";
+import { runtime } from "../../platform/runtime.ts";
+import type { COMMAND_LIMITS } from "../../stores/command-limits.ts";
+import type { RemoteSource } from "../user-query.ts";
+import type { LocalSource } from "./in-process.ts";
+
+export function createBucketApi(
+  { tenant, createQuerier }: LocalSource,
+  limits: typeof COMMAND_LIMITS,
+): RemoteSource["get"] {
+  const query = createQuerier();
+  const services = { limits, clock: runtime.clock, metrics: new Metrics() };
+  const context = { getQueryService: () => query, services, settings: DEFAULT_HTTP_SETTINGS };
+  const routes = [...labelRoutes(context), ...indexRoutes(context), ...detectedRoutes(context)];
+  const app = mountRoutes(routes, {
+    prefix: "",
+    tenantSettings: DEFAULT_HTTP_SETTINGS,
+    // In-process requests need no instrumentation, so the observer does nothing.
+    observer: { begin: () => () => {} },
+  });
+  return async (path, params, signal) => {
+    const request = new Request(`http://bucket${path}?${params}`, {
+      headers: { [TENANT_HEADER]: tenant },
+      signal: signal ?? null,
+    });
+    const response = await app.fetch(request);
+    if (!response.ok) throw new Error((await response.text()).trim());
+    return await response.json();
+  };
+}
