@@ -3,7 +3,7 @@
  * written to a temporary file, synced and then moved into place atomically, so a crash leaves
  * either the old or the new object.
  */
-import { link, mkdir, readdir, rename, rm, rmdir, stat } from "node:fs/promises";
+import { link, mkdir, readdir, rename, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
@@ -13,6 +13,7 @@ import type {
   Folders,
   GetOptions,
   ListOptions,
+  MeasureDisk,
   ObjectInfo,
   ObjectStore,
   PutOptions,
@@ -115,6 +116,13 @@ export class DiskObjectStore implements ObjectStore {
     }
   }
 
+  readonly measureDisk: MeasureDisk = async () => {
+    // The root does not exist before the first write, and some network mounts report no blocks.
+    const disk = await statfs(this.#root).catch(() => undefined);
+    if (!disk?.blocks) return undefined;
+    return { total: disk.blocks * disk.bsize, free: disk.bavail * disk.bsize };
+  };
+
   /** The objects of a folder ("" or ending in "/") and those below it, in key order. */
   async *#walk(folder: string, prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
     const after = options.startAfter ?? "";
@@ -196,6 +204,8 @@ async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean)
     }
   } catch (error) {
     await removeTempFile(tempPath);
+    // Keeping an existing object needs no space, so it must work on a full disk.
+    if (ifAbsent && (await stat(target).catch(() => undefined))?.isFile()) return false;
     throw error;
   }
   await syncFolder(folder);

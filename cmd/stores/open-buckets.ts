@@ -157,7 +157,7 @@ function createCommandBucket(
 }
 
 function makeBucket(
-  { objects, form, periods, indexPrefix, indexObjects }: PeriodStore,
+  { objects, form, periods, indexPrefix, indexObjects, measureDisk }: PeriodStore,
   schema: Schema | undefined,
   deps: Omit<ServerBucketDeps, "indexCaches">,
   indexCache: IndexCacheSettings = {},
@@ -166,6 +166,7 @@ function makeBucket(
   return new Bucket({
     objects,
     form,
+    measureDisk,
     indexPrefix,
     codecs,
     clock,

@@ -5,7 +5,7 @@
 import type { Value } from "../../core/config/value.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
-import type { ObjectStore } from "../../core/ports/object-store.ts";
+import type { MeasureDisk, ObjectStore } from "../../core/ports/object-store.ts";
 import type { KeyForm } from "../../core/storage/store/chunks/chunk-store.ts";
 
 export interface RemoteOpener {
@@ -52,6 +52,7 @@ export interface OpenedStore {
   readonly name: string;
   /** The path of a local store. */
   readonly folder?: string;
+  readonly measureDisk?: MeasureDisk;
   /** The service, bucket and prefix of a remote store, ending in "/" and without credentials. */
   readonly remote?: string;
 }

@@ -22,7 +22,8 @@ export async function openStore(address: string): Promise<OpenedStore> {
 
 function openDiskStore(path: string): OpenedStore {
   const objects = new DiskObjectStore(path);
-  return { objects, form: "filesystem", name: `file://${path}`, folder: path };
+  const { measureDisk } = objects;
+  return { objects, measureDisk, form: "filesystem", name: `file://${path}`, folder: path };
 }
 
 /** Accepts `file://./bucket` as a relative path, although it is not a valid file URL. */

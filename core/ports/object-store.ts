@@ -74,3 +74,6 @@ export interface ListOptions extends CallOptions {
   /** Only keys after this one. */
   readonly startAfter?: string;
 }
+
+/** Measures the disk that holds a store, in bytes. Returns undefined if its size is unknown. */
+export type MeasureDisk = () => Promise<{ total: number; free: number } | undefined>;

@@ -20,17 +20,25 @@ export function openTokensFile(path: string, logger: Logger): TokensFile {
       return parseTokens(text);
     },
     write: async (tokens) => {
-      const tempPath = `${path}.tmp`;
-      await mkdir(dirname(path), { recursive: true });
-      const file = await open(tempPath, "w");
-      await file
-        .writeFile(JSON.stringify({ tokens }))
-        .then(() => file.sync())
-        .finally(() => file.close());
-      await rename(tempPath, path);
-      await syncFolder(dirname(path));
+      await writeTokens(path, tokens).catch((err) => {
+        // A server must start on a full disk. At worst, it gets new tokens at its next start.
+        if (err.code !== "ENOSPC" && err.code !== "EDQUOT") throw err;
+        logger.log("warn", "failed to write the tokens file", { path, err });
+      });
     },
   };
+}
+
+async function writeTokens(path: string, tokens: readonly number[]): Promise<void> {
+  const tempPath = `${path}.tmp`;
+  await mkdir(dirname(path), { recursive: true });
+  const file = await open(tempPath, "w");
+  await file
+    .writeFile(JSON.stringify({ tokens }))
+    .then(() => file.sync())
+    .finally(() => file.close());
+  await rename(tempPath, path);
+  await syncFolder(dirname(path));
 }
 
 function parseTokens(text: string): readonly number[] {

@@ -68,9 +68,10 @@ export function listIndexLocations({ all }: Buckets): IndexLocation[] {
       chunks,
       segments,
       segmentWriter,
+      measureDisk,
     } = bucket;
     const ownsTable = (name: string) => bucket.ownsTable(name);
-    return { store, prefix, objects, chunks, segments, segmentWriter, ownsTable };
+    return { store, prefix, objects, chunks, segments, segmentWriter, measureDisk, ownsTable };
   });
 }
 

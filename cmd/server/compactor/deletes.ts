@@ -151,9 +151,31 @@ async function openRequestStore(settings: AppSettings, logger: Logger): Promise<
   const folder = settings.loaded.config.text("compactor.working_directory");
   if (folder === "") return bucket;
   const path = join(folder, "deletion", "delete_requests", "delete_requests.sqlite");
-  await mkdir(dirname(path), { recursive: true });
-  const local = await openSqliteStore(path, logger);
-  if (local === undefined) return bucket;
+  let local: SqliteDeleteRequests | undefined;
+  try {
+    await mkdir(dirname(path), { recursive: true });
+    local = await openSqliteStore(path, logger);
+    if (local === undefined) return bucket;
+    await adoptLokiRequests(local, bucket);
+    return new MirroredDeleteRequests({ local, bucket, clock, logger });
+  } catch (err) {
+    await local?.close();
+    if (!DISK_FULL_ERROR.test(String(err))) throw err;
+    logger.log("warn", "delete requests are stored only in the bucket until the next start", {
+      file: path,
+      err,
+    });
+    return bucket;
+  }
+}
+
+/** SQLite reports an I/O error if there is no room for its shared-memory file. */
+const DISK_FULL_ERROR = /ENOSPC|EDQUOT|disk is full|disk I\/O error/;
+
+async function adoptLokiRequests(
+  local: SqliteDeleteRequests,
+  bucket: DeleteRequests,
+): Promise<void> {
   const pending = local.listLokiRequests().filter(({ status }) => status === "received");
   for (const [, parts] of groupBy(pending, ({ id }) => id)) {
     // Copy the requests that Loki left in the SQLite file to the bucket. A BadRequest means that
@@ -163,7 +185,6 @@ async function openRequestStore(settings: AppSettings, logger: Logger): Promise<
     });
   }
   local.importLokiRequests();
-  return new MirroredDeleteRequests({ local, bucket, clock, logger });
 }
 
 /** Opens the bucket's request store, which needs no local directory. */

@@ -2,7 +2,6 @@
  * Creates the HTTP route that forecasts how much stored data retention will delete, without
  * deleting anything. The web UI shows the forecast on its storage screen.
  */
-import { statfs } from "node:fs/promises";
 import type { Route } from "../../../core/server/http/route.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
 import { compactorSettings } from "../../../core/server/settings/compactor-settings.ts";
@@ -25,13 +24,6 @@ export function createRetentionForecastRoutes(
     schema,
     tenantLimits: limits,
   });
-  const readFreeDiskBytes = async () => {
-    if (schema.at(-1)?.objectStore !== "filesystem") return undefined;
-    // The directory does not exist until the first chunk is stored.
-    const disk = await statfs(config.text("storage_config.filesystem.directory")).catch(
-      () => undefined,
-    );
-    return disk && disk.bavail * disk.bsize;
-  };
+  const readFreeDiskBytes = async () => (await buckets.all.at(-1)!.measureDisk?.())?.free;
   return retentionRoutes({ forecast, freeBytes: readFreeDiskBytes, limits, settings: http });
 }

@@ -12,7 +12,7 @@ import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import type { MeasureDisk, ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -20,6 +20,7 @@ import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { fetchIndex, listTable } from "./index-io.ts";
+import { isStoreFull, SpareSpace } from "./spare-space.ts";
 import { maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
 
 export interface ColdJobOptions extends IndexDeps {
@@ -27,6 +28,7 @@ export interface ColdJobOptions extends IndexDeps {
   /** Holds the chunks and the compactor's own records. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  readonly measureDisk?: MeasureDisk | undefined;
   readonly random: Random;
   /** Only counts the chunks that would be read. */
   readonly dryRun?: boolean;
@@ -45,6 +47,8 @@ export interface ColdIndex {
   readonly tenant: Tenant;
   readonly key: string;
   readonly reader: IndexReader;
+  /** The job must take the space of each new chunk from here. */
+  readonly space: SpareSpace;
 }
 
 export interface ColdJob {
@@ -83,7 +87,12 @@ export async function visitColdIndexes(
     if (table.throughMs >= clock.nowMs() - job.afterMs) continue;
     if (clock.ticksMs() >= untilMs) break;
     try {
-      await visitTable(table, recordPrefix + table.name, job, options);
+      if ((await visitTable(table, recordPrefix + table.name, job, options)) !== "no-space")
+        continue;
+      logger.log("warn", `too little free disk space to ${job.verb} more chunks in this pass`, {
+        "table-name": table.name,
+      });
+      break;
     } catch (error) {
       if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
         throw error;
@@ -92,6 +101,7 @@ export async function visitColdIndexes(
         err: error.message,
       });
       failures.push({ table: table.name, error });
+      if (isStoreFull(error)) break;
     }
   }
   return failures;
@@ -118,11 +128,11 @@ async function visitTable(
   recordKey: string,
   job: ColdJob,
   options: ColdJobOptions,
-): Promise<void> {
+): Promise<"no-space" | undefined> {
   const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
   const { multiTenantFiles, tenantFiles } = await listTable(store, prefix, table.name, logger);
   // Skip the table until it has been compacted.
-  if (multiTenantFiles.length > 0) return;
+  if (multiTenantFiles.length > 0) return undefined;
   const completedFiles = await readRecord(objects, recordKey);
   for (const [tenant, files] of tenantFiles) {
     // A tenant with several files has not been compacted yet.
@@ -130,12 +140,15 @@ async function visitTable(
       continue;
     if (options.hasUnfinishedDelete?.(tenant)) continue;
     const key = files[0]!;
+    const space = await SpareSpace.measure(options.measureDisk, "chunks");
+    if (space.isExhausted) return "no-space";
     const file = await withTaskMemory(options, async (memory) => {
       // One buffer of new chunks fills while the previous one is uploaded.
       await memory.reserve(2 * maxPendingUploadBytes(options), "new chunks");
       const reader = await fetchIndex(key, { purpose: "rewrite", memory }, options);
-      return await job.visit({ table, tenant, key, reader });
+      return await job.visit({ table, tenant, key, reader, space });
     });
+    if (space.isExhausted) return "no-space";
     if (dryRun || file === undefined) continue;
     completedFiles.set(tenant, file);
     await objects.put(
@@ -143,6 +156,7 @@ async function visitTable(
       encodeVersionedJson({ files: Object.fromEntries(completedFiles) }),
     );
   }
+  return undefined;
 }
 
 /** Returns the completed index file of each tenant. A corrupt record counts as empty. */

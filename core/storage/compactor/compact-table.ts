@@ -16,7 +16,7 @@ import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import { getIndexVersion, isBolt, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import type { MeasureDisk, ObjectStore } from "../../ports/object-store.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { SegmentCatalog } from "../store/segments/catalog.ts";
 import type { SegmentWriter } from "../store/segments/writer.ts";
@@ -46,6 +46,8 @@ export interface IndexLocation {
   /** The store of the chunks and of the compactor's state. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;
+  /** Set if `objects` is on a local disk. */
+  readonly measureDisk?: MeasureDisk | undefined;
   /** Whether a table of the schema is stored at this location. If omitted, every table is. */
   readonly ownsTable?: (name: string) => boolean;
   readonly segments?: SegmentCatalog;

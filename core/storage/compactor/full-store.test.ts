@@ -2,16 +2,18 @@
  * Tests that on a full store, the compactor frees space to write its lease. It deletes old lease
  * objects ("terms"), and marked chunks that are "due" because their deletion delay has passed.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import { isStoreFull } from "./full-store.ts";
+import { startInlineBuild } from "../store/segments/build.ts";
 import { LEASE_PREFIX, MARKS_PREFIX } from "./keys.ts";
 import { runPass, runRetention } from "./pass.ts";
 import { withLease } from "./service.ts";
+import { isStoreFull } from "./spare-space.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 40 * DAY_MS;
@@ -147,4 +149,47 @@ test("the sweep still runs when the store fills up during a pass", async () => {
   await assert.rejects(runCompactor(), isStoreFull);
   assert.equal((await env.chunkKeys()).length, 2);
   assert.ok(logs.includes("warn store is full, only the sweep was done"));
+});
+
+/** Stores three chunks on each of two old days and on yesterday, and makes the store full. */
+async function setUpUnexpired({ hasSegments }: { hasSegments: boolean }) {
+  const env = new CompactorTestEnv({ nowMs: NOW });
+  const startBuild = () => startInlineBuild(env.passOptions().codecs);
+  const chunks = [1, 2, 39].flatMap((day) =>
+    ["a", "b", "c"].map((app) => ({
+      tenant: "t",
+      labels: { app },
+      lines: [{ timeMs: DAY_0 + day * DAY_MS, line: `day ${day}` }],
+    })),
+  );
+  await env.storeChunks(chunks, env.openBucket("ingester", hasSegments ? { startBuild } : {}));
+  const store = new BoundedStore(env.objects);
+  store.maxObjects = await store.count("");
+  const options = env.passOptions({}, { store, sweepSettings: { delayMs: DELAY_MS, workers: 1 } });
+  const runCompactor = () =>
+    withLease({ ...options, holder: "a" }, async (leased) => void (await runPass(leased)));
+  return { env, store, runCompactor };
+}
+
+for (const hasSegments of [true, false]) {
+  test(`retention frees a full store ${hasSegments ? "with" : "without"} index segments`, async () => {
+    const { env, runCompactor } = await setUpUnexpired({ hasSegments });
+    const recentLines = (await env.indexedLines()).filter((line) => line.endsWith("day 39"));
+    env.setLimits("t", { retentionPeriodMs: 5 * DAY_MS });
+    assert.equal(await runCompactor(), undefined);
+    assert.deepEqual(await env.indexedLines(), recentLines);
+    assert.ok((await env.chunkKeys()).length > 3, "the other expired chunks wait for the delay");
+    await env.clock.advance(DELAY_MS + 1);
+    assert.equal(await runCompactor(), undefined);
+    assert.equal((await env.chunkKeys()).length, 3);
+  });
+}
+
+test("a full store loses no chunk to a period that is not confirmed", async () => {
+  const { env, store, runCompactor } = await setUpUnexpired({ hasSegments: false });
+  await runRetention(env.setLimits("t", { retentionPeriodMs: 90 * DAY_MS }).passOptions());
+  store.maxObjects = await store.count("");
+  env.setLimits("t", { retentionPeriodMs: 5 * DAY_MS });
+  await assert.rejects(runCompactor(), /no space can be freed/);
+  assert.equal((await env.indexedLines()).length, 9);
 });

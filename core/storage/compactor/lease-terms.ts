@@ -67,23 +67,6 @@ export async function createTerm(
 }
 
 /**
- * For the lease holder only. If the write fails, as on a full store, deletes obsolete terms and
- * retries.
- */
-export async function createTermFreeingSpace(
-  deps: LeaseDeps,
-  number: number,
-  time: TermTime,
-): Promise<boolean> {
-  try {
-    return await createTerm(deps, number, time);
-  } catch {
-    for (const key of await listObsoleteTerms(deps.store)) await deps.store.delete(key);
-    return await createTerm(deps, number, time);
-  }
-}
-
-/**
  * Returns all term numbers. A stale listing may omit the newest, so the keys after the last listed
  * one are probed too.
  */

@@ -23,7 +23,6 @@ import type {
 } from "../../ports/object-store.ts";
 import {
   createTerm,
-  createTermFreeingSpace,
   deleteTermsBefore,
   type LeaseDeps,
   listAndProbeTerms,
@@ -58,8 +57,11 @@ export class Lease {
     this.#endTicksMs = endTicksMs;
   }
 
-  /** Acquires the lease or returns its holder. The lease renews itself until released. */
-  static async acquire(deps: LeaseDeps): Promise<Lease | LeaseHolder> {
+  /**
+   * Acquires the lease or returns its holder. The lease renews itself until released, and writes
+   * those later terms through `renewalStore`.
+   */
+  static async acquire(deps: LeaseDeps, renewalStore = deps.store): Promise<Lease | LeaseHolder> {
     const highest = (await listAndProbeTerms(deps.store)).at(-1) ?? 0;
     const last = await readCurrentTerm(deps, highest);
     const nowMs = deps.clock.nowMs();
@@ -74,7 +76,7 @@ export class Lease {
       const other = await readTerm(deps.store, highest + 1).catch(() => undefined);
       return other ?? { holder: "another", endMs: nowMs };
     }
-    const lease = new Lease(deps, highest + 1, startMs + TERM_MS);
+    const lease = new Lease({ ...deps, store: renewalStore }, highest + 1, startMs + TERM_MS);
     lease.#renewing = lease.#runRenewalLoop();
     return lease;
   }
@@ -111,7 +113,7 @@ export class Lease {
     if (this.#lostReason !== undefined) return;
     try {
       const atMs = this.#deps.clock.nowMs();
-      await createTermFreeingSpace(this.#deps, this.#term + 1, { atMs, endMs: 0 });
+      await createTerm(this.#deps, this.#term + 1, { atMs, endMs: 0 });
       await deleteTermsBefore(this.#deps.store, this.#term - TERMS_KEPT);
     } catch {
       // The lease will expire anyway.
@@ -127,7 +129,7 @@ export class Lease {
       try {
         const atMs = clock.nowMs();
         const time = { atMs, endMs: atMs + TERM_MS };
-        if (!(await createTermFreeingSpace(this.#deps, this.#term + 1, time))) {
+        if (!(await createTerm(this.#deps, this.#term + 1, time))) {
           this.#lostReason = `term ${this.#term + 1} belongs to another holder`;
           return;
         }

@@ -9,6 +9,7 @@
  * chunks, and every unreferenced chunk has a mark. While both index files exist, queries
  * deduplicate the entries as they do for replicas.
  */
+
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
@@ -37,6 +38,7 @@ import {
   hasDuplicateEntries,
   mergeChunks,
 } from "./merge-entries.ts";
+import type { SpareSpace } from "./spare-space.ts";
 import { limitToShare, maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
@@ -113,7 +115,7 @@ class TenantChunkMerger {
   }
 
   /** Returns the key of the tenant's index file after the merge. */
-  async run({ key: file, reader }: ColdIndex, report: ChunkMergeReport): Promise<string> {
+  async run({ key: file, reader, space }: ColdIndex, report: ChunkMergeReport): Promise<string> {
     const { signal, schema, codecs, dryRun, chunkMerge } = this.#options;
     const location = { table: this.#table, tenant: this.#tenant };
     const maxGroupBytes = limitToShare(MAX_GROUP_BYTES, DECODED_MEMORY_SHARE, this.#options);
@@ -127,13 +129,14 @@ class TenantChunkMerger {
         maxGroupBytes,
       );
       for (const group of groups) {
+        if (space.isExhausted) break;
         if (dryRun) {
           report.chunksBefore += group.length;
           continue;
         }
         await withTaskMemory(this.#options, async (memory) => {
           await memory.reserve(DECODED_COPIES * totalDecodedBytes(group), "joining chunks");
-          await this.#mergeGroup(series, group, refs);
+          await this.#mergeGroup(series, group, refs, space);
         });
       }
       writer.add(series.labels, series.fingerprint, [...refs]);
@@ -165,6 +168,7 @@ class TenantChunkMerger {
     { labels, fingerprint }: SeriesRefs,
     group: readonly ChunkRef[],
     refs: Set<ChunkRef>,
+    space: SpareSpace,
   ): Promise<void> {
     const { chunkMerge, codecs } = this.#options;
     const tenant = this.#tenant;
@@ -179,6 +183,7 @@ class TenantChunkMerger {
       .reduce((sum, { rows }) => sum + rows, 0);
     const duplicates = merged.reduce((left, { ref }) => left - ref.entries, rowsBefore);
     if (merged.length >= inputs.length && duplicates === 0) return;
+    if (!space.take(merged.map(({ object }) => object))) return;
     for (const ref of group.filter((_, index) => read[index] !== undefined)) {
       refs.delete(ref);
       this.#originals.push({ tenant, fingerprint, ...ref });

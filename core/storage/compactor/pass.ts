@@ -34,7 +34,6 @@ import {
   type FinishedRequest,
   type FlushBarrier,
 } from "./delete-run.ts";
-import { isStoreFull } from "./full-store.ts";
 import type { IndexDeps } from "./index-io.ts";
 import {
   type ChunkMergeOptions,
@@ -62,6 +61,7 @@ import {
   SegmentMaintenance,
   type SegmentReport,
 } from "./segments.ts";
+import { isStoreFull } from "./spare-space.ts";
 import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, reportRetention } from "./telemetry.ts";
 import { verifyUnknownTables } from "./verify-indexes.ts";

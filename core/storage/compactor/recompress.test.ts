@@ -109,6 +109,14 @@ test("recent tables and chunks that would not shrink are skipped", async () => {
   assert.deepEqual([again.chunks, again.packed, await totalChunkBytes(objects)], [4, 0, size]);
 });
 
+test("recompression stops when the spare disk space is used, and continues later", async () => {
+  const { objects, schema } = await setUp();
+  const options = createOptions(objects, schema);
+  const measureDisk = async () => ({ total: 1_000_000, free: 200_100 });
+  assert.equal((await recompressColdChunks({ ...options, measureDisk })).packed, 0);
+  assert.equal((await recompressColdChunks(options)).packed, 4);
+});
+
 test("a corrupt chunk is not recompressed", async () => {
   const { objects, schema } = await setUp();
   const [key] = (await Array.fromAsync(objects.list("team-b/"))).map((object) => object.key);

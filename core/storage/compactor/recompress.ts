@@ -32,6 +32,7 @@ import {
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { Marker } from "./marks.ts";
+import type { SpareSpace } from "./spare-space.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
 
 export interface RecompressSettings {
@@ -117,6 +118,7 @@ class RecompressRun {
     tenant,
     key: file,
     reader,
+    space,
   }: ColdIndex): Promise<string | undefined> {
     const { signal, schema, codecs } = this.#options;
     const before = this.report.packed;
@@ -125,9 +127,11 @@ class RecompressRun {
     const visit = async ({ labels, fingerprint, chunks }: SeriesRefs) => {
       const refs: ChunkRef[] = [];
       for (const ref of chunks) {
-        if (this.#isOutOfTime()) isComplete = false;
+        if (this.#isOutOfTime() || space.isExhausted) isComplete = false;
         refs.push(
-          isComplete ? await this.#recompress(table, { tenant, labels, fingerprint, ref }) : ref,
+          isComplete
+            ? await this.#recompress(table, { tenant, labels, fingerprint, ref }, space)
+            : ref,
         );
       }
       writer.add(labels, fingerprint, refs);
@@ -159,7 +163,11 @@ class RecompressRun {
   }
 
   /** Returns the new reference, or the original if the chunk is unchanged. */
-  async #recompress(table: Table, chunk: Omit<StoredChunk, "object">): Promise<ChunkRef> {
+  async #recompress(
+    table: Table,
+    chunk: Omit<StoredChunk, "object">,
+    space: SpareSpace,
+  ): Promise<ChunkRef> {
     const { chunks, recompression, signal, dryRun, logger } = this.#options;
     const { ref } = chunk;
     // Another table also references this chunk and would keep using the original.
@@ -174,6 +182,7 @@ class RecompressRun {
       if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object.chunk.length)
         return ref;
       const bytes = encodeObject({ ...object, chunk: recompressed });
+      if (!space.take([bytes])) return ref;
       const newRef = { ...ref, checksum: crc32c(bytes) };
       this.#firstReplacementMs ??= this.#options.clock.ticksMs();
       this.report.packed++;

@@ -31,6 +31,7 @@ import {
 } from "../tsdb/table.ts";
 import type { IndexLocation, TableProgressCallback } from "./compact-table.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
+import { isStoreFull, SpareSpace } from "./spare-space.ts";
 import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
 export interface MaintenanceOptions extends MemoryDeps {
@@ -81,6 +82,8 @@ interface Run {
   readonly policy: MaintenancePolicy;
   readonly report: SegmentReport;
   isOutOfTime: boolean;
+  /** Once set, stale segments are still removed, but none are built. */
+  isOutOfSpace: boolean;
 }
 
 /** A day that needed no more work. It is skipped until its signature changes. */
@@ -131,6 +134,7 @@ export class SegmentMaintenance {
       policy,
       report: { ...emptyCounts(), failures: [] },
       isOutOfTime: false,
+      isOutOfSpace: false,
     };
     const problems = problemCount(locations);
     for (const [number, indexLocation] of [...locations.entries()].toReversed()) {
@@ -156,6 +160,9 @@ export class SegmentMaintenance {
         }
       }
     }
+    const uncovered = run.report.missing - run.report.made;
+    if (run.isOutOfSpace && uncovered > 0)
+      logger.log("warn", "too little free space to build more index segments", { uncovered });
     this.#handledProblems = run.isOutOfTime ? undefined : problems;
     return run.report;
   }
@@ -261,24 +268,32 @@ async function reconcileTenant(tenant: Tenant, openedDay: OpenedDay, memory: Tas
     tenantFiles.push(...(await openTenantFiles(await relist())));
     return multiTenantFiles.length + tenantFiles.length > countBefore;
   };
-  const result = await reconcile(partition, {
-    ...options,
-    ...policy,
-    objects: indexLocation.objects,
-    chunks: indexLocation.chunks,
-    startBuild: getSegmentBuilder(indexLocation, options),
-    // After the deadline, continue as a dry run so that the report still counts the chunks that
-    // lack a segment.
-    dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
-    indexedChunks: () =>
-      indexedChunks(partition, { multiTenantFiles, tenantFiles }, memory, options),
-    relistIndex,
-    pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
-    onWritten: () => {
-      invalidate();
-      run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);
-      return !run.isOutOfTime;
-    },
+  const space = await SpareSpace.measure(indexLocation.measureDisk, "segments");
+  run.isOutOfSpace ||= space.isExhausted;
+  const attempt = () =>
+    reconcile(partition, {
+      ...options,
+      ...policy,
+      objects: space.limit(indexLocation.objects),
+      chunks: indexLocation.chunks,
+      startBuild: run.isOutOfSpace ? undefined : getSegmentBuilder(indexLocation, options),
+      // After the deadline, continue as a dry run so that the report still counts the chunks that
+      // lack a segment.
+      dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,
+      indexedChunks: () =>
+        indexedChunks(partition, { multiTenantFiles, tenantFiles }, memory, options),
+      relistIndex,
+      pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
+      onWritten: () => {
+        invalidate();
+        run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);
+        return !run.isOutOfTime;
+      },
+    });
+  const result = await attempt().catch((error) => {
+    if (!isStoreFull(error)) throw error;
+    run.isOutOfSpace = true;
+    return attempt();
   });
   if (result.counts.removed > 0) invalidate();
   return result;

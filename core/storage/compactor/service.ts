@@ -4,16 +4,16 @@
  * several servers compacts a bucket, and another takes over if it dies. Failures are logged and
  * retried on the next pass; they never stop the server.
  */
+import { getOrInsert } from "../../model/maps.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import { ConsistentListingStore } from "./consistent-listing.ts";
-import { acquireLeaseOnFullStore } from "./full-store.ts";
+import { SpaceReclaimer } from "./full-store.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
 import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
 import type { PassOptions } from "./pass.ts";
 import {
-  createSweepOptions,
   runChunkMerge,
   runCompaction,
   runOrphanScan,
@@ -219,6 +219,7 @@ export async function withLease(
 ): Promise<LeaseHolder | undefined> {
   const { clock, logger, holder, reservationMs = 0, unreadableTermMs } = options;
   const leases: Lease[] = [];
+  const reclaimers = new Map<ObjectStore, SpaceReclaimer>();
   let deletedForSpace = 0;
   try {
     for (const indexLocation of onePerStore(options.locations)) {
@@ -228,15 +229,14 @@ export async function withLease(
         ...(unreadableTermMs !== undefined && { unreadableTermMs }),
       };
       const deps = { store: indexLocation.objects, clock, logger, ...leaseOptions };
-      const { lease, deleted } = await acquireLeaseOnFullStore(
-        deps,
-        createSweepOptions(indexLocation, options),
-      );
+      const reclaimer = new SpaceReclaimer(indexLocation, options);
+      reclaimers.set(indexLocation.objects, reclaimer);
+      const lease = await reclaimer.acquireLease(deps);
       if (!(lease instanceof Lease)) return lease;
       leases.push(lease);
-      deletedForSpace += deleted;
+      deletedForSpace += reclaimer.deletedObjects;
     }
-    const leasedOptions = { ...options, locations: guardLocations(options, leases) };
+    const leasedOptions = { ...options, locations: guardLocations(options, leases, reclaimers) };
     if (deletedForSpace > 0) await freeSpace(leasedOptions, deletedForSpace);
     await work(leasedOptions);
     return undefined;
@@ -275,21 +275,21 @@ async function freeSpace(options: PassOptions, objects: number): Promise<void> {
 }
 
 /**
- * Wraps each store so that its writes require the leases and its listings are consistent. Locations
- * that share a store get the same wrapper, because stores are compared by identity.
+ * Wraps each store so that its writes require the leases and make room if it is full, and its
+ * listings are consistent. Locations that share a store get the same wrapper, because stores are
+ * compared by identity.
  */
-function guardLocations(options: PassOptions, leases: readonly Lease[]): IndexLocation[] {
+function guardLocations(
+  options: PassOptions,
+  leases: readonly Lease[],
+  reclaimers: ReadonlyMap<ObjectStore, SpaceReclaimer>,
+): IndexLocation[] {
   const guards = new Map<ObjectStore, ObjectStore>();
-  const guard = (store: ObjectStore): ObjectStore => {
-    const wrapper =
-      guards.get(store) ??
-      new ConsistentListingStore(
-        leases.reduce((inner, lease) => lease.guard(inner), store),
-        options,
-      );
-    guards.set(store, wrapper);
-    return wrapper;
-  };
+  const guard = (store: ObjectStore) =>
+    getOrInsert(guards, store, () => {
+      const leased = leases.reduce((inner, lease) => lease.guard(inner), store);
+      return new ConsistentListingStore(reclaimers.get(store)?.wrap(leased) ?? leased, options);
+    });
   return options.locations.map(({ store, objects, chunks, ...rest }) => {
     const guardedObjects = guard(objects);
     return {

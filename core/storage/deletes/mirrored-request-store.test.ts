@@ -132,3 +132,17 @@ test("local requests missing from the bucket are dropped, since they may belong 
   await createNode(new MemoryObjectStore(), disk).mirrored.add(createRequest("1"));
   assert.deepEqual(await createNode(new MemoryObjectStore(), disk).mirrored.list(), []);
 });
+
+test("while the local disk is full, reads come from the bucket", async () => {
+  const objects = new MemoryObjectStore();
+  await createNode(objects).mirrored.add(createRequest("1"));
+  const disk = new MemoryObjectStore();
+  disk.faults.add({ op: "put", error: "ENOSPC" });
+  const { mirrored, local, clock } = createNode(objects, disk);
+  assert.deepEqual(await mirrored.list(), createRequest("1"));
+  await mirrored.add(createRequest("2"));
+  assert.equal((await mirrored.list()).length, 4);
+  disk.faults.clear();
+  await clock.advance(30_000);
+  assert.deepEqual(await mirrored.list(), await local.list());
+});

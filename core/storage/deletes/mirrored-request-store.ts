@@ -9,6 +9,7 @@ import type {
   DeleteRequest,
   UnreadableDeleteRequest,
 } from "../../model/delete-request.ts";
+import { Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
@@ -40,6 +41,8 @@ export class MirroredDeleteRequests implements DeleteRequests {
   /** The requests that are corrupt in the bucket and have no local copy. */
   #unreadable: readonly UnreadableDeleteRequest[] = [];
   #hasSynced = false;
+  /** The local copy, or the bucket while that copy cannot be updated, as on a full disk. */
+  #readFrom: "local" | "bucket" = "local";
   #syncing: Promise<void> | undefined;
   #queue: Promise<unknown> = Promise.resolve();
 
@@ -56,11 +59,11 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async list(tenant?: Tenant): Promise<DeleteRequest[]> {
     await this.#syncIfDue();
-    return await this.#deps.local.list(tenant);
+    return await this.#deps[this.#readFrom].list(tenant);
   }
 
   listUnreadable(): readonly UnreadableDeleteRequest[] {
-    return this.#unreadable;
+    return this.#readFrom === "local" ? this.#unreadable : this.#deps.bucket.listUnreadable();
   }
 
   /** Marks one part (time slice) of a request as processed. */
@@ -88,7 +91,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
 
   async generation(tenant: Tenant): Promise<string> {
     await this.#syncIfDue();
-    return await this.#deps.local.generation(tenant);
+    return await this.#deps[this.#readFrom].generation(tenant);
   }
 
   async close(): Promise<void> {
@@ -143,12 +146,27 @@ export class MirroredDeleteRequests implements DeleteRequests {
   }
 
   async #reconcile(): Promise<void> {
-    const { local, bucket, logger } = this.#deps;
+    const { local, bucket } = this.#deps;
     const localRequests = groupBy(await local.list(), requestKey);
     const states = await bucket.listStates();
     this.#unreadable = findUnreadable(
       states.filter((state) => !localRequests.has(requestKey(state))),
     );
+    try {
+      await this.#updateLocalCopy(states, localRequests);
+      this.#readFrom = "local";
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      this.#readFrom = "bucket";
+      this.#warn("failed to copy delete requests to disk, reading them from the bucket", error);
+    }
+  }
+
+  async #updateLocalCopy(
+    states: readonly RequestState[],
+    localRequests: Map<string, DeleteRequest[]>,
+  ): Promise<void> {
+    const { local, logger } = this.#deps;
     for (const state of states) {
       const name = requestKey(state);
       await this.#syncRequest(state, localRequests.get(name));

@@ -24,7 +24,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { type Meter, NOOP_METER } from "../../ports/meter.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
+import type { MeasureDisk, ObjectStore } from "../../ports/object-store.ts";
 import { overlaps, UNBOUNDED_WINDOW } from "../tsdb/chunk-list.ts";
 import {
   boltIngesterName,
@@ -60,6 +60,8 @@ export interface BucketOptions {
   readonly objects: ObjectStore;
   /** Where index files are, when they are not with the chunks (`shared_store`). */
   readonly indexObjects?: ObjectStore;
+  /** Set if `objects` is on a local disk. */
+  readonly measureDisk?: MeasureDisk | undefined;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly limits: LimitsProvider;
@@ -95,6 +97,7 @@ export class Bucket implements ChunkSink {
   readonly objects: ObjectStore;
   readonly indexObjects: ObjectStore;
   readonly indexPrefix: string;
+  readonly measureDisk: MeasureDisk | undefined;
   readonly files: IndexFiles;
   readonly chunks: ChunkStore;
   readonly segments: SegmentCatalog;
@@ -110,6 +113,7 @@ export class Bucket implements ChunkSink {
     this.#options = options;
     this.schema = schema;
     this.objects = objects;
+    this.measureDisk = options.measureDisk;
     this.indexObjects = options.indexObjects ?? objects;
     this.indexPrefix = options.indexPrefix;
 
