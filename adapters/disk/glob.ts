@@ -2,7 +2,7 @@
  * Expands promtail's globs: `*`, `?`, `[a-z]`, `{a,b}` and `**`. Each directory is listed once per
  * scan, however many patterns cover it.
  */
-import { type Dirent, readdirSync } from "node:fs";
+import { type Dirent, readdirSync, readlinkSync } from "node:fs";
 import { tryStat } from "./file-identity.ts";
 
 const GLOB_CHARS = /[*?[{]/;
@@ -13,6 +13,8 @@ const MAX_DEPTH = 64;
 export class GlobScan {
   readonly #listingCache = new Map<string, readonly Dirent[]>();
   readonly #includesPipes: boolean;
+  /** The broken links and closed directories that may hide matching files, with the reason. */
+  readonly unreadable = new Map<string, string>();
 
   constructor({ includesPipes = false } = {}) {
     this.#includesPipes = includesPipes;
@@ -78,7 +80,22 @@ export class GlobScan {
 
   #isFile(path: string): boolean {
     const stat = tryStat(path);
-    return stat !== undefined && (stat.isFile() || (this.#includesPipes && stat.isFIFO()));
+    if (stat !== undefined) return stat.isFile() || (this.#includesPipes && stat.isFIFO());
+    try {
+      const target = readlinkSync(path);
+      this.unreadable.set(
+        path,
+        `it is a link to ${target}, which is missing, closed or not mounted`,
+      );
+    } catch (error) {
+      this.#recordDenied(path, error);
+    }
+    return false;
+  }
+
+  #recordDenied(path: string, error: unknown): void {
+    if ((error as NodeJS.ErrnoException).code === "EACCES")
+      this.unreadable.set(path, "permission denied");
   }
 
   #list(folder: string): readonly Dirent[] {
@@ -86,8 +103,9 @@ export class GlobScan {
     if (items === undefined) {
       try {
         items = readdirSync(folder, { withFileTypes: true });
-      } catch {
-        // The directory may be inaccessible or not exist yet.
+      } catch (error) {
+        // A directory that does not exist yet is no problem.
+        this.#recordDenied(folder, error);
         items = [];
       }
       this.#listingCache.set(folder, items);

@@ -10,6 +10,7 @@ import type { Logger } from "../../core/ports/logger.ts";
 import { listen } from "../platform/listen.ts";
 import { readTextFile } from "../platform/text-file.ts";
 import { isTlsEnabled, readListenerTls } from "../server/auth/listener-tls.ts";
+import { detectWildcardHost } from "../server/cluster/member-address.ts";
 import { errorMessage } from "./sources/source.ts";
 
 /** `path` excludes the server's path prefix. */
@@ -30,7 +31,7 @@ export async function openListener(
       `client_auth_type is "${mode}", want one of ${CLIENT_AUTH.slice(1).join(", ")}`,
     );
   const options = {
-    hostname: config.text("server.http_listen_address") || "0.0.0.0",
+    hostname: config.text("server.http_listen_address") || (await detectWildcardHost()),
     port: Number(settings["server.http_listen_port"]),
     // The request handlers enforce their own limits on body size.
     maxBodyBytes: Number.MAX_SAFE_INTEGER,

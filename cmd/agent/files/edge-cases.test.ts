@@ -1,6 +1,6 @@
 /** Tests compressed, binary, large and non-UTF-8 files, and files with several targets. */
 import assert from "node:assert/strict";
-import { appendFileSync, renameSync, writeFileSync } from "node:fs";
+import { appendFileSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { test } from "node:test";
 import { deflateSync, gzipSync } from "node:zlib";
@@ -51,6 +51,22 @@ test("a binary file is skipped and logged once", () =>
       "it is compressed, and decompression is not enabled",
       "it is not a text file",
     ]);
+  }));
+
+test("a link whose target is missing is logged once, and read when the target appears", () =>
+  withHarness(async ({ folder, logPath, server }) => {
+    const target = join(folder, "unmounted");
+    symlinkSync(target, logPath);
+    const agent = await startAgent(buildConfig({ url: server.url, folder, path: "*.log" }));
+    try {
+      await until("a warning", () => agent.messages.length > 0);
+      writeFileSync(target, "l1\n");
+      await until("l1", () => server.lines.length > 0);
+    } finally {
+      await agent.stop();
+    }
+    assert.equal(agent.messages.length, 1);
+    assert.match(agent.messages[0]!, /app\.log.*link to .*unmounted/);
   }));
 
 test("a 10 MB line is split, and the next line stays whole", () =>

@@ -23,6 +23,8 @@ export interface FileMatcherOptions {
   /** The interval at which directories are checked for changes. */
   readonly pollMs: number;
   readonly onError: (path: string, error: unknown) => void;
+  /** Called once for each path that becomes unreadable. */
+  readonly onUnreadable: (path: string, reason: string) => void;
 }
 
 export class FileMatcher {
@@ -31,6 +33,7 @@ export class FileMatcher {
   #nextSyncMs = 0;
   #nextPollMs = 0;
   #validTargets: FileTarget[] = [];
+  #unreadable: ReadonlyMap<string, string> = new Map();
   /** The targets of each file, by its absolute path. */
   files: ReadonlyMap<string, readonly FileTarget[]> = new Map();
 
@@ -86,6 +89,12 @@ export class FileMatcher {
         this.#options.onError(path, error);
       }
     }
+    for (const [path, reason] of scan.unreadable) {
+      // A link that was readable until now belongs to a log that has just been removed.
+      if (!this.#unreadable.has(path) && !this.files.has(path))
+        this.#options.onUnreadable(path, reason);
+    }
+    this.#unreadable = scan.unreadable;
     this.files = files;
     this.#watcher.watch(scan.folders);
   }

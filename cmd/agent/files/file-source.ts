@@ -56,6 +56,8 @@ export class FileSource implements Source {
       syncMs: asMillis(settings["target_config.sync_period"]),
       pollMs: this.#pollMs.min,
       onError: (path, error) => this.#handleError(path, [], error),
+      onUnreadable: (filename, error) =>
+        deps.logger.log("warn", "cannot open", { filename, error }),
     });
   }
 
