@@ -84,9 +84,21 @@ agent:
   namespace: ""
   # Further settings of its client, such as `tenant_id` or `external_labels`.
   client: {}
-  pipelineStages: [{cri: {}}]
+  pipelineStages:
+    - cri: {}
+    # A line that got no `stream` label is in Docker's format.
+    - match: {selector: '{filename=~".+", stream=""}', stages: [{docker: {}}]}
+  # Where Docker keeps the files to which the logs of pods link. If empty, it is not mounted.
+  dockerLogs: /var/lib/docker/containers
   extraRelabelConfigs: []
   extraArgs: []
+  extraEnv: []
+  extraEnvFrom: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+  affinity: {}
   resources:
     requests: {cpu: 50m, memory: 128Mi}
     limits: {memory: 512Mi}

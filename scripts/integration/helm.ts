@@ -13,8 +13,8 @@ export const WITHOUT_HELM = !existsSync(PROGRAM) && "Helm is not installed (.ci/
  * Runs a Helm command with the given chart values, and returns its output. Helm keeps its files in
  * `home`, and uses the cluster in `home/kubeconfig`.
  */
-export function runHelm(home: string, args: readonly string[], values: object): string {
-  const { status, stdout, stderr } = spawnSync(PROGRAM, [...args, "--values=-"], {
+export function runHelm(home: string, args: readonly string[], values?: object): string {
+  const { status, stdout, stderr } = spawnSync(PROGRAM, values ? [...args, "--values=-"] : args, {
     input: JSON.stringify(values),
     env: { HOME: home, KUBECONFIG: join(home, "kubeconfig") },
     encoding: "utf8",

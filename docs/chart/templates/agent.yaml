@@ -50,8 +50,10 @@ spec:
   template:
     metadata:
       labels: {{- include "lokits.agentLabels" . | nindent 8 }}
+        {{- with .Values.agent.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
         checksum/config: {{ sha256sum $configFile }}
+        {{- with .Values.agent.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "lokits.commonPodFields" . | nindent 6 }}
       serviceAccountName: {{ $name }}
@@ -60,6 +62,7 @@ spec:
       priorityClassName: {{ .Values.agent.priorityClassName | quote }}
       nodeSelector: {{ toJson .Values.agent.nodeSelector }}
       tolerations: {{ toJson .Values.agent.tolerations }}
+      affinity: {{ toJson .Values.agent.affinity }}
       containers:
         - name: agent
           {{- include "lokits.commonContainerFields" . | nindent 10 }}
@@ -71,6 +74,8 @@ spec:
             # The agent watches the pods of the node with this name.
             - name: HOSTNAME
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+            {{- with .Values.agent.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
+          envFrom: {{ toJson .Values.agent.extraEnvFrom }}
           ports:
             - {name: http, containerPort: 9080}
           # /ready would fail on a node whose pods are all dropped by relabelling.
@@ -82,6 +87,10 @@ spec:
             - {name: credentials, mountPath: /etc/lokits/credentials, readOnly: true}
             - {name: pod-logs, mountPath: /var/log/pods, readOnly: true}
             - {name: state, mountPath: /var/lib/lokits-agent}
+            {{- with .Values.agent.dockerLogs }}
+            - {name: docker-logs, mountPath: {{ quote . }}, readOnly: true}
+            {{- end }}
+            {{- with .Values.agent.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - {name: config, secret: {secretName: {{ $name }}-config}}
         - name: credentials
@@ -91,4 +100,8 @@ spec:
         - {name: pod-logs, hostPath: {path: /var/log/pods}}
         # The read positions and the queue of unsent lines must outlive the pod.
         - {name: state, hostPath: {path: /var/lib/{{ $globalName }}, type: DirectoryOrCreate}}
+        {{- with .Values.agent.dockerLogs }}
+        - {name: docker-logs, hostPath: {path: {{ quote . }}}}
+        {{- end }}
+        {{- with .Values.agent.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}

@@ -13,6 +13,12 @@ generated only once. An upgrade reuses the values of the installed Secret.
   {{- $_ := set $credentials . (dig "data" . (randAlphaNum 48 | b64enc) $installed) }}
 {{- end }}
 {{- $readToken = get $credentials "read-token" | b64dec | trim }}
+{{- /*
+A rollback applies an earlier manifest again, which would restore a revoked token. So this Secret is
+a hook, which is in no manifest, and is written only when a key is missing.
+*/}}
+{{- $data := merge (deepCopy $credentials) (dig "data" dict $installed) }}
+{{- if ne (len $data) (len (dig "data" dict $installed)) }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -20,8 +26,9 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels: {{- include "lokits.labels" . | nindent 4 }}
   # Like the volumes, the credentials outlive the release, so clients work after a reinstallation.
-  annotations: {helm.sh/resource-policy: keep}
-data: {{- toYaml $credentials | nindent 2 }}
+  annotations: {helm.sh/hook: "pre-install,pre-upgrade"}
+data: {{- toYaml $data | nindent 2 }}
+{{- end }}
 
 {{- if .Values.agent.enabled }}
 ---

@@ -3,7 +3,7 @@
  * Kubernetes API server, and runs the resulting pods from the unpacked image with MinIO as the store.
  */
 import assert from "node:assert/strict";
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { parse } from "yaml";
@@ -119,6 +119,16 @@ test(
   },
 );
 
+test("a rollback does not restore a replaced token", needsApiServer, async () => {
+  const release = await install("rollback", { s3: { bucket: "logs" } });
+  const stringData = { "admin-token": "r".repeat(48) };
+  const expected = { ...(await release.readSecret()), ...stringData };
+  await api.call("PATCH", "/api/v1/namespaces/rollback/secrets/lokits", { stringData });
+  release.apply();
+  release.rollBack(1);
+  assert.deepEqual(await release.readSecret(), expected);
+});
+
 const CONFIGURATIONS = [
   { name: "default", bucket: "logs", values: { s3: { bucket: "logs", region: "us-east-1" } } },
   {
@@ -216,6 +226,7 @@ const WORKLOADS = [
   { app: "pay", name: "a-0", owner: "StatefulSet/a", labels: { app: "pay" } },
   { app: "web", name: "b", labels: { app: "other", "app.kubernetes.io/name": "web" } },
   { app: "debug", name: "debug" },
+  { app: "on-docker", name: "on-docker", isDocker: true },
   { app: "etcd-node-a", name: "etcd-node-a", owner: `Node/${NODE_NAME}`, staticPodHash: "0a1b" },
 ];
 
@@ -232,13 +243,14 @@ test("in pods: the agent labels logs by workload", needsPodRunner, async () => {
   for (const workload of WORKLOADS) await createLoggingPod(workload);
   const agent = await runner.start(await release.agentPod("agents"), "127.0.0.1");
 
-  for (const { app, name } of WORKLOADS) {
+  for (const { app, name, isDocker } of WORKLOADS) {
     const selector = `{app="${app}", service_name="${app}", job="shop/${app}", namespace="shop",
       pod="${name}", container="main", node_name="${NODE_NAME}", stream="stdout"}`;
     await eventually(async () => {
       assert.deepEqual(
         listLines(await client.query(server, selector)),
-        [`from ${name}`],
+        // As in Promtail, the docker stage keeps the newline.
+        [`from ${name}${isDocker ? "\n" : ""}`],
         agent.log,
       );
     }, 300);
@@ -251,6 +263,7 @@ async function createLoggingPod({
   owner,
   labels,
   staticPodHash,
+  isDocker,
 }: (typeof WORKLOADS)[number]): Promise<void> {
   const [kind, ownerName] = owner?.split("/") ?? [];
   const ownerReference = { apiVersion: "v1", kind, name: ownerName, uid: "1", controller: true };
@@ -264,7 +277,13 @@ async function createLoggingPod({
   // The log directory of a static pod is named after its configuration hash instead of its UID.
   const id = staticPodHash ?? JSON.parse(created).metadata.uid;
   const directory = runner.hostPath(`/var/log/pods/shop_${name}_${id}/main`);
-  writeFileSync(join(directory, "0.log"), `${new Date().toISOString()} stdout F from ${name}\n`);
+  const time = new Date().toISOString();
+  if (isDocker) {
+    const container = `/var/lib/docker/containers/${id}`;
+    const record = JSON.stringify({ log: `from ${name}\n`, stream: "stdout", time });
+    writeFileSync(join(runner.hostPath(container), "json.log"), `${record}\n`);
+    symlinkSync(`${container}/json.log`, join(directory, "0.log"));
+  } else writeFileSync(join(directory, "0.log"), `${time} stdout F from ${name}\n`);
 }
 
 async function createNamespace(name: string, securityLevel: string): Promise<void> {

@@ -31,6 +31,18 @@ export class Release {
     runHelm(home, args, mergeSettings(values, changes));
   }
 
+  /** Rolls back with client-side apply, as Helm 3 does. */
+  rollBack(revision: number): void {
+    const { home, namespace } = this.#options;
+    runHelm(home, [
+      "rollback",
+      "lokits",
+      `${revision}`,
+      "--server-side=false",
+      `--namespace=${namespace}`,
+    ]);
+  }
+
   readSecret(name = "lokits"): Promise<Record<string, string>> {
     return this.#options.api.readSecret(this.#options.namespace, name);
   }

@@ -92,6 +92,22 @@ test("a Secret in secretMounts is mounted under its name", { skip }, () => {
   assert.deepEqual(spec.volumes.at(-1), { name: mount.name, secret: { secretName: "access" } });
 });
 
+test("the agent takes the usual values, and a parent chart may set `enabled`", { skip }, () => {
+  const agent = {
+    enabled: true,
+    podAnnotations: { team: "logs" },
+    extraEnv: [{ name: "TZ", value: "UTC" }],
+    extraVolumes: [{ name: "audit", hostPath: { path: "/audit" } }],
+    extraVolumeMounts: [{ name: "audit", mountPath: "/audit" }],
+  };
+  const { metadata, spec } = render({ enabled: true, agent }).get("DaemonSet/lokits-agent").spec
+    .template;
+  assert.equal(metadata.annotations.team, "logs");
+  assert.deepEqual(spec.volumes.slice(-1), agent.extraVolumes);
+  assert.deepEqual(spec.containers[0].env.slice(-1), agent.extraEnv);
+  assert.deepEqual(spec.containers[0].volumeMounts.slice(-1), agent.extraVolumeMounts);
+});
+
 test("with an existing Secret, every rendering is the same", { skip }, () => {
   const values = {
     existingSecret: "mine",
