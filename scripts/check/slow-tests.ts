@@ -179,7 +179,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "scripts/check/chart/templates.test.ts",
   "scripts/check/manual/examples.test.ts",
   "scripts/check/manual/walkthroughs.test.ts",
-  "scripts/generate/wasm/build.test.ts",
+  "scripts/generate/wasm.test.ts",
   "scripts/stress/differential.test.ts",
   "scripts/stress/differential/counts.test.ts",
   "scripts/stress/fuzz.test.ts",

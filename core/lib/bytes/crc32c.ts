@@ -20,7 +20,7 @@ function getTables(): Table[] {
 
 /** Below this, copying into the kernel costs more than the kernel saves. */
 const MIN_KERNEL_SIZE = 256;
-/** How far back the kernel's folding algorithm reads (see scripts/generate/wasm/crc32c.as). */
+/** How far back the kernel's folding algorithm reads (see core/lib/bytes/kernels/crc32c.as). */
 const FOLD_REACH = 836;
 /** From this size on, folding is faster than the tables. */
 const MIN_FOLD_SIZE = 3 * FOLD_REACH;

@@ -1,6 +1,6 @@
 /**
  * Prepares search patterns for the WebAssembly functions (kernels) that run line filters over many
- * log lines at once. scripts/generate/wasm/search.as reads the tables that are encoded here.
+ * log lines at once. core/lib/bytes/kernels/search.as reads the tables that are encoded here.
  *
  * A pattern (needle) lists the bytes that are accepted at each of its positions. For example,
  * `(?i)ok` is `[[o, O], [k, K]]`. That covers literals and simple regexes such as `took

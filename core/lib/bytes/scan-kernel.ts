@@ -1,6 +1,6 @@
 /**
  * Scans many log lines at once with WebAssembly SIMD functions (kernels), whose source is
- * scripts/generate/wasm/scan.as. The text is copied into the kernels' fixed memory one window at a
+ * core/lib/bytes/kernels/scan.as. The text is copied into the kernels' fixed memory one window at a
  * time, where a window is small enough to stay in the processor's cache. A kernel handles only the
  * common cases. It reports any other line (row) as UNDECIDED, and the caller must process that line
  * in JavaScript.

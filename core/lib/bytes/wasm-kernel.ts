@@ -1,6 +1,6 @@
 /**
  * Instantiates the small WebAssembly modules (kernels) that speed up checksums, compression and
- * line scanning. scripts/generate/wasm generates them into kernels.gen.ts.
+ * line scanning. `npm run wasm` compiles them from kernels/ into kernels.gen.ts.
  */
 import { fromBase64 } from "./text.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Speeds up indexing by tokenizing log lines with WebAssembly SIMD functions (kernels), whose
- * source is scripts/generate/wasm/tokenize.as. The index builders produce the same bytes without
+ * source is core/lib/bytes/kernels/tokenize.as. The index builders produce the same bytes without
  * them.
  *
  * A builder copies a batch of lines (a window) into the kernels' memory with `loadRows`, calls

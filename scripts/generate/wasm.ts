@@ -1,5 +1,5 @@
 /**
- * Compiles the AssemblyScript in this folder into the WebAssembly modules (kernels) of
+ * Compiles the AssemblyScript in core/lib/bytes/kernels into the WebAssembly modules of
  * kernels.gen.ts. Run it with `npm run wasm`. The output is committed, so that installing needs no
  * compiler.
  */
@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { main as runCompiler } from "assemblyscript/asc";
 
-export const KERNELS_FILE = join(import.meta.dirname, "../../../core/lib/bytes/kernels.gen.ts");
+export const KERNELS_FILE = join(import.meta.dirname, "../../core/lib/bytes/kernels.gen.ts");
 
 /** The initial memory of each module, in pages of 64 KiB. */
 const MEMORY_PAGES = { crc32c: 1, snappy: 1, scan: 35, tokenize: 42 };
@@ -15,7 +15,7 @@ const MEMORY_PAGES = { crc32c: 1, snappy: 1, scan: 35, tokenize: 42 };
 const COMPILER_FLAGS = ["-O3", "--runtime", "stub", "--enable", "simd", "--outFile", "kernel.wasm"];
 
 export async function generateKernels(): Promise<string> {
-  let text = "/** Generated from scripts/generate/wasm by `npm run wasm`. Do not edit. */\n";
+  let text = "/** Generated from core/lib/bytes/kernels by `npm run wasm`. Do not edit. */\n";
   for (const [name, pages] of Object.entries(MEMORY_PAGES))
     text += `export const ${name.toUpperCase()}_WASM: string = "${await compile(name, pages)}";\n`;
   return text;
@@ -37,7 +37,7 @@ async function compile(name: string, pages: number): Promise<string> {
 
 /** The compiler asks for `.ts` files. Ours end in `.as`, so that TypeScript's tools skip them. */
 function readSource(name: string): string | null {
-  const path = join(import.meta.dirname, name.replace(/\.ts$/, ".as"));
+  const path = join(KERNELS_FILE, "../kernels", name.replace(/\.ts$/, ".as"));
   return existsSync(path) ? readFileSync(path, "utf8") : null;
 }
 

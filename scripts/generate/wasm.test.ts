@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { generateKernels, KERNELS_FILE } from "./build.ts";
+import { generateKernels, KERNELS_FILE } from "./wasm.ts";
 
 test("the committed kernels match their sources", async () => {
   assert.equal(readFileSync(KERNELS_FILE, "utf8"), await generateKernels(), "run `npm run wasm`");
