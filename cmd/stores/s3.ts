@@ -1,6 +1,7 @@
 /** Opens S3 buckets from a URL or a configuration block. */
+
+import { VolatileObjectStore } from "../../core/lib/in-memory/object-store.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
-import { MemoryObjectStore } from "../../core/sim/store.ts";
 import {
   chunkDelimiter,
   readS3Settings,
@@ -43,7 +44,7 @@ export async function openS3Options(
   env: Env = process.env,
   telemetry: StoreTelemetry = {},
 ): Promise<ObjectStore> {
-  if (options.s3?.startsWith("inmemory:")) return new MemoryObjectStore();
+  if (options.s3?.startsWith("inmemory:")) return new VolatileObjectStore();
   return await connectS3(resolveSettings(options, env), env, telemetry);
 }
 

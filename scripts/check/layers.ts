@@ -12,7 +12,8 @@ import { dirname, join, relative, resolve } from "node:path";
 const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
   core: "model < ports < lib < config logql sim < storage cluster < analysis < ingest < query < server < agent ruler",
-  "core/lib": "bytes concurrency go < cache compress log-format net text < regex < labels template",
+  "core/lib":
+    "bytes concurrency go < cache compress in-memory log-format net text < regex < labels template",
   "core/logql": "syntax < stages < search",
   "core/storage": "chunk tsdb wal objstore < boltdb segment deletes < store < repair < compactor",
   "core/analysis": "logfile patterns < summary",

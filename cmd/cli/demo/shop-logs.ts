@@ -3,10 +3,11 @@
  * and plain text. There are two problems to find: a ten-minute payment outage, and a release that
  * makes the search service slow without causing errors.
  */
+
+import { Random } from "../../../core/lib/bytes/random.ts";
 import type { Entry } from "../../../core/model/block.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { msToNs } from "../../../core/model/time.ts";
-import { Random } from "../../../core/sim/random.ts";
 
 export interface ShopStream {
   readonly labels: Labels;
