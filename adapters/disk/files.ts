@@ -1,7 +1,8 @@
 /** File system helpers: directory syncs, range reads and error mapping. */
 import fs from "node:fs";
-import { type FileHandle, open, readFile, writeFile } from "node:fs/promises";
+import { type FileHandle, open, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { Unavailable } from "../../core/model/errors.ts";
 
@@ -38,7 +39,8 @@ export function syncFolder(path: string): Promise<void> {
 }
 
 function beginSync(path: string): Promise<void> {
-  const running = syncNow(path).finally(() => {
+  // Windows cannot sync a directory, and says so with one of these codes. NTFS journals its entries.
+  const running = ignoreErrorCodes(["EPERM", "EISDIR"], syncNow(path)).finally(() => {
     if (syncsByFolder.get(path)?.next === undefined) syncsByFolder.delete(path);
   });
   syncsByFolder.set(path, { running, next: undefined });
@@ -49,6 +51,21 @@ async function syncNow(path: string): Promise<void> {
   const folder = await openDescriptor(path, "r");
   // Closing a directory does no I/O, so it needs no trip to the thread pool.
   await syncDescriptor(folder).finally(() => fs.closeSync(folder));
+}
+
+const RENAME_RETRY_DELAYS_MS = [10, 20, 50, 100, 300, 500, 1000];
+
+/**
+ * Renames a file or directory. Windows rejects that while a reader or a virus scanner has either
+ * path open, so those errors are retried for two seconds.
+ */
+export async function renameWithRetry(from: string, to: string): Promise<void> {
+  for (const delayMs of RENAME_RETRY_DELAYS_MS) {
+    const renamed = rename(from, to).then(() => true);
+    if (await ignoreErrorCodes(["EPERM", "EBUSY"], renamed)) return;
+    await sleep(delayMs);
+  }
+  await rename(from, to);
 }
 
 /** Node writes a larger file in several pieces, each of which would wait for the disk. */

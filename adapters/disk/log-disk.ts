@@ -3,7 +3,7 @@
  * whenever a file is created or renamed, so that the change survives a power loss.
  */
 import { constants, write } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, rename, rm, stat, statfs } from "node:fs/promises";
+import { type FileHandle, mkdir, open, readdir, rm, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { assert } from "../../core/model/errors.ts";
 import type { AppendOptions, WalDisk, WalFile } from "../../core/ports/wal-disk.ts";
@@ -11,6 +11,7 @@ import {
   HAS_SYNCED_WRITES,
   ignoreErrorCodes,
   readRange,
+  renameWithRetry,
   syncFolder,
   syncNewFolders,
   wrapDiskErrors,
@@ -56,7 +57,7 @@ export class LocalWalDisk implements WalDisk {
   async rename(source: string, target: string): Promise<void> {
     const from = this.#path(source);
     const to = this.#path(target);
-    await wrapDiskErrors(from, rename(from, to));
+    await wrapDiskErrors(from, renameWithRetry(from, to));
     await wrapDiskErrors(to, syncFolder(dirname(to)));
     if (dirname(from) !== dirname(to)) await wrapDiskErrors(from, syncFolder(dirname(from)));
   }

@@ -3,7 +3,7 @@
  * written to a temporary file, synced and then moved into place atomically, so a crash leaves
  * either the old or the new object.
  */
-import { link, mkdir, readdir, rename, rm, rmdir, stat, statfs } from "node:fs/promises";
+import { link, mkdir, readdir, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
@@ -22,6 +22,7 @@ import {
   createSyncedFile,
   ignoreErrorCodes,
   readRange,
+  renameWithRetry,
   syncFolder,
   syncNewFolders,
   wrapDiskErrors,
@@ -200,7 +201,7 @@ async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean)
       await removeTempFile(tempPath);
       if (linked === undefined) return false;
     } else {
-      await rename(tempPath, target);
+      await renameWithRetry(tempPath, target);
     }
   } catch (error) {
     await removeTempFile(tempPath);

@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
-import { cp, readdir, readFile, writeFile } from "node:fs/promises";
+import { cp, readdir, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fetchDeleteRequests, fetchQueryResults } from "../../fixtures/stored/queries.ts";
@@ -27,6 +27,9 @@ for (const format of FORMATS) {
   test(`a folder of ${format} gives the recorded results`, async () => {
     await inFolder(async (folder) => {
       await cp(join(FIXTURE_DIR, format, "folder"), folder, { recursive: true });
+      for (const name of await readdir(folder, { recursive: true }))
+        if (name.includes("%3A"))
+          await rename(join(folder, name), join(folder, name.replaceAll("%3A", ":")));
       await assertCompatible({ folder }, await readExpected(`${format}/folder.json`));
     });
   });

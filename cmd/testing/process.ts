@@ -72,11 +72,12 @@ export function spawnLokits(
 /** Starts `lokits serve` on a free port and waits until it is ready. */
 export async function startServer(
   args: readonly string[],
-  options: { cwd: string },
+  options: { cwd: string; env?: Record<string, string> },
 ): Promise<RunningServer> {
   const [command, ...prefixArgs] = program();
   const child = spawn(command!, [...prefixArgs, "serve", "-server.http-listen-port=0", ...args], {
     cwd: options.cwd,
+    env: { ...process.env, ...options.env },
     stdio: ["ignore", "ignore", "pipe"],
   });
   let log = "";

@@ -56,6 +56,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/client/client.test.ts",
   "cmd/client/requests.test.ts",
   "cmd/client/tls.test.ts",
+  "cmd/e2e/windows-rules.test.ts",
   "cmd/e2e/accepted-configs.test.ts",
   "cmd/e2e/admin.test.ts",
   "cmd/e2e/auth.test.ts",
