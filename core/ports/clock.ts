@@ -28,6 +28,8 @@ export type WorkClass = "ingest" | "query" | "background";
 /** The unit of scheduling: one query, one push or one maintenance task. */
 export interface Job {
   readonly workClass: WorkClass;
+  /** Whom a query runs for. Owners take turns, however many jobs each has. */
+  owner?: string;
   /** The total run time granted to the job, on the event loop and on worker threads. */
   serviceMs: number;
 }

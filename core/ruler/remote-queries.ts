@@ -9,6 +9,7 @@ import { HTTP } from "../cluster/rpc/methods.ts";
 import type { PeerPool } from "../cluster/rpc/peer-pool.ts";
 import { utf8 } from "../lib/bytes/text.ts";
 import { unlimitedMemory } from "../lib/concurrency/memory-budget.ts";
+import { RULER_TAG } from "../lib/concurrency/scheduler.ts";
 import { BadRequest, LimitExceeded, Unavailable } from "../model/errors.ts";
 import type { Tenant } from "../model/tenant.ts";
 import type { QueryOutput, QueryRequest } from "../ports/query-service.ts";
@@ -40,7 +41,7 @@ export function createRemoteQuerier({
     const [path = "", form = ""] = url.split("?");
     const headers = headerMessages({
       "Content-Type": "application/x-www-form-urlencoded",
-      "X-Query-Tags": "source=ruler",
+      "X-Query-Tags": RULER_TAG,
       "X-Scope-Orgid": tenant,
     });
     const request = { method: "POST", url: path, headers, body: utf8(form) };

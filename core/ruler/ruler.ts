@@ -59,12 +59,16 @@ export class Ruler {
     const querySemaphore = new Semaphore(settings.queryConcurrency);
     const storeSemaphore = new Semaphore(OBJECT_CONCURRENCY);
     const runQuery: RunQuery = (tenant, request) =>
-      querySemaphore.run(async () => {
-        // Yield first: in-memory queries never block, and thousands in a row would starve requests.
-        await clock.sleep(0);
-        this.#controller.signal.throwIfAborted();
-        return await deps.runQuery(tenant, request);
-      });
+      querySemaphore.run(
+        async () => {
+          // Yield first: in-memory queries never block, and thousands in a row would starve requests.
+          await clock.sleep(0);
+          this.#controller.signal.throwIfAborted();
+          return await deps.runQuery(tenant, request);
+        },
+        undefined,
+        tenant,
+      );
     const scans = new SharedScans(runQuery, clock);
     this.#deps = deps;
     this.#ruleCache = new RuleCache(deps);

@@ -9,6 +9,7 @@ import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import { readCompatibilityRelease } from "../../../core/config/compatibility.ts";
 import type { Config } from "../../../core/config/config.ts";
+import { assignOwner, RULER_TAG } from "../../../core/lib/concurrency/scheduler.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
@@ -154,7 +155,10 @@ async function createQueryExecutor(
 ): Promise<ReturnType<typeof createRemoteQuerier>> {
   if (querier !== undefined) {
     // The scheduler treats each signal as one job, so give every evaluation its own.
-    return (tenant, request) => querier.prepare([tenant], request).run(AbortSignal.any([signal]));
+    return (tenant, request) =>
+      querier
+        .prepare([tenant], request)
+        .run(assignOwner(AbortSignal.any([signal]), [tenant], RULER_TAG));
   }
   const clientBlock = "ruler.evaluation.query_frontend";
   const peers = await openPeerPool(config, clientBlock, signal, POOL_CHECKS.checkIntervalMs);

@@ -2,6 +2,8 @@
  * Reads and writes the gRPC metadata that names a call's tenant and says whether the caller is a
  * lokits querier.
  */
+
+import { assignOwner } from "../../lib/concurrency/scheduler.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { POLICY_HEADER } from "../../model/label-policy.ts";
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
@@ -20,7 +22,10 @@ export function getCallTenant(call: ServerCallContext): Tenant {
   if (POLICY_KEY in call.metadata) {
     throw new BadRequest("label policies need lokits queriers: replace Loki's queriers first");
   }
-  return getPushTenant(call);
+  const tenant = getPushTenant(call);
+  // The work of the call takes turns with that of other tenants.
+  assignOwner(call.signal, [tenant]);
+  return tenant;
 }
 
 /** Throws BadRequest (401) if the call has no tenant. Label policies do not apply to pushes. */

@@ -288,7 +288,8 @@ export class MemoryHolder {
   /** Returns how far a reservation of the given size may fill this holder. */
   #fillLimit(sizeBytes: number, rank: QueryRank | undefined): number {
     const { limitBytes } = this;
-    if (rank === undefined || sizeBytes <= SMALL_FRACTION * limitBytes) return limitBytes;
+    if (rank === undefined || sizeBytes <= SMALL_FRACTION * limitBytes)
+      return rank === "additional" ? ADDITIONAL_FRACTION * limitBytes : limitBytes;
     const isOutranked =
       rank !== "priority" && Atomics.load(this.#shared.priorityFlags, this.#index) === 1;
     return isOutranked ? 0 : LARGE_FRACTION * limitBytes;
@@ -318,9 +319,11 @@ export class MemoryHolder {
 
 /**
  * A large query may grow only until its holder is 7/8 full. The last eighth is kept for small ones,
- * which use at most 1/32 each. While one query has priority, the other large ones cannot grow.
+ * which use at most 1/32 each. Half of it is closed to "additional" queries, whose tenant already
+ * runs another. While one query has priority, the other large ones cannot grow.
  */
-export type QueryRank = "ordinary" | "priority";
+export type QueryRank = "additional" | "ordinary" | "priority";
+const ADDITIONAL_FRACTION = 15 / 16;
 const SMALL_FRACTION = 1 / 32;
 const LARGE_FRACTION = 7 / 8;
 /** Optional memory may fill this fraction of its holder. */

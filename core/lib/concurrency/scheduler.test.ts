@@ -98,3 +98,11 @@ test("each loop iteration grants one whole slice, and an idle scheduler stops", 
   assert.equal(callbacks.length, 0);
   assert.equal(job.serviceMs, 3 * TIME_SLICE_MS);
 });
+
+test("owners take turns, however many new jobs one of them has", () => {
+  const many = Array.from({ length: 5 }, (): [Job, string] => [
+    { ...newJob("query"), owner: "a" },
+    "a",
+  ]);
+  assert.equal(dequeueOrder(...many, [{ ...longQuery(), owner: "b" }, "bbb"]), "abababaa");
+});

@@ -2,9 +2,11 @@
  * The scheduling policy for the event loop and for worker threads.
  *
  * The classes of work (ingest, query and background) take turns in fixed proportions. Within a
- * class, the job that has used the least time runs first, so short queries overtake long ones
- * without needing a cost estimate.
+ * class, owners (tenants, and their rules) take turns. Of one owner's jobs, the one that has used
+ * the least time runs first, so short queries overtake long ones without needing a cost estimate.
  */
+
+import { getOrInsert } from "../../model/maps.ts";
 import type { Job, Scheduler, WorkClass } from "../../ports/clock.ts";
 
 /** How long work may occupy the event loop before it yields. */
@@ -22,7 +24,7 @@ const CLASS_ROTATION: readonly WorkClass[] = [
   "background",
 ];
 
-/** Every fourth turn of a class is round-robin, so a stream of new jobs cannot starve an old one. */
+/** Every fourth turn of an owner is round-robin, so a stream of new jobs cannot starve an old one. */
 const ROUND_ROBIN_PERIOD = 4;
 
 const queryJobs = new WeakMap<AbortSignal, Job>();
@@ -39,6 +41,27 @@ export function queryJob(signal: AbortSignal | undefined): Job {
   return job;
 }
 
+/** The query tag with which rulers mark their queries. */
+export const RULER_TAG = "source=ruler";
+
+/**
+ * Names the owner of the signal's query, unless it has one, and returns the signal. The rules of a
+ * tenant are an owner of their own, so that its other queries cannot starve them.
+ */
+export function assignOwner(
+  signal: AbortSignal,
+  tenants: readonly string[],
+  tags?: string,
+): AbortSignal {
+  queryJob(signal).owner ??= tenants.join("|") + (tags?.includes(RULER_TAG) ? "/rules" : "");
+  return signal;
+}
+
+/** All work that belongs to no query shares the empty name. */
+export function ownerOf(signal: AbortSignal | undefined): string {
+  return (signal && queryJobs.get(signal)?.owner) ?? "";
+}
+
 /** Like `AbortSignal.any`, but work under the result is charged to the job of `parent`. */
 export function deriveSignal(parent: AbortSignal, other: AbortSignal): AbortSignal {
   const signal = AbortSignal.any([parent, other]);
@@ -46,7 +69,7 @@ export function deriveSignal(parent: AbortSignal, other: AbortSignal): AbortSign
   return signal;
 }
 
-interface ClassQueue<T> {
+interface OwnerQueue<T> {
   /** The queued items of each job that has any. The least recently served job comes first. */
   readonly jobs: Map<Job, T[]>;
   turns: number;
@@ -57,10 +80,11 @@ interface ClassQueue<T> {
  * `job.serviceMs`.
  */
 export class RunQueue<T> {
-  readonly #classes: Record<WorkClass, ClassQueue<T>> = {
-    ingest: { jobs: new Map(), turns: 0 },
-    query: { jobs: new Map(), turns: 0 },
-    background: { jobs: new Map(), turns: 0 },
+  /** The owners that have queued items, in round-robin order. */
+  readonly #classes: Record<WorkClass, Map<string | undefined, OwnerQueue<T>>> = {
+    ingest: new Map(),
+    query: new Map(),
+    background: new Map(),
   };
   #rotation = 0;
   #size = 0;
@@ -71,26 +95,33 @@ export class RunQueue<T> {
 
   /** The items of one job keep their order. */
   add(job: Job, item: T): void {
-    const { jobs } = this.#classes[job.workClass];
-    const items = jobs.get(job);
-    if (items === undefined) jobs.set(job, [item]);
-    else items.push(item);
+    const owners = this.#classes[job.workClass];
+    const { jobs } = getOrInsert(
+      owners,
+      job.owner,
+      (): OwnerQueue<T> => ({ jobs: new Map(), turns: 0 }),
+    );
+    getOrInsert(jobs, job, () => []).push(item);
     this.#size++;
   }
 
   remove(job: Job, item: T): void {
-    const { jobs } = this.#classes[job.workClass];
+    const owners = this.#classes[job.workClass];
+    const jobs = owners.get(job.owner)?.jobs;
+    if (jobs === undefined) return;
     const items = jobs.get(job) ?? [];
     const index = items.indexOf(item);
     if (index < 0) return;
     items.splice(index, 1);
     if (items.length === 0) jobs.delete(job);
+    if (jobs.size === 0) owners.delete(job.owner);
     this.#size--;
   }
 
   take(): T | undefined {
     if (this.isEmpty) return undefined;
-    const queue = this.#nextClass();
+    const owners = this.#nextClass();
+    const [owner, queue] = owners.entries().next().value!;
     const { jobs } = queue;
     const isRoundRobin = ++queue.turns % ROUND_ROBIN_PERIOD === 0;
     const job = isRoundRobin ? jobs.keys().next().value! : leastServed(jobs.keys());
@@ -98,15 +129,17 @@ export class RunQueue<T> {
     // Reinserting the job moves it to the back of the round-robin order.
     jobs.delete(job);
     if (items.length > 1) jobs.set(job, items);
+    owners.delete(owner);
+    if (jobs.size > 0) owners.set(owner, queue);
     this.#size--;
     return items.shift();
   }
 
-  #nextClass(): ClassQueue<T> {
+  #nextClass() {
     for (;;) {
-      const queue = this.#classes[CLASS_ROTATION[this.#rotation]!];
+      const owners = this.#classes[CLASS_ROTATION[this.#rotation]!];
       this.#rotation = (this.#rotation + 1) % CLASS_ROTATION.length;
-      if (queue.jobs.size > 0) return queue;
+      if (owners.size > 0) return owners;
     }
   }
 }

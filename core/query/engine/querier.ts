@@ -4,6 +4,7 @@
  */
 
 import { type MemoryReservation, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
+import { assignOwner } from "../../lib/concurrency/scheduler.ts";
 import { printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
@@ -117,6 +118,7 @@ export class Querier implements QueryService {
     const startReading =
       isPage || hasContextLines ? this.#createLineReader({ ...query, expr }, request) : undefined;
     const run = async (signal: AbortSignal) => {
+      assignOwner(signal, tenants, request.tags);
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
       if (startReading === undefined)
         return await this.#run(query, signal, fullQuery, request.partialSeries);
@@ -137,7 +139,7 @@ export class Querier implements QueryService {
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const startReading = this.#createLineReader({ ...query, expr }, request);
     const memory = this.#deps.memory?.createReservation() ?? unlimitedMemory();
-    const response = startReading(signal, memory);
+    const response = startReading(assignOwner(signal, tenants), memory);
     return { ...response, batches: releaseMemoryAfter(response.batches, memory) };
   }
 
@@ -295,6 +297,7 @@ export class Querier implements QueryService {
     signal: AbortSignal,
     work: (context: QueryContext & { readonly signal: AbortSignal }) => Promise<T>,
   ): Promise<T> {
+    assignOwner(signal, [scope.tenant]);
     const attempt = (allowsPushdown: boolean) =>
       this.#withMemory(signal, (memory) => {
         const { timeLimit, context } = this.#createContext(scope, signal, memory);

@@ -5,7 +5,7 @@
 
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { type MemoryReservation, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
-import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
+import { assignOwner, deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
@@ -67,6 +67,7 @@ export function runWithinMemory<T>(
   context: Omit<RequestContext, "memory">,
   work: (context: RequestContext) => Promise<T>,
 ): Promise<T> {
+  assignOwner(context.signal, context.tenants, context.tags);
   const attempt = async (memory: MemoryReservation) => {
     const done = new AbortController();
     const signal = deriveSignal(context.signal, done.signal);

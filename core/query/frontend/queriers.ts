@@ -1,5 +1,6 @@
 /** The transport through which a frontend sends HTTP requests to queriers. */
 
+import { RULER_TAG } from "../../lib/concurrency/scheduler.ts";
 import { LimitExceeded, Unavailable } from "../../model/errors.ts";
 import {
   type HttpRequestInit,
@@ -39,10 +40,12 @@ const MAX_ACTOR_LEVELS = 3;
 
 /**
  * Returns the request's path in its tenant's queue hierarchy, from a header such as `users|joe`.
+ * Rules count as one actor.
  */
 export function parseQueuePath({ headers = [] }: HttpRequestInit): string[] {
-  const actor = headers.find((header) => header?.key === ACTOR_HEADER)?.values?.[0];
-  return actor?.split("|", MAX_ACTOR_LEVELS) ?? [];
+  const getHeader = (name: string) => headers.find((header) => header?.key === name)?.values?.[0];
+  const path = getHeader(ACTOR_HEADER)?.split("|", MAX_ACTOR_LEVELS);
+  return path ?? (getHeader("X-Query-Tags")?.includes(RULER_TAG) ? [RULER_TAG] : []);
 }
 
 /**

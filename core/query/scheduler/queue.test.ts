@@ -207,6 +207,47 @@ for (const kind of ["scheduler", "frontend"] as const) {
     assert.deepEqual(order, ["a", "b", "a", "a"]);
   });
 
+  test(`${kind}: one stream is kept free for other tenants, once there are any`, async () => {
+    const { clock, sendQuery, startQuerier } = setup(kind, { concurrency: 4 });
+    const started: string[] = [];
+    startQuerier("querier", (request) => {
+      started.push(request.headers.get("x-scope-orgid")!);
+      return clock.sleep(1000).then(() => echo(request));
+    });
+    await clock.advance(1000);
+    /** Returns the requests that start without waiting for another. */
+    const send = async (tenants: string) => {
+      let pending = tenants.length;
+      for (const tenant of tenants) {
+        void sendQuery("/", tenant).then(() => pending--);
+        await clock.advance(10);
+      }
+      const immediate = started.join("");
+      for (let round = 0; round < 10; round++) await clock.advance(1000).then(() => setImmediate());
+      assert.equal(pending, 0);
+      started.length = 0;
+      return immediate;
+    };
+    assert.equal(await send("aaaaaab"), "aaaa");
+    assert.equal(await send("aaaaaab"), "aaab");
+  });
+
+  test(`${kind}: rules take turns with the other queries of their tenant`, async () => {
+    const { clock, queriers, startQuerier } = setup(kind, { concurrency: 1 });
+    const api = new QuerierApi({ queriers, maxAttempts: 1 });
+    const order: string[] = [];
+    for (const source of ["user", "user", "user", "ruler"]) {
+      const context = { memory: unlimitedMemory(), tenants: [SINGLE_TENANT], signal };
+      void api
+        .get("/", {}, { ...context, tags: `source=${source}` })
+        .then(() => order.push(source));
+      await clock.advance(1000);
+    }
+    startQuerier("querier", () => new Response("1"));
+    while (order.length < 4) await clock.advance(100).then(() => setImmediate());
+    assert.deepEqual(order, ["user", "ruler", "user", "user"]);
+  });
+
   test(`${kind}: a response over the message size limit becomes 413`, async () => {
     const { clock, sendQuery, startQuerier } = setup(kind);
     // This is one byte more than the `maxSendBytes` in `setup`.

@@ -2,6 +2,9 @@
  * The fair queue of query requests, used by a scheduler or by a frontend without one. Tenants are
  * served round-robin, so a tenant that sends many requests delays only itself. Within a tenant,
  * actors (such as users named in a request header) are served round-robin too.
+ *
+ * A running request cannot be interrupted. So while several tenants use the queue, the last free
+ * stream is kept for tenants that have nothing running.
  */
 
 import { handleUnary } from "../../cluster/rpc/call.ts";
@@ -21,6 +24,11 @@ export interface QueueLimits {
   getMaxQueriers(tenant: string): number;
 }
 
+/** With fewer streams than this, keeping one free would cost too much. */
+const MIN_STREAMS_FOR_SPARE = 3;
+/** After this many consecutive requests of one tenant, it counts as the only one. */
+const SOLE_TENANT_REQUESTS = 1000;
+
 type QueuePath = readonly [tenant: string, ...actors: string[]];
 
 interface QueuedRequest<Message, Reply> {
@@ -38,6 +46,9 @@ export class RequestQueue<Message, Reply> {
   readonly #stoppingQueriers = new Set<string>();
   /** Maps the wake-up callback of each idle stream to its querier's ID. */
   readonly #idleStreams = new Map<(request?: QueuedRequest<Message, Reply>) => void, string>();
+  readonly #running = new Set<QueuedRequest<Message, Reply>>();
+  /** The tenant of the latest dispatched requests, and how many it has had in a row. */
+  #streak: { readonly tenant: string; length: number } | undefined;
 
   constructor(limits: QueueLimits) {
     this.#limits = limits;
@@ -94,17 +105,23 @@ export class RequestQueue<Message, Reply> {
       while (!this.#stoppingQueriers.has(querier)) {
         signal.throwIfAborted();
         request = this.#dequeue(querier) ?? (await this.#wait(querier, signal));
-        if (request === undefined || request.signal.aborted) continue;
+        if (request === undefined) continue;
+        if (request.signal.aborted) {
+          this.#running.delete(request);
+          continue;
+        }
         yield request.createMessage();
         const reply = await unlessAborted(request.signal, replies.next());
         // Ending the stream is the only way to cancel a request on a querier.
         if (reply === undefined) throw new RpcFailure(RPC_CODES.cancelled, "context canceled");
         if (reply.done) return;
+        this.#running.delete(request);
         request.resolve(reply.value);
         // An idle stream must not keep the last response in memory.
         request = undefined;
       }
     } finally {
+      if (request !== undefined) this.#running.delete(request);
       request?.resolve(undefined);
       this.#disconnect(querier);
     }
@@ -135,16 +152,31 @@ export class RequestQueue<Message, Reply> {
   #disconnect(querier: string): void {
     const remaining = this.#streamCounts.get(querier)! - 1;
     this.#streamCounts.set(querier, remaining);
-    if (remaining > 0) return;
-    this.#streamCounts.delete(querier);
-    // Wake all idle streams, because this querier's tenants now belong to other queriers.
+    if (remaining === 0) this.#streamCounts.delete(querier);
+    // Tenants may now belong to other queriers, or have lost their only running request.
     for (const wake of this.#idleStreams.keys()) wake();
   }
 
   #dequeue(querier: string): QueuedRequest<Message, Reply> | undefined {
-    const request = this.#tenants.rotate((tenant) => this.#isAssigned(querier, tenant));
-    if (request !== undefined) this.#tenants.remove(request, request.path);
+    const isSpare = this.#isOnlySpareFree();
+    const busyTenants = new Set(isSpare ? Array.from(this.#running, ({ path }) => path[0]) : []);
+    const request = this.#tenants.rotate(
+      (tenant) => !busyTenants.has(tenant) && this.#isAssigned(querier, tenant),
+    );
+    if (request === undefined) return undefined;
+    this.#tenants.remove(request, request.path);
+    this.#running.add(request);
+    const [tenant] = request.path;
+    this.#streak ??= { tenant, length: SOLE_TENANT_REQUESTS };
+    if (this.#streak.tenant === tenant) this.#streak.length++;
+    else this.#streak = { tenant, length: 1 };
     return request;
+  }
+
+  #isOnlySpareFree(): boolean {
+    if (this.#streak === undefined || this.#streak.length >= SOLE_TENANT_REQUESTS) return false;
+    const { connections } = this;
+    return connections >= MIN_STREAMS_FOR_SPARE && this.#running.size >= connections - 1;
   }
 
   /**

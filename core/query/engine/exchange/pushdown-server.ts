@@ -71,5 +71,5 @@ export async function aggregateWindows(
     }
     return encodeMessage(packResult(plan, leaves, stats));
   };
-  return await (options.memory?.run(aggregate, options.signal) ?? aggregate(unlimitedMemory()));
+  return await (options.memory?.runPart(aggregate, options.signal) ?? aggregate(unlimitedMemory()));
 }

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBudget, type MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import { assignOwner } from "../../../lib/concurrency/scheduler.ts";
 import { LimitExceeded } from "../../../model/errors.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -178,3 +179,63 @@ test("garbage is collected only after a relatively large query or when memory is
   assert.equal(await collections({ used: 1000 * MB, limit: 8000 * MB }), 0);
   assert.equal(await collections({ used: 1000 * MB, limit: 1200 * MB }), 1);
 });
+
+const signalOf = (tenant: string, tags?: string) =>
+  assignOwner(new AbortController().signal, [tenant], tags);
+
+test("another tenant, rules and pushed-down parts start at once beside 100 queries of one tenant", async () => {
+  const { clock, budget, memory } = setUp({ maxRunning: 4 });
+  const heavy = Array.from({ length: 100 }, () =>
+    memory.run(() => clock.sleep(1000), signalOf("big")),
+  );
+  const now = async () => clock.ticksMs();
+  const startsMs = [
+    memory.run(now, signalOf("small")),
+    memory.run(now, signalOf("big", "source=ruler")),
+    memory.runPart(now, signalOf("big")),
+  ];
+  await clock.advance(30_000);
+  await Promise.all(heavy);
+  assert.deepEqual(await Promise.all(startsMs), [0, 0, 0]);
+  assert.deepEqual(budget.heldByTasks(), {});
+});
+
+test("a tenant that has filled the queue does not get another tenant rejected", async () => {
+  const { clock, memory } = setUp({ maxRunning: 1 });
+  const slow = memory.run(() => clock.sleep(1000), signalOf("big"));
+  const run = (tenant: string) => memory.run(async () => tenant, signalOf(tenant));
+  const queued = Array.from({ length: 1000 }, () => run("big"));
+  await assert.rejects(run("big"), { status: 429 });
+  assert.equal(await run("small"), "small");
+  await clock.advance(1000);
+  await Promise.all([slow, ...queued]);
+});
+
+for (const [heavyMb, ownMb, withinMs] of [
+  [1, 1, 1],
+  [40, 1, 1],
+  [1, 30, 250],
+  [40, 30, 250],
+] as const) {
+  test(`a query of ${ownMb} MB ends within ${withinMs} ms while another tenant keeps sending 80 of ${heavyMb} MB`, async () => {
+    const { clock, budget, memory } = setUp();
+    const hold = (sizeMb: number, ms: number) => async (reservation: MemoryReservation) => {
+      reservation.reserve(sizeMb * MB);
+      await clock.sleep(ms);
+      return clock.ticksMs();
+    };
+    let isOver = false;
+    const clients = Array.from({ length: 80 }, async (_, client) => {
+      await clock.sleep(client);
+      while (!isOver) await memory.run(hold(heavyMb, 100), signalOf("big")).catch(String);
+    });
+    await clock.advance(90);
+    const endMs = memory.run(hold(ownMb, 1), signalOf("small")).catch(() => Infinity);
+    await clock.advance(withinMs);
+    isOver = true;
+    await clock.advance(2000);
+    await Promise.all(clients);
+    assert.ok((await endMs) <= 90 + withinMs, `ended at ${await endMs} ms`);
+    assert.deepEqual(budget.heldByTasks(), {});
+  });
+}

@@ -3,8 +3,16 @@
  * exhausted, the query releases its memory, waits for its turn and restarts with priority, so that
  * at least one query always makes progress. The number of running queries is bounded too, because
  * each allocates some memory before it knows its size.
+ *
+ * Owners (tenants, and their rules) take turns both to run and to restart. The caller names the
+ * owner through the query's signal, with `assignOwner`.
  */
-import type { MemoryHolder, MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
+import type {
+  MemoryHolder,
+  MemoryReservation,
+  QueryRank,
+} from "../../../lib/concurrency/memory-budget.ts";
+import { deriveSignal, ownerOf } from "../../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { LimitExceeded, MemoryExhausted } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
@@ -45,6 +53,10 @@ export const MEMORY_WAIT_EXPIRED = "no memory became free within querier.memory_
 const RETRY = Symbol("retry");
 const WAIT_EXPIRED = Symbol("wait expired");
 const MAX_QUEUED_QUERIES = 1000;
+/** An owner with fewer queued queries than this may queue until the queue is twice as long. */
+const GUARANTEED_QUEUED_QUERIES = 50;
+/** This fraction of further queries may run, for owners that have no running query. */
+const SPARE_FRACTION = 1 / 4;
 const RETRY_SECONDS = 10;
 /**
  * Each concurrent task is assumed to need this much memory, enough for three replicas of its
@@ -53,6 +65,8 @@ const RETRY_SECONDS = 10;
 const BYTES_PER_PERMIT = 24 << 20;
 /** Three permits let one task fetch while two others run. */
 const MIN_PERMITS = 3;
+
+type Work<T> = (reservation: MemoryReservation) => Promise<T>;
 
 export class QueryMemory {
   /**
@@ -67,12 +81,18 @@ export class QueryMemory {
    */
   readonly #priorityLock = new Semaphore(1);
   readonly #admission: Semaphore;
+  readonly #partAdmission: Semaphore;
+  /** The signals of the queries that are waiting to restart. */
+  readonly #awaitingRestart = new Set<AbortSignal>();
 
   constructor(deps: QueryMemoryDeps) {
     this.#deps = deps;
-    this.#admission = new Semaphore(deps.maxRunning ?? Infinity);
+    const { maxRunning = Infinity } = deps;
+    const spare = Math.ceil(SPARE_FRACTION * maxRunning);
+    this.#admission = new Semaphore(maxRunning, { spare });
+    this.#partAdmission = new Semaphore(maxRunning, { spare });
     const count = Math.max(MIN_PERMITS, Math.floor(deps.pool.limitBytes / BYTES_PER_PERMIT));
-    this.permits = new Semaphore(count);
+    this.permits = new Semaphore(count, { spare: 1 });
   }
 
   /** Returns a reservation for small work that cannot restart. The caller must close it. */
@@ -81,24 +101,56 @@ export class QueryMemory {
   }
 
   /** Runs `work` in its turn, and restarts it if other queries hold the memory that it needs. */
-  async run<T>(
-    work: (reservation: MemoryReservation) => Promise<T>,
-    signal: AbortSignal,
-  ): Promise<T> {
-    if (this.#admission.waiting >= MAX_QUEUED_QUERIES)
-      throw this.#recordRejection(`${MAX_QUEUED_QUERIES} queries are waiting for memory`);
-    return await this.#admission.run(async () => {
-      const result = await this.#attempt(work, { hasPriority: false });
-      if (result !== RETRY) return result;
-      return await this.#deps.pool.runBeforeBackground(() => this.#restart(work, signal));
-    }, signal);
+  run<T>(work: Work<T>, signal: AbortSignal): Promise<T> {
+    return this.#admit(this.#admission, signal, async () => {
+      if (this.#awaitingRestart.size > 0) await this.#yieldToRestarts(signal);
+      return await this.#runAdmitted(work, signal, this.#admission);
+    });
   }
 
-  async #restart<T>(work: (reservation: MemoryReservation) => Promise<T>, signal: AbortSignal) {
+  /**
+   * Like `run`, for an ingester's part of a query. Parts have their own slots, because the queries
+   * that wait for them may hold all the others.
+   */
+  runPart<T>(work: Work<T>, signal: AbortSignal): Promise<T> {
+    const admission = this.#partAdmission;
+    return this.#admit(admission, signal, () => this.#runAdmitted(work, signal, admission));
+  }
+
+  async #admit<T>(admission: Semaphore, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
+    const hasFewQueued = admission.count(ownerOf(signal)).waiting < GUARANTEED_QUEUED_QUERIES;
+    if (admission.waiting >= (hasFewQueued ? 2 : 1) * MAX_QUEUED_QUERIES)
+      throw this.#recordRejection(`${admission.waiting} queries are waiting for memory`);
+    return await admission.run(run, signal);
+  }
+
+  /**
+   * Holds a new query back while an owner with fewer running queries is short of memory. Otherwise
+   * a steady flow of queries could keep the pool full until that owner's wait expires.
+   */
+  async #yieldToRestarts(signal: AbortSignal): Promise<void> {
+    const { pool, clock, waitMs } = this.#deps;
+    const countRunning = (query: AbortSignal) =>
+      Math.max(1, this.#admission.count(ownerOf(query)).running);
+    const isReady = () =>
+      [...this.#awaitingRestart].every((other) => countRunning(other) >= countRunning(signal));
+    await pool.waitQueue.wait({ isReady }, { clock, ms: waitMs, signal });
+    signal.throwIfAborted();
+  }
+
+  async #runAdmitted<T>(work: Work<T>, signal: AbortSignal, admission: Semaphore): Promise<T> {
+    const isAdditional = admission.count(ownerOf(signal)).running > 1;
+    const result = await this.#attempt(work, isAdditional ? "additional" : "ordinary");
+    if (result !== RETRY) return result;
+    return await this.#deps.pool.runBeforeBackground(() => this.#restart(work, signal));
+  }
+
+  async #restart<T>(work: Work<T>, signal: AbortSignal) {
     const { pool, clock, waitMs } = this.#deps;
     const timeout = new AbortController();
     void clock.sleep(waitMs, timeout.signal).then(() => timeout.abort(WAIT_EXPIRED));
-    const waiting = AbortSignal.any([signal, timeout.signal]);
+    const waiting = deriveSignal(signal, timeout.signal);
+    this.#awaitingRestart.add(waiting);
     try {
       return await this.#priorityLock.run(async () => {
         for (let isFirst = true; ; isFirst = false) {
@@ -106,8 +158,10 @@ export class QueryMemory {
           const isReady = () => (isFirst ? !this.#isContended() : this.#isPoolFree());
           await pool.waitQueue.wait({ isReady }, { clock, ms: Infinity, signal: waiting });
           waiting.throwIfAborted();
-          const result = await this.#attempt(work, { hasPriority: true });
+          this.#awaitingRestart.delete(waiting);
+          const result = await this.#attempt(work, "priority");
           if (result !== RETRY) return result;
+          this.#awaitingRestart.add(waiting);
         }
       }, waiting);
     } catch (error) {
@@ -115,6 +169,7 @@ export class QueryMemory {
       throw this.#recordRejection(MEMORY_WAIT_EXPIRED);
     } finally {
       timeout.abort();
+      this.#awaitingRestart.delete(waiting);
     }
   }
 
@@ -128,12 +183,9 @@ export class QueryMemory {
     );
   }
 
-  async #attempt<T>(
-    work: (reservation: MemoryReservation) => Promise<T>,
-    { hasPriority }: { hasPriority: boolean },
-  ) {
+  async #attempt<T>(work: Work<T>, rank: QueryRank) {
     const { pool } = this.#deps;
-    const reservation = pool.createReservation(hasPriority ? "priority" : "ordinary");
+    const reservation = pool.createReservation(rank);
     let wasExhausted = false;
     try {
       return await work(reservation);
@@ -145,7 +197,8 @@ export class QueryMemory {
       // Other queries may have finished since the failure, so a small query is judged too large
       // only if it had priority. A frontend's query needs less memory when it restarts.
       const isLarge = wanted > pool.limitBytes / 2 && pool.name !== "frontend";
-      if ((hasPriority || isLarge) && this.#isPoolFree()) throw createTooLargeError(wanted, pool);
+      if ((rank === "priority" || isLarge) && this.#isPoolFree())
+        throw createTooLargeError(wanted, pool);
       return RETRY;
     } finally {
       reservation.close();

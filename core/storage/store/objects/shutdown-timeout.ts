@@ -2,6 +2,8 @@
  * Tracks a process's object store calls and aborts them if they stall during shutdown. Otherwise a
  * hung store would outlast the supervisor's grace period.
  */
+
+import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
@@ -107,7 +109,7 @@ export class StoreCallTracker {
     if (callerSignal === undefined) return { ...options, signal: shutdownSignal };
     let signal = this.#combined.get(callerSignal);
     if (signal === undefined)
-      this.#combined.set(callerSignal, (signal = AbortSignal.any([shutdownSignal, callerSignal])));
+      this.#combined.set(callerSignal, (signal = deriveSignal(callerSignal, shutdownSignal)));
     return { ...options, signal };
   }
 }
