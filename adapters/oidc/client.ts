@@ -7,9 +7,10 @@ import type { Fetch } from "../../core/lib/net/transport.ts";
 import { Unavailable } from "../../core/model/errors.ts";
 import type {
   Claims,
+  LoginResult,
   LoginSecrets,
   OidcClient,
-  TokenVerification,
+  VerifiedLogin,
 } from "../../core/ports/authentication.ts";
 
 export interface OidcClientOptions {
@@ -20,8 +21,8 @@ export interface OidcClientOptions {
   readonly scopes: readonly string[];
   readonly redirectUrl: string;
   readonly postLogoutUrl: string;
-  /** If the ID token lacks one of these claims, the provider's UserInfo endpoint is asked. */
-  readonly expectedClaims: readonly string[];
+  /** Whether the ID token's claims call for those of the UserInfo endpoint. */
+  readonly needsUserInfo: (claims: Claims) => "required" | "optional" | "no";
   /** Must throw Unavailable if the request fails. */
   readonly fetch: Fetch;
 }
@@ -30,19 +31,21 @@ const TIMEOUT_SECONDS = 10;
 
 /** Fetches the provider's metadata and returns its client. Throws Unavailable if that fails. */
 export async function discoverProvider(options: OidcClientOptions): Promise<OidcClient> {
+  return new ProviderClient(await discover(options, openid.None()), options);
+}
+
+async function discover(options: OidcClientOptions, clientAuth: openid.ClientAuth) {
   const issuer = new URL(options.issuer);
   // By default the library trusts TLS instead of verifying the ID token's signature.
   const execute = [openid.enableNonRepudiationChecks];
   // The configuration accepts http only for a provider on this machine.
   if (issuer.protocol === "http:") execute.push(openid.allowInsecureRequests);
   try {
-    const clientAuth = chooseClientAuth(options.clientSecret);
-    const provider = await openid.discovery(issuer, options.clientId, undefined, clientAuth, {
+    return await openid.discovery(issuer, options.clientId, undefined, clientAuth, {
       execute,
       timeout: TIMEOUT_SECONDS,
       [openid.customFetch]: (url, init) => options.fetch(url, init as RequestInit),
     });
-    return new ProviderClient(provider, options);
   } catch (cause) {
     throw new Unavailable(
       `the OpenID configuration of auth.oidc.issuer cannot be loaded: ${describeError(cause)}`,
@@ -51,26 +54,28 @@ export async function discoverProvider(options: OidcClientOptions): Promise<Oidc
   }
 }
 
-/** Prefers the secret in the body, because providers disagree on how the Basic header is encoded. */
-function chooseClientAuth(secret: string): openid.ClientAuth {
-  if (secret === "") return openid.None();
-  return (metadata, ...request) => {
-    const supportsPost =
-      metadata.token_endpoint_auth_methods_supported?.includes("client_secret_post");
-    const authenticate = supportsPost
-      ? openid.ClientSecretPost(secret)
-      : openid.ClientSecretBasic(secret);
-    return authenticate(metadata, ...request);
-  };
+/**
+ * Lists the methods to try. The metadata says which ones the provider has, but not which one this
+ * client is registered for. The body comes first, as providers disagree on how Basic is encoded.
+ */
+function listClientAuths(secret: string, metadata: openid.ServerMetadata): openid.ClientAuth[] {
+  if (secret === "") return [openid.None()];
+  const basic = openid.ClientSecretBasic(secret);
+  return metadata.token_endpoint_auth_methods_supported?.includes("client_secret_post")
+    ? [openid.ClientSecretPost(secret), basic]
+    : [basic];
 }
 
 class ProviderClient implements OidcClient {
   readonly #provider: openid.Configuration;
   readonly #options: OidcClientOptions;
+  /** The method that worked last is first. */
+  #clientAuths: readonly openid.ClientAuth[];
 
   constructor(provider: openid.Configuration, options: OidcClientOptions) {
     this.#provider = provider;
     this.#options = options;
+    this.#clientAuths = listClientAuths(options.clientSecret, provider.serverMetadata());
   }
 
   async startLogin() {
@@ -90,12 +95,9 @@ class ProviderClient implements OidcClient {
     return { url: url.href, secrets };
   }
 
-  async finishLogin(
-    parameters: URLSearchParams,
-    secrets: LoginSecrets,
-  ): Promise<TokenVerification> {
+  async finishLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<LoginResult> {
     try {
-      return { ok: true, claims: await this.#fetchClaims(parameters, secrets) };
+      return { ok: true, ...(await this.#verifyLogin(parameters, secrets)) };
     } catch (cause) {
       const why = describeError(cause);
       if (!isOutage(cause)) return { ok: false, why };
@@ -103,28 +105,87 @@ class ProviderClient implements OidcClient {
     }
   }
 
-  async #fetchClaims(parameters: URLSearchParams, secrets: LoginSecrets): Promise<Claims> {
+  async #verifyLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<VerifiedLogin> {
     const provider = this.#provider;
-    const { redirectUrl, expectedClaims } = this.#options;
-    const callbackUrl = new URL(`${redirectUrl}?${parameters}`);
-    const tokens = await openid.authorizationCodeGrant(provider, callbackUrl, {
-      expectedState: secrets.state,
-      expectedNonce: secrets.nonce,
-      pkceCodeVerifier: secrets.codeVerifier,
-      idTokenExpected: true,
-    });
+    const tokens = await this.#redeemCode(parameters, secrets);
     const claims = tokens.claims()!;
-    const isComplete = expectedClaims.every((name) => name in claims);
-    if (isComplete || provider.serverMetadata().userinfo_endpoint === undefined) return claims;
-    const userInfo = await openid.fetchUserInfo(provider, tokens.access_token, claims.sub);
-    return { ...userInfo, ...claims };
+    const login = { claims, idToken: tokens.id_token! };
+    const need = this.#options.needsUserInfo(claims);
+    if (need === "no" || provider.serverMetadata().userinfo_endpoint === undefined) return login;
+    try {
+      const userInfo = await openid.fetchUserInfo(provider, tokens.access_token, claims.sub);
+      return { ...login, claims: mergeClaims(claims, userInfo) };
+    } catch (cause) {
+      const userInfoError = `the UserInfo request failed: ${describeError(cause)}`;
+      // Some providers always reject the request. An outage passes, so the user should try again.
+      if (need === "required" && isOutage(cause)) throw new Unavailable(userInfoError, { cause });
+      return { ...login, userInfoError };
+    }
   }
 
-  async getLogoutUrl(): Promise<string | undefined> {
-    if (this.#provider.serverMetadata().end_session_endpoint === undefined) return undefined;
-    const parameters = { post_logout_redirect_uri: this.#options.postLogoutUrl };
-    return openid.buildEndSessionUrl(this.#provider, parameters).href;
+  /** A provider authenticates the client before it consumes the code, so a retry can succeed. */
+  async #redeemCode(parameters: URLSearchParams, secrets: LoginSecrets) {
+    const callbackUrl = new URL(`${this.#options.redirectUrl}?${parameters}`);
+    const clientAuths = this.#clientAuths;
+    let rejection: unknown;
+    for (const clientAuth of clientAuths) {
+      // A new configuration fetches the signing keys again. A shared one would reject a new key for
+      // a minute after its last fetch.
+      const provider = await discover(this.#options, clientAuth);
+      try {
+        const tokens = await openid.authorizationCodeGrant(provider, callbackUrl, {
+          expectedState: secrets.state,
+          expectedNonce: secrets.nonce,
+          pkceCodeVerifier: secrets.codeVerifier,
+          idTokenExpected: true,
+        });
+        this.#clientAuths = [...new Set([clientAuth, ...clientAuths])];
+        return tokens;
+      } catch (error) {
+        if (!isClientRejected(error)) throw error;
+        rejection ??= error;
+      }
+    }
+    throw rejection;
   }
+
+  async getLogoutUrl(idToken: string | undefined): Promise<string | undefined> {
+    if (this.#provider.serverMetadata().end_session_endpoint === undefined) return undefined;
+    const { postLogoutUrl } = this.#options;
+    return openid.buildEndSessionUrl(this.#provider, {
+      post_logout_redirect_uri: postLogoutUrl,
+      // Amazon Cognito's name for the same parameter.
+      logout_uri: postLogoutUrl,
+      ...(idToken !== undefined && { id_token_hint: idToken }),
+    }).href;
+  }
+}
+
+/** The ID token takes precedence, but a source can vouch only for the address that it reports. */
+function mergeClaims(idClaims: Claims, userInfo: Claims): Claims {
+  const merged = { ...userInfo, ...idClaims };
+  const verdicts = [idClaims, userInfo]
+    .filter(
+      (source) =>
+        source["email"] === merged["email"] || String(source["email_verified"]) === "false",
+    )
+    .map((source) => source["email_verified"]);
+  return { ...merged, email_verified: verdicts[0] ?? verdicts[1] };
+}
+
+function isClientRejected(error: unknown): boolean {
+  const code = error instanceof openid.ResponseBodyError ? error.error : "";
+  return code === "invalid_client" || code === "unauthorized_client" || getStatus(error) === 401;
+}
+
+/** Returns the HTTP status of the response that caused the error, or 0. */
+function getStatus(error: unknown): number {
+  if (
+    error instanceof openid.ResponseBodyError ||
+    error instanceof openid.WWWAuthenticateChallengeError
+  )
+    return error.status;
+  return error instanceof Error && error.cause instanceof Response ? error.cause.status : 0;
 }
 
 /** The library wraps the error that names the failed check in a general one. */
@@ -133,6 +194,8 @@ function unwrapError(error: unknown): unknown {
 }
 
 function isOutage(error: unknown): boolean {
+  const status = getStatus(error);
+  if (status >= 500 || status === 429) return true;
   const cause = unwrapError(error);
   return cause instanceof Unavailable || (cause instanceof Error && cause.name === "TimeoutError");
 }
@@ -144,6 +207,8 @@ function describeError(error: unknown): string {
   ) {
     return `the provider responded with ${error.error} ${error.error_description ?? ""}`.trim();
   }
+  const status = getStatus(error);
+  if (status >= 300) return `the provider responded with status ${status}`;
   const cause = unwrapError(error);
   return cause instanceof Error ? cause.message : String(cause);
 }

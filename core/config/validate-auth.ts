@@ -270,6 +270,10 @@ function oidcProblems(config: Config): string[] {
     problems.push("oidc.scopes must include openid");
   if (config.ms("auth.oidc.session_duration") <= 0)
     problems.push("oidc.session_duration must be positive");
+  for (const domain of config.list("auth.oidc.allowed_domains")) {
+    if (!/^[^\s@*/.][^\s@*/]*$/.test(domain))
+      problems.push(`oidc.allowed_domains has ${quote(domain)}, want a domain such as example.org`);
+  }
   const grantsEveryone = GRANTS.some((key) => config.list(`auth.oidc.${key}`).length > 0);
   if (!grantsEveryone && config.items("auth.groups").length === 0) {
     problems.push("oidc gives no permissions: set groups, or oidc.read for everyone who logs in");

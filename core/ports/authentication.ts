@@ -65,6 +65,17 @@ export interface LoginSecrets {
   readonly codeVerifier: string;
 }
 
+export interface VerifiedLogin {
+  readonly claims: Claims;
+  readonly idToken?: string;
+  /** Why the claims of the UserInfo endpoint are missing, if it was asked in vain. */
+  readonly userInfoError?: string;
+}
+
+export type LoginResult =
+  | ({ readonly ok: true } & VerifiedLogin)
+  | { readonly ok: false; readonly why: string };
+
 /**
  * The client of an OpenID Connect provider, for the authorization code flow. Every method throws
  * Unavailable if the provider cannot be reached.
@@ -73,7 +84,7 @@ export interface OidcClient {
   /** Returns the provider's login page, and the secrets that `finishLogin` needs. */
   startLogin(): Promise<{ readonly url: string; readonly secrets: LoginSecrets }>;
   /** Checks the parameters of the provider's redirect, redeems the code and verifies the ID token. */
-  finishLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<TokenVerification>;
+  finishLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<LoginResult>;
   /** Returns the page that ends the user's session at the provider, if it has one. */
-  getLogoutUrl(): Promise<string | undefined>;
+  getLogoutUrl(idToken: string | undefined): Promise<string | undefined>;
 }

@@ -76,6 +76,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/jwt.test.ts",
   "cmd/e2e/label-access.test.ts",
   "cmd/e2e/oidc-browser.test.ts",
+  "cmd/e2e/oidc-providers.test.ts",
   "cmd/e2e/oidc.test.ts",
   "cmd/e2e/late-lines.test.ts",
   "cmd/e2e/legacy-index.test.ts",

@@ -1,10 +1,12 @@
 /** Wires OpenID Connect login from the `auth.oidc` block. */
+
 import { readFile } from "node:fs/promises";
 import { fetchBounded } from "../../../adapters/jwt/bounded-fetch.ts";
 import type { Config } from "../../../core/config/config.ts";
 import { acceptsOidc } from "../../../core/config/validate-auth.ts";
 import type { OidcClient } from "../../../core/ports/authentication.ts";
 import { EncryptedCookies } from "../../../core/server/auth/encrypted-cookies.ts";
+import { needsUserInfo } from "../../../core/server/auth/login-claims.ts";
 import { type SessionSettings, Sessions } from "../../../core/server/auth/sessions.ts";
 import type { LoginRouteDeps } from "../../../core/server/routes/login-routes.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
@@ -51,6 +53,7 @@ function readSessionSettings(config: Config): SessionSettings {
     durationMs: config.ms("auth.oidc.session_duration"),
     nameClaim: config.text("auth.oidc.name_claim"),
     groupsClaim: config.text("auth.oidc.groups_claim"),
+    allowedDomains: config.list("auth.oidc.allowed_domains").map((domain) => domain.toLowerCase()),
     base: readPermission(config, "auth.oidc"),
     groups: readGroups(config),
   };
@@ -66,9 +69,10 @@ async function readSecret(config: Config, name: string): Promise<string> {
 
 async function connect(
   config: Config,
-  { uiUrl, nameClaim, groupsClaim }: SessionSettings,
+  settings: SessionSettings,
   clientSecret: string,
 ): Promise<OidcClient> {
+  const { uiUrl } = settings;
   const { discoverProvider } = await import("../../../adapters/oidc/client.ts");
   return await discoverProvider({
     issuer: config.text("auth.oidc.issuer"),
@@ -77,7 +81,7 @@ async function connect(
     scopes: config.list("auth.oidc.scopes"),
     redirectUrl: `${uiUrl}auth/callback`,
     postLogoutUrl: uiUrl.href,
-    expectedClaims: [nameClaim, groupsClaim].filter((name) => name !== ""),
+    needsUserInfo: (claims) => needsUserInfo(claims, settings),
     fetch: (url, init) => fetchBounded(url, init, systemFetch),
   });
 }

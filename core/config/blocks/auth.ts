@@ -237,6 +237,13 @@ const OIDC: readonly KeyDefinition[] = [
     description: "Claim that lists the user's groups, for `auth.groups`",
     lokitsOnly: true,
   }),
+  setting("allowed_domains", "strings", {
+    default: [],
+    flag: "auth.oidc.allowed-domains",
+    description:
+      "If set, only accounts of these domains may log in, by the claim `hd` or a verified address",
+    lokitsOnly: true,
+  }),
   setting("session_secret", "secret", {
     default: "",
     flag: "auth.oidc.session-secret",

@@ -56,12 +56,38 @@ export function groupsFromClaims(
 
 export function nameFromClaims(claims: Claims, claimName: string): string {
   const name = getClaim(claims, claimName);
-  return typeof name === "string" ? name : "";
+  if (typeof name === "string") return name;
+  // Anybody can enter another person's address, so it must not pass for the user's identity.
+  return isUnverified(claims, claimName) && typeof claims[claimName] === "string"
+    ? `${claims["sub"] ?? ""} (unverified ${claims[claimName]})`.trim()
+    : "";
 }
 
-/** Looks up the full name first, since it may be a URL with dots, and then the dotted path. */
-function getClaim(claims: Claims, name: string): unknown {
-  if (name === "") return undefined;
+/** The claims that users can set themselves, and those with which a provider vouches for them. */
+const VERIFICATION_CLAIMS: ReadonlyMap<string, readonly string[]> = new Map([
+  // Microsoft Entra ID has `xms_edov` instead of the standard claim.
+  ["email", ["email_verified", "xms_edov"]],
+  ["phone_number", ["phone_number_verified"]],
+]);
+
+/** Whether the provider has verified a claim, or undefined if it does not say. */
+export function getVerification(claims: Claims, name: string): boolean | undefined {
+  const verdicts = VERIFICATION_CLAIMS.get(name)?.flatMap((verdict) => claims[verdict] ?? []) ?? [];
+  if (verdicts.length === 0) return undefined;
+  // Some providers send booleans as strings.
+  return verdicts.every((verdict) => /^(true|1)$/i.test(String(verdict)));
+}
+
+export function isUnverified(claims: Claims, name: string): boolean {
+  return getVerification(claims, name) === false;
+}
+
+/**
+ * Looks up the full name first, since it may be a URL with dots, and then the dotted path. An
+ * unverified claim counts as missing.
+ */
+export function getClaim(claims: Claims, name: string): unknown {
+  if (name === "" || isUnverified(claims, name)) return undefined;
   if (Object.hasOwn(claims, name)) return claims[name];
   let value: unknown = claims;
   for (const part of name.split(".")) {

@@ -9,6 +9,12 @@ import { sha256 } from "../../lib/bytes/digest.ts";
 import { fromBase64, fromUtf8, toBase64, utf8 } from "../../lib/bytes/text.ts";
 import type { Clock } from "../../ports/clock.ts";
 
+/**
+ * The space for cookies and a redirect's target in one response. By default nginx responds with 502
+ * if all headers together exceed 4 KiB.
+ */
+export const MAX_HEADER_BYTES = 3500;
+
 const ALGORITHM = "AES-GCM";
 const IV_BYTES = 12;
 
@@ -61,6 +67,17 @@ export class EncryptedCookies {
     if (plaintext === undefined) return undefined;
     const { value, expiresMs }: Payload<T> = JSON.parse(fromUtf8(new Uint8Array(plaintext)));
     return this.#clock.nowMs() < expiresMs ? value : undefined;
+  }
+
+  /** Lists the request's cookies whose names have the prefix. Browsers send the oldest first. */
+  list({ headers }: Request, prefix: string): { name: string; sizeBytes: number }[] {
+    const fullPrefix = this.#fullName(prefix);
+    return (headers.get("cookie")?.split(/; */) ?? [])
+      .filter((cookie) => cookie.startsWith(fullPrefix))
+      .map((cookie) => ({
+        name: prefix + cookie.slice(fullPrefix.length).split("=", 1)[0],
+        sizeBytes: cookie.length,
+      }));
   }
 
   #cipher(name: string, iv: Uint8Array<ArrayBuffer>) {

@@ -19,6 +19,7 @@ function createSessions({ secret = "secret", url = ORIGIN, group = "team", nowMs
     durationMs: DURATION_MS,
     nameClaim: "sub",
     groupsClaim: "groups",
+    allowedDomains: [],
     base: NO_PERMISSION,
     groups,
   };
@@ -26,8 +27,8 @@ function createSessions({ secret = "secret", url = ORIGIN, group = "team", nowMs
 }
 
 async function issueCookie(): Promise<string> {
-  const header = await createSessions().start({ sub: "ann", groups: ["team"] });
-  return header.split(";")[0]!;
+  const { cookie } = await createSessions().start({ claims: { sub: "ann", groups: ["team"] } });
+  return cookie.split(";")[0]!;
 }
 
 async function accepts(

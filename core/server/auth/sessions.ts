@@ -3,20 +3,21 @@
  * encrypted cookie, so it survives restarts and is valid on every replica. It holds the user's
  * groups and not their permissions, so that a change of `auth.groups` applies to existing sessions.
  */
+import { utf8 } from "../../lib/bytes/text.ts";
+import { xxhash64 } from "../../lib/bytes/xxhash64.ts";
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
-import type { Claims } from "../../ports/authentication.ts";
+import type { Claims, VerifiedLogin } from "../../ports/authentication.ts";
 import type { Credential } from "./authenticate.ts";
 import { type Group, groupsFromClaims, nameFromClaims } from "./claims.ts";
-import type { EncryptedCookies } from "./encrypted-cookies.ts";
+import { type EncryptedCookies, MAX_HEADER_BYTES } from "./encrypted-cookies.ts";
 import { createGrants, type Permission } from "./grants.ts";
+import { explainMissingGroups, findDomain, type LoginClaimSettings } from "./login-claims.ts";
 
-export interface SessionSettings {
+export interface SessionSettings extends LoginClaimSettings {
   /** The address at which browsers open the web UI. Its path ends with a slash. */
   readonly uiUrl: URL;
   readonly durationMs: number;
-  readonly nameClaim: string;
-  readonly groupsClaim: string;
   /** The permission of everyone who logs in. */
   readonly base: Permission;
   readonly groups: readonly Group[];
@@ -27,49 +28,69 @@ interface Session {
   readonly name: string;
   /** Only the groups that `auth.groups` defines, since a user may have hundreds of others. */
   readonly groups: readonly string[];
+  /** The concatenated hashes of the groups, in place of names that would not fit in the cookie. */
+  readonly groupHashes?: string;
+  /** Some providers require it for a logout. It is omitted if it does not fit. */
+  readonly idToken?: string | undefined;
 }
 
 const SESSION_COOKIE = "lokits_session";
-/** Browsers silently drop a longer cookie. */
-const MAX_COOKIE_LENGTH = 4096;
+/** Base-36 digits. They only tell configured groups apart, whose names no user can choose. */
+const GROUP_HASH_LENGTH = 9;
 const MAX_ENDED_SESSIONS = 10_000;
 
 export class Sessions {
   readonly #settings: SessionSettings;
   readonly #cookies: EncryptedCookies;
+  readonly #groupNamesByHash: ReadonlyMap<string, string>;
   /** The sessions that logged out on this process, oldest first. Copies of their cookies are void. */
   readonly #endedIds = new Set<string>();
 
   constructor(settings: SessionSettings, cookies: EncryptedCookies) {
     this.#settings = settings;
     this.#cookies = cookies;
+    this.#groupNamesByHash = new Map(settings.groups.map(({ name }) => [hashGroup(name), name]));
+  }
+
+  getUserName(claims: Claims): string {
+    return nameFromClaims(claims, this.#settings.nameClaim) || nameFromClaims(claims, "sub");
   }
 
   /**
-   * Starts a session from verified claims, and returns its `Set-Cookie` header. Throws BadRequest
-   * if the user has no permissions.
+   * Starts a session, and returns its `Set-Cookie` header and why the user may lack groups. Throws
+   * BadRequest if the user has no permissions.
    */
-  async start(claims: Claims): Promise<string> {
-    const { nameClaim, groupsClaim, groups, durationMs } = this.#settings;
+  async start(login: VerifiedLogin): Promise<{ cookie: string; warning: string | undefined }> {
+    const { groupsClaim, groups, allowedDomains, durationMs } = this.#settings;
+    const { claims, idToken } = login;
     const session: Session = {
       id: crypto.randomUUID(),
-      name: nameFromClaims(claims, nameClaim) || nameFromClaims(claims, "sub"),
+      name: this.getUserName(claims),
       groups: groupsFromClaims(claims, groupsClaim, groups).map(({ name }) => name),
     };
+    const forbid = (text: string) =>
+      new BadRequest(`${quote(session.name)} ${text}`, { status: 403 });
+    if (allowedDomains.length > 0) {
+      const domain = findDomain(claims);
+      if (domain === undefined)
+        throw forbid(
+          "has no domain that the provider has verified, which auth.oidc.allowed_domains requires",
+        );
+      if (!allowedDomains.includes(domain))
+        throw forbid(`belongs to ${quote(domain)}, which auth.oidc.allowed_domains does not list`);
+    }
+    const warning = groups.length > 0 ? explainMissingGroups(login, groupsClaim) : undefined;
     if (this.#toCredential(session) === undefined) {
-      throw new BadRequest(
-        `${quote(session.name)} has no permissions: the claim ${quote(groupsClaim)} lists no group of auth.groups; check auth.oidc.groups_claim and auth.oidc.scopes`,
-        { status: 403 },
-      );
+      const reason = `the claim ${quote(groupsClaim)} lists no group of auth.groups; check auth.oidc.groups_claim and auth.oidc.scopes`;
+      throw forbid(`has no permissions: ${warning ?? reason}`);
     }
-    const header = await this.#cookies.write(SESSION_COOKIE, session, durationMs);
-    if (header.length > MAX_COOKIE_LENGTH) {
-      throw new BadRequest(
-        `${quote(session.name)} is in ${session.groups.length} of auth.groups, whose names do not fit in a cookie`,
-        { status: 403 },
-      );
+    // Names are preferred, because replicas of version 0.4 read only those.
+    const hashed = { ...session, groups: [], groupHashes: session.groups.map(hashGroup).join("") };
+    for (const candidate of [{ ...session, idToken }, { ...hashed, idToken }, session, hashed]) {
+      const cookie = await this.#cookies.write<Session>(SESSION_COOKIE, candidate, durationMs);
+      if (cookie.length <= MAX_HEADER_BYTES) return { cookie, warning };
     }
-    return header;
+    throw forbid(`is in ${session.groups.length} of auth.groups, which do not fit in a cookie`);
   }
 
   /** Returns the credential of the request's session, if it has a valid one. */
@@ -81,7 +102,7 @@ export class Sessions {
   }
 
   /** Ends the request's session, and returns the `Set-Cookie` header that removes it. */
-  async end(request: Request): Promise<string> {
+  async end(request: Request): Promise<{ cookie: string; idToken: string | undefined }> {
     if (!this.#isFromUi(request))
       throw new BadRequest("only the web UI can end a session", { status: 403 });
     const session = await this.#cookies.read<Session>(request, SESSION_COOKIE);
@@ -90,7 +111,7 @@ export class Sessions {
       const [oldest] = this.#endedIds;
       this.#endedIds.delete(oldest!);
     }
-    return this.#cookies.remove(SESSION_COOKIE);
+    return { cookie: this.#cookies.remove(SESSION_COOKIE), idToken: session?.idToken };
   }
 
   /**
@@ -109,11 +130,19 @@ export class Sessions {
   /** Returns undefined if the session has no permissions. */
   #toCredential(session: Session): Credential | undefined {
     const { base, groups } = this.#settings;
-    const grants = createGrants(
-      base,
-      ...groups.filter(({ name }) => session.groups.includes(name)),
-    );
+    const { groupHashes = "" } = session;
+    const names = new Set<string | undefined>(session.groups);
+    for (let offset = 0; offset < groupHashes.length; offset += GROUP_HASH_LENGTH)
+      names.add(this.#groupNamesByHash.get(groupHashes.slice(offset, offset + GROUP_HASH_LENGTH)));
+    const grants = createGrants(base, ...groups.filter(({ name }) => names.has(name)));
     const hasPermissions = grants.read.length + grants.write.length + grants.admin.length > 0;
     return hasPermissions ? { kind: "session", name: session.name, grants } : undefined;
   }
+}
+
+function hashGroup(name: string): string {
+  return xxhash64(utf8(name))
+    .toString(36)
+    .padStart(GROUP_HASH_LENGTH, "0")
+    .slice(-GROUP_HASH_LENGTH);
 }

@@ -77,6 +77,7 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus(`${V1}/status/buildinfo`, "GET", "none", 200),
   expectStatus("/auth/login", "GET", "none", 303),
   expectStatus("/auth/callback", "GET", "none", 401),
+  expectStatus("/auth/return", "GET", "none", 401),
   expectStatus("/auth/logout", "POST", "none", 403),
   expectStatus("/openapi.json", "GET", "none", 200),
   expectStatus("/ready", "GET", "none", 200),

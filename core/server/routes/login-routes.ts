@@ -7,7 +7,7 @@ import { BadRequest } from "../../model/errors.ts";
 import type { LoginSecrets, OidcClient } from "../../ports/authentication.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import type { EncryptedCookies } from "../auth/encrypted-cookies.ts";
+import { type EncryptedCookies, MAX_HEADER_BYTES } from "../auth/encrypted-cookies.ts";
 import type { Sessions } from "../auth/sessions.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
@@ -30,11 +30,15 @@ interface PendingLogin {
   readonly returnUrl: string;
 }
 
-/** A browser has one pending login, so that abandoned ones cannot fill its request headers. */
-const LOGIN_COOKIE = "lokits_login";
+/** Each pending login has its own cookie, named after its state, so that tabs do not interfere. */
+const LOGIN_COOKIE_PREFIX = "lokits_login_";
+/** The oldest pending logins are evicted beyond these limits. nginx accepts 8 KiB of cookies. */
+const MAX_PENDING_LOGINS = 5;
+const MAX_REQUEST_COOKIE_BYTES = 7500;
 const LOGIN_TIMEOUT_MS = 15 * 60_000;
 /** A longer address might not fit in the cookie. */
 const MAX_RETURN_URL_LENGTH = 2000;
+const MAX_LOGGED_REASON_LENGTH = 500;
 
 export function loginRoutes(deps: LoginRouteDeps): Route[] {
   const { uiUrl, getClient, sessions, cookies, logger, meter } = deps;
@@ -47,31 +51,85 @@ export function loginRoutes(deps: LoginRouteDeps): Route[] {
     const client = await getClient();
     const { url, secrets } = await client.startLogin();
     const pending: PendingLogin = { secrets, returnUrl };
-    return redirect(url, [await cookies.write(LOGIN_COOKIE, pending, LOGIN_TIMEOUT_MS)]);
+    const cookie = await cookies.write(
+      getLoginCookieName(secrets.state),
+      pending,
+      LOGIN_TIMEOUT_MS,
+    );
+    return redirect(url, [cookie, ...evictLogins(request, cookie.length)]);
+  }
+
+  /** Returns the `Set-Cookie` headers that make space for a new cookie. */
+  function evictLogins(request: Request, addedBytes: number, keptName?: string): string[] {
+    const logins = cookies
+      .list(request, LOGIN_COOKIE_PREFIX)
+      .filter(({ name }) => name !== keptName);
+    let totalBytes = (request.headers.get("cookie")?.length ?? 0) + addedBytes;
+    const removals: string[] = [];
+    for (const { name, sizeBytes } of logins.slice(0, MAX_PENDING_LOGINS)) {
+      if (
+        totalBytes <= MAX_REQUEST_COOKIE_BYTES &&
+        logins.length - removals.length < MAX_PENDING_LOGINS
+      )
+        break;
+      removals.push(cookies.remove(name));
+      totalBytes -= sizeBytes;
+    }
+    return removals;
+  }
+
+  async function readPendingLogin(request: Request) {
+    const name = getLoginCookieName(parseRequestUrl(request).searchParams.get("state") ?? "");
+    const pending = await cookies.read<PendingLogin>(request, name);
+    if (pending === undefined)
+      rejectLogin(
+        'its "state" has expired, or it did not begin in this browser at auth.oidc.ui_url',
+      );
+    return { ...pending, cookieName: name };
   }
 
   async function callback({ request }: RouteCall): Promise<Response> {
-    const pending = await cookies.read<PendingLogin>(request, LOGIN_COOKIE);
-    if (pending === undefined)
-      rejectLogin("it has expired, or did not begin in this browser at auth.oidc.ui_url");
-    const client = await getClient();
-    const result = await client.finishLogin(parseRequestUrl(request).searchParams, pending.secrets);
-    if (!result.ok) rejectLogin(result.why);
-    const sessionCookie = await sessions.start(result.claims);
-    logger.log("info", "user logged in", { subject: result.claims["sub"] });
-    return redirect(pending.returnUrl, [sessionCookie, cookies.remove(LOGIN_COOKIE)]);
+    let identity = {};
+    try {
+      const { secrets, returnUrl, cookieName } = await readPendingLogin(request);
+      const client = await getClient();
+      const result = await client.finishLogin(parseRequestUrl(request).searchParams, secrets);
+      if (!result.ok) rejectLogin(result.why);
+      identity = { subject: result.claims["sub"], actor: sessions.getUserName(result.claims) };
+      const { cookie, warning } = await sessions.start(result);
+      logger.log("info", "user logged in", identity);
+      if (warning !== undefined)
+        logger.log("warn", "login without groups", { ...identity, why: warning });
+      const changes = [cookie, ...evictLogins(request, cookie.length, cookieName)];
+      // A large session and a long address need a response each.
+      if (changes.join("").length + returnUrl.length > MAX_HEADER_BYTES)
+        return redirect(`${uiUrl}auth/return?state=${secrets.state}`, changes);
+      return redirect(returnUrl, [...changes, cookies.remove(cookieName)]);
+    } catch (error) {
+      if (error instanceof BadRequest) {
+        meter.count("lokits_auth_failures_total", 1, { kind: "oidc" });
+        const why = error.message.split("\n", 1)[0]!.slice(0, MAX_LOGGED_REASON_LENGTH);
+        logger.log("warn", "sign-in refused", { kind: "oidc", ...identity, why });
+      }
+      throw error;
+    }
+  }
+
+  async function returnToUi({ request }: RouteCall): Promise<Response> {
+    const { returnUrl, cookieName } = await readPendingLogin(request);
+    return redirect(returnUrl, [cookies.remove(cookieName)]);
   }
 
   function rejectLogin(reason: string): never {
-    meter.count("lokits_auth_failures_total", 1, { kind: "oidc" });
     throw new BadRequest(`the login failed: ${reason}\nTry again at ${uiUrl}`, { status: 401 });
   }
 
   async function logout({ request }: RouteCall): Promise<Response> {
-    const headers = createHeaders([await sessions.end(request)]);
+    const { cookie, idToken } = await sessions.end(request);
     // The session must end even while the provider is down.
     const client = await getClient().catch(() => undefined);
-    return Response.json({ url: (await client?.getLogoutUrl()) ?? uiUrl.href }, { headers });
+    const url = (await client?.getLogoutUrl(idToken)) ?? uiUrl.href;
+    return Response.json({ url }, { headers: createHeaders([cookie]) });
   }
 
   const group = { ...PUBLIC_GROUP, isExtension: true } as const;
@@ -95,6 +153,14 @@ export function loginRoutes(deps: LoginRouteDeps): Route[] {
         403: textResponseDoc("The user has no permissions."),
       },
     }),
+    route(["GET"], "/auth/return", returnToUi, {
+      ...group,
+      summary: "Follows `/auth/callback` if the session and the return address are both large.",
+      responses: {
+        303: { text: "A redirect to the web UI." },
+        401: textResponseDoc("The browser has no such login."),
+      },
+    }),
     route(["POST"], "/auth/logout", logout, {
       ...group,
       summary: "Ends the browser's session.",
@@ -107,6 +173,10 @@ export function loginRoutes(deps: LoginRouteDeps): Route[] {
       },
     }),
   ];
+}
+
+function getLoginCookieName(state: string): string {
+  return LOGIN_COOKIE_PREFIX + state.slice(0, 8);
 }
 
 /** Accepts only the UI's own page, so that a login link cannot lead to another site or a route. */

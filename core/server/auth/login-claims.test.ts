@@ -1,0 +1,24 @@
+/** Tests which claims count as verified. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { grantsFromClaims } from "./claims.ts";
+import { findDomain } from "./login-claims.ts";
+
+const email = "ann@example.org";
+
+test("a personal Google account has no domain, even with a verified company address", () => {
+  const claims = { iss: "https://accounts.google.com", email, email_verified: true };
+  assert.equal(findDomain(claims), undefined);
+  assert.equal(findDomain({ ...claims, hd: "example.org" }), "example.org");
+});
+
+test("a bearer token's unverified address gives neither groups nor tenants", () => {
+  const base = { read: [], write: [], admin: [] };
+  const names = { name: "sub", tenants: "email", read: "", write: "", admin: "", groups: "email" };
+  const mapping = { names, base, groups: [{ ...base, name: email, read: ["shop"] }] };
+  assert.deepEqual(grantsFromClaims({ email, email_verified: false }, mapping).read, []);
+  assert.deepEqual(grantsFromClaims({ email, email_verified: true }, mapping).read, [
+    email,
+    "shop",
+  ]);
+});
