@@ -95,6 +95,7 @@ export async function startServer(
     child,
     log: () => log,
     stop: async (signal = "SIGTERM") => {
+      if (child.exitCode !== null || child.signalCode !== null) return child.exitCode ?? -1;
       const exited = new Promise<number>((done) => child.once("close", (code) => done(code ?? -1)));
       child.kill(signal);
       return await exited;

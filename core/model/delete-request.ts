@@ -17,6 +17,8 @@ export interface DeleteRequest {
   readonly endMs: number;
   /** Unix milliseconds. */
   readonly createdMs: number;
+  /** The name of the user or token that made the request, if it was authenticated. */
+  readonly author?: string;
   /** `received` until the compactor has deleted every chunk that held the lines. */
   readonly status: "received" | "processed";
   /** The result of a processed part. */

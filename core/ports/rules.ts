@@ -12,7 +12,7 @@ export interface RuleApi {
   list(tenant: Tenant, namespace?: string): Promise<string>;
   get(tenant: Tenant, namespace: string, group: string): Promise<string>;
   /**
-   * Creates or replaces a group. It is stored when this resolves. With `isStrict`, unknown fields
+   * Creates or replaces a group, and returns its name once it is stored. With `isStrict`, unknown fields
    * are rejected and errors name their line.
    */
   set(
@@ -20,7 +20,7 @@ export interface RuleApi {
     namespace: string,
     body: Uint8Array,
     options?: { isStrict: boolean },
-  ): Promise<void>;
+  ): Promise<string>;
   /** Removes one group, or a whole namespace. */
   remove(tenant: Tenant, namespace: string, group?: string): Promise<void>;
   /** Returns the Prometheus `/api/v1/rules` response, merged from all rulers. */

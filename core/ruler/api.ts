@@ -61,6 +61,7 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
         await store.set(group);
       });
       onChange();
+      return group.name;
     },
     async remove(tenant, namespace, name) {
       await writeLock.run(() => store.remove(tenant, namespace, name));

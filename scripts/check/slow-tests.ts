@@ -59,6 +59,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/windows-rules.test.ts",
   "cmd/e2e/accepted-configs.test.ts",
   "cmd/e2e/admin.test.ts",
+  "cmd/e2e/audit.test.ts",
   "cmd/e2e/auth.test.ts",
   "cmd/e2e/boltdb.test.ts",
   "cmd/e2e/clients.test.ts",

@@ -14,9 +14,11 @@ import {
 } from "../../../core/model/label-policy.ts";
 import { upgrade } from "../../../core/ports/http-server.ts";
 import { HOP_HEADERS } from "../../../core/query/frontend/http-messages.ts";
+import { createAuditLog } from "../../../core/server/http/audit-log.ts";
 import { textResponse } from "../../../core/server/http/errors.ts";
 import { createGateway, type ProxyHandler, URL_KEYS } from "../../../core/server/http/gateway.ts";
-import { createGatewayAuth } from "../../../core/server/http/gateway-auth.ts";
+import { createGatewayAuth, gatewayAccess } from "../../../core/server/http/gateway-auth.ts";
+import { normalizeRequestPath } from "../../../core/server/http/router.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { openWebSocket, unlimitedFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -50,6 +52,7 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     signal,
   });
   const authenticate = createGatewayAuth(listener.authMiddleware, settings.http);
+  const auditLog = createAuditLog(logger, settings.http);
   // The gateway needs the guarantees of both roles, so that neither pushes nor queries starve.
   const memory = createMemoryBudget(config, ["distributor", "querier"], memoryLimit());
   watchMemory(memory, signal);
@@ -69,9 +72,16 @@ export async function startGateway(settings: AppSettings): Promise<App> {
     hostname: settings.http.address,
     port: settings.http.port,
     fetch: async (request, env) => {
-      const rejection = await authenticate(request, env);
-      if (rejection !== undefined) return rejection;
-      return new URL(request.url).pathname === "/ready" ? ready() : await gateway(request, env);
+      const path = normalizeRequestPath(request);
+      const response =
+        (await authenticate(request, env)) ??
+        (path === "/ready" ? ready() : await gateway(request, env));
+      auditLog(request, {
+        path,
+        access: gatewayAccess(request.method, path),
+        status: response.status,
+      });
+      return response;
     },
     // The gateway does not limit the body size, because the upstream role does.
     maxBodyBytes: Number.MAX_SAFE_INTEGER,

@@ -116,6 +116,7 @@ function DeleteRow({ request, undo }: { request: DeleteRequest; undo: () => unkn
         <code>{abbreviate(query, 2000)}</code>
         <p class="muted">
           {displayRange({ start: secondsToNs(start_time), end: exclusiveEnd })}
+          {request.author && ` · requested by ${abbreviate(request.author)}`}
           {canUndo && ` · final at ${displayTime(secondsToNs(cancel_until))}`}
           {receipt &&
             ` · ${formatCount(receipt.lines_matched)} matched, ${formatCount(receipt.lines_removed)} removed, ${pluralize(receipt.chunks_rewritten, "chunk")} rewritten`}

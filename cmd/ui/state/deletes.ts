@@ -15,6 +15,7 @@ export interface DeleteRequest {
   readonly start_time: number;
   readonly end_time: number;
   readonly status: string;
+  readonly author?: string;
   readonly cancel_until?: number;
   readonly receipt?: Readonly<
     Record<

@@ -260,8 +260,8 @@ test("a client certificate authenticates unless an Authorization header is prese
   const { authenticate } = await setup({ unlistedCertificateGrants: GRANTS });
   const certificate = createCertificate({});
   assert.equal(await authenticate(null), "unauthenticated");
-  // An unlisted certificate has an empty name.
-  assert.equal(await authenticate(null, { certificate }), "certificate ");
+  // An unlisted certificate without a common name is named by its digest.
+  assert.equal(await authenticate(null, { certificate }), `certificate ${certificate.sha256}`);
   assert.equal(
     await authenticate(basicAuthHeader("anna", "wrong"), { certificate }),
     "unauthenticated",

@@ -60,8 +60,8 @@ export type AuthResult =
    */
   | { readonly kind: "forbidden"; readonly message: string };
 
-/** The minimum interval between log lines about the same rejected certificate. */
-const CERTIFICATE_LOG_INTERVAL_MS = 60_000;
+/** The minimum interval between log lines about the same rejected certificate or user. */
+const REJECTION_LOG_INTERVAL_MS = 60_000;
 
 const MAX_KNOWN_CLIENTS = 10_000;
 
@@ -70,7 +70,7 @@ export class Authenticator {
   readonly #deps: AuthenticatorDeps;
   #passwords: PasswordVerifier;
   readonly #throttle: Throttle;
-  readonly #certificateLogThrottle: Throttle;
+  readonly #logThrottle: Throttle;
   /** The pairs of address and user that have authenticated by password, least recent first. */
   readonly #knownClients = new Set<string>();
 
@@ -79,8 +79,8 @@ export class Authenticator {
     this.#deps = deps;
     this.#passwords = createPasswordVerifier(settings, deps);
     this.#throttle = new Throttle(settings.throttle, deps.clock);
-    const oncePerInterval = { maxFailures: 1, windowMs: CERTIFICATE_LOG_INTERVAL_MS };
-    this.#certificateLogThrottle = new Throttle(oncePerInterval, deps.clock);
+    const oncePerInterval = { maxFailures: 1, windowMs: REJECTION_LOG_INTERVAL_MS };
+    this.#logThrottle = new Throttle(oncePerInterval, deps.clock);
   }
 
   /** Applies new settings. Failure counts are kept, and the password cache is cleared. */
@@ -140,7 +140,11 @@ export class Authenticator {
     }
     return {
       kind: "authenticated",
-      credential: { kind: "certificate", name: listed?.name ?? "", grants },
+      credential: {
+        kind: "certificate",
+        name: listed?.name || certificate.commonNames[0] || certificate.sha256,
+        grants,
+      },
     };
   }
 
@@ -152,7 +156,7 @@ export class Authenticator {
     const { logger, meter } = this.#deps;
     const { commonNames, sha256 } = certificate;
     meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
-    if (this.#certificateLogThrottle.recordFailure(sha256) === 1) {
+    if (this.#logThrottle.recordFailure(sha256) === 1) {
       const names = { common_name: commonNames.join(","), sha256 };
       logger.log("warn", "sign-in refused", {
         peer,
@@ -211,27 +215,33 @@ export class Authenticator {
     const result = await jwt.verifier.verify(token);
     if (!result.ok) return this.#reject(presented, peer, result.why);
     const grants = grantsFromClaims(result.claims, jwt);
-    const name = nameFromClaims(result.claims, jwt.names.name);
+    const name =
+      nameFromClaims(result.claims, jwt.names.name) || nameFromClaims(result.claims, "sub");
     return { kind: "authenticated", credential: { kind: "jwt", name, grants } };
   }
 
-  /** Logs the first failure in a peer's window, and the one that starts throttling. */
+  /**
+   * Logs the first failure in a peer's window, its first for each user, and the one that starts
+   * throttling.
+   */
   #reject(presented: ParsedAuthorization, peer: string, reason: string): AuthResult {
     const { logger, meter } = this.#deps;
     meter.count("lokits_auth_failures_total", 1, { kind: presented.kind });
     const waitMs = this.#throttle.waitMs(peer);
     if (waitMs > 0) return { kind: "throttled", waitMs };
     const failures = this.#throttle.recordFailure(peer);
-    if (failures === 1 || this.#throttle.waitMs(peer) > 0) {
-      // Only configured usernames are logged, because people type passwords into the wrong field.
-      const user =
-        presented.kind === "basic" && this.#passwords.hasUser(presented.user)
-          ? { user: presented.user }
-          : {};
+    // Only configured usernames are logged, because people type passwords into the wrong field.
+    const user =
+      presented.kind === "basic" && this.#passwords.hasUser(presented.user)
+        ? presented.user
+        : undefined;
+    const isFirstForUser =
+      user !== undefined && this.#logThrottle.recordFailure(`${peer} ${user}`) === 1;
+    if (failures === 1 || isFirstForUser || this.#throttle.waitMs(peer) > 0) {
       logger.log("warn", "sign-in refused", {
         peer,
         kind: presented.kind,
-        ...user,
+        ...(user !== undefined && { user }),
         why: reason,
         failures,
       });

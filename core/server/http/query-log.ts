@@ -2,6 +2,7 @@
  * Logs one line per query with its parameters, statistics and `X-Query-Tags`, and records the query
  * metrics. The keys match Loki's `metrics.go` line.
  */
+
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -16,6 +17,7 @@ import type {
   QueryService,
 } from "../../ports/query-service.ts";
 import { hashQueryText } from "../../query/engine/limits/admission.ts";
+import { getCredential } from "./auth-middleware.ts";
 import { countResultEntries } from "./encode-json.ts";
 import { toHttpError, unwrapDownstreamError } from "./errors.ts";
 
@@ -109,6 +111,7 @@ function logQuery(
     caller: "metrics.go",
     component: "querier",
     org_id: tenants.join("|"),
+    ...actorField(http),
     ...traceField(http.headers.get("traceparent")),
     latency: tookMs >= SLOW_MS ? "slow" : "fast",
     ...requestFields(request, clock.now()),
@@ -154,10 +157,16 @@ async function logSlowQuery(
     path: pathname,
     time_taken: formatMs(tookMs),
     org_id: tenants.join("|"),
+    ...actorField(http),
     ...Object.fromEntries(params),
     param_query: request.query.slice(0, MAX_QUERY_CHARS),
     ...(plan !== undefined && { plan: plan.text.slice(0, MAX_QUERY_CHARS) }),
   });
+}
+
+function actorField(request: Request): Record<string, unknown> {
+  const credential = getCredential(request);
+  return credential === undefined ? {} : { actor: credential.name };
 }
 
 /** The timeout for explaining a slow query. */

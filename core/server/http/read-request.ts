@@ -7,6 +7,7 @@ import { createTimeoutError, withTimeout } from "../../lib/concurrency/timeout.t
 import { addWarning } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { QueryService, Warn } from "../../ports/query-service.ts";
+import { setAuditDetails } from "./audit-log.ts";
 import { DownstreamError } from "./errors.ts";
 import { type Form, readForm } from "./form.ts";
 import type { RouteCall } from "./route.ts";
@@ -54,6 +55,7 @@ export async function parseReadRequest(
   const { clock, limits } = services;
   const tenants = resolveTenants(call.request.headers.get(TENANT_HEADER), settings);
   const form = await readForm(call.request, { clock, settings });
+  setAuditDetails(call.request, { form });
   // The shortest timeout of the tenants applies. A timeout of 0 means none.
   const timeouts = tenants
     .map((tenant) => limits.forTenant(tenant).queryTimeoutMs)

@@ -3,9 +3,11 @@
  * metrics and error responses. As in Loki, an unknown path gets 404 with Go's text, and an
  * unsupported method an empty 405.
  */
+
 import { type Context, Hono } from "hono";
 import { POLICY_APPLIED_HEADER } from "../../model/label-policy.ts";
 import type { RequestObserver } from "../telemetry/request-observer.ts";
+import type { AuditLog } from "./audit-log.ts";
 import { type AuthMiddleware, getCredential } from "./auth-middleware.ts";
 import { rejectCrossSite } from "./cross-site.ts";
 import { textResponse, toHttpError, unwrapDownstreamError } from "./errors.ts";
@@ -25,17 +27,22 @@ export interface MountOptions {
   readonly listTenants?: ListTenants | undefined;
   /** The authentication middleware. If undefined, every request is allowed. */
   readonly authMiddleware?: AuthMiddleware | undefined;
+  readonly auditLog?: AuditLog;
 }
 
 /** Creates the Hono app that serves the routes. */
 export function mountRoutes(routes: readonly Route[], options: MountOptions): Hono {
-  const { prefix, observer } = options;
+  const { prefix, observer, auditLog } = options;
   const app = new Hono({ getPath: normalizeRequestPath });
   for (const route of routes) {
     const metricLabel = routeLabel(route.path);
-    app.all(prefix + route.path, async (context) =>
-      recordSize(await handleRequest(route, metricLabel, context, options), context, metricLabel),
-    );
+    app.all(prefix + route.path, async (context) => {
+      const response = await handleRequest(route, metricLabel, context, options);
+      const { raw: request, path } = context.req;
+      const access = requiredAccess(route, request.method);
+      auditLog?.(request, { path, access, status: response.status });
+      return recordSize(response, context, metricLabel);
+    });
   }
   app.notFound((context) => {
     const recordOutcome = observer.begin(context.req.raw, "other");

@@ -2,6 +2,7 @@
 
 import type { Hono } from "hono";
 import type { QueryService } from "../../ports/query-service.ts";
+import { createAuditLog } from "../http/audit-log.ts";
 import { withGzip } from "../http/gzip.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
 import { createQueryLog } from "../http/query-log.ts";
@@ -55,6 +56,7 @@ export function createHttpApp(
     tenantSettings: settings,
     listTenants: services.listTenants,
     authMiddleware: services.authMiddleware,
+    auditLog: createAuditLog(services.logger, settings),
   });
 }
 

@@ -11,6 +11,8 @@ import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { newRequest } from "../../storage/deletes/request.ts";
+import { setAuditDetails } from "../http/audit-log.ts";
+import { getCredential } from "../http/auth-middleware.ts";
 import { parseRequestUrl } from "../http/request-url.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import {
@@ -68,7 +70,7 @@ const DELETE_DOC: RouteDoc = {
   urlOnly: true,
   responses: {
     200: jsonResponseDoc(
-      "The delete requests. Cancellation is guaranteed until `cancel_until`; `receipt` reports what was removed.",
+      "The delete requests. Cancellation is guaranteed until `cancel_until`; `receipt` reports what was removed, and `author` who requested it.",
     ),
     204: { text: "The request was accepted or cancelled." },
     403: textResponseDoc("The tenant may not delete."),
@@ -99,7 +101,12 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
     };
     const now = clock.now();
     const options = { tenant, maxIntervalMs: deps.maxIntervalMs };
-    const parts = newRequest(input, { ...options, now });
+    const author = getCredential(call.request)?.name;
+    const buildParts = (offsetNs: bigint) =>
+      newRequest(input, { ...options, now: now + offsetNs }).map((part) =>
+        author ? { ...part, author } : part,
+      );
+    const parts = buildParts(0n);
     const existing = await requests.list(tenant);
     const pending = existing.filter(({ status }) => status === "received").length;
     if (pending + parts.length > MAX_PENDING_PARTS) {
@@ -110,8 +117,9 @@ export function deleteRoutes(deps: DeleteRouteDeps): Route[] {
       );
     }
     const id = await addWithUniqueId((offsetNs) =>
-      offsetNs === 0n ? parts : newRequest(input, { ...options, now: now + offsetNs }),
+      offsetNs === 0n ? parts : buildParts(offsetNs),
     );
+    setAuditDetails(call.request, { fields: { request_id: id } });
     metrics.count("loki_compactor_delete_requests_received_total", 1, { user: tenant });
     // The query is not logged, since it may contain the data to be deleted.
     logger.log("info", "delete request received", { user: tenant, id, parts: parts.length });
@@ -208,7 +216,7 @@ function groupByRequest(parts: readonly DeleteRequest[]): DeleteRequest[][] {
 }
 
 function formatRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number): string {
-  const { id, query, createdMs } = parts[0]!;
+  const { id, query, createdMs, author } = parts[0]!;
   const start = Math.min(...parts.map(({ startMs }) => startMs));
   const end = Math.max(...parts.map(({ endMs }) => endMs));
   const receipts = parts.flatMap(({ receipt }) => receipt ?? []);
@@ -219,6 +227,7 @@ function formatRequest(parts: readonly DeleteRequest[], cancelPeriodMs: number):
   return (
     `{"request_id":${quoteJson(id)},"start_time":${start / 1000},"end_time":${end / 1000},` +
     `"query":${quoteJson(query)},"status":"${status}","created_at":${createdMs / 1000}${cancelUntilMember}` +
+    (author === undefined ? "" : `,"author":${quoteJson(author)}`) +
     `${receipts.length === 0 ? "" : `,"receipt":${formatReceipt(receipts)}`}}`
   );
 }

@@ -2,11 +2,13 @@
  * The ruler's HTTP routes: Loki's API for managing rule groups (under `/loki/api/v1` and
  * `/api/prom`), and the Prometheus API for the current state of rules and alerts.
  */
+
 import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RuleApi, RuleFilter } from "../../ports/rules.ts";
+import { setAuditDetails } from "../http/audit-log.ts";
 import { textResponse } from "../http/errors.ts";
 import { readBodyWithTimeout } from "../http/form.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
@@ -68,7 +70,8 @@ export function ruleRoutes(
       tooLargeError: tooLarge,
     });
     const isStrict = parseRequestUrl(request).searchParams.get("strict") === "true";
-    await api.set(tenant, namespace!, body, { isStrict });
+    const group = await api.set(tenant, namespace!, body, { isStrict });
+    setAuditDetails(request, { fields: { group } });
   });
   return [
     route(["GET"], "/prometheus/api/v1/rules", listRules, RULE_DOCS.rules),

@@ -40,6 +40,8 @@ export class MirroredDeleteRequests implements DeleteRequests {
   #syncedAt: number | undefined;
   /** The requests that are corrupt in the bucket and have no local copy. */
   #unreadable: readonly UnreadableDeleteRequest[] = [];
+  /** The local tables have no authors. They come from the bucket, which is read before any list. */
+  readonly #authors = new Map<string, string>();
   #hasSynced = false;
   /** The local copy, or the bucket while that copy cannot be updated, as on a full disk. */
   #readFrom: "local" | "bucket" = "local";
@@ -55,11 +57,19 @@ export class MirroredDeleteRequests implements DeleteRequests {
       (bucket) => bucket.add(parts),
       (local) => local.add(parts),
     );
+    this.#recordAuthor(parts[0]);
   }
 
   async list(tenant?: Tenant): Promise<DeleteRequest[]> {
     await this.#syncIfDue();
-    return await this.#deps[this.#readFrom].list(tenant);
+    return (await this.#deps[this.#readFrom].list(tenant)).map((part) => {
+      const author = this.#authors.get(requestKey(part));
+      return author === undefined ? part : { ...part, author };
+    });
+  }
+
+  #recordAuthor(part: DeleteRequest | undefined): void {
+    if (part?.author !== undefined) this.#authors.set(requestKey(part), part.author);
   }
 
   listUnreadable(): readonly UnreadableDeleteRequest[] {
@@ -169,6 +179,7 @@ export class MirroredDeleteRequests implements DeleteRequests {
     const { local, logger } = this.#deps;
     for (const state of states) {
       const name = requestKey(state);
+      this.#recordAuthor(state.parts?.[0]);
       await this.#syncRequest(state, localRequests.get(name));
       localRequests.delete(name);
     }

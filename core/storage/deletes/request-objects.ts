@@ -3,7 +3,7 @@
  * each part gets a receipt that counts what it removed. Objects are written whole, so concurrent
  * writers and crashes leave no partial state. Under `<prefix><tenant>/<id>/`:
  *
- * - `request.json`: the query and the time range of each part.
+ * - `request.json`: the query, its author if known, and the time range of each part.
  * - `rewritten-<part>.json`: the receipt of a part whose old chunks still await deletion.
  * - `done-<part>.json`: the receipt of a processed part.
  * - `cancelled.json`: cancels all unprocessed parts.
@@ -62,14 +62,20 @@ export interface StoredReceipt {
 }
 
 export function encodeRequest(parts: readonly DeleteRequest[], writtenNs: bigint): Uint8Array {
-  const { query, createdMs } = parts[0]!;
+  const { query, createdMs, author } = parts[0]!;
   const bounds = parts.map(({ part, startMs, endMs }) => [part, startMs, endMs]);
-  return encodeVersionedJson({ at: `${writtenNs}`, query, createdMs, parts: bounds });
+  return encodeVersionedJson({
+    at: `${writtenNs}`,
+    query,
+    createdMs,
+    ...(author && { author }),
+    parts: bounds,
+  });
 }
 
 /** Throws Corrupt. */
 export function decodeRequest({ tenant, id }: RequestKey, bytes: Uint8Array): StoredRequest {
-  const { at, query, createdMs, parts } = decodeVersionedJson(bytes);
+  const { at, query, createdMs, author, parts } = decodeVersionedJson(bytes);
   if (typeof query !== "string" || !isInteger(createdMs) || !Array.isArray(parts)) {
     throw new Corrupt("no delete request: query, createdMs or parts is missing");
   }
@@ -80,7 +86,8 @@ export function decodeRequest({ tenant, id }: RequestKey, bytes: Uint8Array): St
         throw new Corrupt(`a part of a delete request is ${JSON.stringify(bounds)}`);
       }
       const [part, startMs, endMs] = bounds as [number, number, number];
-      return { tenant, id, part, query, startMs, endMs, createdMs, status: "received" };
+      const request = { tenant, id, part, query, startMs, endMs, createdMs };
+      return { ...request, status: "received", ...(typeof author === "string" && { author }) };
     }),
   };
 }
