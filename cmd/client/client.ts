@@ -55,6 +55,18 @@ export interface ClientOptions {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
+/** The server responded with an error status. */
+export class ResponseError extends Error {
+  readonly status: number;
+  readonly body: string;
+
+  constructor(message: string, status: number, body: string) {
+    super(message);
+    this.status = status;
+    this.body = body;
+  }
+}
+
 export class Client {
   readonly baseUrl: string;
   readonly transport: Transport;
@@ -154,11 +166,11 @@ export class Client {
       // Use a short message on a terminal unless retries are involved. Scripts always get logcli's
       // full wording.
       if (process.stderr.isTTY && (isPermanent || this.retries === 0))
-        return { error: new Error(message + hint), isPermanent };
+        return { error: new ResponseError(message + hint, status, body), isPermanent };
       const text = `${message} attempts remaining: ${isPermanent ? 0 : retriesLeft}`;
       if (retriesLeft > 0 && !isPermanent) return { error: new Error(text), isPermanent };
       const end = `${this.#failurePrefix}: run out of attempts while querying the server`;
-      return { error: new Error(`${text}${hint}\n${end}`), isPermanent };
+      return { error: new ResponseError(`${text}${hint}\n${end}`, status, body), isPermanent };
     } catch (error) {
       const isPermanent = !isConnectionError(error);
       return {

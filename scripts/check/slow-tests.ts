@@ -32,6 +32,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/agent/sources/syslog.test.ts",
   "cmd/cli/compact/bucket-tools.test.ts",
   "cmd/cli/completion/completion.test.ts",
+  "cmd/cli/compare/compare.test.ts",
   "cmd/cli/demo/demo.test.ts",
   "cmd/cli/doctor/doctor.test.ts",
   "cmd/cli/doctor/running-server.test.ts",

@@ -166,6 +166,7 @@ function wrapExample(line: string, width: number): string[] {
 
 /** The most used options of each command, which are shown first. */
 const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
+  compare: ["reference", "addr", "var", "since", "limit", "rate", "max-queries", "output"],
   query: [
     "search",
     "ignore-case",
@@ -308,4 +309,12 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   ],
   "TLS to the server": ["ca-cert", "cert", "key", "tls-skip-verify"],
   "Accepted for logcli compatibility": ["log.level", "cpuprofile", "memprofile"],
+  "Reference server": [
+    "reference-org-id",
+    "reference-username",
+    "reference-password",
+    "reference-bearer-token",
+    "reference-bearer-token-file",
+    "reference-header",
+  ],
 };
