@@ -15,7 +15,7 @@ import type { Tenant } from "../model/tenant.ts";
 import type { ChunkIndex, ChunkKey, IndexedRows, RowGroup, RowSet } from "./chunk-index.ts";
 import type { Encoding } from "./codecs.ts";
 
-/** A request to a source: which streams and time range to read, plus optional hints. */
+/** A request to a source: which streams and time range to read, and the query's resources. */
 export interface Select {
   readonly tenant: Tenant;
   /** A stream must satisfy all matchers. An empty list selects every stream. */
@@ -36,18 +36,6 @@ export interface Select {
   /** Only chunks in uploaded index files; ingesters count the rest. */
   readonly uploadedOnly?: boolean;
   /**
-   * A filter hint. The query needs only lines that contain at least one literal from every list, so
-   * a source may omit the rest. `[["a", "b"], ["c"]]` means (a or b) and c.
-   */
-  readonly literals?: readonly (readonly string[])[];
-  /**
-   * Returns the query's encoded pipeline, so that a remote source can omit the rows that it would
-   * drop.
-   */
-  readonly encodedPipeline?: (() => Uint8Array) | undefined;
-  /** A filter hint. A source may omit the chunks in whose indexed rows it finds no match. */
-  readonly groupFilter?: GroupFilter | undefined;
-  /**
    * A stream filter. A source may omit the streams for which it returns false, and must not count
    * them in `stats`.
    */
@@ -55,23 +43,43 @@ export interface Select {
   /** The stream filter as shard names, such as `3_of_16`, for sending to another process. */
   readonly shards?: readonly string[];
   /**
-   * Allows remote spans to offer `pushdown`. After a ReaderLost error the caller must retry without
-   * this option, and it must abort the signal when done.
-   */
-  readonly allowsPushdown?: boolean;
-  /** With `allowsPushdown`, a local source may pass indexed rows to it instead of listing spans. */
-  readonly runReceiver?: RunReceiver | undefined;
-  /** A hint that the caller will look up all stored chunks in the index segments. */
-  readonly locatesChunks?: boolean;
-  /** Streams are read one after another, not interleaved by time. */
-  readonly byStream?: boolean;
-  /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
-  readonly limitDirection?: "forward" | "backward" | undefined;
-  /**
    * The returned blocks may use pooled buffers, and are valid only until this lease ends. Without a
    * lease, they stay valid.
    */
   readonly lease?: ReadLease;
+}
+
+/**
+ * What a source may assume about its reader, in order to do less. A result is correct without any
+ * of them. They are separate from `Select` so that a wrapper drops them unless it passes them on.
+ * A wrapper that changes labels or lines must pass on, by name, only those that still hold.
+ */
+export interface ReadHints {
+  /**
+   * The query needs only lines that contain at least one literal from every list, so a source may
+   * omit the rest. `[["a", "b"], ["c"]]` means (a or b) and c.
+   */
+  readonly literals?: readonly (readonly string[])[] | undefined;
+  /** Returns the query's encoded pipeline. A remote source may omit the rows that it would drop. */
+  readonly encodedPipeline?: (() => Uint8Array) | undefined;
+  /** A source may omit the chunks in whose indexed rows this finds no match. */
+  readonly groupFilter?: GroupFilter | undefined;
+  /**
+   * Allows remote spans to offer `pushdown`. After a ReaderLost error the caller must retry without
+   * this hint, and it must abort the signal when done.
+   */
+  readonly allowsPushdown?: boolean | undefined;
+  /**
+   * Allows spans that have a `directListing`, for chunks with at most `maxChunkRows` indexed rows,
+   * if at least `minStreams` are selected. After a ReaderLost error the caller must retry without.
+   */
+  readonly directRuns?: { readonly minStreams: number; readonly maxChunkRows: number } | undefined;
+  /** The caller will look up all stored chunks in the index segments. */
+  readonly locatesChunks?: boolean | undefined;
+  /** Streams are read one after another, not interleaved by time. */
+  readonly byStream?: boolean | undefined;
+  /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
+  readonly limitDirection?: "forward" | "backward" | undefined;
 }
 
 /**
@@ -82,50 +90,13 @@ export type GroupFilter = (
   streamLabelNames: ReadonlySet<string>,
 ) => (group: RowGroup) => Promise<RowSet | "unreadable">;
 
-/**
- * Takes indexed in-memory rows as "direct runs", which cost a metric query far less than spans.
- * They bypass the result of `streams`, so a wrapper that hides or changes the spans of some streams
- * must exclude those streams with `restrictRuns`.
- */
-export interface RunReceiver {
-  /** It takes runs only if at least this many streams are selected. */
-  readonly minStreams: number;
-  /** It takes runs only from chunks with at most this many indexed rows. */
-  readonly maxChunkRows: number;
-  readonly accepts: (stream: StreamId) => boolean;
-  /** A source calls it before it fills the listing. Returns false if another source came first. */
-  readonly attach: (listing: RunListing) => boolean;
-}
-
-export interface DirectRun extends IndexedRows {
-  readonly stream: StreamId;
-}
-
-export interface RunListing {
-  /**
-   * The runs, clipped to the milliseconds of the selected range. Those of one stream are
-   * consecutive and do not overlap each other.
-   */
-  readonly runs: readonly DirectRun[];
-  readonly streamCount: number;
-  /**
-   * Returns a span of some rows, which ascend and are counted from the start of the run. Throws
-   * ReaderLost if they can no longer be found.
-   */
-  selectRows(run: DirectRun, rows: readonly number[]): MemorySpan;
-}
-
-/** Returns a request for which only the streams that pass the test may have direct runs. */
-export function restrictRuns(select: Select, test: (stream: StreamId) => boolean): Select {
-  const { runReceiver } = select;
-  if (runReceiver === undefined) return select;
-  const accepts = (stream: StreamId) => test(stream) && runReceiver.accepts(stream);
-  return { ...select, runReceiver: { ...runReceiver, accepts } };
-}
-
 export interface LogSource {
-  /** The matching streams that may have entries in the range, with their spans, in any order. */
-  streams(select: Select): Promise<StreamSpans[]>;
+  /**
+   * The matching streams that may have entries in the range, with their spans, in any order. A
+   * stream may be listed more than once. A reader reaches rows only through these spans, and takes
+   * their labels only from this result, so what a wrapper leaves out is hidden from every query.
+   */
+  streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]>;
   /**
    * Returns the sorted label names of the matching streams. For this method, `select.through` is
    * inclusive.
@@ -193,6 +164,12 @@ export interface MemorySpan extends BaseSpan {
   readonly data?: (() => Promise<SpanData | undefined>) | undefined;
   /** Set if in-memory segments describe some of the rows. `open` and `data` still return all. */
   readonly indexed?: MemoryIndex | undefined;
+  /**
+   * Set if the span has only indexed runs, clipped to the milliseconds of the selected range. A
+   * stream has one such span in each listing. It is no snapshot: reading its text throws ReaderLost
+   * if the chunk has changed.
+   */
+  readonly directListing?: object | undefined;
 }
 
 /**

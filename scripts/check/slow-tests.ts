@@ -164,6 +164,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/server/routes/push-bodies.test.ts",
   "core/server/routes/push-corruption.test.ts",
   "core/server/routes/push-deduplication.test.ts",
+  "core/server/routes/source-wrappers.test.ts",
   "core/server/routes/streaming-and-cursors.test.ts",
   "core/server/routes/tenant-isolation.test.ts",
   "core/storage/compactor/crash.test.ts",

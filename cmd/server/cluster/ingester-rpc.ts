@@ -124,7 +124,7 @@ export function createQuerySources(
 /** Chooses the source anew for each request. */
 function dynamicSource(choose: () => LogSource): LogSource {
   return {
-    streams: (select) => choose().streams(select),
+    streams: (select, hints) => choose().streams(select, hints),
     labelNames: (select) => choose().labelNames(select),
     labelValues: (select, name) => choose().labelValues(select, name),
     series: (select) => choose().series(select),

@@ -11,7 +11,7 @@ import { portableCodecs as codecs } from "../../lib/compress/codecs.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { Select } from "../../ports/log-source.ts";
+import type { ReadHints, Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -64,8 +64,8 @@ async function queryDuringCut(query: string) {
   await push([1, 2, 3, 4, 5, 6]);
   let headBuffer: Uint8Array | undefined;
   class RacingSource extends IngesterSource {
-    override async streams(select: Select) {
-      const found = await super.streams(select);
+    override async streams(select: Select, hints?: ReadHints) {
+      const found = await super.streams(select, hints);
       const [head] = await found[0]!.spans[0]!.open();
       headBuffer = (await head!.read()).text;
       await push([7, 8]);

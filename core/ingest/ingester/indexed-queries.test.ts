@@ -12,7 +12,7 @@ import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
-import type { LogSource, Select } from "../../ports/log-source.ts";
+import type { LogSource, ReadHints, Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -134,8 +134,8 @@ test("a count is retried if a late line moves the rows whose text it needs", asy
   await testbed.push([createEntry(0, EPOCH + 2n * SECOND, IDS[0]!)]);
   await testbed.index();
   let retries = 0;
-  const pushLateLine = async ({ allowsPushdown }: Select) => {
-    if (allowsPushdown) await testbed.push([createEntry(0, EPOCH + SECOND, IDS[1]!)]);
+  const pushLateLine = async (_: Select, hints?: ReadHints) => {
+    if (hints?.directRuns) await testbed.push([createEntry(0, EPOCH + SECOND, IDS[1]!)]);
     else retries++;
     return [];
   };

@@ -1,7 +1,13 @@
 /** Delays queries until the WAL is replayed, since earlier results would silently lack lines. */
 import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
 import type { StreamId } from "../../model/block.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 
 export class ReplayedSource implements LogSource {
   readonly #source: LogSource;
@@ -12,9 +18,9 @@ export class ReplayedSource implements LogSource {
     this.#replayed = replayed;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     await this.#ready(select);
-    return await this.#source.streams(select);
+    return await this.#source.streams(select, hints);
   }
 
   async labelNames(select: Select): Promise<string[]> {

@@ -13,7 +13,7 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { Select } from "../../ports/log-source.ts";
+import type { ReadHints, Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { Querier } from "../../query/engine/querier.ts";
@@ -121,8 +121,8 @@ for (const [query, expected] of [
   test(`${query} returns the lines of a chunk that is released during the query`, async () => {
     const { ingester, overwritePool, runQuery, sweep } = await setup();
     class RacingSource extends IngesterSource {
-      override async streams(select: Select) {
-        const found = await super.streams(select);
+      override async streams(select: Select, hints?: ReadHints) {
+        const found = await super.streams(select, hints);
         assert.equal(await sweep({ force: true }), 0);
         // The query reads the last block in uncompressed form, so only that block's compressed
         // buffer is reused.

@@ -1,40 +1,30 @@
 /**
- * Speeds up metric queries over very many small streams. Normally a query gets a snapshot (a span)
- * of every chunk, which costs more than counting the chunk's few lines. Here it instead gets one
- * flat list of the row ranges (runs) that those chunks have in the in-memory index. Only a chunk's
- * unindexed newest entries (its tail) still need a span.
+ * Speeds up metric queries over very many small streams. Normally a query gets a snapshot of every
+ * chunk, which costs more than counting the chunk's few lines. Here it gets a span that knows only
+ * the chunk's row ranges (runs) in the in-memory index, and finds the text when it is asked for.
+ * Only a chunk's unindexed newest entries (its tail) still need a snapshot.
  *
- * If the query later needs the text of a chunk that has changed in the meantime, it fails and is
- * retried with spans.
+ * If the query needs the text of a chunk that has changed in the meantime, it fails and is retried
+ * with snapshots.
  */
 import { ReaderLost } from "../../model/errors.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { MemorySpan, RunListing, RunReceiver, Select } from "../../ports/log-source.ts";
+import type { MemoryIndex, MemorySpan, Select } from "../../ports/log-source.ts";
 import { ChunkCoverage, clipRun, type Run } from "./chunk-coverage.ts";
 import { ChunkSpan } from "./chunk-span.ts";
 import type { MemChunk, Stream } from "./stream.ts";
 
-export class IngesterRunListing implements RunListing {
-  readonly runs: Run[] = [];
-  streamCount = 0;
-  readonly #receiver: RunReceiver;
+export class IngesterRunListing {
+  readonly #maxChunkRows: number;
   readonly #select: Select;
   readonly #codecs: Codecs;
   readonly #firstMs: number;
   readonly #lastMs: number;
   readonly #listedVersion = ChunkCoverage.latestVersion;
 
-  /** Returns undefined if the query takes no direct runs from so many selected streams. */
-  static open(select: Select, streams: number, codecs: Codecs): IngesterRunListing | undefined {
-    const receiver = select.runReceiver;
-    if (!select.allowsPushdown || !receiver || streams < receiver.minStreams) return undefined;
-    const listing = new IngesterRunListing(receiver, select, codecs);
-    return receiver.attach(listing) ? listing : undefined;
-  }
-
-  private constructor(receiver: RunReceiver, select: Select, codecs: Codecs) {
-    this.#receiver = receiver;
+  constructor(select: Select, maxChunkRows: number, codecs: Codecs) {
+    this.#maxChunkRows = maxChunkRows;
     this.#select = select;
     this.#codecs = codecs;
     this.#firstMs = nsToMsCeil(select.from);
@@ -42,52 +32,54 @@ export class IngesterRunListing implements RunListing {
   }
 
   /**
-   * Returns for each stream the chunk to pass to `add`, if any. Only the newest qualifies, so that
-   * the listed runs cannot overlap each other. The loops are short and separate so that the
+   * Returns for each stream the chunk to pass to `listSpans`, if any. Only the newest qualifies, so
+   * that the listed runs cannot overlap. The loops are short and separate so that the
    * processor can wait for many cache misses at once.
    */
   chooseChunks(streams: readonly Stream[]): (MemChunk | undefined)[] {
-    const { maxChunkRows, accepts } = this.#receiver;
     const newestChunks = streams.map(({ chunks }) => chunks[chunks.length - 1]);
     const runLists = newestChunks.map((chunk) => chunk?.coverage?.runs);
-    const rowCounts = runLists.map(countIndexedRows);
+    const lastRuns = runLists.map((runs) => runs?.[runs.length - 1]);
+    const rowCounts = lastRuns.map((run) => (run ? run.firstPosition + run.rows : 0));
     return newestChunks.map((chunk, index) => {
       const rows = rowCounts[index]!;
-      // Only a span keeps the query from fetching a flushed chunk's copy in the store.
-      const qualifies = rows > 0 && rows <= maxChunkRows && chunk!.storedAs === undefined;
-      return qualifies && accepts(streams[index]!) ? chunk : undefined;
+      // Only a snapshot keeps the query from fetching a flushed chunk's copy in the store.
+      const qualifies = rows > 0 && rows <= this.#maxChunkRows && chunk!.storedAs === undefined;
+      return qualifies ? chunk : undefined;
     });
   }
 
-  /** Lists a chosen chunk's runs in the query's range. Returns a span of its tail, if needed. */
-  add(chunk: MemChunk): MemorySpan | undefined {
-    const { runs, tailStartMs } = chunk.coverage!;
-    const earlierRuns = this.runs.length;
-    for (let index = 0; index < runs.length; index++) {
-      const run = clipRun(runs[index]!, this.#firstMs, this.#lastMs);
-      if (run !== undefined) this.runs.push(run);
-    }
+  /** Returns the spans of a chosen chunk's runs and tail, unless both are out of range. */
+  listSpans(chunk: MemChunk): MemorySpan[] | undefined {
+    const { runs: allRuns, tailStartMs } = chunk.coverage!;
+    const runs = this.#clip(allRuns);
     const tail = tailStartMs > this.#lastMs ? undefined : this.#selectTail(chunk);
-    if (this.runs.length === earlierRuns) return tail;
-    this.streamCount++;
-    // The caller counts the chunks that have a span.
-    const { stats } = this.#select;
-    if (stats !== undefined && tail === undefined) stats.ingesterChunks++;
-    return tail;
+    if (runs.length === 0) return tail && [tail];
+    const span = new RunSpan(this, runs);
+    return tail === undefined ? [span] : [span, tail];
   }
 
-  /**
-   * Returns a span for reading some rows of a listed run. Throws ReaderLost if the chunk changed.
-   */
-  selectRows(run: Run, rows: readonly number[]): MemorySpan {
-    const { coverage, stream, minTime, maxTime } = run;
+  /** Returns a snapshot of some rows of a listed span. Throws ReaderLost if the chunk changed. */
+  selectRows({ runs, minTime, maxTime }: RunSpan, selection: RunSelection): MemorySpan {
+    const { coverage, stream } = runs[0]!;
     if (coverage.version > this.#listedVersion)
       throw new ReaderLost("an in-memory chunk has changed during the query");
     const { chunks } = stream as Stream;
     const chunk = chunks.find((candidate) => candidate.coverage === coverage)!;
     // This range leaves out the tail.
     const select = { ...this.#select, from: minTime, through: maxTime + 1n };
-    return ChunkSpan.create(chunk, select, this.#codecs)!.select([rows], [run]);
+    return ChunkSpan.create(chunk, select, this.#codecs)!.select(selection, runs);
+  }
+
+  /** Allocates nothing if all runs are within the query's range. */
+  #clip(runs: readonly Run[]): readonly Run[] {
+    let clipped: Run[] | undefined;
+    for (let index = 0; index < runs.length; index++) {
+      const run = clipRun(runs[index]!, this.#firstMs, this.#lastMs);
+      if (run !== runs[index]) clipped ??= runs.slice(0, index);
+      if (run !== undefined) clipped?.push(run);
+    }
+    return clipped ?? runs;
   }
 
   #selectTail(chunk: MemChunk): MemorySpan | undefined {
@@ -95,8 +87,58 @@ export class IngesterRunListing implements RunListing {
   }
 }
 
-function countIndexedRows(runs: readonly Run[] | undefined): number {
-  if (runs === undefined || runs.length === 0) return 0;
-  const { firstPosition, rows } = runs[runs.length - 1]!;
-  return firstPosition + rows;
+type RunSelection = Parameters<MemoryIndex["select"]>[0];
+
+/**
+ * The indexed rows of one chunk. A query may create 100,000, so all but two members are computed,
+ * and `declare` avoids field initializers.
+ */
+class RunSpan implements MemorySpan, MemoryIndex {
+  declare readonly directListing: IngesterRunListing;
+  declare readonly runs: readonly Run[];
+
+  constructor(listing: IngesterRunListing, runs: readonly Run[]) {
+    this.directListing = listing;
+    this.runs = runs;
+  }
+
+  get kind(): "memory" {
+    return "memory";
+  }
+
+  get minTime(): bigint {
+    return this.runs[0]!.minTime;
+  }
+
+  get maxTime(): bigint {
+    return this.runs.at(-1)!.maxTime;
+  }
+
+  get bytes(): number {
+    return 0;
+  }
+
+  get lineBytes(): number | undefined {
+    return selectAll(this).lineBytes;
+  }
+
+  get indexed(): MemoryIndex {
+    return this;
+  }
+
+  get hasTail(): boolean {
+    return false;
+  }
+
+  select(selection: RunSelection): MemorySpan {
+    return this.directListing.selectRows(this, selection);
+  }
+
+  async open() {
+    return await selectAll(this).open();
+  }
+}
+
+function selectAll(span: RunSpan): MemorySpan {
+  return span.select(span.runs.map(({ rows }) => Array.from({ length: rows }, (_, row) => row)));
 }

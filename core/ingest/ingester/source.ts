@@ -11,7 +11,14 @@ import type { StreamId } from "../../model/block.ts";
 import type { Labels } from "../../model/labels.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { LogSource, Select, Span, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  Span,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 import { estimateVolume } from "../../storage/store/index/estimate-volume.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import { ChunkSpan } from "./chunk-span.ts";
@@ -40,15 +47,19 @@ export class IngesterSource implements LogSource {
     this.#ingester = ingester;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints: ReadHints = {}): Promise<StreamSpans[]> {
     const instance = this.#ingester.find(select.tenant);
     if (instance === undefined) return [];
     const { clock, codecs } = this.#ingester.deps;
     const pacer = new Pacer(clock, select.signal);
     const streams = [...instance.index.select(select.matchers)];
-    const searchGroup = select.groupFilter?.(new Set(instance.index.names()));
+    const searchGroup = hints.groupFilter?.(new Set(instance.index.names()));
     const matches = searchGroup && new SegmentMatches(searchGroup, select);
-    const runListing = IngesterRunListing.open(select, streams.length, codecs);
+    const { directRuns } = hints;
+    const runListing =
+      directRuns && streams.length >= directRuns.minStreams
+        ? new IngesterRunListing(select, directRuns.maxChunkRows, codecs)
+        : undefined;
     const found: StreamSpans[] = [];
     // A chunk may leave memory while this loop yields. Its lines are not missed, because it is then
     // in the store, which is queried afterwards.
@@ -58,7 +69,7 @@ export class IngesterSource implements LogSource {
       await matches?.search(batch, pacer);
       addSpans(found, batch, { select, codecs, matches, runListing });
     }
-    const hasLinesInRange = found.length > 0 || matches?.hasSearched || runListing?.streamCount;
+    const hasLinesInRange = found.length > 0 || matches?.hasSearched;
     if (hasLinesInRange) this.#ingester.liveIndex?.noteQuery(instance);
     return found;
   }
@@ -174,21 +185,27 @@ function addSpans(
     const stream = streams[index]!;
     if (select.wants?.(stream) === false) continue;
     let spans: Span[] | undefined;
-    for (const chunk of stream.chunks) {
+    const { chunks } = stream;
+    for (let position = 0; position < chunks.length; position++) {
+      const chunk = chunks[position]!;
       if (matches?.rulesOut(chunk)) continue;
-      const span =
+      const added =
         chunk === directChunks?.[index]
-          ? runListing!.add(chunk)
-          : ChunkSpan.create(chunk, select, codecs);
-      if (span === undefined) continue;
+          ? runListing!.listSpans(chunk)
+          : listSnapshot(chunk, select, codecs);
+      if (added === undefined) continue;
       // Most streams have one span, and an array literal allocates no spare room.
-      if (spans === undefined) spans = [span];
-      else spans.push(span);
+      if (spans === undefined) spans = added;
+      else spans.push(...added);
+      if (select.stats !== undefined) select.stats.ingesterChunks++;
     }
-    if (spans === undefined) continue;
-    found.push({ stream, spans });
-    if (select.stats !== undefined) select.stats.ingesterChunks += spans.length;
+    if (spans !== undefined) found.push({ stream, spans });
   }
+}
+
+function listSnapshot(chunk: MemChunk, select: Select, codecs: Codecs): Span[] | undefined {
+  const span = ChunkSpan.create(chunk, select, codecs);
+  return span && [span];
 }
 
 function haveSameNames(a: Labels, b: Labels): boolean {

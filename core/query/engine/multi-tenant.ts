@@ -9,7 +9,13 @@ import type { StreamId } from "../../model/block.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 
 export const TENANT_ID = "__tenant_id__";
 /** A stream's own `__tenant_id__` label is renamed to this. */
@@ -28,16 +34,13 @@ export class TenantSource implements LogSource {
     this.#tenant = tenant;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints: ReadHints = {}): Promise<StreamSpans[]> {
     const tenantSelect = this.#rewriteSelect(select);
     if (tenantSelect === undefined) return [];
-    // Disable pushdown, because the source would run the pipeline without the tenant label.
-    const found = await this.#source.streams({
-      ...tenantSelect,
-      allowsPushdown: false,
-      encodedPipeline: undefined,
-      groupFilter: undefined,
-    });
+    // The other hints would let the source run the pipeline without the tenant label.
+    const { literals, locatesChunks, byStream, limitDirection } = hints;
+    const validHints = { literals, locatesChunks, byStream, limitDirection };
+    const found = await this.#source.streams(tenantSelect, validHints);
     return found.map(({ stream, spans }) => ({ stream: this.#addTenantLabel(stream), spans }));
   }
 
@@ -83,7 +86,13 @@ export class TenantSource implements LogSource {
       else if (matcher.name !== TENANT_ID) matchers.push(matcher);
       else if (!compileMatcher(matcher).test(this.#tenant)) return undefined;
     }
-    return { ...select, tenant: this.#tenant, matchers };
+    const { wants } = select;
+    return {
+      ...select,
+      tenant: this.#tenant,
+      matchers,
+      ...(wants && { wants: (stream: StreamId) => wants(this.#addTenantLabel(stream)) }),
+    };
   }
 
   #addTenantLabel({ labels, fingerprint }: StreamId): StreamId {

@@ -5,18 +5,13 @@
  *
  * The filter runs in the querier, on the stream labels that a source returns. It does not rely on
  * ingesters or index gateways, which may be of another release. Aggregation pushdown, index segments
- * and their caches are reached only through the spans and direct runs of the streams that pass.
+ * and their caches are reached only through the spans of the streams that pass.
  */
 import { compileSelectors } from "../../lib/labels/label-policy.ts";
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { LabelPolicy } from "../../model/label-policy.ts";
-import {
-  type LogSource,
-  restrictRuns,
-  type Select,
-  type StreamVolume,
-} from "../../ports/log-source.ts";
+import type { LogSource, Select, StreamVolume } from "../../ports/log-source.ts";
 import { sortByBytes } from "../../storage/tsdb/strings.ts";
 import type { SubscribeToTail } from "./tail.ts";
 
@@ -30,9 +25,9 @@ export function restrictSource(source: LogSource, policy: LabelPolicy): LogSourc
   return {
     series,
 
-    async streams(select) {
+    async streams(select, hints) {
       const restricted = restrictSelect(select, policy);
-      const found = await source.streams(restrictRuns(restricted, restricted.wants));
+      const found = await source.streams(restricted, hints);
       return found.filter(({ stream }) => restricted.wants(stream));
     },
 

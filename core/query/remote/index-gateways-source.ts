@@ -12,7 +12,13 @@ import type { StreamId } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 import type { Logger } from "../../ports/logger.ts";
 import { readStreamFromChunks, toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
@@ -53,10 +59,10 @@ export class IndexGatewaysSource implements LogSource {
     this.#options = options;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { buckets } = this.#options;
     const response = await this.#requestChunkRefs(select, { totals: false });
-    if (response === undefined) return await buckets.source.streams(select);
+    if (response === undefined) return await buckets.source.streams(select, hints);
     const withSpans = ({ stream, chunks }: IndexedSeries) => ({
       stream,
       spans: buckets.spans(select, stream, chunks),

@@ -162,7 +162,7 @@ const SELECT_ALL = {
 
 test("byStream puts each stream into one slice, which can be opened repeatedly", async () => {
   const { ingesters } = await setup(REPLICA_SETS, { sliceBytes: 75_000 });
-  const found = await ingesters.source.streams({ ...SELECT_ALL, byStream: true });
+  const found = await ingesters.source.streams(SELECT_ALL, { byStream: true });
   const spans = found.flatMap((stream) => stream.spans);
   assert.equal(spans.length, found.length);
   assert.ok(spans.every((span) => span.kind === "remote"));

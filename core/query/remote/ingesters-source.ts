@@ -15,7 +15,13 @@ import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
 import { msToNs, nsToMs } from "../../model/time.ts";
-import type { LogSource, Select, StreamSpans, StreamVolume } from "../../ports/log-source.ts";
+import type {
+  LogSource,
+  ReadHints,
+  Select,
+  StreamSpans,
+  StreamVolume,
+} from "../../ports/log-source.ts";
 import type { Ring } from "../../ports/ring.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
 import { createVolumesCall, printIndexSelector } from "./index-calls.ts";
@@ -59,7 +65,7 @@ export class IngestersSource implements LogSource {
     this.#options = options;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints: ReadHints = {}): Promise<StreamSpans[]> {
     if (await this.#canSkipIngesters(select)) return [];
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
@@ -69,7 +75,13 @@ export class IngestersSource implements LogSource {
       streamCache: this.#streamCache,
       permits: this.#permits,
     };
-    return await readStreams({ ...shared, sliceBytes, select, quorum: this.#createQuorum(select) });
+    return await readStreams({
+      ...shared,
+      sliceBytes,
+      select,
+      hints,
+      quorum: this.#createQuorum(select),
+    });
   }
 
   labelNames(select: Select): Promise<string[]> {

@@ -28,7 +28,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { RemoteSpan, Select, Span, StreamSpans } from "../../ports/log-source.ts";
+import type { ReadHints, RemoteSpan, Select, Span, StreamSpans } from "../../ports/log-source.ts";
 import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
@@ -58,6 +58,7 @@ const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
 interface IngesterRead extends SnapshotOptions {
+  readonly hints: ReadHints;
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
   readonly schema: Schema;
@@ -70,7 +71,7 @@ type LinesByStream = Map<string, StreamBlock>;
 type FetchLines = (bounds: SliceBounds) => Promise<LinesByStream>;
 
 export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
-  const { select, sliceBytes, permits, release, clock } = read;
+  const { select, hints, sliceBytes, permits, release, clock } = read;
   const deadlineMs = clock.ticksMs() + RETAINED_MS;
   const fetchAll = async (maxBytes?: number) => {
     const lines = reserveLines(await fetchLines(read, select, maxBytes), select);
@@ -87,18 +88,18 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
   // Prefer snapshots even if the lines fit in one slice. Snapshots have digests, without which
   // overlapping stored chunks must be read in full for deduplication.
-  const pushdown = select.allowsPushdown ? await listPushdownSpans(read) : undefined;
+  const pushdown = hints.allowsPushdown ? await listPushdownSpans(read) : undefined;
   if (pushdown !== undefined) return pushdown;
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
     // A filter may match only a few lines, so try a single size-limited fetch first. The pipeline
     // itself can be sent only if `release`, the plan version, is set.
-    const isFiltered = select.literals?.length || (release && select.encodedPipeline);
+    const isFiltered = hints.literals?.length || (release && hints.encodedPipeline);
     if (isFiltered) return await fetchAll(SMALL_FETCH_FRACTION * sliceBytes);
   } catch (error) {
     if (error !== TOO_MANY_LINES) throw error;
   }
-  const readsAhead = select.byStream || select.limitDirection !== undefined;
+  const readsAhead = hints.byStream || hints.limitDirection !== undefined;
   const windows = readsAhead ? await createWindowSpans(read, fetchLater) : undefined;
   return windows ?? (await createSlicedSpans(read, bytes, fetchLater));
 }
@@ -113,17 +114,17 @@ async function createWindowSpans(
   read: IngesterRead,
   fetch: FetchLines,
 ): Promise<StreamSpans[] | undefined> {
-  const { select, streamCache, sliceBytes } = read;
+  const { select, hints, streamCache, sliceBytes } = read;
   const listed = await openSnapshots(read, {
-    selector: buildLogQuery(select, select),
-    log: select.encodedPipeline?.() ?? new Uint8Array(),
+    selector: buildLogQuery(select, hints),
+    log: hints.encodedPipeline?.() ?? new Uint8Array(),
     linesOnly: true,
   });
   if (listed === undefined) return undefined;
   const allWindows = listed.flatMap(({ spans }) => spans);
   if (allWindows.length === 0) return [];
-  const periods = select.limitDirection
-    ? splitOffScanStart(allWindows, select.limitDirection, sliceBytes)
+  const periods = hints.limitDirection
+    ? splitOffScanStart(allWindows, hints.limitDirection, sliceBytes)
     : [{ minTime: select.from, maxTime: select.through - 1n }];
   return listed.map(({ labels, spans: windows, snapshot, index }) => {
     const stream = streamCache.fromText(labels);
@@ -165,15 +166,15 @@ async function createSlicedSpans(
   bytes: number,
   fetch: FetchLines,
 ): Promise<StreamSpans[]> {
-  const { select, quorum, streamCache } = read;
-  const { matchers, from, through, wants = () => true, byStream = false } = select;
+  const { select, hints, quorum, streamCache } = read;
+  const { matchers, from, through, wants = () => true } = select;
   const streams = distinctStreams(await listSeries(quorum, select, streamCache)).filter(wants);
   if (streams.length === 0) return [];
   const whole = { matchers, from, through, bytes, streams };
   const slices = await planSlices(whole, {
     maxBytes: read.sliceBytes,
-    byStream,
-    fits: (bounds) => utf8Size(buildLogQuery(bounds, select)) < QUERY_SIZE_LIMIT,
+    byStream: hints.byStream ?? false,
+    fits: (bounds) => utf8Size(buildLogQuery(bounds, hints)) < QUERY_SIZE_LIMIT,
     estimateBytes: (bounds) => estimateBytes(read, bounds),
   });
   const spans = new Map(streams.map((stream) => [stream, [] as Span[]]));
@@ -255,10 +256,10 @@ async function fetchLines(
   bounds: SliceBounds,
   maxBytes = Infinity,
 ): Promise<LinesByStream> {
-  const { select, release, quorum, streamCache } = read;
-  const log = release === undefined ? undefined : select.encodedPipeline?.();
+  const { select, hints, release, quorum, streamCache } = read;
+  const log = release === undefined ? undefined : hints.encodedPipeline?.();
   const request = QUERIER.query.request.encode({
-    selector: buildLogQuery(bounds, select),
+    selector: buildLogQuery(bounds, hints),
     start: bounds.from,
     end: bounds.through,
     limit: ALL_ENTRIES,
@@ -297,7 +298,7 @@ async function fetchLines(
  * Builds the LogQL query for the ingesters: the selector, with the required literals as line
  * filters.
  */
-function buildLogQuery({ matchers }: SliceBounds, { literals = [] }: Select): string {
+function buildLogQuery({ matchers }: SliceBounds, { literals = [] }: ReadHints): string {
   const filters = literals.map((alternatives) =>
     alternatives.length === 1
       ? ` |= ${quote(alternatives[0]!)}`

@@ -34,12 +34,12 @@ const steadyEntries = Array.from({ length: STREAMS * LINES_PER_STREAM }, (_, ind
   metadata: [],
 }));
 
+const BACKWARD = { limitDirection: "backward" } as const;
 const SELECT_NEWEST: Select = {
   tenant: SINGLE_TENANT,
   matchers: [{ name: "app", op: "=", value: "x" }],
   from: EPOCH,
   through: EPOCH + 60n * SECOND,
-  limitDirection: "backward",
   signal: new AbortController().signal,
 };
 
@@ -71,7 +71,7 @@ test("a stored chunk that overlaps the newest lines does not make a query fetch 
 test("other replicas supply the lines of an ingester that crashes during a query", async () => {
   for (const name of ["ingester-0", "ingester-1", "ingester-2"]) {
     const { ingesters } = await createReplicaCluster(Array(3).fill({ entries: steadyEntries }));
-    const streams = await ingesters.source.streams(SELECT_NEWEST);
+    const streams = await ingesters.source.streams(SELECT_NEWEST, BACKWARD);
     ingesters.net.crash(name);
     assert.ok(streams.length >= STREAMS);
     for (const stream of streams) assert.equal(await countRows(stream), LINES_PER_STREAM);
@@ -84,11 +84,14 @@ test("lines from Loki's ingesters count toward the query's memory until their st
     sliceBytes: TOTAL_BYTES / 2,
   });
   let reservedBytes = 0;
-  const [first, ...others] = await ingesters.source.streams({
-    ...SELECT_NEWEST,
-    reserve: (bytes) => (reservedBytes += bytes),
-    release: (bytes) => (reservedBytes -= bytes),
-  });
+  const [first, ...others] = await ingesters.source.streams(
+    {
+      ...SELECT_NEWEST,
+      reserve: (bytes) => (reservedBytes += bytes),
+      release: (bytes) => (reservedBytes -= bytes),
+    },
+    BACKWARD,
+  );
   const listBytes = reservedBytes;
   await countRows(first!);
   assert.ok(reservedBytes - listBytes >= others.length * LINES_PER_STREAM * LINE_BYTES);

@@ -11,13 +11,14 @@ import type { Tenant } from "../../model/tenant.ts";
 import type {
   BlockHandle,
   LogSource,
+  ReadHints,
   RowSelection,
   Select,
   Span,
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { deriveMemorySpan, deriveStoredSpan, restrictRuns } from "../../ports/log-source.ts";
+import { deriveMemorySpan, deriveStoredSpan } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** Provides each tenant's filter, or undefined if it has no active requests. */
@@ -36,7 +37,7 @@ export class FilteredSource implements LogSource {
     this.#filters = filters;
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { tenant, stats } = select;
     const filter = await this.#filters.getFilter(tenant);
     if (stats !== undefined) {
@@ -47,14 +48,11 @@ export class FilteredSource implements LogSource {
         );
       }
     }
-    if (filter === undefined) return await this.#source.streams(select);
+    const found = await this.#source.streams(select, hints);
+    if (filter === undefined) return found;
     const lastTime = select.through - 1n;
-    const findDeletes = ({ labels }: StreamId) => filter.forStream(labels, select.from, lastTime);
-    const found = await this.#source.streams(
-      restrictRuns(select, (stream) => findDeletes(stream) === undefined),
-    );
     return found.flatMap(({ stream, spans }) => {
-      const deletes = findDeletes(stream);
+      const deletes = filter.forStream(stream.labels, select.from, lastTime);
       if (deletes === undefined) return [{ stream, spans }];
       const view = new SpanDeleteFilter(deletes, select, filter.requests);
       const remaining = spans.flatMap((span) => view.filterSpan(span) ?? []);

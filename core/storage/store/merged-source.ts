@@ -24,7 +24,7 @@ export function joinSources(sources: readonly LogSource[]): LogSource {
   }
   const concat = (lists: StreamSpans[][]) => lists.flat();
   return {
-    streams: (select) => queryAll(concat, (source) => source.streams(select)),
+    streams: (select, hints) => queryAll(concat, (source) => source.streams(select, hints)),
     labelNames: (select) => queryAll(mergeSortedStrings, (source) => source.labelNames(select)),
     labelValues: (select, name) =>
       queryAll(mergeSortedStrings, (source) => source.labelValues(select, name)),

@@ -30,7 +30,7 @@ export function meteredSource(source: LogSource, options: Instruments): LogSourc
     component: "index-store",
   });
   return {
-    streams: (select) => timed("chunk_refs", () => source.streams(select)),
+    streams: (select, hints) => timed("chunk_refs", () => source.streams(select, hints)),
     labelNames: (select) => timed("label_names", () => source.labelNames(select)),
     labelValues: (select, name) => timed("label_values", () => source.labelValues(select, name)),
     series: (select) => timed("series", () => source.series(select)),

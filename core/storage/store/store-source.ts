@@ -15,6 +15,7 @@ import type { Codecs } from "../../ports/codecs.ts";
 import type {
   BlockHandle,
   LogSource,
+  ReadHints,
   RowSelection,
   Select,
   Span,
@@ -68,9 +69,9 @@ export class StoreSource implements LogSource {
     this.#pruner = new ChunkPruner(options.segments);
   }
 
-  async streams(select: Select): Promise<StreamSpans[]> {
+  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
     const { limits, meter, clock } = this.#options;
-    const found = await this.#findSeries(select);
+    const found = await this.#findSeries(select, hints);
     const { maxChunksPerQuery } = limits.forTenant(select.tenant);
     // Statistics and errors must not reveal the streams that a label policy hides.
     const { wants } = select;
@@ -97,9 +98,12 @@ export class StoreSource implements LogSource {
     return streams;
   }
 
-  #findSeries(select: Select): Promise<IndexedSeries[]> {
+  #findSeries(
+    select: Select,
+    { groupFilter, locatesChunks }: ReadHints = {},
+  ): Promise<IndexedSeries[]> {
     const { indexes, segments } = this.#options;
-    const { groupFilter, locatesChunks, wants, tenant, stats, signal } = select;
+    const { wants, tenant, stats, signal } = select;
     if (stats === undefined) return indexes.series(select);
     const onSample = (ref: ChunkRef) => segments.prefetch({ tenant, ref }, { stats, signal });
     const prefetching = { ...select, onSample };

@@ -8,7 +8,7 @@
  * 4. Indexed rows are aggregated from the index's columns.
  * 5. Workers decode and aggregate the remaining lines.
  *
- * Indexed rows that the local ingester passes without a span (see direct-runs.ts) start at phase 4.
+ * Direct runs (see direct-runs.ts) start at phase 4.
  */
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -16,6 +16,7 @@ import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
+import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
   createTaskFetcher,
   type Partition,
@@ -28,7 +29,7 @@ import { mergeResult, type PartialResult } from "../operators/partial-aggregate.
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
-import type { DirectRuns } from "./direct-runs.ts";
+import { splitOffDirectRuns } from "./direct-runs.ts";
 import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
 import { aggregateLargePartition } from "./large-partition.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
@@ -69,14 +70,14 @@ const STREAMS_PER_STEP = 256;
  * to `leaves`, the states of the query's range aggregations.
  */
 export async function aggregateSources(
-  { spans, direct }: { spans: readonly SourceSpan[]; direct: DirectRuns },
+  found: readonly StreamSpans[][],
   plan: MetricScan,
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
 ): Promise<void> {
   const index = new IndexScan(plan.consumers, leaves, context);
-  const { inputs, streamsWithoutSpans } = direct.resolveOverlaps(spans);
+  const { direct, others: inputs, directOnlyStreams } = splitOffDirectRuns(found);
   let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
   // If the query must read every line anyway, look up the index only when there are replicas to
   // deduplicate.
@@ -85,11 +86,11 @@ export async function aggregateSources(
     // Group after the lookup, because grouping uses the exact bounds that the lookup finds.
     streams = await groupByStream(inputs, plan, context);
   }
-  context.stats.streams += streams.length + streamsWithoutSpans;
-  if (!direct.usesCache)
+  context.stats.streams += streams.length + directOnlyStreams;
+  if (options.cache === undefined)
     return await scanSpans(streams, plan, leaves, context, options, index, direct);
   await aggregateSpans(streams, plan, leaves, context, options, index);
-  if (direct.runs.length === 0) return;
+  if (direct.length === 0) return;
   // The cache has now stored the state of the leaves, which must not include direct runs.
   const directIndex = new IndexScan(plan.consumers, leaves, context);
   await scanSpans([], plan, leaves, context, options, directIndex, direct);
@@ -119,7 +120,7 @@ async function scanSpans(
   context: ScanContext,
   options: AggregateOptions,
   index: IndexScan,
-  direct?: DirectRuns,
+  direct: readonly StreamSpans[] = [],
 ): Promise<void> {
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
@@ -134,9 +135,9 @@ async function scanSpans(
     if (unclaimed !== distinct || (position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
   }
   const remoteResults = pushdown.start(plan).map(deferRejection);
-  await index.run(targets, undefined, direct);
+  const unreadDirect = await index.run(targets, undefined, direct);
   const unreadStreams = listUnreadSpans(localStreams, targets).concat(
-    await groupByStream(direct?.unreadSpans ?? [], plan, context),
+    await groupByStream(unreadDirect, plan, context),
   );
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);

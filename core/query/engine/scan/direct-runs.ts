@@ -1,88 +1,90 @@
 /**
- * A fast path for metric queries over very many small streams in the local ingester. Normally a
- * source returns a handle (a span) for every chunk, and for tiny chunks those objects cost more
- * than the query itself. The ingester can instead pass ranges of rows in its in-memory index
- * directly to the index scan. This module collects those ranges, called direct runs, and creates a
- * span only for the rows that must be read as text.
+ * A fast path for metric queries over very many small streams in the local ingester. Grouping,
+ * clipping and deduplicating the span of a tiny chunk costs more than counting its rows. The
+ * ingester can list spans that need none of that, whose runs go directly to the index scan.
  */
 import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
+import type { StreamId } from "../../../model/block.ts";
 import { getOrInsert } from "../../../model/maps.ts";
-import type { DirectRun, RunListing, RunReceiver, Span } from "../../../ports/log-source.ts";
+import type {
+  MemoryIndex,
+  MemorySpan,
+  ReadHints,
+  Span,
+  StreamSpans,
+} from "../../../ports/log-source.ts";
 import type { SourceSpan } from "./scan-order.ts";
+import { listSpans } from "./scan-order.ts";
 
-/** For a larger chunk, a span costs little next to its rows. */
-const UNCACHED_LIMITS = { minStreams: 0, maxChunkRows: 1024 };
-/** Results from direct runs are not cached, which pays only for very many tiny chunks. */
-const CACHED_LIMITS = { minStreams: 1024, maxChunkRows: 64 };
-
-export class DirectRuns {
-  /** Whether the results from the spans of the query may be cached. */
-  readonly usesCache: boolean;
-  /** Pass this to the sources. */
-  readonly receiver: RunReceiver;
-  /** The spans of the rows that the index scan has left to the text scan. */
-  readonly unreadSpans: SourceSpan[] = [];
-  #listing: RunListing | undefined;
-  #distinctRuns: readonly DirectRun[] | undefined;
-
-  constructor({ usesCache }: { usesCache: boolean }) {
-    this.usesCache = usesCache;
-    this.receiver = {
-      ...(usesCache ? CACHED_LIMITS : UNCACHED_LIMITS),
-      accepts: () => true,
-      attach: (listing) => {
-        this.#listing ??= listing;
-        return this.#listing === listing;
-      },
-    };
-  }
-
-  get runs(): readonly DirectRun[] {
-    return this.#distinctRuns ?? this.#listing?.runs ?? [];
-  }
-
-  /**
-   * Removes the runs that overlap a span of their stream, and so may have duplicates. Returns the
-   * inputs with a span added for each such run, and the number of streams that have only runs.
-   */
-  resolveOverlaps(inputs: readonly SourceSpan[]) {
-    const { runs } = this;
-    let streamsWithoutSpans = this.#listing?.streamCount ?? 0;
-    if (inputs.length === 0 || runs.length === 0) return { inputs, streamsWithoutSpans };
-    // Streams with equal labels get the same number in both lists.
-    const [inputNumbers, runNumbers] = numbersByLabels([
-      inputs.map(({ stream }) => stream),
-      runs.map(({ stream }) => stream),
-    ]);
-    const spansByStream = new Map<number, Span[]>();
-    inputs.forEach(({ span }, position) => {
-      getOrInsert(spansByStream, inputNumbers![position]!, () => []).push(span!);
-    });
-    const added: SourceSpan[] = [];
-    this.#distinctRuns = runs.filter((run, position) => {
-      const spans = spansByStream.get(runNumbers![position]!);
-      if (spans === undefined) return true;
-      if (runs[position - 1]?.stream !== run.stream) streamsWithoutSpans--;
-      if (!overlapsAny(run, spans)) return true;
-      added.push(this.#createSpan(run, "all"));
-      return false;
-    });
-    return { inputs: inputs.concat(added), streamsWithoutSpans };
-  }
-
-  /** Leaves rows to the text scan. They ascend, and are counted from the start of the run. */
-  keepForTextScan(run: DirectRun, rows: readonly number[] | "all"): void {
-    this.unreadSpans.push(this.#createSpan(run, rows));
-  }
-
-  #createSpan(run: DirectRun, rows: readonly number[] | "all"): SourceSpan {
-    const selected = rows === "all" ? Array.from({ length: run.rows }, (_, row) => row) : rows;
-    const span = this.#listing!.selectRows(run, selected);
-    // A direct run is from the newest chunk of its stream.
-    return { stream: run.stream, span, age: Number.MAX_SAFE_INTEGER, chunk: undefined };
-  }
+export function getDirectRunLimits(usesCache: boolean): ReadHints["directRuns"] {
+  // Results from direct runs are not cached, which pays only for very many tiny chunks.
+  return usesCache ? { minStreams: 1024, maxChunkRows: 64 } : { minStreams: 0, maxChunkRows: 1024 };
 }
 
-function overlapsAny({ minTime, maxTime }: DirectRun, spans: readonly Span[]): boolean {
+/**
+ * Separates the spans of one direct listing that overlap no other span, and so have no duplicates.
+ * Each element of `direct` has one span. It is usually the source's own object, to save allocating.
+ */
+export function splitOffDirectRuns(sources: readonly (readonly StreamSpans[])[]) {
+  const candidates: StreamSpans[] = [];
+  let listing: object | undefined;
+  const isDirect = (span: Span) => {
+    const { directListing } = span as MemorySpan;
+    listing ??= directListing;
+    return listing !== undefined && directListing === listing;
+  };
+  const takeCandidates = (found: readonly StreamSpans[]) => {
+    const rest: StreamSpans[] = [];
+    for (let position = 0; position < found.length; position++) {
+      const entry = found[position]!;
+      const { stream, spans } = entry;
+      if (spans.length === 1) {
+        (isDirect(spans[0]!) ? candidates : rest).push(entry);
+        continue;
+      }
+      const index = spans.findIndex(isDirect);
+      if (index >= 0) candidates.push({ stream, spans: [spans[index]!] });
+      rest.push(index < 0 ? entry : { stream, spans: spans.toSpliced(index, 1) });
+    }
+    return rest;
+  };
+  const others = listSpans(sources.map(takeCandidates));
+  return resolveOverlaps(candidates, others);
+}
+
+/** Moves the candidates that overlap another span of their stream to `others`. */
+function resolveOverlaps(candidates: StreamSpans[], others: SourceSpan[]) {
+  let directOnlyStreams = candidates.length;
+  if (candidates.length === 0 || others.length === 0)
+    return { direct: candidates, others, directOnlyStreams };
+  // Streams with equal labels get the same number in both lists.
+  const [otherNumbers, candidateNumbers] = numbersByLabels(
+    [others, candidates].map((inputs) => inputs.map(({ stream }) => stream)),
+  );
+  const spansByStream = new Map<number, Span[]>();
+  others.forEach(({ span }, position) => {
+    getOrInsert(spansByStream, otherNumbers![position]!, () => []).push(span!);
+  });
+  const direct = candidates.filter(({ stream, spans }, position) => {
+    const streamSpans = spansByStream.get(candidateNumbers![position]!);
+    if (streamSpans === undefined) return true;
+    directOnlyStreams--;
+    if (!overlapsAny(spans[0]!, streamSpans)) return true;
+    others.push(toNewestSpan(stream, spans[0]!));
+    return false;
+  });
+  return { direct, others, directOnlyStreams };
+}
+
+export function getDirectIndex({ spans }: StreamSpans): MemoryIndex {
+  return (spans[0] as MemorySpan).indexed!;
+}
+
+/** Direct runs are from the newest chunk of their stream. */
+export function toNewestSpan(stream: StreamId, span: Span): SourceSpan {
+  return { stream, span, age: Number.MAX_SAFE_INTEGER, chunk: undefined };
+}
+
+function overlapsAny({ minTime, maxTime }: Span, spans: readonly Span[]): boolean {
   return spans.some((span) => span.maxTime >= minTime && span.minTime <= maxTime);
 }

@@ -18,7 +18,7 @@ import type {
   RowMatch,
   RowSet,
 } from "../../../ports/chunk-index.ts";
-import type { DirectRun } from "../../../ports/log-source.ts";
+import type { StreamSpans } from "../../../ports/log-source.ts";
 import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import { ColumnPipeline } from "../operators/columns/column-pipeline.ts";
@@ -27,10 +27,10 @@ import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
-import type { DirectRuns } from "./direct-runs.ts";
+import { getDirectIndex } from "./direct-runs.ts";
 import { matchRows } from "./match-rows.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
-import type { ScanBounds, ScanTarget } from "./scan-order.ts";
+import type { ScanBounds, ScanTarget, SourceSpan } from "./scan-order.ts";
 
 /**
  * Runs that are searched together, because they share a row group and the same label predicates
@@ -53,6 +53,7 @@ const MAX_BATCH_ROWS = 1 << 19;
  */
 const CONSUMERS_PER_FULL_BATCH = 8;
 const MAX_BATCH_GROUPS = 48;
+const DIRECT_BATCH = 256;
 
 /**
  * Whether an error means that the index cannot be read, so that the scan should read the chunks
@@ -139,21 +140,23 @@ export class IndexScan {
   /**
    * Aggregates the rows that the index can answer, and narrows each target's span to the rows that
    * must still be read. A log query, whose targets have no `extent`, passes its `timeRange`.
+   * Returns what must still be read of `direct`, which must be empty if the index is bypassed.
    */
   async run(
     targets: readonly ScanTarget[],
     timeRange?: ScanBounds,
-    direct?: DirectRuns,
-  ): Promise<void> {
-    const directRuns = direct?.runs ?? [];
-    if (targets.length === 0 && directRuns.length === 0) return;
+    direct: readonly StreamSpans[] = [],
+  ): Promise<SourceSpan[]> {
+    if (targets.length === 0 && direct.length === 0) return [];
     const { stats } = this.#context;
-    if (this.bypassReason !== undefined)
-      return addTextReason(stats, this.bypassReason, targets.length);
-    const narrower = new SpanNarrower(stats, direct);
+    if (this.bypassReason !== undefined) {
+      addTextReason(stats, this.bypassReason, targets.length);
+      return [];
+    }
+    const narrower = new SpanNarrower(stats);
     const builder = new SearchUnitBuilder(this.#consumers);
     builder.addTargets(targets, timeRange);
-    builder.addDirectRuns(directRuns);
+    builder.addDirectRuns(direct);
     const units = builder.build();
     while (units.length > 0) {
       const searches = units
@@ -173,7 +176,9 @@ export class IndexScan {
         }
       }
     }
+    const unreadDirect = narrower.listUnreadDirect();
     narrower.apply(targets);
+    return unreadDirect;
   }
 
   /** Completes the leaves of a metric query. Call it after all their other samples were added. */
@@ -338,8 +343,20 @@ class SearchUnitBuilder {
     }
   }
 
-  addDirectRuns(runs: readonly DirectRun[]): void {
-    for (const run of runs) addRun(this.#getVariant(run.stream), run, run);
+  /** The loops are short and separate so that the processor can wait for many cache misses at once. */
+  addDirectRuns(direct: readonly StreamSpans[]): void {
+    for (let first = 0; first < direct.length; first += DIRECT_BATCH) {
+      const targets = direct.slice(first, first + DIRECT_BATCH);
+      const runLists = targets.map((target) => getDirectIndex(target).runs);
+      const firstRuns = runLists.map((runs) => runs[0]!);
+      const firstGroups = firstRuns.map(({ group }) => group);
+      targets.forEach((target, position) => {
+        const variant = this.#getVariant(target.stream);
+        const runs = runLists[position]!;
+        addRun(variant, target, firstRuns[position]!, firstGroups[position]);
+        for (let index = 1; index < runs.length; index++) addRun(variant, target, runs[index]!);
+      });
+    }
   }
 
   build(): SearchUnit[] {
@@ -377,8 +394,8 @@ function addRun(
   { labelPredicates, units }: PredicateVariant,
   target: ScanTarget,
   run: IndexedRows,
+  group = run.group,
 ) {
-  const { group } = run;
   let unit = units.get(group);
   if (unit === undefined) {
     unit = { group, labelPredicates, targets: [], runs: [] };

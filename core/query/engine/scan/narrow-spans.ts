@@ -9,8 +9,8 @@
 
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
 import type { IndexedChunk, IndexedRows, RowSet } from "../../../ports/chunk-index.ts";
+import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
-  type DirectRun,
   deriveStoredSpan,
   type MemoryIndex,
   type RowSelection,
@@ -19,8 +19,8 @@ import {
 } from "../../../ports/log-source.ts";
 import { countRows, listRows, newBitmap } from "../../../storage/segment/row-set.ts";
 import { REASON_RETURNS_LINES } from "../operators/columns/column-pipeline.ts";
-import type { DirectRuns } from "./direct-runs.ts";
-import type { ScanTarget } from "./scan-order.ts";
+import { getDirectIndex, toNewestSpan } from "./direct-runs.ts";
+import type { ScanTarget, SourceSpan } from "./scan-order.ts";
 import { estimateLineBytes } from "./scan-order.ts";
 
 /**
@@ -32,14 +32,12 @@ const REASON_NOT_STORED = "they are not stored";
 
 export class SpanNarrower {
   readonly #stats: ScanStats;
-  readonly #direct: DirectRuns | undefined;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
   /** The selected rows of each run of an in-memory chunk. */
   readonly #memoryRows = new Map<ScanTarget, (readonly number[] | undefined)[]>();
 
-  constructor(stats: ScanStats, direct?: DirectRuns) {
-    this.#direct = direct;
+  constructor(stats: ScanStats) {
     this.#stats = stats;
   }
 
@@ -50,11 +48,10 @@ export class SpanNarrower {
     rows: readonly number[] | "all",
     reason: string,
   ) {
-    const { span } = target;
+    // A target without a span has direct runs (see direct-runs.ts).
+    const span = target.span ?? (target as StreamSpans).spans[0]!;
     // An in-memory target can come here once per run, but its reason is counted only once.
     if (!this.#memoryRows.has(target)) addTextReason(this.#stats, reason);
-    // Only a direct run (see direct-runs.ts) has no span.
-    if (span === undefined) return this.#direct!.keepForTextScan(run as DirectRun, rows);
     if (rows !== "all" && reason === REASON_RETURNS_LINES)
       target.selectedRows = (target.selectedRows ?? 0) + rows.length;
     if (span.kind !== "memory") {
@@ -76,6 +73,15 @@ export class SpanNarrower {
         target.span = this.#narrowInMemory(target, span.indexed);
       else addTextReason(this.#stats, REASON_NOT_STORED);
     }
+  }
+
+  /** Returns spans of the direct runs' rows that must still be read. Call it before `apply`. */
+  listUnreadDirect(): SourceSpan[] {
+    return [...this.#memoryRows]
+      .filter(([{ span }]) => span === undefined)
+      .map(([target, selection]) =>
+        toNewestSpan(target.stream, getDirectIndex(target as StreamSpans).select(selection)),
+      );
   }
 
   #narrowInMemory(target: ScanTarget, index: MemoryIndex): Span | undefined {

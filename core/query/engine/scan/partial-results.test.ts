@@ -17,7 +17,7 @@ import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
-import { restrictRuns, type Select } from "../../../ports/log-source.ts";
+import type { ReadHints, Select } from "../../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { NOOP_METER } from "../../../ports/meter.ts";
 import {
@@ -92,8 +92,8 @@ class Testbed {
     });
     const all = joinSources([new IngesterSource(this.#ingester), this.#bucket.source]);
     const isVisible = ({ labels }: StreamId) => labelValue(labels, "pod") !== this.hiddenPod;
-    const streams = async (select: Select) => {
-      const found = await all.streams(restrictRuns(select, isVisible));
+    const streams = async (select: Select, hints?: ReadHints) => {
+      const found = await all.streams(select, hints);
       return found.filter(({ stream }) => isVisible(stream));
     };
     const filters = { getFilter: async () => this.deletes, listProblems: async () => [] };

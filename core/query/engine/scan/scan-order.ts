@@ -71,8 +71,8 @@ export interface ScanWindow {
 }
 
 /**
- * A span to be narrowed by the index scan, which updates this object in place. A direct run (see
- * direct-runs.ts) is its own target, and has only `stream`.
+ * A span to be narrowed by the index scan, which updates this object in place. A target with direct
+ * runs (see direct-runs.ts) has only `stream`.
  */
 export interface ScanTarget {
   readonly stream: StreamId;

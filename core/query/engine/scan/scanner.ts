@@ -9,7 +9,7 @@ import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import type { Tenant } from "../../../model/tenant.ts";
-import type { LogSource, Select } from "../../../ports/log-source.ts";
+import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
 import { inlineExchange } from "../exchange/run-task.ts";
 import { TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
@@ -19,12 +19,11 @@ import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
-import { DirectRuns } from "./direct-runs.ts";
+import { getDirectRunLimits } from "./direct-runs.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
 import { FETCH_BOUNDS, type FetchBounds } from "./prefetch.ts";
-import type { SourceSpan } from "./scan-order.ts";
 import { listSpans, type ScanWindow } from "./scan-order.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
@@ -52,26 +51,29 @@ export class SourceScanner implements Scanner {
   }
 
   async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
-    const { consumer, ...range } = request;
-    const select = { ...range, limitDirection: request.cutoff && request.direction };
+    const { consumer, byStream, cutoff, direction, limit: _limit, ...select } = request;
+    const order = { byStream, limitDirection: cutoff && direction };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
     const { context, cancel } = createCancellableContext(parentContext);
     try {
       if (!consumer?.hasFilter) {
-        const spans = await this.#findSpans(select, context);
+        const spans = await this.#findSpans(select, order, context);
         // A consumer without filters accepts every line, so it will probably reach its limit soon.
-        return yield* readInOrder(spans, request, context, { fetch, endsSoon: !!consumer });
+        return yield* readInOrder(listSpans(spans), request, context, {
+          fetch,
+          endsSoon: !!consumer,
+        });
       }
       const { literals } = consumer;
       const log = getDistributableStages(consumer.log);
       const groupFilter = createIdFilter(consumer, context);
       const hints = { literals, groupFilter, encodedPipeline: () => encodeMessage(log) };
-      const spans = await this.#findSpans({ ...select, ...hints }, context);
+      const spans = await this.#findSpans(select, { ...order, ...hints }, context);
       const { from, through } = request;
       const batcher =
         workers &&
         new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
-      yield* readInOrder(spans, request, context, {
+      yield* readInOrder(listSpans(spans), request, context, {
         fetch,
         narrow: narrowByIndex(new IndexScan([consumer], [], context), request, context),
         wrap: batcher && ((inputs) => batcher.wrapSpans(inputs)),
@@ -91,25 +93,22 @@ export class SourceScanner implements Scanner {
     const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
     const { workers = inlineExchange(deps), maxMemoryBytes = 0 } = this.#options;
     // An instant query is never cached.
-    const usesCache = this.#options.cache !== undefined && plan.steps.count > 1;
-    const direct = new DirectRuns({ usesCache });
+    const cache = plan.steps.count > 1 ? this.#options.cache : undefined;
+    const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
-    const select = {
-      matchers,
-      from,
-      through,
-      direction: "forward",
+    const select = { matchers, from, through, lease: new BufferLease() };
+    const hints = {
       literals: plan.literals,
-      lease: new BufferLease(),
       byStream: true,
       locatesChunks: !needsText,
-      allowsPushdown: context.allowsPushdown ?? false,
-      runReceiver: needsText ? undefined : direct.receiver,
-    } as const;
+      allowsPushdown,
+      directRuns:
+        allowsPushdown && !needsText ? getDirectRunLimits(cache !== undefined) : undefined,
+    };
     try {
-      const options = { ...this.#options, workers, maxMemoryBytes };
-      const spans = await this.#findSpans(select, context);
-      await aggregateSources({ spans, direct }, plan, leaves, context, options);
+      const options = { ...this.#options, workers, maxMemoryBytes, cache };
+      const spans = await this.#findSpans(select, hints, context);
+      await aggregateSources(spans, plan, leaves, context, options);
     } finally {
       cancel();
       select.lease.end();
@@ -117,9 +116,10 @@ export class SourceScanner implements Scanner {
   }
 
   async #findSpans(
-    select: Omit<Select, "tenant"> & ScanWindow,
+    select: Omit<Select, "tenant">,
+    hints: ReadHints,
     { stats, signal, memory }: ScanContext & { readonly signal: AbortSignal },
-  ): Promise<SourceSpan[]> {
+  ): Promise<StreamSpans[][]> {
     // The list lives until the scan ends, which aborts its signal.
     let reservedBytes = 0;
     signal.addEventListener("abort", () => memory.release(reservedBytes), { once: true });
@@ -134,8 +134,8 @@ export class SourceScanner implements Scanner {
     };
     const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, reserve, release };
     const found = [];
-    for (const source of this.#sources) found.push(await source.streams(tenantSelect));
-    return listSpans(found);
+    for (const source of this.#sources) found.push(await source.streams(tenantSelect, hints));
+    return found;
   }
 }
 

@@ -8,7 +8,7 @@ import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
-import type { LogSource, Select, StreamSpans } from "../../../ports/log-source.ts";
+import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { storedChunks } from "../../../ports/log-source.ts";
 import { parseChunkKey } from "../../chunk/keys.ts";
 import type { Buckets } from "../objects/buckets.ts";
@@ -35,8 +35,8 @@ export function withIngesterChunks({
   index,
   names: listChunkKeys,
 }: IngesterChunksOptions): LogSource {
-  async function streams(select: Select): Promise<StreamSpans[]> {
-    const [found, keys] = await Promise.all([index.streams(select), listChunkKeys(select)]);
+  async function streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
+    const [found, keys] = await Promise.all([index.streams(select, hints), listChunkKeys(select)]);
     if (keys.length === 0) return found;
     const reported = [...new Set(keys)].flatMap((key) => parseChunkKey(key) ?? []);
     const tenantChunks = reported.filter(({ tenant }) => tenant === select.tenant);

@@ -8,7 +8,7 @@ import type { StreamId } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { isBolt, periodAt, type Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";
-import { type LogSource, restrictRuns } from "../../../ports/log-source.ts";
+import type { LogSource } from "../../../ports/log-source.ts";
 import { computeRowShard, computeSeriesId } from "../../boltdb/write-index.ts";
 
 const FINGERPRINT_COUNT = 2n ** 64n;
@@ -68,9 +68,9 @@ export function inShards(source: LogSource, shards: readonly string[]): LogSourc
   const isInShards = (stream: StreamId) => predicates.some((contains) => contains(stream));
   const isWanted = ({ stream }: { stream: StreamId }) => isInShards(stream);
   return {
-    streams: async (select) => {
-      const sharded = restrictRuns({ ...select, wants: isInShards, shards }, isInShards);
-      return (await source.streams(sharded)).filter(isWanted);
+    streams: async (select, hints) => {
+      const wants = (stream: StreamId) => isInShards(stream) && (select.wants?.(stream) ?? true);
+      return (await source.streams({ ...select, wants, shards }, hints)).filter(isWanted);
     },
     series: async (select) => (await source.series(select)).filter(isInShards),
     volume: async (select) => (await source.volume(select)).filter(isWanted),

@@ -50,8 +50,8 @@ test("prefetching makes the requests of the later lookup, and no others", async 
     const reader = new Bucket(deps);
     const stats = newScanStats();
     const range = { from: EPOCH + 2n * SECOND, through: EPOCH + 60n * SECOND };
-    const select = { ...range, tenant: SINGLE_TENANT, matchers: [], stats, locatesChunks };
-    const [found] = await reader.source.streams(select);
+    const select = { ...range, tenant: SINGLE_TENANT, matchers: [], stats };
+    const [found] = await reader.source.streams(select, { locatesChunks });
     await new Promise((resolve) => setTimeout(resolve));
     const early = stats.segmentRequests;
     const located = await reader.segments.locate(storedChunks(found!.spans), { stats });
