@@ -2,8 +2,8 @@
 // a checkout the bundle is optional: cmd/launch.mjs runs the sources if it is missing or out of
 // date.
 import { spawnSync } from "node:child_process";
-import { chmodSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { dirname } from "node:path";
+import { chmodSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BUNDLES, bun, program } from "../../cmd/program.mjs";
 
@@ -23,9 +23,18 @@ try {
   chmodSync(made, 0o755); // Every user must be able to read the bundle.
   rmSync(BUNDLES, { recursive: true, force: true });
   renameSync(made, BUNDLES);
+  // npm sets this variable for `--omit=dev`.
+  if (process.env.npm_command === "ci" && process.env.NODE_ENV === "production") removeSourceMaps();
 } catch (error) {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   console.error(`no bundle of lokits was made (has npm ci run here?): ${error.message}`);
   // The failure is fatal only when packing, because a package has no sources to fall back on.
   if (["pack", "publish"].includes(process.env.npm_command)) process.exitCode = 1;
+}
+
+/** The dependencies' source maps are a tenth of a production install, and nothing there reads them. */
+function removeSourceMaps() {
+  const modules = fileURLToPath(new URL("../../node_modules", import.meta.url));
+  for (const name of readdirSync(modules, { recursive: true }))
+    if (/\.[cm]?[jt]s\.map$/.test(name)) rmSync(join(modules, name));
 }
