@@ -10,7 +10,6 @@ import {
   copyFileSync,
   mkdirSync,
   mkdtempSync,
-  readFileSync,
   realpathSync,
   rmSync,
   writeFileSync,
@@ -18,7 +17,9 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
-import { bun, isPinned, SERVER_ENGINE } from "./program.mjs";
+import { SERVER_ENGINE } from "./engine-settings.mjs";
+import { bun, isPinned } from "./program.mjs";
+import { inFolder, startServer } from "./testing/process.ts";
 
 const CMD_DIR = import.meta.dirname;
 const SOURCES = "cmd/lokits.ts";
@@ -62,15 +63,16 @@ test("deleting a source file makes the bundle stale", () => {
   assert.equal(tree.chosenEntryPoint(), SOURCES);
 });
 
-test("the systemd unit and the image set the launcher's engine variables, and Bun accepts them", () => {
-  for (const file of ["debian/lokits.service", "container/Dockerfile"]) {
-    const text = readFileSync(join(CMD_DIR, "../scripts/build/package", file), "utf8");
-    const lines = text.matchAll(/^(?:Environment=|ENV )(\w+)=(.*)$/gm);
-    assert.deepEqual(
-      Array.from(lines, (line) => line.slice(1)),
-      Object.entries(SERVER_ENGINE),
-    );
-  }
+test("a server that starts without the launcher applies the engine variables that are not set", () =>
+  inFolder(async (cwd) => {
+    const env = { BUN_JSC_dumpOptions: "1", BUN_JSC_smallHeapGrowthFactor: "1.7" };
+    const server = await startServer([], { cwd, env });
+    assert.equal(await server.stop(), 0);
+    assert.match(server.log(), /heapGrowthMaxIncrease=0\.4/);
+    assert.doesNotMatch(server.log(), /smallHeapGrowthFactor=1\.4/);
+  }));
+
+test("Bun accepts the engine variables", () => {
   assert.ok(isPinned(bun()));
   // With `dumpOptions`, the engine prints the options that were changed.
   const env = { ...SERVER_ENGINE, BUN_JSC_dumpOptions: "1" };
@@ -162,7 +164,12 @@ function createTree(newerFiles: readonly string[]) {
   write("package-lock.json");
   mkdirSync(join(root, dirname(BUNDLE)), { recursive: true });
   mkdirSync(join(root, "scripts/build"), { recursive: true });
-  for (const name of ["cmd/program.mjs", "cmd/launch.mjs", "scripts/build/bundle.mjs"])
+  for (const name of [
+    "cmd/engine-settings.mjs",
+    "cmd/program.mjs",
+    "cmd/launch.mjs",
+    "scripts/build/bundle.mjs",
+  ])
     copyFileSync(join(CMD_DIR, "..", name), join(root, name));
   waitForLaterFileTime();
   for (const name of newerFiles) write(name);

@@ -67,6 +67,7 @@ async function run(args: string[]): Promise<number> {
     console.error(await formatUnknownCommandError(name, rest));
     return 2;
   }
+  if (name === "serve") (await import("./platform/apply-engine-settings.ts")).applyEngineSettings();
   const command = await load(rest);
   // The full name includes any subcommand, as in `compact verify`.
   const fullName = SUBCOMMAND_NAMES[name]?.includes(rest[0] ?? "") ? `${name} ${rest[0]}` : name;

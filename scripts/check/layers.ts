@@ -41,7 +41,12 @@ const TEST_CODE = /\.(test|contract)\.ts$|\/testing\/|^cmd\/(e2e|ui\/cases)\//;
  * when they are imported.
  */
 const ENTRY_POINT = /^cmd\/[^/]+$/;
-const PLATFORM_ENTRY_POINTS = ["cmd/program.mjs", "cmd/thread.ts", "cmd/background-thread.ts"];
+const PLATFORM_ENTRY_POINTS = [
+  "cmd/engine-settings.mjs",
+  "cmd/program.mjs",
+  "cmd/thread.ts",
+  "cmd/background-thread.ts",
+];
 
 const root = resolve(import.meta.dirname, "../..");
 const graph = readImportGraph();

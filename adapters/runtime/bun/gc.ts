@@ -10,8 +10,8 @@ const SECOND_PASS_MS = 100;
 
 const CAN_COLLECT = "Bun" in globalThis;
 /**
- * With the `SERVER_ENGINE` variables of cmd/program.mjs, the collector already runs early and
- * concurrently.
+ * With the `SERVER_ENGINE` variables of cmd/engine-settings.mjs, the collector already runs early
+ * and concurrently.
  */
 const IS_EAGER = CAN_COLLECT && "BUN_JSC_heapGrowthMaxIncrease" in process.env;
 let isPending = false;
