@@ -182,6 +182,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "scripts/check/chart/install.test.ts",
   "scripts/check/chart/monitoring.test.ts",
   "scripts/check/chart/templates.test.ts",
+  "scripts/check/manual/logql.test.ts",
   "scripts/check/manual/examples.test.ts",
   "scripts/check/manual/walkthroughs.test.ts",
   "scripts/generate/wasm.test.ts",

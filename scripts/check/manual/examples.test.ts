@@ -1,5 +1,5 @@
 /**
- * Validates the manual's YAML, commands, queries and metric names without starting a server. This
+ * Validates the manual's YAML, commands and metric names without starting a server. This
  * also covers examples that need unavailable services.
  */
 import assert from "node:assert/strict";
@@ -7,11 +7,7 @@ import { test } from "node:test";
 import type { ArgsDef } from "citty";
 import { parseAllDocuments } from "yaml";
 import { COMMANDS } from "../../../cmd/cli/commands.ts";
-import { generateShopLogs } from "../../../cmd/cli/demo/shop-logs.ts";
-import { openBucket } from "../../../cmd/library/library.ts";
-import { StoreSink } from "../../../cmd/stores/import/sinks.ts";
 import { parseFlags } from "../../../cmd/terminal/flags.ts";
-import { inFolder } from "../../../cmd/testing/process.ts";
 import { splitShellWords } from "../../../cmd/testing/shell-words.ts";
 import { readAgentConfig } from "../../../core/agent/config/config.ts";
 import { TREE } from "../../../core/config/keys.ts";
@@ -85,24 +81,6 @@ test("every command in the manual exists and takes the flags shown", async () =>
   assert.deepEqual(problems, []);
   assert.ok(checked >= 50, `${checked} commands`);
 });
-
-test("every LogQL example has a result on the demo", () =>
-  inFolder(async (store) => {
-    const sink = await StoreSink.open({ store, config: undefined, tenant: undefined });
-    await sink.send({ streams: generateShopLogs(Date.parse("2026-01-01T12:00:00Z")) });
-    await sink.close();
-    const bucket = await openBucket(store);
-    const range = { from: "2026-01-01T11:00:00Z", to: "2026-01-01T12:00:00Z" };
-    const queries = codeBlocks("docs/logql.md").flatMap(({ text }) => text.trim().split("\n"));
-    assert.ok(queries.length >= 20);
-    for (const query of queries) {
-      // Log queries start with a stream selector. The others are metric queries.
-      const results = query.startsWith("{")
-        ? await Array.fromAsync(bucket.lines(query, { ...range, limit: 1 }))
-        : await bucket.series(query, { ...range, step: "5m" });
-      assert.ok(results.length > 0, query);
-    }
-  }));
 
 test("the metrics on the monitoring page are declared", () => {
   const named = readPage("docs/monitoring.md").match(/\bloki(ts)?_\w+/g)!;
