@@ -5,7 +5,7 @@
 import type { StreamBlock, StreamId } from "./block.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
 
-const MAX_QUEUED_BYTES = 8 << 20;
+export const MAX_QUEUED_BYTES = 8 << 20;
 /** The number of dropped entries that are listed individually. Further ones are only counted. */
 const MAX_LISTED_DROPS = 50_000;
 
@@ -26,15 +26,26 @@ export class SubscriberQueue {
     this.#accepts = accepts;
   }
 
+  accepts(stream: StreamId): boolean {
+    return this.#accepts(stream);
+  }
+
   /** `bytes` is the memory that the rows retain. */
   add(rows: StreamBlock, bytes: number): void {
     if (!this.#accepts(rows.stream)) return;
     if (this.#bytes + bytes > MAX_QUEUED_BYTES) {
-      for (const time of rows.block.times) this.#dropped.add({ stream: rows.stream, time });
-    } else {
-      this.#blocks.push(rows);
-      this.#bytes += bytes;
+      this.drop(rows.stream, rows.block.times);
+      return;
     }
+    this.#blocks.push(rows);
+    this.#bytes += bytes;
+    this.#wake?.();
+  }
+
+  /** Reports lines that the client will not get. */
+  drop(stream: StreamId, times: Iterable<bigint>): void {
+    if (!this.#accepts(stream)) return;
+    for (const time of times) this.#dropped.add({ stream, time });
     this.#wake?.();
   }
 

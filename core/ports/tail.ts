@@ -1,5 +1,8 @@
 /** The request and results of a live tail. */
+
+import type { StreamBlock } from "../model/block.ts";
 import type { Labels } from "../model/labels.ts";
+import type { Matcher } from "../model/matcher.ts";
 
 export interface TailRequest {
   readonly query: string;
@@ -9,6 +12,20 @@ export interface TailRequest {
   readonly limit: number;
   /** How long live entries are held back before they are sent. */
   readonly delayMs: number;
+}
+
+/** The incoming lines that a subscriber wants. */
+export interface TailSelect {
+  readonly matchers: readonly Matcher[];
+  readonly filter?: TailFilter | undefined;
+}
+
+/** Lets a source omit the rows that a query would drop. It delivers the other rows unchanged. */
+export interface TailFilter {
+  /** The query, for a source in another process. */
+  readonly query: string;
+  /** Returns the rows that pass. Calls must not overlap. */
+  findRows(input: StreamBlock): Promise<Uint32Array>;
 }
 
 export interface TailBatch {

@@ -136,6 +136,8 @@ export const TAIL_REQUEST = message({
   limit: [4, uint],
   start: [5, nanoseconds],
   plan: [6, PLAN],
+  /** A lokits extension: a log query. The ingester may omit the rows that it would drop. */
+  filter: [1000, string],
 });
 
 export const TAIL_RESPONSE = message({

@@ -66,7 +66,7 @@ export class Ingester implements Pusher {
   readonly returnsRows = true;
   readonly deps: IngesterDeps;
   readonly liveIndex: LiveIndex | undefined;
-  readonly tailers = new Tailers();
+  readonly tailers: Tailers;
   /** Rates are tracked only for tenants with stream sharding. */
   readonly rates: StreamRates;
   readonly budget: MemoryBudget;
@@ -91,6 +91,7 @@ export class Ingester implements Pusher {
     this.liveIndex = memory && new LiveIndex({ ...deps, memory, instances: this.#instances });
     this.#chunkFactory = createChunkFactory(deps);
     this.budget = deps.memoryBudget ?? new MemoryBudget();
+    this.tailers = new Tailers(this.budget.holder("queries"));
     this.memory = new ChunkMemory({
       ...deps,
       holder: this.budget.holder("chunks"),

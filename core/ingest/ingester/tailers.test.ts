@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rowsToBlock } from "../../../fixtures/chunk/rows.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Block } from "../../model/block.ts";
@@ -12,8 +13,8 @@ import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { Tailers } from "./tailers.ts";
 
 test("a tailer delivers every line, lists it as dropped, or counts it", () => {
-  const tailers = new Tailers();
-  const tailer = tailers.follow(SINGLE_TENANT, []);
+  const tailers = new Tailers(new MemoryBudget().holder("queries"));
+  const tailer = tailers.follow(SINGLE_TENANT, { matchers: [] });
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const offer = (count: number, line: string) => {
@@ -34,8 +35,8 @@ test("a slow tailer's buffer is bounded even if lines are empty", () => {
   const labels = createLabels({ app: "a" });
   const stream = { labels, fingerprint: fingerprint(labels) };
   const countBufferedPushes = (rows: Block, pushes: number) => {
-    const tailers = new Tailers();
-    const tailer = tailers.follow(SINGLE_TENANT, []);
+    const tailers = new Tailers(new MemoryBudget().holder("queries"));
+    const tailer = tailers.follow(SINGLE_TENANT, { matchers: [] });
     for (let push = 0; push < pushes; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
     return tailer.take().rows.length;
   };
@@ -47,4 +48,19 @@ test("a slow tailer's buffer is bounded even if lines are empty", () => {
     countBufferedPushes(rowsToBlock([[1n, "", [["dump", "x".repeat(1 << 20)]]]]), 20),
     7,
   );
+});
+
+test("a stalled filter holds bounded memory, reports what it misses, and releases all on close", () => {
+  const budget = new MemoryBudget(32 << 20);
+  const tailers = new Tailers(budget.holder("queries"));
+  const filter = { query: "", findRows: () => new Promise<never>(() => {}) };
+  const tailer = tailers.follow(SINGLE_TENANT, { matchers: [], filter });
+  const labels = createLabels({ app: "a" });
+  const stream = { labels, fingerprint: fingerprint(labels) };
+  const rows = rowsToBlock([[1n, "x".repeat(1 << 20)]]);
+  for (let push = 0; push < 20; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
+  // Fifteen pushes fit into half of the budget.
+  assert.equal(tailer.take().dropped.length, 5);
+  tailer.close();
+  assert.deepEqual(budget.heldByTasks(), {});
 });

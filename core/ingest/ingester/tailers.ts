@@ -1,29 +1,41 @@
 /**
  * Delivers pushed lines to live tail subscribers. Pushes never wait: if a subscriber is too slow,
  * its lines are dropped and reported to it as dropped entries.
+ *
+ * Only the lines that pass a subscriber's filter enter its queue. The filter runs beside the
+ * pushes, not within them, because a query can make it arbitrarily slow.
  */
 
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { CompiledMatcher } from "../../lib/labels/matcher.ts";
 import { compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
-import type { Block, StreamId } from "../../model/block.ts";
-import type { Matcher } from "../../model/matcher.ts";
-import { SubscriberQueue } from "../../model/subscriber-queue.ts";
+import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
+import { MAX_QUEUED_BYTES, SubscriberQueue } from "../../model/subscriber-queue.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import type { TailFilter, TailSelect } from "../../ports/tail.ts";
 import { copyRows } from "../../storage/chunk/sort.ts";
+
+/** While memory is plentiful, this much may wait for a filter, which covers a few of the largest pushes. */
+const MAX_UNFILTERED_BYTES = 64 << 20;
 
 /** The subscribers of all tenants. */
 export class Tailers {
   readonly #byTenant = new Map<Tenant, Set<Tailer>>();
+  readonly #memory: MemoryHolder;
+
+  constructor(memory: MemoryHolder) {
+    this.#memory = memory;
+  }
 
   count(tenant: Tenant): number {
     return this.#byTenant.get(tenant)?.size ?? 0;
   }
 
   /** Subscribes to the matching streams until the returned subscriber is closed. */
-  follow(tenant: Tenant, matchers: readonly Matcher[]): Tailer {
+  follow(tenant: Tenant, select: TailSelect): Tailer {
     let tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) this.#byTenant.set(tenant, (tailers = new Set()));
-    const tailer = new Tailer(matchers.map(compileMatcher), () => {
+    const tailer = new Tailer(select, this.#memory.createReservation(), () => {
       tailers.delete(tailer);
       if (tailers.size === 0) this.#byTenant.delete(tenant);
     });
@@ -40,7 +52,7 @@ export class Tailers {
       if (!tailer.wants(stream)) continue;
       // The copy keeps the arrival order, which is the order that a tail shows.
       copy ??= copyRows(rows, accepted);
-      tailer.add({ stream, block: copy }, estimateMemory(copy));
+      tailer.offer({ stream, block: copy });
     }
   }
 }
@@ -50,10 +62,20 @@ class Tailer extends SubscriberQueue {
   readonly #unsubscribe: () => void;
   /** Caches whether each stream matches. */
   readonly #matchCache = new WeakMap<StreamId, boolean>();
+  readonly #filter: TailFilter | undefined;
+  /** The rows that wait for the filter, and their memory. */
+  readonly #unfiltered: StreamBlock[] = [];
+  readonly #memory: MemoryReservation;
 
-  constructor(matchers: readonly CompiledMatcher[], unsubscribe: () => void) {
+  constructor(
+    { matchers, filter }: TailSelect,
+    memory: MemoryReservation,
+    unsubscribe: () => void,
+  ) {
     super();
-    this.#matchers = matchers;
+    this.#matchers = matchers.map(compileMatcher);
+    this.#filter = filter;
+    this.#memory = memory;
     this.#unsubscribe = unsubscribe;
   }
 
@@ -63,11 +85,42 @@ class Tailer extends SubscriberQueue {
       wanted = matchesAll(this.#matchers, stream.labels);
       this.#matchCache.set(stream, wanted);
     }
-    return wanted;
+    return wanted && this.accepts(stream);
+  }
+
+  offer(rows: StreamBlock): void {
+    const bytes = estimateMemory(rows.block);
+    if (this.#filter === undefined) this.add(rows, bytes);
+    else if (!this.#tryReserve(bytes)) this.drop(rows.stream, rows.block.times);
+    else if (this.#unfiltered.push(rows) === 1) void this.#runFilter(this.#filter);
   }
 
   close(): void {
+    this.#unfiltered.length = 0;
+    this.#memory.close();
     this.#unsubscribe();
+  }
+
+  #tryReserve(bytes: number): boolean {
+    const totalBytes = this.#memory.usedBytes + bytes;
+    if (totalBytes > MAX_QUEUED_BYTES)
+      return totalBytes <= MAX_UNFILTERED_BYTES && this.#memory.tryReserveOptional(bytes);
+    this.#memory.forceReserve(bytes);
+    return true;
+  }
+
+  /** A block stays in the list while it is filtered, so that only one such loop runs. */
+  async #runFilter(filter: TailFilter): Promise<void> {
+    for (; this.#unfiltered.length > 0; this.#unfiltered.shift()) {
+      const { stream, block } = this.#unfiltered[0]!;
+      // After a failure all rows pass. The subscriber runs the same query, and reports the error.
+      const rows = await filter.findRows({ stream, block }).catch(() => undefined);
+      this.#memory.release(estimateMemory(block));
+      if (rows?.length === 0) continue;
+      const passed =
+        rows === undefined || rows.length === block.rows ? block : copyRows(block, rows);
+      this.add({ stream, block: passed }, estimateMemory(passed));
+    }
   }
 }
 

@@ -125,7 +125,7 @@ for (let ticks = 0; ticks < 12; ticks++) {
 
 test("a tail gets a line exactly once, after the WAL write", async () => {
   const { ingester, push, faults } = await setup();
-  const tailer = ingester.tailers.follow(SINGLE_TENANT, []);
+  const tailer = ingester.tailers.follow(SINGLE_TENANT, { matchers: [] });
   const takeTailedLines = () => tailer.take().rows.map(({ block }) => fromUtf8(block.text));
   faults.add(DISK_FULL);
   await assert.rejects(push("x", 1, "one"), Unavailable);

@@ -88,9 +88,9 @@ function restrictSelect(select: Select, policy: LabelPolicy) {
 
 /** Restricts live lines. Hidden lines are never buffered, so they are not reported as dropped. */
 export function restrictTail(subscribe: SubscribeToTail, policy: LabelPolicy): SubscribeToTail {
-  return (tenant, matchers) => {
+  return (tenant, select) => {
     const isVisible = compileSelectors(policy.get(tenant));
-    const subscription = subscribe(tenant, matchers);
+    const subscription = subscribe(tenant, select);
     subscription.acceptOnly((stream) => isVisible(stream.labels));
     return subscription;
   };

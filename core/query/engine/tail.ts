@@ -2,20 +2,28 @@
  * Tails a log query: first the newest historical lines, then live ones. An optional delay lets
  * lines from slow senders be sorted into order.
  */
+
+import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { labelsKey } from "../../lib/labels/labels.ts";
+import { TRAITS } from "../../logql/stages/traits.ts";
 import type { LogExpr } from "../../logql/syntax/ast.ts";
 import { compareBigInts } from "../../model/bigints.ts";
 import type { StreamBlock, StreamId } from "../../model/block.ts";
 import { EmittedLines } from "../../model/emitted-lines.ts";
-import type { Matcher } from "../../model/matcher.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS } from "../../model/time.ts";
-import type { TailBatch, TailEntry, TailRequest } from "../../ports/tail.ts";
+import type {
+  TailBatch,
+  TailEntry,
+  TailFilter,
+  TailRequest,
+  TailSelect,
+} from "../../ports/tail.ts";
 import { LinePipeline, type PipelineContext } from "./operators/pipeline.ts";
 
 /** Subscribes to the incoming lines of matching streams. */
-export type SubscribeToTail = (tenant: Tenant, matchers: readonly Matcher[]) => TailSubscription;
+export type SubscribeToTail = (tenant: Tenant, select: TailSelect) => TailSubscription;
 
 /**
  * A buffer of live lines. `wait` waits for new lines, and `take` empties the buffer. `dropped`
@@ -52,7 +60,8 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
   const { tenant, expr, request, follow, clock, signal } = deps;
   const pipeline = new LinePipeline(expr, deps);
   // Subscribe before reading the history, so that no line falls between the two.
-  const subscription = follow(tenant, expr.matchers);
+  const filter = createTailFilter(request.query, expr, deps);
+  const subscription = follow(tenant, { matchers: expr.matchers, filter });
   try {
     const historyEnd = clock.now();
     const historyEntries = toTailEntries(await deps.history(request.start, historyEnd));
@@ -85,6 +94,22 @@ export async function* tail(deps: TailDeps): AsyncGenerator<TailBatch> {
   } finally {
     subscription.close();
   }
+}
+
+/** Returns undefined if the query keeps every line. */
+export function createTailFilter(
+  query: string,
+  expr: LogExpr,
+  context: PipelineContext,
+): TailFilter | undefined {
+  if (!expr.stages.some(({ kind }) => TRAITS[kind].isFilter)) return undefined;
+  const pipeline = new LinePipeline(expr, context);
+  const pacer = new Pacer(context.clock, context.signal);
+  const findRows = async (input: StreamBlock) => {
+    await pacer.step();
+    return (await pipeline.run(input)).rows;
+  };
+  return { query, findRows };
 }
 
 /** How long a line from the history may still arrive through the subscription. */

@@ -29,7 +29,7 @@ export function tailIngesters({
   peers,
   clock,
 }: Network & { readonly ring: Ring }): SubscribeToTail {
-  return (tenant, matchers) => {
+  return (tenant, { matchers, filter }) => {
     const lines = new SubscriberQueue();
     const streamCache = new StreamCache();
     const connected = new Set<string>();
@@ -38,7 +38,21 @@ export function tailIngesters({
     const closing = new AbortController();
     const { signal } = closing;
     // Request only new lines. The caller queries the history separately.
-    const query = { query: printMatchers(matchers), start: clock.now() };
+    const query = {
+      query: printMatchers(matchers),
+      start: clock.now(),
+      filter: filter?.query ?? "",
+    };
+
+    /** Passes on the lines that an ingester has dropped, although a replica may still send them. */
+    function reportDrops(message: Uint8Array): void {
+      for (const { labels, from = 0n } of QUERIER.tail.response.decode(message).droppedStreams) {
+        const key = `dropped ${from} ${labels}`;
+        if (seen.has(key)) continue;
+        seen.set(key, clock.ticksMs());
+        lines.drop(streamCache.fromText(labels), [from]);
+      }
+    }
 
     async function tailIngesterAt(address: string): Promise<void> {
       connected.add(address);
@@ -47,7 +61,9 @@ export function tailIngesters({
       try {
         const messages = peers.getPeer(address).stream(QUERIER.tail.path, request, options);
         for await (const message of messages) {
-          for (const received of decodeResponseStreams(message, streamCache)) {
+          const streams = decodeResponseStreams(message, streamCache);
+          if (streams.length === 0) reportDrops(message);
+          for (const received of streams) {
             const block = takeUnseenRows(received, seen, clock.ticksMs());
             if (block.rows > 0) lines.add({ ...received, block }, message.length);
           }

@@ -11,6 +11,7 @@ import {
   DIRECTIONS,
   type QUERY_REQUEST,
   type SAMPLE_QUERY_REQUEST,
+  type TAIL_REQUEST,
 } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
@@ -30,16 +31,18 @@ import {
   type OrderedLine,
   readOrderedSamples,
 } from "../../../query/engine/operators/ordered-rows.ts";
-import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { LinePipeline, type PipelineContext } from "../../../query/engine/operators/pipeline.ts";
 import { logPlan } from "../../../query/engine/plan/plan.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
-import type { SubscribeToTail } from "../../../query/engine/tail.ts";
+import { createTailFilter, type SubscribeToTail } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";
 import { createSourceRestrictor, type IngesterQueryDeps, type ScopedRequest } from "./scope.ts";
 
 /** The batch sizes of Loki's ingesters. */
 const LINES_PER_RESPONSE = 128;
 const SAMPLES_PER_RESPONSE = 512;
+/** Keeps the report of dropped lines below the size limit of a message. */
+const DROPS_PER_RESPONSE = 512;
 
 /** A line or sample, with the stream it came from and its labels after the query's pipeline. */
 type LabelledRow = Pick<OrderedLine, "stream" | "labels">;
@@ -128,15 +131,16 @@ export async function* serveSampleQuery(
  * separately.
  */
 export async function* serveTail(
-  query: string,
+  request: MessageOf<typeof TAIL_REQUEST>,
   call: ServerCallContext,
   deps: IngesterQueryDeps,
   subscribe: SubscribeToTail,
 ) {
   const { signal } = call;
-  const expr = parseLogQuery(query);
+  const expr = parseLogQuery(request.query);
   const pipeline = new LinePipeline(expr, { ...deps, signal });
-  const subscription = subscribe(getCallTenant(call), expr.matchers);
+  const filter = parseTailFilter(request.filter || request.query, { ...deps, signal });
+  const subscription = subscribe(getCallTenant(call), { matchers: expr.matchers, filter });
   try {
     while (!signal.aborted) {
       await subscription.wait(signal);
@@ -144,7 +148,8 @@ export async function* serveTail(
       const droppedStreams = dropped.map(({ stream, time }) => {
         return { from: time, to: time, labels: printLabels(stream.labels) };
       });
-      if (droppedStreams.length > 0) yield { droppedStreams };
+      while (droppedStreams.length > 0)
+        yield { droppedStreams: droppedStreams.splice(0, DROPS_PER_RESPONSE) };
       for (const { stream, block } of rows) {
         const matches = await pipeline.run({ stream, block });
         const lines = Array.from({ length: matches.count }, (_, i) => {
@@ -160,6 +165,16 @@ export async function* serveTail(
     }
   } finally {
     subscription.close();
+  }
+}
+
+function parseTailFilter(query: string, context: PipelineContext) {
+  try {
+    return createTailFilter(query, parseLogQuery(query), context);
+  } catch (error) {
+    // A querier of a later release may know more syntax. It also filters the lines itself.
+    if (!(error instanceof BadRequest)) throw error;
+    return undefined;
   }
 }
 

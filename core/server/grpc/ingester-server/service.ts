@@ -39,8 +39,8 @@ export function serveIngester(
       handleBidiStream(SNAPSHOT, (requests, call) =>
         serveSnapshot(requests, call, { ...deps, ...snapshots }),
       )),
-    ...handleServerStream(QUERIER.tail, ({ query }, call) =>
-      serveTail(query, call, deps, subscribe),
+    ...handleServerStream(QUERIER.tail, (request, call) =>
+      serveTail(request, call, deps, subscribe),
     ),
     ...handleUnary(QUERIER.tailersCount, async (_, call) => ({
       count: tailers.count(getCallTenant(call)),
