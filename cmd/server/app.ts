@@ -7,12 +7,11 @@ import type { Role } from "../../core/config/targets.ts";
 import type { Admin } from "../../core/server/http/services.ts";
 import { ModuleManager } from "../../core/server/lifecycle/module-manager.ts";
 import { withShutdownTimeout } from "../../core/server/lifecycle/shutdown-timeout.ts";
+import { sharesRings } from "../../core/server/settings/ring-settings.ts";
 import type { LineLogger } from "../../core/server/telemetry/logger.ts";
 import { runtime } from "../platform/runtime.ts";
 import { createAdmin } from "./admin-service.ts";
-import { sharesRings } from "./cluster/rings.ts";
 import type { AppSettings } from "./config.ts";
-import { isCoveredByWal } from "./ingest/ingester.ts";
 import { compactorModule } from "./modules/compactor.ts";
 import { createContext, sharedModules } from "./modules/context.ts";
 import { distributorModule } from "./modules/distributor.ts";
@@ -40,7 +39,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const { logger } = context.telemetry;
   const { promise: stopRequested, resolve: requestStop } = Promise.withResolvers<void>();
 
-  const ingester = context.hasRole("ingester") ? await createIngester(context) : undefined;
+  const ingester = context.hasRole("ingester") ? createIngester(context) : undefined;
   const querier = querierModule(context, ingester);
   const frontend = frontendModule(context, querier);
   const scheduler = schedulerModule(context);
@@ -72,7 +71,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
   const manager = new ModuleManager(listModuleNames(settings, context.roles), modules, {
     logger,
     runShutdown: async (stop) => {
-      const canRelyOnWal = ingester === undefined || (await isCoveredByWal(settings, ingester));
+      const canRelyOnWal = ingester === undefined || (await ingester.isCoveredByWal());
       const totalMs = settings.gracefulStopMs;
       await withShutdownTimeout(
         { totalMs, canRelyOnWal, calls: context.storeCalls, clock: runtime.clock },

@@ -61,7 +61,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "core/server/settings/compactor-settings.ts": {
     compactor:
-      "delete_batch_size delete_request_cancel_period recover_orphans retention_confirm retention_delete_delay retention_delete_worker_count retention_enabled retention_size retention_table_timeout skip_latest_n_tables tables_to_compact max_compaction_parallelism",
+      "join_after pack_after delete_batch_size delete_request_cancel_period recover_orphans retention_confirm retention_delete_delay retention_delete_worker_count retention_enabled retention_size retention_table_timeout skip_latest_n_tables tables_to_compact max_compaction_parallelism",
   },
   "core/server/settings/http-settings.ts": {
     "": "auth_enabled no_auth_tenant",
@@ -81,17 +81,23 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     internal_server: "enable http_listen_address http_listen_port",
     server: "admin_routes files_reload_period trusted_proxies",
   },
-  "cmd/server/compactor/compactor.ts": {
-    compactor: "apply_retention_interval compaction_interval join_after pack_after",
+  "core/server/roles/compactor.ts": {
+    compactor: "apply_retention_interval compaction_interval",
+  },
+  "core/server/settings/ingester-settings.ts": {
+    ingester:
+      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_returned_stream_errors",
+    "ingester.wal":
+      "checkpoint_duration disk_full_threshold enabled flush_on_shutdown replay_memory_ceiling sync",
+  },
+  "core/server/roles/rings.ts": {
+    "ingester_client.pool_config": "client_cleanup_period health_check_ingesters remote_timeout",
   },
   "cmd/server/config.ts": {
     "": "shutdown_delay",
     common: "path_prefix",
-    ingester:
-      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_returned_stream_errors",
     "ingester.lifecycler": "id",
-    "ingester.wal":
-      "checkpoint_duration dir disk_full_threshold enabled flush_on_shutdown replay_memory_ceiling sync",
+    "ingester.wal": "dir",
     limits_config: "per_tenant_override_period",
     runtime_config: "file period",
     server: "graceful_shutdown_timeout log_format log_level",
@@ -112,7 +118,10 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     "storage_config.named_stores": "aws filesystem",
     storage_config: "object_prefix",
   },
-  "cmd/stores/segment-settings.ts": { storage_config: "index_segments index_segment_cache_bytes" },
+  "core/server/roles/store.ts": {
+    storage_config:
+      "index_segments index_segment_cache_bytes chunk_cache_bytes tsdb_shipper.open_files_bytes",
+  },
   "core/server/settings/otlp-config.ts": {
     "distributor.otlp_config": "default_resource_attributes_as_index_labels",
   },
@@ -124,10 +133,9 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "cmd/server/cluster/cluster.ts": {
     index_gateway: "mode",
-    "ingester_client.pool_config": "client_cleanup_period health_check_ingesters remote_timeout",
     query_scheduler: "use_scheduler_ring",
   },
-  "cmd/server/ingest/distributor.ts": {
+  "core/server/roles/distributor.ts": {
     "distributor.rate_store": "ingester_request_timeout stream_rate_update_interval",
     ingester_client: "remote_timeout",
   },
@@ -163,7 +171,10 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
       "addresses circuit_breaker_consecutive_failures circuit_breaker_timeout host max_item_size service timeout update_interval tls_enabled tls_ca_path tls_cert_path tls_key_path tls_server_name tls_insecure_skip_verify",
     ),
   },
-  "cmd/server/modules/querier.ts": { querier: "query_ingesters_within" },
+  "core/server/roles/querier.ts": {
+    querier: "query_ingesters_within",
+    storage_config: "max_bytes_in_flight max_parallel_get_chunk",
+  },
   "cmd/server/cluster/index-gateways.ts": {
     "storage_config.tsdb_shipper.index_gateway_client": "server_address",
     "storage_config.boltdb_shipper.index_gateway_client": "server_address",
@@ -179,8 +190,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "core/server/http/gateway.ts": {
     gateway: "compactor_url distributor_url querier_url query_frontend_url ruler_url",
   },
-  "cmd/server/memory-budget.ts": { querier: "max_inflight_query_bytes" },
-  "cmd/server/query/query-memory.ts": { querier: "memory_wait" },
+  "core/server/roles/memory.ts": { querier: "max_inflight_query_bytes memory_wait" },
   "cmd/server/query/query-queue.ts": {
     frontend:
       "address instance_interface_names max_outstanding_per_tenant port scheduler_dns_lookup_period scheduler_worker_concurrency",
@@ -192,8 +202,8 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     frontend: "downstream_url scheduler_address",
     frontend_worker: "frontend_address scheduler_address",
   },
-  "cmd/server/ingest/ingester.ts": {
-    ingester: "shutdown_marker_path",
+  "cmd/server/modules/ingester.ts": { ingester: "shutdown_marker_path" },
+  "core/server/roles/ingester.ts": {
     "ingester.lifecycler": "min_ready_duration readiness_check_ring_health",
   },
   "cmd/server/cluster/gossip-tls.ts": {
@@ -215,16 +225,11 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
       "heartbeat_timeout kvstore.prefix kvstore.store replication_factor tokens_file_path zone_awareness_enabled",
     ),
   },
-  "cmd/server/storage/local-index-files.ts": {
-    "storage_config.tsdb_shipper": "active_index_directory",
-    "storage_config.boltdb_shipper": "active_index_directory",
-  },
   "cmd/server/storage/server-storage.ts": {
-    storage_config: "max_bytes_in_flight max_parallel_get_chunk chunk_cache_bytes",
     "storage_config.tsdb_shipper":
-      "cache_location cache_ttl open_files_bytes query_ready_num_days resync_interval",
+      "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
     "storage_config.boltdb_shipper":
-      "cache_location cache_ttl query_ready_num_days resync_interval",
+      "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
   },
   "cmd/stores/providers.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
@@ -348,6 +353,7 @@ const WIRING_FILES = [
   "cmd/stores",
   "cmd/platform",
   "core/server/settings",
+  "core/server/roles",
   "core/ruler",
   "core/ruler/send",
 ].flatMap((folder) =>

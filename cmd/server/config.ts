@@ -9,11 +9,11 @@ import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { splitTargets, targetWarnings } from "../../core/config/targets.ts";
-import { DEFAULT_INGESTER, type IngesterSettings } from "../../core/ingest/ingester/settings.ts";
+import type { IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
-import { ENCODINGS, type EncodingName } from "../../core/ports/codecs.ts";
 import type { Level } from "../../core/ports/logger.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
+import { readIngesterSettings } from "../../core/server/settings/ingester-settings.ts";
 import { findRingStoreProblem } from "../../core/server/settings/ring-settings.ts";
 import {
   findUnreadablePeriods,
@@ -21,7 +21,6 @@ import {
   suggestTsdbMigration,
 } from "../../core/server/settings/schema-config.ts";
 import { limitsFrom, TenantLimits } from "../../core/server/settings/tenant-limits.ts";
-import { LISTING_MS } from "../../core/storage/store/index/listings.ts";
 import { describeUnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { stderrLogger } from "../platform/logger.ts";
@@ -31,7 +30,6 @@ import { readTextFile } from "../platform/text-file.ts";
 import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
-import { sharesRings } from "./cluster/rings.ts";
 import { usesCurrentDefaults } from "./defaults-marker.ts";
 import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
@@ -155,7 +153,7 @@ export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
     dataDir: config.text("common.path_prefix"),
     walDir: config.text("ingester.wal.dir"),
     http: httpSettings(loaded, memoryLimit()),
-    ingester: ingesterSettings(loaded),
+    ingester: readIngesterSettings(config),
     schema: readSchemaConfig(config),
     limits: new TenantLimits(loaded, readTextFile),
     limitsReloadMs: config.ms(
@@ -234,44 +232,4 @@ function logReversed(text: string): void {
 
 function formatConfigHeading(): string {
   return `---\n# Loki Config\n# (version=${BUILD.version}, branch=${BUILD.branch}, revision=${BUILD.revision})\n`;
-}
-
-function ingesterSettings(loaded: LoadedConfig): IngesterSettings {
-  const { config } = loaded;
-  const ms = (key: string) => config.ms(`ingester.${key}`);
-  const number = (key: string) => config.number(`ingester.${key}`);
-  return {
-    ...DEFAULT_INGESTER,
-    chunkIdlePeriodMs: ms("chunk_idle_period"),
-    maxChunkAgeMs: ms("max_chunk_age"),
-    acceptLateLines: config.bool("ingester.accept_late_lines"),
-    chunkTargetSize: number("chunk_target_size"),
-    chunkBlockSize: number("chunk_block_size"),
-    chunkRetainPeriodMs: ms("chunk_retain_period"),
-    chunkEncoding: parseEncoding(config.text("ingester.chunk_encoding")),
-    flushCheckPeriodMs: ms("flush_check_period"),
-    concurrentFlushes: number("concurrent_flushes"),
-    maxReturnedStreamErrors: number("max_returned_stream_errors"),
-    indexVisibilityDelayMs: sharesRings(config) ? 2 * LISTING_MS + INDEX_READ_MS : 0,
-    wal: {
-      enabled: config.bool("ingester.wal.enabled"),
-      checkpointDurationMs: ms("wal.checkpoint_duration"),
-      flushOnShutdown: config.bool("ingester.wal.flush_on_shutdown"),
-      replayMemoryCeiling: config.bytes("ingester.wal.replay_memory_ceiling"),
-      diskFullThreshold: number("wal.disk_full_threshold"),
-      sync: config.text("ingester.wal.sync") as IngesterSettings["wal"]["sync"],
-    },
-  };
-}
-
-/**
- * The time allowed for other processes to read a new index file after they have seen it in a bucket
- * listing. Listings are cached, so seeing the file can take another `2 * LISTING_MS`.
- */
-const INDEX_READ_MS = 10_000;
-
-/** Names are case-insensitive, as in Loki. */
-function parseEncoding(name: string): EncodingName {
-  const names = Object.keys(ENCODINGS) as EncodingName[];
-  return names.find((candidate) => candidate.toLowerCase() === name.toLowerCase()) ?? "gzip";
 }

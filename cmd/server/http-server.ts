@@ -16,16 +16,16 @@ import type { Tracer } from "../../core/ports/tracer.ts";
 import type { Fetch } from "../../core/query/frontend/http-messages.ts";
 import type { Route } from "../../core/server/http/route.ts";
 import type { Admin, Services } from "../../core/server/http/services.ts";
+import type { IngesterRole } from "../../core/server/roles/ingester.ts";
 import { createHttpApp } from "../../core/server/routes/app.ts";
 import { createLimitsPage } from "../../core/server/settings/limits-page.ts";
+import { sharesRings } from "../../core/server/settings/ring-settings.ts";
 import type { Metrics } from "../../core/server/telemetry/metrics.ts";
 import { runtime } from "../platform/runtime.ts";
 import { prepareHttpListener } from "./auth/http-listener.ts";
 import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
-import { sharesRings } from "./cluster/rings.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import { createIngesterAdmin, type LocalIngester } from "./ingest/ingester.ts";
 import { listRulerFeatures } from "./ruler/ruler.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
@@ -37,7 +37,7 @@ import { createUiSource } from "./ui-files.ts";
 export interface ServerDeps {
   readonly admin: Admin;
   readonly logger: Logger;
-  readonly ingester: LocalIngester | undefined;
+  readonly ingester: IngesterRole | undefined;
   readonly distributor: Distributor | undefined;
   readonly querier: QueryService | undefined;
   /** If present, the frontend serves client queries instead of the querier. */
@@ -92,7 +92,7 @@ export async function startHttpServer(
     ...(tracer === undefined ? {} : { tracer }),
     ...(distributor && { distributor }),
     ...(query && { query, responseMemory: deps.responseMemory }),
-    ...(ingester && { ingester: createIngesterAdmin(ingester, deps.requestStop) }),
+    ...(ingester && { ingester: ingester.createAdmin(deps.requestStop) }),
     listTenants: deps.listTenants,
     rings,
     limitsPage: createLimitsPage(loaded, limits),

@@ -12,7 +12,7 @@ import type { Role } from "../../core/config/targets.ts";
 import { enabledListeners, type ListenerBlock } from "../../core/config/tls.ts";
 import { hasAuthentication } from "../../core/config/validate-auth.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
-import { findRingBackend } from "../../core/server/settings/ring-settings.ts";
+import { findRingBackend, sharesRings } from "../../core/server/settings/ring-settings.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
 import { runtime } from "../platform/runtime.ts";
 import { openNamedStore } from "../stores/named-store.ts";
@@ -23,7 +23,6 @@ import { describeTlsSettings, isTlsEnabled, readListenerTls } from "./auth/liste
 import { openOidc } from "./auth/oidc.ts";
 import { readGossipTls } from "./cluster/gossip-tls.ts";
 import { readGrpcClientTls, readGrpcServerTls } from "./cluster/grpc.ts";
-import { sharesRings } from "./cluster/rings.ts";
 import { resolveRoles } from "./cluster/roles.ts";
 import { type CheckedSettings, readOverrides } from "./config.ts";
 

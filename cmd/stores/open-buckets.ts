@@ -6,14 +6,12 @@
  * several, because each schema period may use a different store.
  */
 
-import type { MemoryCache } from "../../core/lib/cache/cache.ts";
 import type { LimitsProvider } from "../../core/model/limits.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Logger } from "../../core/ports/logger.ts";
 import type { Meter } from "../../core/ports/meter.ts";
 import { Bucket, type SegmentSettings } from "../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../core/storage/store/index/discover-schema.ts";
-import type { IndexCacheSettings } from "../../core/storage/store/index/index-files.ts";
 import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupported-periods.ts";
 import { Buckets } from "../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../platform/runtime.ts";
@@ -91,19 +89,15 @@ export interface ServerBucketDeps {
   /** If true, queries fail fast on an unreachable store and continue without its data. */
   readonly failFast?: boolean;
   readonly segments?: SegmentSettings;
-  readonly memory?: MemoryCache;
-  readonly cacheBytes?: number;
-  /** The index cache settings of each store, in store order. */
-  readonly indexCaches?: readonly IndexCacheSettings[];
 }
 
-/** Creates a server's buckets from stores that are already open. */
+/** Gives a command the buckets of a server's stores, which are already open. */
 export function createServerBuckets(
   { stores, schema, unsupportedPeriods }: ConfiguredStore,
-  { indexCaches = [], ...deps }: ServerBucketDeps,
+  deps: ServerBucketDeps,
 ): Buckets {
   return new Buckets(
-    stores.map((store, index) => makeBucket(store, schema, deps, indexCaches[index])),
+    stores.map((store) => makeBucket(store, schema, deps)),
     unsupportedPeriods,
   );
 }
@@ -159,8 +153,7 @@ function createCommandBucket(
 function makeBucket(
   { objects, form, periods, indexPrefix, indexObjects, measureDisk }: PeriodStore,
   schema: Schema | undefined,
-  deps: Omit<ServerBucketDeps, "indexCaches">,
-  indexCache: IndexCacheSettings = {},
+  deps: ServerBucketDeps,
 ): Bucket {
   const { clock, codecs } = runtime;
   return new Bucket({
@@ -174,6 +167,5 @@ function makeBucket(
     ...(periods !== undefined && { periods }),
     ...(indexObjects !== undefined && { indexObjects }),
     ...deps,
-    keeping: indexCache,
   });
 }

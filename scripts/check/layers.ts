@@ -20,7 +20,7 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/cluster": "rpc < memberlist < ring",
   "core/ingest": "codec ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",
-  "core/server": "auth telemetry < http < routes grpc settings lifecycle",
+  "core/server": "auth telemetry < http < routes grpc settings lifecycle < roles",
   cmd: "platform < terminal ui < stores client < server < agent edge query < cli library",
 };
 

@@ -6,7 +6,9 @@
  * `--trace` prints every request, log line and kill. `--mistakes` checks that the simulation
  * detects deliberately injected bugs.
  */
+
 import { parseArgs } from "node:util";
+import { listUnusedFeatures } from "../../core/server/roles/testing/feature-usage.ts";
 import { detectsBug, INJECTED_BUGS } from "./storage/injected-bugs.ts";
 import { runStorage } from "./storage/run.ts";
 
@@ -43,7 +45,9 @@ async function runSeeds(): Promise<boolean> {
     if (seed % 100 === 0) console.error(`seeds ${from} to ${seed}: ${failed} failed`);
   }
   console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
-  return failed === 0;
+  const unused = listUnusedFeatures(totals, count);
+  if (unused.length > 0) console.error(`no seed used these features: ${unused.join(", ")}`);
+  return failed === 0 && unused.length === 0;
 }
 
 async function detectsAllBugs(): Promise<boolean> {

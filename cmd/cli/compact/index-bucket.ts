@@ -11,6 +11,7 @@ import { forEachConcurrent } from "../../../core/lib/concurrency/for-each-concur
 import { Corrupt } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { SegmentMaintenance } from "../../../core/storage/compactor/segments.ts";
 import { listChunks } from "../../../core/storage/repair/chunk-name.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
@@ -23,7 +24,6 @@ import {
 } from "../../../core/storage/store/segments/legacy-skip-files.ts";
 import type { ChunkLocation } from "../../../core/storage/store/sink.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { listIndexLocations } from "../../server/compactor/compactor.ts";
 
 const CONCURRENT_DELETES = 32;
 

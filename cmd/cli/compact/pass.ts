@@ -9,6 +9,7 @@ import { type ArgsDef, defineCommand } from "citty";
 import { loadConfig } from "../../../core/config/load.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import type { PassOptions } from "../../../core/storage/compactor/pass.ts";
 import { runPass } from "../../../core/storage/compactor/pass.ts";
 import { endLeaseReservations, withLease } from "../../../core/storage/compactor/service.ts";
@@ -18,7 +19,6 @@ import {
   createLeaseHolderId,
   createRecompressSettings,
   DEFAULT_CHUNK_MERGE,
-  listIndexLocations,
   readCompactorSettings,
 } from "../../server/compactor/compactor.ts";
 import {

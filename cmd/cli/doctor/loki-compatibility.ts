@@ -9,7 +9,7 @@ import {
 import type { Config } from "../../../core/config/config.ts";
 import { hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { isBolt, type Schema } from "../../../core/model/schema.ts";
-import { sharesRings } from "../../server/cluster/rings.ts";
+import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { UsageError } from "../../terminal/flags.ts";
 import { failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";

@@ -9,9 +9,8 @@ import { rolesOf, splitTargets } from "../../../core/config/targets.ts";
 import { hasAuthentication, hasClusterSecret } from "../../../core/config/validate-auth.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { RING_KEYS, type RingName } from "../../../core/ports/ring.ts";
-import { findRingBackend } from "../../../core/server/settings/ring-settings.ts";
+import { findRingBackend, sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { formatHostPort } from "../cluster/member-address.ts";
-import { sharesRings } from "../cluster/rings.ts";
 import { gossipBindHosts, includesPeer, resolveSeeds } from "../cluster/seeds.ts";
 import { closesPortsWhileAlone, hasGossipMtls, hasGrpcMtls } from "./cluster-auth.ts";
 

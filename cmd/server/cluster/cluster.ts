@@ -7,18 +7,21 @@
  */
 
 import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
-import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
-import type { Config } from "../../../core/config/config.ts";
 import type { Role } from "../../../core/config/targets.ts";
-import { Bug } from "../../../core/model/errors.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
-import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
+import type { RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import type { Route } from "../../../core/server/http/route.ts";
+import type { ClusterAccess, Rings } from "../../../core/server/roles/rings.ts";
+import {
+  createIngesterPool,
+  createRings,
+  STANDALONE_DIALER,
+} from "../../../core/server/roles/rings.ts";
 import { memberlistRoutes } from "../../../core/server/routes/memberlist-routes.ts";
 import { usesSchedulerRing } from "../../../core/server/settings/queue-config.ts";
-import { isSelfContained } from "../../../core/server/settings/ring-settings.ts";
+import { isSelfContained, sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { closesPortsWhileAlone, getClusterAuth } from "../auth/cluster-auth.ts";
@@ -26,14 +29,12 @@ import { memberPortsWarning } from "../auth/open-ports.ts";
 import type { AppSettings } from "../config.ts";
 import type { Gossip } from "./gossip.ts";
 import { createGrpcDialer, serveGrpc } from "./grpc.ts";
+import { resolveIdentity } from "./member-address.ts";
 import { PeerHistory } from "./peer-history.ts";
 import type { RingStores } from "./ring-stores.ts";
-import { openRings, type Rings, sharesRings } from "./rings.ts";
+import { openTokensFile } from "./tokens-file.ts";
 
-export interface Cluster {
-  readonly rings: Rings;
-  /** The pool of gRPC connections to ingesters and pattern ingesters. */
-  readonly peers: PeerPool;
+export interface Cluster extends ClusterAccess {
   /** The HTTP routes of the memberlist status page. Empty without gossip. */
   readonly routes: readonly Route[];
   /** Starts the gRPC server. Returns undefined if no other process would call it. */
@@ -47,12 +48,6 @@ interface ClusterDeps {
   readonly roles: readonly Role[];
   readonly signal: AbortSignal;
 }
-
-const STANDALONE_DIALER: RpcDialer = {
-  connect: (address) => {
-    throw new Bug(`a standalone process dialed ${address}`);
-  },
-};
 
 /**
  * Opens the ring stores, joins the rings of this process's roles and starts the connection pool.
@@ -77,7 +72,15 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     stores = await openRingStores(config, { ...deps, peersFound }, mayStartAlone);
   }
   const gossip = stores?.gossip;
-  const rings = openRings(config, stores?.store, logger, history);
+  const rings = createRings(
+    { ...runtime, config, logger },
+    {
+      shared: stores?.store,
+      history,
+      identify: (self) => resolveIdentity(self, config.number("server.grpc_listen_port")),
+      openTokensFile: (path) => openTokensFile(path, logger),
+    },
+  );
   history?.watch(
     rings.ring("ingester"),
     rings.lifecycler("ingester").id,
@@ -95,7 +98,10 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   // its ring separately, after the WAL replay.
   const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
   await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
-  const peers = await createIngesterPool(config, rings);
+  const dialer = rings.isShared
+    ? await createGrpcDialer(config, "ingester_client.grpc_client_config")
+    : STANDALONE_DIALER;
+  const peers = createIngesterPool({ ...runtime, config }, rings, dialer);
   // The connections have their own signal because in-flight requests need them during shutdown.
   const shutdown = new AbortController();
   void peers.run(shutdown.signal);
@@ -114,29 +120,6 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
       await stores?.close();
     },
   };
-}
-
-/** Creates the pool of connections to the ingesters and pattern ingesters in the rings. */
-async function createIngesterPool(config: Config, rings: Rings): Promise<PeerPool> {
-  const peerRings: RingName[] = config.bool("pattern_ingester.enabled")
-    ? ["ingester", "pattern-ingester"]
-    : ["ingester"];
-  const addresses = () =>
-    peerRings.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
-  // Read each ring once now. With Consul or etcd, the first read only starts the watch and returns
-  // an empty ring.
-  for (const name of peerRings) rings.members(name);
-  return new PeerPool({
-    dialer: rings.isShared
-      ? await createGrpcDialer(config, "ingester_client.grpc_client_config")
-      : STANDALONE_DIALER,
-    clock: runtime.clock,
-    checkIntervalMs: config.bool("ingester_client.pool_config.health_check_ingesters")
-      ? config.ms("ingester_client.pool_config.client_cleanup_period")
-      : 0,
-    checkTimeoutMs: config.ms("ingester_client.pool_config.remote_timeout"),
-    getActiveAddresses: () => new Set(addresses()),
-  });
 }
 
 /**

@@ -19,13 +19,14 @@ import { textResponse } from "../../../core/server/http/errors.ts";
 import { createGateway, type ProxyHandler, URL_KEYS } from "../../../core/server/http/gateway.ts";
 import { createGatewayAuth, gatewayAccess } from "../../../core/server/http/gateway-auth.ts";
 import { normalizeRequestPath } from "../../../core/server/http/router.ts";
+import { chooseBudgetBytes, createMemoryBudget } from "../../../core/server/roles/memory.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { openWebSocket, unlimitedFetch } from "../../platform/network.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { App } from "../app.ts";
 import { prepareHttpListener } from "../auth/http-listener.ts";
 import type { AppSettings } from "../config.ts";
-import { createMemoryBudget, watchMemory } from "../memory-budget.ts";
+import { watchMemory } from "../memory-budget.ts";
 import { MAX_TAIL_BACKLOG_BYTES, TAIL_TOO_SLOW } from "../query/tail-proxy.ts";
 import { openMetrics } from "../telemetry/metrics.ts";
 import { openLogger } from "../telemetry/server-logger.ts";
@@ -54,7 +55,11 @@ export async function startGateway(settings: AppSettings): Promise<App> {
   const authenticate = createGatewayAuth(listener.authMiddleware, settings.http);
   const auditLog = createAuditLog(logger, settings.http);
   // The gateway needs the guarantees of both roles, so that neither pushes nor queries starve.
-  const memory = createMemoryBudget(config, ["distributor", "querier"], memoryLimit());
+  const memory = createMemoryBudget(
+    config,
+    ["distributor", "querier"],
+    chooseBudgetBytes(memoryLimit()),
+  );
   watchMemory(memory, signal);
   const gateway = createGateway({
     getUpstreamUrl: (role) => config.text(URL_KEYS[role]).replace(/\/$/, ""),

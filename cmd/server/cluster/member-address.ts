@@ -1,7 +1,8 @@
 /** Chooses the default addresses that a cluster member advertises and listens on. */
 
 import { createServer } from "node:net";
-import { networkInterfaces } from "node:os";
+import { hostname, networkInterfaces } from "node:os";
+import type { SelfConfig } from "../../../core/server/settings/ring-settings.ts";
 
 /**
  * Returns the address of the first existing interface of `interfaceNames` (by default eth0 and en0), else
@@ -43,4 +44,16 @@ export function detectWildcardHost(): Promise<string> {
     probe.once("error", () => resolve("0.0.0.0"));
     probe.listen({ host: "::", port: 0 }, () => probe.close(() => resolve("::")));
   });
+}
+
+/** Fills in the parts of a ring identity that the configuration leaves open. */
+export function resolveIdentity(
+  { id, host, port, zone, interfaces }: SelfConfig,
+  grpcPort: number,
+) {
+  return {
+    id: id || hostname(),
+    address: formatHostPort(host || findInterfaceAddress(interfaces), port || grpcPort),
+    zone,
+  };
 }

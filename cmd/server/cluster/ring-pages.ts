@@ -8,8 +8,8 @@ import { removeMembers } from "../../../core/cluster/ring/lifecycler.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RingView, Services } from "../../../core/server/http/services.ts";
+import type { Rings } from "../../../core/server/roles/rings.ts";
 import { runtime } from "../../platform/runtime.ts";
-import type { Rings } from "./rings.ts";
 
 const PAGE_PATHS: Readonly<Record<RingName, string>> = {
   ingester: "/ring",

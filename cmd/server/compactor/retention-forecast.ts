@@ -3,13 +3,13 @@
  * deleting anything. The web UI shows the forecast on its storage screen.
  */
 import type { Route } from "../../../core/server/http/route.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { retentionRoutes } from "../../../core/server/routes/retention-routes.ts";
 import { compactorSettings } from "../../../core/server/settings/compactor-settings.ts";
 import { createRetentionForecast } from "../../../core/storage/compactor/retention-forecast.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { AppSettings } from "../config.ts";
-import { listIndexLocations } from "./compactor.ts";
 
 export function createRetentionForecastRoutes(
   { loaded: { config }, schema, limits, http }: AppSettings,

@@ -12,8 +12,6 @@ import {
   syncNewFolders,
   wrapDiskErrors,
 } from "../../../adapters/disk/files.ts";
-import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
-import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { ShutdownMarker } from "../../../core/server/http/services.ts";
 
@@ -53,34 +51,4 @@ export function openShutdownMarker(folder: string, meter: Meter): ShutdownMarker
     set: () => wrapDiskErrors(path, write()).then(() => updateGauge(true)),
     clear: () => wrapDiskErrors(path, remove()).then(() => updateGauge(false)),
   };
-}
-
-/** Stops the ingester, and removes the marker only if this call flushed. */
-export async function stopAndClearMarker(
-  lifecycle: IngesterLifecycle,
-  options: {
-    readonly flush: boolean;
-    readonly marker: ShutdownMarker | undefined;
-    readonly logger: Logger;
-  },
-): Promise<void> {
-  const { flush, marker, logger } = options;
-  const initiatesStop = !["stopping", "stopped"].includes(lifecycle.phase.name);
-  await lifecycle.stop({ flush });
-  if (!initiatesStop || !flush) return;
-  await marker
-    ?.clear()
-    .catch((error) => logger.log("error", "failed to remove the shutdown marker", { err: error }));
-}
-
-/** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
-export async function isShutdownMarkerSet(
-  marker: ShutdownMarker | undefined,
-  logger: Logger,
-): Promise<boolean> {
-  if (marker === undefined) return false;
-  return await marker.isSet().catch((error) => {
-    logger.log("error", "failed to read the shutdown marker", { err: error });
-    return false;
-  });
 }

@@ -4,14 +4,16 @@
  */
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
-import { startCompactor } from "../compactor/compactor.ts";
-import { createServerFlushBarrier } from "../compactor/flush-barrier.ts";
-import type { LocalIngester } from "../ingest/ingester.ts";
+import { createCompactorRole } from "../../../core/server/roles/compactor.ts";
+import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { createLeaseHolderId } from "../compactor/compactor.ts";
+import { createCompactorCodecs } from "../compactor/compression-offload.ts";
+import { listAppliedDeletes } from "../compactor/deletes.ts";
 import type { ModuleContext } from "./context.ts";
 
 export function compactorModule(
   context: ModuleContext,
-  ingester: LocalIngester | undefined,
+  ingester: IngesterRole | undefined,
 ): Module {
   const { settings, hasRole, cluster, deletes, telemetry } = context;
   const { buckets } = context.store;
@@ -20,22 +22,18 @@ export function compactorModule(
     name: "compactor",
     needs: ["grpc", "deletes", hasRole("ingester") ? "ingester" : "store"],
     open: () => {
-      const { rings } = cluster.instance;
-      // The barrier delays each delete request until the ingesters have flushed its lines.
-      const barrier = createServerFlushBarrier(settings, cluster.instance, ingester, logger);
-      return startCompactor(settings, {
-        rings,
+      const compactor = createCompactorRole(context.shared, {
+        ...cluster.instance,
+        ingester,
         buckets,
-        barrier: (...args) => {
-          // The ingester keeps serving flushed chunks for a while, so queries must know of a
-          // request before it counts as processed.
-          deletes.instance.invalidateFilters?.();
-          return barrier(...args);
-        },
-        memory: context.memory.holder("compactor"),
         requests: deletes.instance.requests,
-        ...telemetry,
+        appliedDeletes: () => listAppliedDeletes(settings, logger),
+        invalidateFilters: () => deletes.instance.invalidateFilters?.(),
+        recompressionCodecs: createCompactorCodecs(context.shared.codecs),
+        holder: createLeaseHolderId(settings.instanceId),
       });
+      compactor.start();
+      return compactor;
     },
     close: (instance) => instance.stop(),
   });

@@ -5,23 +5,21 @@
  * A module is a named part of the server. It starts after those it needs, and stops before them.
  */
 
+import { hostname } from "node:os";
 import type { Role } from "../../../core/config/targets.ts";
-import type { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
-import type { QueryMemory } from "../../../core/query/engine/runtime/query-memory.ts";
-import {
-  createPartialResultRegion,
-  type PartialResultRegion,
-} from "../../../core/query/engine/scan/partial-results.ts";
 import {
   defineModule,
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
+import type { RoleContext } from "../../../core/server/roles/context.ts";
+import { createRoleContext } from "../../../core/server/roles/context.ts";
+import { chooseBudgetBytes } from "../../../core/server/roles/memory.ts";
 import { runLimitsReloadLoop } from "../../../core/server/settings/reload-limits.ts";
 import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { StoreCallTracker } from "../../../core/storage/store/objects/shutdown-timeout.ts";
-import { memoryLimit } from "../../platform/memory.ts";
+import { memoryLimit, processMemory } from "../../platform/memory.ts";
 import { meteredBucket } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { wrapStores } from "../../stores/store-config.ts";
@@ -31,10 +29,7 @@ import { type Deletes, openDeletes } from "../compactor/deletes.ts";
 import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
 import { writeDefaultsMarker } from "../defaults-marker.ts";
-import { instanceName } from "../ingest/ingester.ts";
-import { createMemoryBudget } from "../memory-budget.ts";
 import { PatternDetection } from "../query/patterns.ts";
-import { createQueryMemory } from "../query/query-memory.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 import { makeChunkFolder } from "../storage/chunk-folder.ts";
 import { ServerStorage } from "../storage/server-storage.ts";
@@ -52,10 +47,8 @@ export interface ModuleContext {
   readonly roles: readonly Role[];
   readonly hasRole: (role: Role) => boolean;
   readonly telemetry: { readonly logger: LineLogger; readonly meter: Metrics };
-  readonly memory: MemoryBudget;
-  readonly queryBudget: QueryMemory;
-  /** The cache of intermediate results that later queries can reuse. */
-  readonly partialResults: PartialResultRegion;
+  /** What the factories of all roles take. */
+  readonly shared: RoleContext;
   /** Undefined unless `pattern_ingester.enabled` is set. */
   readonly patterns: PatternDetection | undefined;
   /** A module may use `cluster.instance` only if it declares a dependency on "ring". */
@@ -76,27 +69,27 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   if (settings.isNewFolder) await writeDefaultsMarker(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
-  const memory = createMemoryBudget(config, roles, memoryLimit());
-  metrics.onPrint((meter) => memory.report(meter));
-  getMemoryCache(config).reserveFrom(memory);
-
   const telemetry = { logger, meter: metrics };
+  const shared = createRoleContext(
+    {
+      config,
+      roles,
+      schema,
+      limits,
+      isSet: loaded.isSet,
+      instanceName: settings.instanceId ?? hostname(),
+      ingesterSettings: settings.ingester,
+      budgetBytes: chooseBudgetBytes(memoryLimit()),
+    },
+    { ...runtime, ...telemetry, processMemory: processMemory(), cache: getMemoryCache(config) },
+  );
+  metrics.onPrint((meter) => shared.memory.report(meter));
+
   const calls = new StoreCallTracker({ clock, logger });
   const storage = wrapStores(settings.storage, {
     wrap: (objects) => calls.wrap(meteredBucket(objects, metrics)),
   });
-  // This name goes into the names of uploaded index files. The time makes it differ after a
-  // restart.
-  const uploader = `${instanceName(settings)}-${clock.now()}`;
-  const store = new ServerStorage({
-    config,
-    storage,
-    limits,
-    uploader,
-    roles,
-    memory,
-    ...telemetry,
-  });
+  const store = new ServerStorage({ ...shared, storage, limits });
   const cluster = defineModule({
     name: "ring",
     needs: [],
@@ -116,7 +109,6 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const patterns = config.bool("pattern_ingester.enabled")
     ? new PatternDetection(config, roles, () => cluster.instance)
     : undefined;
-  const queryBudget = createQueryMemory(config, memory, metrics);
   return {
     settings,
     storage,
@@ -125,9 +117,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
     roles,
     hasRole,
     telemetry,
-    memory,
-    queryBudget,
-    partialResults: createPartialResultRegion(getMemoryCache(config)),
+    shared,
     patterns,
     cluster,
     deletes,

@@ -5,24 +5,21 @@
 
 import type { Distributor } from "../../../core/ingest/distributor/distributor.ts";
 import type { InstanceModule, Module } from "../../../core/server/lifecycle/module.ts";
+import { createDistributorRole } from "../../../core/server/roles/distributor.ts";
+import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
 import type { Server } from "../http-server.ts";
-import { openDistributor } from "../ingest/distributor.ts";
-import type { LocalIngester } from "../ingest/ingester.ts";
 import type { ModuleContext } from "./context.ts";
 
 /** Creates the distributor for the HTTP push routes. The process must have joined its cluster. */
 export function createDistributor(
-  { settings, cluster, telemetry, memory }: ModuleContext,
-  localIngester: LocalIngester | undefined,
+  { settings, cluster, shared }: ModuleContext,
+  localIngester: IngesterRole | undefined,
   signal: AbortSignal,
 ): Distributor {
-  const { rings, peers } = cluster.instance;
-  return openDistributor(settings, {
+  return createDistributorRole(shared, {
+    ...cluster.instance,
     ingester: localIngester?.ingester,
-    rings,
-    peers,
-    memory: memory.holder("pushes"),
-    ...telemetry,
+    maxDecompressedBytes: settings.http.maxDecompressedPushBytes,
     signal,
   });
 }

@@ -3,22 +3,20 @@
  * queries from a frontend or scheduler.
  */
 
-import { Querier } from "../../../core/query/engine/querier.ts";
+import type { Querier } from "../../../core/query/engine/querier.ts";
 import {
   defineModule,
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
+import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { createQuerierRole } from "../../../core/server/roles/querier.ts";
 import { runWarmUpQueries, waitForLull } from "../../../core/server/routes/warm-up.ts";
-import { querierSources } from "../../../core/server/settings/querier-sources.ts";
 import { memoryLimit } from "../../platform/memory.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openIndexSource } from "../cluster/index-gateways.ts";
-import { createQuerySources, createTailSource } from "../cluster/ingester-rpc.ts";
 import type { Server } from "../http-server.ts";
-import type { LocalIngester } from "../ingest/ingester.ts";
 import { createWorkerModule } from "../query/query-queue.ts";
-import { readFetchBounds } from "../storage/server-storage.ts";
 import type { ModuleContext } from "./context.ts";
 
 /** The warm-up is delayed so that it does not slow the start, and skipped in small processes. */
@@ -27,14 +25,12 @@ const WARM_UP_MIN_MEMORY_BYTES = 512 << 20;
 
 export function querierModule(
   context: ModuleContext,
-  ingester: LocalIngester | undefined,
+  ingester: IngesterRole | undefined,
 ): InstanceModule<Querier> {
-  const { hasRole, cluster, deletes, queryBudget } = context;
+  const { hasRole, cluster, deletes } = context;
   const { buckets } = context.store;
   const { logger } = context.telemetry;
-  const { clock, search } = runtime;
   const settings = { ...context.settings, storage: context.storage };
-  const { config } = settings.loaded;
   return defineModule({
     name: "querier",
     needs: ["deletes", "ring"],
@@ -43,25 +39,12 @@ export function querierModule(
       const index = hasRole("index-gateway")
         ? buckets.source
         : await openIndexSource(settings, cluster.instance, { buckets, logger, signal });
-      const withinMs = config.ms("querier.query_ingesters_within");
-      const availableSources = createQuerySources(ingester, cluster.instance, {
+      const querier = createQuerierRole(context.shared, {
+        ...cluster.instance,
+        ingester,
         buckets,
         index,
-        withinMs,
-        maxQueryBytes: context.memory.holder("queries").maxBytes,
-        schema: settings.schema,
-      });
-      const querier = new Querier({
-        sources: querierSources(config, availableSources).map(deletes.instance.withoutDeletedLines),
-        schema: settings.schema,
-        follow: createTailSource(ingester, cluster.instance),
-        limits: settings.limits,
-        search,
-        clock,
-        workers: runtime.workers,
-        memory: queryBudget,
-        partialResults: context.partialResults,
-        fetch: readFetchBounds(config),
+        withoutDeletedLines: deletes.instance.withoutDeletedLines,
       });
       if (hasRole("querier") && memoryLimit() >= WARM_UP_MIN_MEMORY_BYTES)
         warmUp(querier, signal).catch((err) => logger.log("debug", "warm-up failed", { err }));

@@ -9,10 +9,10 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
-import { sharesRings } from "../cluster/rings.ts";
+import { createQueryMemory } from "../../../core/server/roles/memory.ts";
+import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import type { Server } from "../http-server.ts";
 import { type OpenedFrontend, openFrontend } from "../query/frontend.ts";
-import { createQueryMemory } from "../query/query-memory.ts";
 import type { ModuleContext } from "./context.ts";
 
 /**
@@ -36,7 +36,7 @@ export function frontendModule(
       return await openFrontend(settings, cluster.instance, {
         limits: settings.limits,
         querier: localQuerier,
-        queryMemory: createQueryMemory(config, context.memory, telemetry.meter, "frontend"),
+        queryMemory: createQueryMemory(context.shared, "frontend"),
         ...telemetry,
       });
     },

@@ -6,7 +6,6 @@
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import { serveCompactor } from "../../../core/server/grpc/compactor/compactor-service.ts";
-import { serveFlush } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { serveHttpOverGrpc } from "../../../core/server/grpc/http-service.ts";
 import { serveIndex } from "../../../core/server/grpc/index-gateway/index-gateway.ts";
 import type { Admin } from "../../../core/server/http/services.ts";
@@ -15,14 +14,13 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
+import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { createTenantLister } from "../../../core/server/roles/querier.ts";
+import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { ringsToJoin } from "../cluster/cluster.ts";
-import { createIngesterHandlers, createTenantLister } from "../cluster/ingester-rpc.ts";
 import { createRingPages } from "../cluster/ring-pages.ts";
-import { sharesRings } from "../cluster/rings.ts";
-import { createLocalFlusher } from "../compactor/flush-barrier.ts";
 import { createRetentionForecastRoutes } from "../compactor/retention-forecast.ts";
 import { type Server, type ServerDeps, startHttpServer } from "../http-server.ts";
-import type { LocalIngester } from "../ingest/ingester.ts";
 import { expireIdleEntries, watchMemory } from "../memory-budget.ts";
 import type { OpenedFrontend } from "../query/frontend.ts";
 import type { RulerService } from "../ruler/ruler.ts";
@@ -39,7 +37,7 @@ const GRPC_STOP_MS = 1000;
  * process runs that role.
  */
 interface ServedRoles {
-  readonly ingester: LocalIngester | undefined;
+  readonly ingester: IngesterRole | undefined;
   readonly querier: InstanceModule<Querier>;
   readonly frontend: InstanceModule<OpenedFrontend | undefined>;
   readonly scheduler: InstanceModule<{ handlers(): RpcHandlers }>;
@@ -86,7 +84,7 @@ export function httpModule(
       ...(hasRole("querier") || hasRole("compactor") ? ["deletes"] : []),
     ],
     open: (signal) => {
-      watchMemory(context.memory, signal);
+      watchMemory(context.shared.memory, signal);
       expireIdleEntries(getMemoryCache(context.settings.loaded.config), signal);
       const { rings, routes } = cluster.instance;
       const localQuerier = hasRole("querier") ? querier.instance : undefined;
@@ -105,9 +103,9 @@ export function httpModule(
           : undefined,
         querier: localQuerier,
         frontend: localFrontend?.service,
-        responseMemory: context.memory.holder(localFrontend ? "frontend" : "queries"),
+        responseMemory: context.shared.memory.holder(localFrontend ? "frontend" : "queries"),
         listTenants: localQuerier
-          ? createTenantLister(ingester, cluster.instance, buckets)
+          ? createTenantLister(context.shared, { ...cluster.instance, ingester, buckets })
           : localFrontend?.listTenants,
         deletes: hasRole("querier") || hasRole("compactor") ? deletes.instance : undefined,
         rings: createRingPages(config, rings),
@@ -130,7 +128,7 @@ export function grpcModule(
   { ingester, frontend, scheduler, rules }: ServedRoles,
   server: InstanceModule<Server>,
 ): Module {
-  const { settings, roles, hasRole, cluster, deletes, patterns, queryBudget } = context;
+  const { settings, roles, hasRole, cluster, deletes, patterns } = context;
   const { buckets } = context.store;
   const { config } = settings.loaded;
   const serves = (role: "query-scheduler" | "index-gateway") =>
@@ -141,14 +139,12 @@ export function grpcModule(
     open: () =>
       cluster.instance.serve({
         ...serveHttpOverGrpc(server.instance.handleRpc),
-        ...(ingester &&
-          createIngesterHandlers(ingester, settings, queryBudget, context.partialResults)),
+        ...ingester?.createHandlers(),
         ...(hasRole("query-frontend") && frontend.instance?.handlers),
         ...(serves("query-scheduler") && scheduler.instance.handlers()),
         ...(serves("index-gateway") && serveIndex(buckets.source, settings.schema)),
         ...(hasRole("compactor") &&
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
-        ...(ingester && serveFlush(createLocalFlusher(ingester))),
         ...patterns?.createHandlers(),
         ...(hasRole("ruler") && rules.instance.handlers),
       }),

@@ -27,9 +27,9 @@ import {
 } from "../../../core/ruler/settings.ts";
 import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
 import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
+import type { Rings } from "../../../core/server/roles/rings.ts";
 import { addressLookup } from "../../platform/address-lookup.ts";
 import { openPeerPool } from "../cluster/grpc.ts";
-import type { Rings } from "../cluster/rings.ts";
 import type { AppSettings } from "../config.ts";
 import type { RuleStorage } from "./rule-storage.ts";
 import { rulerNetwork } from "./ruler-network.ts";

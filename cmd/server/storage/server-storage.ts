@@ -7,40 +7,25 @@
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
-import type { Role } from "../../../core/config/targets.ts";
-import type { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
-import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
-import type { Meter } from "../../../core/ports/meter.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import { FETCH_BOUNDS, type FetchBounds } from "../../../core/query/engine/scan/prefetch.ts";
+import type { RoleContext } from "../../../core/server/roles/context.ts";
+import { createRoleBuckets, getIndexConfigBlock } from "../../../core/server/roles/store.ts";
 import type { TenantLimits } from "../../../core/server/settings/tenant-limits.ts";
 import { IndexCache } from "../../../core/storage/store/index/index-cache.ts";
-import type { IndexCacheSettings } from "../../../core/storage/store/index/index-files.ts";
 import { IndexSync, type PrefetchDays } from "../../../core/storage/store/index/index-sync.ts";
-import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
+import { LocalIndexFiles } from "../../../core/storage/store/index/local-index-files.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
-import { memoryLimit } from "../../platform/memory.ts";
+import { startSegmentBuild } from "../../platform/background.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { createServerBuckets } from "../../stores/open-buckets.ts";
-import { createServerSegmentSettings } from "../../stores/segment-settings.ts";
 import type { ConfiguredStore, PeriodStore } from "../../stores/store-config.ts";
-import { sharesRings } from "../cluster/rings.ts";
-import { getMemoryCache, withMemcached } from "./caches.ts";
-import { LocalIndexFiles } from "./local-index-files.ts";
+import { withMemcached } from "./caches.ts";
 
-export interface ServerStorageDeps {
-  readonly config: Config;
+export interface ServerStorageDeps extends RoleContext {
   readonly storage: ConfiguredStore;
   readonly limits: TenantLimits;
-  readonly logger: Logger;
-  readonly memory: MemoryBudget;
-  readonly meter: Meter;
-  /** The name that identifies this process in the names of uploaded index files. */
-  readonly uploader: string;
-  readonly roles: readonly Role[];
 }
 
 /** Roles that use the shared memcached caches. */
@@ -60,16 +45,16 @@ export class ServerStorage {
   readonly buckets: Buckets;
   readonly #syncs: readonly IndexSync[];
   readonly #deps: ServerStorageDeps;
-  readonly #localIndexFiles: LocalIndexFiles;
+  readonly localIndexFiles: LocalIndexFiles;
   /** How many recent days of each tenant's index are downloaded before any query needs them. */
   readonly #prefetchDays: PrefetchDays;
   readonly #shutdown = new AbortController();
   #backgroundTasks: Promise<unknown> = Promise.resolve();
 
   constructor(deps: ServerStorageDeps) {
-    const { config, storage, limits, logger, meter, uploader } = deps;
+    const { config, storage, limits, logger, meter } = deps;
     this.#deps = deps;
-    this.#localIndexFiles = new LocalIndexFiles(config, logger);
+    this.localIndexFiles = openLocalIndexFiles(config, logger);
 
     const indexConfigBlock = getIndexConfigBlock(storage.stores.at(-1)!);
     const resyncMs = config.ms(`${indexConfigBlock}.resync_interval`);
@@ -78,9 +63,6 @@ export class ServerStorage {
       forTenant: (tenant) => Math.max(days, limits.forTenant(tenant as Tenant).queryReadyIndexDays),
       max: () => Math.max(days, limits.maxQueryReadyIndexDays),
     };
-    const indexCacheSettings = storage.stores.map((store) =>
-      this.#createIndexCacheSettings(store, resyncMs),
-    );
     storage.setTelemetry({ meter, logger });
     const cacheDeps = {
       logger,
@@ -89,61 +71,42 @@ export class ServerStorage {
       compacts: deps.roles.includes("compactor"),
     };
     const isCached = deps.roles.some((role) => CACHING_ROLES.includes(role));
-    this.buckets = createServerBuckets(
-      isCached ? withMemcached(config, storage, cacheDeps) : storage,
-      {
-        limits,
-        logger,
-        meter,
-        uploader,
-        indexCaches: indexCacheSettings,
-        segments: createServerSegmentSettings(
-          config,
-          storage.stores.length,
-          deps.memory.holder("segment_builds"),
-        ),
-        memory: getMemoryCache(config),
-        cacheBytes: chunkCacheBytes(config, storage) / storage.stores.length,
-        failFast: true,
-      },
-    );
+    const cached = isCached ? withMemcached(config, storage, cacheDeps) : storage;
+    const stores = cached.stores.map((store) => ({
+      ...store,
+      indexCache: this.#openIndexCache(store),
+    }));
+    this.buckets = createRoleBuckets(deps, {
+      stores,
+      schema: storage.schema,
+      unsupportedPeriods: storage.unsupportedPeriods,
+      localIndexFiles: this.localIndexFiles,
+      startBuild: startSegmentBuild,
+    });
     this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
-      const { cache } = indexCacheSettings[index]!;
+      const cache = stores[index]!.indexCache;
       if (cache === undefined) return [];
       const deps = { files, cache, clock: runtime.clock, logger, meter };
       return [new IndexSync({ ...deps, resyncMs, ready: this.#prefetchDays })];
     });
   }
 
-  #createIndexCacheSettings(store: PeriodStore, resyncMs: number): IndexCacheSettings {
-    const { config, storage, roles, logger } = this.#deps;
-    // A clustered ingester keeps local copies of its index uploads, so that it still knows its
-    // recently flushed chunks after a restart.
-    const keepsCopies = roles.includes("ingester") && sharesRings(config);
+  #openIndexCache(store: PeriodStore): IndexCache | undefined {
+    const { config, storage, clock, logger } = this.#deps;
     const location = config.text(`${getIndexConfigBlock(store)}.cache_location`);
     const folder = openIndexCacheFolder(location, store, storage);
     const ttlMs = config.ms(`${getIndexConfigBlock(store)}.cache_ttl`);
-    return {
-      ...(keepsCopies && {
-        onUpload: this.#localIndexFiles.saveLocalCopy.bind(this.#localIndexFiles),
-      }),
-      listingMs: Math.min(LISTING_MS, resyncMs),
-      readersBytes:
-        config.bytes("storage_config.tsdb_shipper.open_files_bytes") / storage.stores.length,
-      ...(folder && {
-        cache: new IndexCache({ folder, clock: runtime.clock, logger, ttlMs }),
-      }),
-    };
+    return folder && new IndexCache({ folder, clock, logger, ttlMs });
   }
 
   /** Downloads the index of the recent days, then keeps syncing in the background. */
   async start(): Promise<void> {
-    await this.#localIndexFiles.uploadLeftovers(this.buckets);
+    await this.localIndexFiles.uploadLeftovers(this.buckets);
     if (this.#prefetchDays.max() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#shutdown;
     const loops = this.#syncs.map((sync) => sync.run(signal));
     if (this.#deps.roles.includes("ingester"))
-      loops.push(this.#localIndexFiles.runExpiryLoop(signal));
+      loops.push(this.localIndexFiles.runExpiryLoop(signal));
     this.#backgroundTasks = Promise.all(loops);
   }
 
@@ -155,18 +118,6 @@ export class ServerStorage {
     this.#shutdown.abort();
     await this.#backgroundTasks;
   }
-}
-
-/**
- * Returns how many bytes and concurrent reads (`spans`) one query may have in flight. Concurrency
- * is capped, because a low value suffices for any store and keeps cancellation fast.
- */
-export function readFetchBounds(config: Config): FetchBounds {
-  const parallel = config.number("storage_config.max_parallel_get_chunk");
-  return {
-    bytes: config.bytes("storage_config.max_bytes_in_flight"),
-    spans: Math.max(1, Math.min(FETCH_BOUNDS.spans, parallel)),
-  };
 }
 
 /**
@@ -189,21 +140,15 @@ function openIndexCacheFolder(
   return prefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
 }
 
-/**
- * Returns the chunk cache size. The default is reduced if memory is scarce, or if chunks are on
- * local disk, where the OS page cache already holds them.
- */
-function chunkCacheBytes(config: Config, { stores }: ConfiguredStore): number {
-  const key = "storage_config.chunk_cache_bytes";
-  const bytes = config.bytes(key);
-  if (!config.isDefault(key)) return bytes;
-  const isLocal = stores.every(({ form }) => form === "filesystem");
-  return Math.min(isLocal ? bytes / 4 : bytes, memoryLimit() / 16);
-}
-
-/** Returns the path of the configuration block for the index type of a store. */
-function getIndexConfigBlock(store: PeriodStore): string {
-  const periods = [...(store.periods ?? [])];
-  const isBoltOnly = periods.length > 0 && periods.every(isBolt);
-  return `storage_config.${isBoltOnly ? "boltdb_shipper" : "tsdb_shipper"}`;
+export function openLocalIndexFiles(config: Config, logger: Logger): LocalIndexFiles {
+  const open = (shipper: string) => {
+    const path = config.text(`storage_config.${shipper}.active_index_directory`);
+    return path === "" ? undefined : new DiskObjectStore(resolve(path));
+  };
+  return new LocalIndexFiles({
+    ...runtime,
+    logger,
+    tsdbFolder: open("tsdb_shipper"),
+    boltFolder: open("boltdb_shipper"),
+  });
 }

@@ -5,6 +5,7 @@
  * The list (`UploadedChunks`) is kept in memory. After a restart it is rebuilt from the copies of
  * the index files that `LocalIndexFiles` saved on the local disk, and then from the bucket itself.
  */
+
 import assert from "node:assert/strict";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -19,10 +20,11 @@ import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { SIM_SCHEMA } from "../../../core/sim/schema.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { Bucket } from "../../../core/storage/store/bucket.ts";
+import type { LocalIndexFiles } from "../../../core/storage/store/index/local-index-files.ts";
 import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { LocalIndexFiles } from "./local-index-files.ts";
+import { openLocalIndexFiles } from "./server-storage.ts";
 
 const ALL_CHUNKS = { tenant, matchers: [], from: 0n, through: 2n ** 62n };
 /** Index files are named after their uploader, which starts with the ingester's ID. */
@@ -58,7 +60,7 @@ async function createLocalIndexFiles(folder: string): Promise<LocalIndexFiles> {
     `-boltdb.shipper.active-index-directory=${join(folder, "boltdb")}`,
   ];
   const { config } = await loadConfig({ args, env: {}, readFile: async () => "{}" });
-  return new LocalIndexFiles(config, NOOP_LOGGER);
+  return openLocalIndexFiles(config, NOOP_LOGGER);
 }
 
 /** Creates an in-memory bucket that saves a local copy of every index file uploaded to it. */

@@ -1,5 +1,5 @@
 /**
- * Creates the server's metrics registry, and reports build, process, ring and local push metrics
+ * Creates the server's metrics registry, and reports build, process and ring metrics
  * under Loki's names.
  */
 import { readdirSync, readFileSync } from "node:fs";
@@ -8,10 +8,7 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle, IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
 import { updateMemoryGauges } from "../../../core/ingest/ingester/metrics.ts";
-import { BadRequest } from "../../../core/model/errors.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
-import type { Pusher } from "../../../core/ports/pusher.ts";
-import { toHttpError } from "../../../core/server/http/errors.ts";
 import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -78,65 +75,6 @@ function reportStandaloneRing(meter: Meter, { phase }: IngesterLifecycle): void 
     meter.gauge("cortex_ring_members", isCurrent ? 1 : 0, labels);
     meter.gauge("cortex_ring_oldest_member_timestamp", isCurrent ? now : 0, labels);
   }
-}
-
-/** Dashboards expect Loki's gRPC push method, so local pushes are reported under it. */
-const PUSH_METHOD = "/logproto.Pusher/Push";
-
-/** Counts pushes to the local ingester that bypass the ring. `RingPusher` counts its own. */
-export function withAppendCounters(pusher: Pusher, meter: Meter): Pusher {
-  const labels = { ingester: "self" };
-  // Adding 0 makes the series appear before the first push.
-  meter.count("loki_distributor_ingester_appends_total", 0, labels);
-  meter.count("loki_distributor_ingester_append_failures_total", 0, labels);
-  return {
-    ...(pusher.returnsRows && { returnsRows: true }),
-    async push(tenant, streams) {
-      meter.count("loki_distributor_ingester_appends_total", 1, labels);
-      try {
-        await pusher.push(tenant, streams);
-      } catch (error) {
-        // A client error is not an ingester failure.
-        if (!(error instanceof BadRequest)) {
-          meter.count("loki_distributor_ingester_append_failures_total", 1, labels);
-        }
-        throw error;
-      }
-    },
-  };
-}
-
-/** Times pushes to the local ingester, and records them in the same metrics as remote pushes. */
-export function withPushDurations(pusher: Pusher, meter: Meter): Pusher {
-  return {
-    ...(pusher.returnsRows && { returnsRows: true }),
-    async push(tenant, streams) {
-      const startMs = runtime.clock.ticksMs();
-      let status = 200;
-      try {
-        await pusher.push(tenant, streams);
-      } catch (error) {
-        status = toHttpError(error).status;
-        throw error;
-      } finally {
-        observePush(meter, { status, seconds: (runtime.clock.ticksMs() - startMs) / 1000 });
-      }
-    },
-  };
-}
-
-/** Records both the client-side and the server-side duration. */
-function observePush(meter: Meter, { status, seconds }: { status: number; seconds: number }): void {
-  meter.observe("loki_ingester_client_request_duration_seconds", seconds, {
-    operation: PUSH_METHOD,
-    status_code: `${Math.floor(status / 100)}xx`,
-  });
-  meter.observe("loki_request_duration_seconds", seconds, {
-    method: "gRPC",
-    route: PUSH_METHOD,
-    status_code: status === 200 ? "success" : String(status),
-    ws: "false",
-  });
 }
 
 const STARTED_SECONDS = Date.now() / 1000 - process.uptime();

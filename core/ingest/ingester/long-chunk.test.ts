@@ -9,6 +9,7 @@ import { nsToMs } from "../../model/time.ts";
 
 test("lines years apart stay queryable and create few index tables", async () => {
   const server = await new InMemoryServer({
+    indexSegments: false,
     limits: { rejectOldSamples: false, maxQueryLengthMs: 0 },
   }).start();
   const startS = nsToMs(START) / 1000;

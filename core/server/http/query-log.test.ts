@@ -16,7 +16,10 @@ async function setup() {
       if (message === "query") logged.push({ level, ...fields });
     },
   };
-  const server = await new InMemoryServer({ serviceOverrides: { logger, metrics } }).start();
+  const server = await new InMemoryServer({
+    indexSegments: false,
+    serviceOverrides: { logger, metrics },
+  }).start();
   await server.push({ app: "x" }, [
     [1, "one"],
     [2, "two"],

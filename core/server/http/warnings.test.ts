@@ -19,7 +19,10 @@ async function setup(
   corrupt: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
 ): Promise<{ server: InMemoryServer; damagedKey: string }> {
-  const server = await new InMemoryServer({ limits: { volumeEnabled: true } }).start();
+  const server = await new InMemoryServer({
+    indexSegments: false,
+    limits: { volumeEnabled: true },
+  }).start();
   for (const app of ["a", "b"]) {
     const createLine = (second: number) => [second, `${app} ${second}`] as const;
     await server.push(

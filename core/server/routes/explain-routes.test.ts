@@ -13,7 +13,7 @@ const QUERY_TIME = String(START + 100n * 10n ** 9n);
  * an error, and `n` is the line's second.
  */
 async function setup({ flushed }: { flushed: boolean }): Promise<InMemoryServer> {
-  const server = await new InMemoryServer().start();
+  const server = await new InMemoryServer({ indexSegments: false }).start();
   for (const app of ["a", "b"]) {
     const lines = Array.from(
       { length: 100 },

@@ -213,7 +213,8 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
   for await (const { key } of server.objects.list("")) {
     const parts = key.split("/");
     assert.ok(!parts.includes("..") && !parts.includes(".") && !parts.includes(""), key);
-    folders.add(parts[0]!);
+    // Index segments are under `lokits/<kind>/<tenant>/`.
+    folders.add(parts[parts[0] === "lokits" ? 2 : 0]!);
   }
   for (const folder of folders) {
     assert.ok(["index", "attacker", VICTIM, ...accepted].includes(folder), folder);

@@ -1,7 +1,11 @@
 /** Reads the settings of a compaction pass from the `compactor` block. */
 
 import type { Config } from "../../config/config.ts";
+import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { ChunkMergeSettings } from "../../storage/compactor/merge-chunks.ts";
 import type { PassOptions } from "../../storage/compactor/pass.ts";
+import type { RecompressSettings } from "../../storage/compactor/recompress.ts";
 
 export type CompactorSettings = Pick<
   PassOptions,
@@ -34,5 +38,22 @@ export function compactorSettings(config: Config): CompactorSettings {
       cancelPeriodMs: ms("delete_request_cancel_period"),
       batchSize: Math.max(1, number("delete_batch_size")),
     },
+  };
+}
+
+export interface RewriteSettings {
+  readonly chunkMerge: ChunkMergeSettings;
+  readonly recompression: RecompressSettings;
+}
+
+/** Reads the settings for merging small chunks and for recompressing old ones. */
+export function readRewriteSettings(config: Config, recompressionCodecs: Codecs): RewriteSettings {
+  return {
+    chunkMerge: {
+      afterMs: config.ms("compactor.join_after"),
+      blockSize: config.number("ingester.chunk_block_size"),
+      targetSize: config.number("ingester.chunk_target_size") || DEFAULT_INGESTER.chunkTargetSize,
+    },
+    recompression: { afterMs: config.ms("compactor.pack_after"), codecs: recompressionCodecs },
   };
 }

@@ -233,3 +233,11 @@ function splitList(text: string): readonly string[] {
     .map((item) => item.trim())
     .filter((item) => item !== "");
 }
+
+/**
+ * Whether the ingester ring is stored in memberlist, Consul or etcd, so that other processes can
+ * join it.
+ */
+export function sharesRings(config: Config): boolean {
+  return findRingBackend(config, "ingester") !== undefined;
+}

@@ -23,7 +23,7 @@ const FLIPS = rounds(1000);
 
 /** Stores three streams, each with its own index file. */
 async function setUp(): Promise<MemoryObjectStore> {
-  const server = await new InMemoryServer().start();
+  const server = await new InMemoryServer({ indexSegments: false }).start();
   for (let app = 0; app < 3; app++) {
     const lines = Array.from({ length: 20 }, (_, row) => {
       const line = `${app} status=${200 + row} path=/some/where/${row % 5}`;

@@ -10,6 +10,7 @@
 import { MemoryCache } from "../../lib/cache/cache.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { assert } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import {
   DAY_MS,
@@ -110,6 +111,9 @@ export class Bucket implements ChunkSink {
   constructor(options: BucketOptions) {
     const { objects, codecs, clock, logger, limits, schema, form, cacheBytes } = options;
     const { meter = NOOP_METER, memory = new MemoryCache() } = options;
+    // Periods are compared by identity. With those of another schema, no chunk would be stored.
+    for (const period of options.periods ?? [])
+      assert(schema?.includes(period) ?? true, "a store has a period of another schema");
     this.#options = options;
     this.schema = schema;
     this.objects = objects;

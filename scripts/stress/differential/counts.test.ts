@@ -57,7 +57,7 @@ const FINAL_STAGES = [
 ];
 
 test("the counting routes agree with the returned lines for random pipelines", async () => {
-  const server = await new InMemoryServer({ indexSegments: true }).start();
+  const server = await new InMemoryServer().start();
   await server.push(
     { app: "x" },
     LINES.map((line, second) => [second, line]),

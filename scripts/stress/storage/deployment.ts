@@ -1,62 +1,42 @@
-/**
- * Builds the servers and the `compact` command for the storage simulation, by wiring production
- * components together as cmd/server does.
- */
-import { listIndexLocations } from "../../../cmd/server/compactor/compactor.ts";
-import {
-  createLocalFlusher,
-  findRequestsMatchingWal,
-  flushDelayMs,
-} from "../../../cmd/server/compactor/flush-barrier.ts";
-import { startAndResubmitDeletes } from "../../../cmd/server/compactor/missed-deletes.ts";
+/** The servers and the `compact` command of the storage simulation. */
+
+import { findRequestsMatchingWal } from "../../../cmd/server/compactor/flush-barrier.ts";
 import { MemoryRingStore } from "../../../core/cluster/ring/memory-store.ts";
-import { DEFAULT_RING, StoredRing } from "../../../core/cluster/ring/ring.ts";
-import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
-import { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
-import { ReplayedSource } from "../../../core/ingest/ingester/replayed-source.ts";
-import { DEFAULT_INGESTER, type IngesterSettings } from "../../../core/ingest/ingester/settings.ts";
-import { IngesterSource } from "../../../core/ingest/ingester/source.ts";
+import { Config } from "../../../core/config/config.ts";
+import type { Value } from "../../../core/config/value.ts";
+import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
+import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
-import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
 import type { Limits } from "../../../core/model/limits.ts";
-import { ENCODINGS } from "../../../core/ports/codecs.ts";
-import type { LogSource } from "../../../core/ports/log-source.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
-import type { RingMembers } from "../../../core/ports/ring.ts";
+import { inlineWorkers } from "../../../core/ports/workers.ts";
+import { runTask } from "../../../core/query/engine/exchange/run-task.ts";
+import type { TaskWorkers } from "../../../core/query/engine/exchange/tasks.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
-import { IngestersSource } from "../../../core/query/remote/ingesters-source.ts";
+import { createFlushBarrier } from "../../../core/server/grpc/compactor/flush-barrier.ts";
+import { flushDelayMs, listIndexLocations } from "../../../core/server/roles/compactor.ts";
+import { FeatureUsage } from "../../../core/server/roles/testing/feature-usage.ts";
+import { SimServer } from "../../../core/server/roles/testing/sim-server.ts";
 import {
-  createFlushBarrier,
-  createRemoteFlusher,
-  type FlushForDeletes,
-  serveFlush,
-} from "../../../core/server/grpc/compactor/flush-barrier.ts";
-import { serveIngester } from "../../../core/server/grpc/ingester-server/service.ts";
-import { SCHEMA_V13 } from "../../../core/server/grpc/testing/ingesters.ts";
+  compactorSettings,
+  readRewriteSettings,
+} from "../../../core/server/settings/compactor-settings.ts";
+import { readIngesterSettings } from "../../../core/server/settings/ingester-settings.ts";
 import { SimDisk } from "../../../core/sim/disk.ts";
 import { SimRpc } from "../../../core/sim/rpc.ts";
+import { SIM_SCHEMA } from "../../../core/sim/schema.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import type { FlushBarrier } from "../../../core/storage/compactor/delete-run.ts";
-import { type PassOptions, runPass } from "../../../core/storage/compactor/pass.ts";
+import { runPass } from "../../../core/storage/compactor/pass.ts";
+import { endLeaseReservations, withLease } from "../../../core/storage/compactor/service.ts";
 import {
-  Compactor,
-  endLeaseReservations,
-  withLease,
-} from "../../../core/storage/compactor/service.ts";
-import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
-import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
-import { FilteredSource } from "../../../core/storage/deletes/filtered-source.ts";
+  appliedRequests,
+  BucketDeleteRequests,
+} from "../../../core/storage/deletes/bucket-request-store.ts";
 import { Bucket } from "../../../core/storage/store/bucket.ts";
-import { withIngesterChunks } from "../../../core/storage/store/chunks/ingester-chunks.ts";
-import { LISTING_MS } from "../../../core/storage/store/index/listings.ts";
-import {
-  keepCopy,
-  restoreChunksFromCopies,
-} from "../../../core/storage/store/index/local-copies.ts";
-import { UploadedChunks } from "../../../core/storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
 import {
@@ -70,7 +50,7 @@ import {
 
 export const RETENTION_MS = 72 * HOUR_MS;
 export const PASS_INTERVAL_MS = 8 * MINUTE_MS;
-const CANCEL_PERIOD_MS = MINUTE_MS;
+const INGESTER_OVERRIDES = { indexUploadPeriodMs: 4 * MINUTE_MS };
 const MAX_DOWNTIME_MS = 90_000;
 const LIMITS: Limits = {
   ...DEFAULT_LIMITS,
@@ -101,6 +81,8 @@ export interface Setup {
   readonly recompressesChunks: boolean;
   /** Whether index segments are enabled. */
   readonly segments: boolean;
+  /** The capacity of each server's memory budget. */
+  readonly budgetBytes: number;
 }
 
 export interface Server {
@@ -120,48 +102,60 @@ interface RunningComponents {
   readonly requests: BucketDeleteRequests;
   readonly ingester: Ingester | undefined;
   readonly lifecycle: IngesterLifecycle | undefined;
-  readonly querier: Querier;
+  readonly querier: Querier | undefined;
+  readonly server: SimServer;
 }
 
-type Context = ReturnType<typeof openContext>;
+function createConfig(setup: Setup): Record<string, Value> {
+  const minutes = (count: number) => msToNs(count * MINUTE_MS);
+  return {
+    "storage_config.index_segments": setup.segments,
+    "ingester.chunk_idle_period": minutes(3),
+    "ingester.max_chunk_age": minutes(10),
+    "ingester.flush_check_period": minutes(1),
+    "ingester.chunk_block_size": 512,
+    "ingester.chunk_target_size": 4096,
+    "ingester.wal.checkpoint_duration": minutes(15),
+    // No replica may mask a lost line.
+    "ingester.lifecycler.ring.replication_factor": 1,
+    // Heartbeats and health checks would take most of a run's time.
+    "ingester.lifecycler.heartbeat_period": 0n,
+    "ingester.lifecycler.ring.heartbeat_timeout": 0n,
+    "ingester_client.pool_config.health_check_ingesters": false,
+    "compactor.compaction_interval": msToNs(PASS_INTERVAL_MS),
+    "compactor.retention_enabled": true,
+    // The delete delay is just above the documented minimum.
+    "compactor.retention_delete_delay": minutes(setup.topology === "cluster" ? 21 : 3),
+    "compactor.retention_delete_worker_count": 4,
+    "compactor.join_after": minutes(setup.mergesChunks ? 1 : 0),
+    "compactor.pack_after": minutes(setup.recompressesChunks ? 1 : 0),
+    "compactor.delete_request_cancel_period": minutes(1),
+    "compactor.delete_batch_size": 2,
+  };
+}
 
-/** Creates the dependencies that every simulated process needs. */
-function openContext(process: SimProcess, setup: Setup, server?: Server) {
+/** Opens the bucket as a command does, without a server's caches and background work. */
+function openCommandContext(process: SimProcess, setup: Setup) {
   const { clock, logger, name } = process;
   const id = `${name}-${clock.now()}`;
-  const sharedDeps = {
+  const deps = {
     clock,
     logger,
     search,
     objects: process.store(),
     codecs: CODECS,
-    schema: SCHEMA_V13,
+    schema: SIM_SCHEMA,
     limits: { forTenant: () => LIMITS },
     meter: NOOP_METER,
   };
-  const onUpload = async (table: string, file: string, stored: Uint8Array) => {
-    if (server === undefined || setup.topology !== "cluster") return;
-    const bytes = await CODECS.decompress(ENCODINGS.gzip, stored, { maxBytes: stored.length });
-    await keepCopy(server.indexCopies, `multitenant/${table}/${file}`, bytes, clock);
-  };
   const bucket = new Bucket({
-    ...sharedDeps,
+    ...deps,
     form: "plain",
     indexPrefix: INDEX_PREFIX,
     uploader: id,
-    keeping: { onUpload },
-    segments: {
-      enabled: setup.segments,
-      startBuild: () => startInlineBuild(CODECS),
-      inBackground: server !== undefined,
-    },
+    segments: { enabled: setup.segments, startBuild: () => startInlineBuild(CODECS) },
   });
-  return {
-    ...sharedDeps,
-    id,
-    buckets: new Buckets([bucket]),
-    requests: new BucketDeleteRequests(sharedDeps),
-  };
+  return { ...deps, id, buckets: new Buckets([bucket]), requests: new BucketDeleteRequests(deps) };
 }
 
 /** The simulated servers. They start on construction, and restart by themselves after a kill. */
@@ -169,14 +163,14 @@ export class Deployment {
   readonly servers: readonly Server[];
   /** The numbers of chunks that `lokits compact` has merged (joined) and recompressed (packed). */
   readonly counts = { joinedByCommand: 0, packedByCommand: 0 };
+  readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
   onReady: () => void = () => {};
   readonly #env: SimEnvironment;
   readonly #setup: Setup;
   readonly #isClustered: boolean;
   readonly #network: SimRpc;
-  readonly #ring: StoredRing;
-  readonly #settings: IngesterSettings;
+  readonly #ringStore = new MemoryRingStore();
   readonly #onError: (error: unknown) => void;
 
   /** `onError` is called when a server cannot start. */
@@ -196,18 +190,6 @@ export class Deployment {
         walWrittenMs: 0,
       };
     });
-    this.#ring = this.#staticRing();
-    this.#settings = {
-      ...DEFAULT_INGESTER,
-      chunkIdlePeriodMs: 3 * MINUTE_MS,
-      maxChunkAgeMs: 10 * MINUTE_MS,
-      flushCheckPeriodMs: MINUTE_MS,
-      indexUploadPeriodMs: 4 * MINUTE_MS,
-      // In a cluster, flushed chunks stay in memory until the other servers' cached listings have
-      // expired.
-      indexVisibilityDelayMs: this.#isClustered ? 2 * LISTING_MS + 10_000 : 0,
-      wal: { ...DEFAULT_INGESTER.wal, checkpointDurationMs: 15 * MINUTE_MS },
-    };
     for (const server of this.servers) this.#start(server).catch(onError);
   }
 
@@ -218,16 +200,37 @@ export class Deployment {
   /** Simulates one run of `lokits compact`. The promise never resolves if the process is killed. */
   async compact(): Promise<void> {
     const process = new SimProcess(this.#env, "compact");
-    const context = openContext(process, this.#setup);
+    const context = openCommandContext(process, this.#setup);
     // With a single server, a delete request waits while the WAL has lines that match it.
     const walBarrier: FlushBarrier = async (requests) => {
       const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
     };
+    const config = new Config([new Map(Object.entries(createConfig(this.#setup)))]);
     // In a cluster, the command has no ingesters to ask, so requests wait for the flush delay.
-    const barrier = this.#isClustered ? this.#createFlushBarrier(context, []) : walBarrier;
+    const delayBarrier = createFlushBarrier({
+      ...context,
+      ingesters: () => new Map(),
+      flushDelayMs: flushDelayMs({ ...readIngesterSettings(config), ...INGESTER_OVERRIDES }),
+    });
+    const barrier = this.#isClustered ? delayBarrier : walBarrier;
+    const { deletes, ...settings } = compactorSettings(config);
+    const { clock, logger, meter, codecs, schema, requests } = context;
     const options = {
-      ...this.#passOptions(context, barrier),
+      ...settings,
+      ...readRewriteSettings(config, CODECS),
+      clock,
+      logger,
+      meter,
+      codecs,
+      schema,
+      search,
+      holder: context.id,
+      random: this.#env.random,
+      locations: listIndexLocations(context.buckets),
+      tenantLimits: context.limits,
+      deletes: { requests, barrier, settings: deletes },
+      appliedDeletes: () => appliedRequests(requests),
       verifyAllIndexes: true,
       buildsSegments: true,
     };
@@ -245,48 +248,48 @@ export class Deployment {
    * requests, so it shows what is really stored.
    */
   createAuditor(): Querier {
-    const context = openContext(new SimProcess(this.#env, "auditor"), this.#setup);
-    return new Querier({ ...context, sources: [context.buckets.source] });
+    const context = openCommandContext(new SimProcess(this.#env, "auditor"), this.#setup);
+    const workers: TaskWorkers = inlineWorkers((task, signal) => runTask(task, context, signal));
+    return new Querier({ ...context, workers, sources: [context.buckets.source] });
   }
 
   async #start(server: Server): Promise<void> {
     const { name, roles } = server;
     const process = new SimProcess(this.#env, name, () => this.#restart(server));
-    const context = openContext(process, this.#setup, server);
-    const { clock, buckets, requests } = context;
-    const localIngester = roles.includes("ingester")
-      ? await this.#startIngester(server, process, context)
-      : undefined;
-    if (!process.isAlive) return;
-    const dialer = this.#network.dialer(name);
-    // An interval of 0 turns health checks off.
-    const peers = new PeerPool({ dialer, clock, checkIntervalMs: 0, checkTimeoutMs: 0 });
-    if (roles.includes("compactor")) {
-      const flushes = this.withRole("ingester").map(({ name: peer }): [string, FlushForDeletes] => {
-        const flushRemotely: FlushForDeletes = (...args) =>
-          createRemoteFlusher(peers.getPeer(peer))(...args);
-        return [peer, localIngester?.flush ?? flushRemotely];
-      });
-      new Compactor({
-        ...this.#passOptions(context, this.#createFlushBarrier(context, flushes)),
-        compactionIntervalMs: PASS_INTERVAL_MS,
-        retentionIntervalMs: 0,
-      }).start();
-    }
-    const active = new ActiveDeletes(context);
-    const sources = localIngester
-      ? [localIngester.source, buckets.source]
-      : this.#remoteSources(context, peers);
-    const querier = new Querier({
-      ...context,
-      sources: sources.map((source) => new FilteredSource(source, active)),
+    const { clock, logger } = process;
+    const started = new SimServer({
+      name,
+      roles,
+      clock,
+      logger,
+      config: createConfig(this.#setup),
+      ingester: INGESTER_OVERRIDES,
+      limits: { forTenant: () => LIMITS },
+      budgetBytes: this.#setup.budgetBytes,
+      random: this.#env.random,
+      codecs: CODECS,
+      meter: this.usage,
+      objects: process.store(),
+      walDisk: process.disk(server.disk, () => {
+        server.walWrittenMs = clock.nowMs();
+      }),
+      walWrittenMs: server.walWrittenMs,
+      indexFolder: server.indexCopies,
+      network: this.#isClustered
+        ? { rpc: this.#network, address: name, ringStore: this.#ringStore }
+        : undefined,
     });
+    this.usage.track(started.context);
+    await started.start();
+    if (!process.isAlive) return;
+    const { requests, querier, ingester } = started;
     server.running = {
       process,
       requests,
       querier,
-      ingester: localIngester?.ingester,
-      lifecycle: localIngester?.lifecycle,
+      server: started,
+      ingester: ingester?.ingester,
+      lifecycle: ingester?.lifecycle,
     };
     this.onReady();
   }
@@ -300,109 +303,6 @@ export class Deployment {
       server.disk.crash("process");
       this.#start(server).catch(this.#onError);
     });
-  }
-
-  async #startIngester(server: Server, process: SimProcess, context: Context) {
-    const { clock, logger, buckets, requests } = context;
-    const disk = process.disk(server.disk, () => {
-      server.walWrittenMs = clock.nowMs();
-    });
-    const ingester = new Ingester({ ...context, settings: this.#settings });
-    const uploaded = new UploadedChunks(buckets, context);
-    const lifecycle = new IngesterLifecycle(ingester, uploaded, disk);
-    const source = new ReplayedSource(new IngesterSource(ingester), lifecycle.replayed);
-    const flush = createLocalFlusher({ lifecycle, logger, patterns: undefined });
-    // After a restart, reload the list of recently uploaded chunks: from the local index copies
-    // and, in a cluster, from the bucket.
-    await restoreChunksFromCopies(server.indexCopies, uploaded, CODECS);
-    const recalled =
-      this.#isClustered && uploaded.recall(buckets, server.name).catch(logTo(logger));
-    await startAndResubmitDeletes({
-      lifecycle,
-      ingester,
-      openRequests: async () => requests,
-      writtenMs: server.walWrittenMs,
-      cancelPeriodMs: CANCEL_PERIOD_MS,
-      isClustered: this.#isClustered,
-      signal: new AbortController().signal,
-    });
-    if (recalled !== false) await waitAtMost({ clock, ms: 5000 }, recalled);
-    if (process.isAlive) {
-      this.#network.listen(server.name, {
-        ...serveIngester(ingester, { ...context, source, uploaded }, undefined),
-        ...serveFlush(flush),
-      });
-    }
-    return { ingester, lifecycle, source, flush };
-  }
-
-  #remoteSources({ clock, schema, buckets }: Context, peers: PeerPool): LogSource[] {
-    const ingesters = new IngestersSource({ ring: this.#ring, peers, clock, schema });
-    const names = ingesters.chunkNames.bind(ingesters);
-    return [ingesters, withIngesterChunks({ buckets, index: buckets.source, names })];
-  }
-
-  #createFlushBarrier(
-    { clock, logger }: Context,
-    flushes: [string, FlushForDeletes][],
-  ): FlushBarrier {
-    const delayMs = flushDelayMs({ ingester: this.#settings });
-    return createFlushBarrier({
-      ingesters: () => new Map(flushes),
-      flushDelayMs: delayMs,
-      clock,
-      logger,
-    });
-  }
-
-  #passOptions(context: Context, barrier: FlushBarrier): PassOptions & { holder: string } {
-    const { clock, logger, meter, codecs, schema, requests } = context;
-    const { mergesChunks, recompressesChunks } = this.#setup;
-    return {
-      clock,
-      logger,
-      meter,
-      codecs,
-      schema,
-      search,
-      holder: context.id,
-      random: this.#env.random,
-      locations: listIndexLocations(context.buckets),
-      tenantLimits: context.limits,
-      tableSelection: { skipLatestTables: 0, maxTables: 0, parallelism: 1 },
-      retention: { enabled: true, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
-      // The delete delay is just above the documented minimum.
-      sweepSettings: { delayMs: (this.#isClustered ? 21 : 3) * MINUTE_MS, workers: 4 },
-      chunkMerge: { afterMs: mergesChunks ? MINUTE_MS : 0, blockSize: 512, targetSize: 4096 },
-      recompression: { afterMs: recompressesChunks ? MINUTE_MS : 0, codecs },
-      deletes: { requests, barrier, settings: { cancelPeriodMs: CANCEL_PERIOD_MS, batchSize: 2 } },
-    };
-  }
-
-  /**
-   * Builds a fixed ring of the ingesters. The replication factor is 1, so that no replica can mask
-   * a lost line.
-   */
-  #staticRing(): StoredRing {
-    const members: RingMembers = new Map(
-      this.withRole("ingester").map(({ name }, token) => [
-        name,
-        {
-          id: name,
-          address: name,
-          zone: "",
-          state: "ACTIVE",
-          tokens: [token],
-          heartbeatSeconds: 1,
-          registeredSeconds: 1,
-        },
-      ]),
-    );
-    const store = new MemoryRingStore();
-    void store.update("ring", () => members);
-    // A timeout of 0 keeps the members healthy without heartbeats.
-    const settings = { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs: 0 };
-    return new StoredRing({ store, key: "ring", clock: this.#env.clock, settings });
   }
 }
 

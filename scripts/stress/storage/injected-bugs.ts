@@ -4,6 +4,7 @@
  */
 
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { patch } from "../../../core/server/roles/testing/patch.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
 import { ConsistentListingStore } from "../../../core/storage/compactor/consistent-listing.ts";
 import { Lease } from "../../../core/storage/compactor/lease.ts";
@@ -94,10 +95,4 @@ export async function detectsBug(
     for (const undo of undos) undo();
   }
   return (await runStorage(seed, { setup })).violations.length === 0;
-}
-
-function patch<T extends object>(prototype: T, methods: Partial<T> & ThisType<T>): () => void {
-  const original = Object.getOwnPropertyDescriptors(prototype);
-  Object.assign(prototype, methods);
-  return () => Object.defineProperties(prototype, original);
 }

@@ -8,6 +8,8 @@ import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
+import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
+import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
 import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
 import {
@@ -31,6 +33,9 @@ const STREAMS = [
   { app: "cold", ageMs: 36 * HOUR_MS },
   { app: "expiring", ageMs: RETENTION_MS - 15 * MINUTE_MS },
 ];
+const SMALL_BUDGET_BYTES = 2 << 20;
+/** The lines of one push of this size are spilled if a small budget is under pressure. */
+const LARGE_PUSH_BYTES = SMALL_BUDGET_BYTES / 8;
 const SELECTOR = '{app=~".+"}';
 const LINE_TEXT = /line\d+ user\d+;/g;
 
@@ -121,7 +126,8 @@ class StorageRun {
       topology: random.pick(["single", "cron", "cluster"] as const),
       mergesChunks: random.chance(0.7),
       recompressesChunks: random.chance(0.5),
-      segments: random.chance(0.2),
+      segments: random.chance(0.3),
+      budgetBytes: random.pick([SMALL_BUDGET_BYTES, 32 << 20, AMPLE_BUDGET_BYTES]),
       killChance: random.pick([0, 0.003, 0.01]),
       failureChance: random.pick([0, 0.005, 0.03]),
       delayChance: random.pick([0, 0.01, 0.05]),
@@ -155,13 +161,19 @@ class StorageRun {
     );
     if (this.#setup.killChance > 0)
       this.#scheduleRandomly(2, () => random.pick(servers).running?.process.kill());
+    this.#scheduleRandomly(1, () => this.#squeezeMemory());
     this.#deployment.onReady = () => void this.#queryServer();
     await clock.advance(FAULT_PHASE_MS);
     await this.#recover();
     await this.#audit();
     return {
       setup: this.#setup,
-      counts: { ...this.#counts, ...this.#deployment.counts, ...counts },
+      counts: {
+        ...this.#counts,
+        ...this.#deployment.counts,
+        ...this.#deployment.usage.summarize(),
+        ...counts,
+      },
       violations: this.#violations,
     };
   }
@@ -183,7 +195,7 @@ class StorageRun {
    * Pushes a few new lines. Some pushes are sent twice, to simulate a client's retry or a second
    * replica.
    */
-  #push(): void {
+  #push(paddingBytes = 0): void {
     const { clock, random, trace } = this.#env;
     const tenant = random.pick(TENANTS);
     const { app, ageMs } = random.pick(STREAMS);
@@ -196,11 +208,14 @@ class StorageRun {
       this.#lines.set(text, line);
       return line;
     });
+    const padding = " ".repeat(paddingBytes / lines.length);
     const send = async () => {
       const { running, name } = random.pick(this.#deployment.withRole("ingester"));
       if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
       const labels = createLabels({ app });
-      const rows = blockOf(lines.map(({ timeMs, text }) => ({ time: msToNs(timeMs), line: text })));
+      const rows = blockOf(
+        lines.map(({ timeMs, text }) => ({ time: msToNs(timeMs), line: text + padding })),
+      );
       try {
         await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
       } catch (error) {
@@ -212,6 +227,14 @@ class StorageRun {
     };
     void send();
     if (random.chance(0.2)) clock.after(random.int(1, MINUTE_MS), send);
+  }
+
+  #squeezeMemory(): void {
+    const { clock, random } = this.#env;
+    for (const { running } of this.#deployment.servers)
+      void running?.server.squeezeMemory(random.int(1000, 15_000));
+    if (this.#setup.budgetBytes === SMALL_BUDGET_BYTES) this.#push(LARGE_PUSH_BYTES);
+    clock.after(random.int(1, 1000), () => this.#queryServer());
   }
 
   async #delete(): Promise<void> {
@@ -272,7 +295,7 @@ class StorageRun {
     if (running === undefined) return;
     const user = random.pick(this.#users);
     const filter = random.chance(0.3) ? `${user.name};` : "";
-    await this.#query(running.querier, {
+    await this.#query(running.querier!, {
       name,
       tenant: user.tenant,
       filter,
@@ -295,28 +318,22 @@ class StorageRun {
     // Only lines whose deletion finished before the query began are certain to be absent.
     const deleted = expected.filter(isDeleted);
     const query = filter === "" ? SELECTOR : `${SELECTOR} |= "${filter}"`;
-    trace?.(`${name} queries ${tenant} ${query}`);
-    const response = await querier
-      .prepare([tenant], {
-        kind: "range",
-        query,
-        start: msToNs(clock.nowMs() - 2 * RETENTION_MS),
-        end: clock.now(),
-        stepMs: HOUR_MS,
-        interval: 0n,
-        limit: 5000,
-        direction: random.pick(["forward", "backward"] as const),
-      })
-      .run(new AbortController().signal)
-      .catch((error) => ({ result: undefined, warnings: [String(error)] }));
-    if (response.result?.kind !== "streams" || response.warnings.length > 0) {
+    const kind = random.pick(["forward", "backward", "metric"] as const);
+    trace?.(`${name} queries ${tenant} ${query} (${kind})`);
+    const range = {
+      fromMs: clock.nowMs() - 2 * RETENTION_MS,
+      throughMs: clock.nowMs(),
+      stepMs: 6 * HOUR_MS,
+    };
+    const lines = await queryLines(querier, { kind, tenant, query, ...range }).catch(String);
+    if (typeof lines === "string") {
       this.#counts.failedQueries++;
-      trace?.(`${name} refused a query: ${response.warnings}`);
-      return response.warnings.join("; ");
+      trace?.(`${name} refused a query: ${lines}`);
+      return lines;
     }
     this.#counts.completeQueries++;
     const found = new Set<string>();
-    for (const { line } of response.result.streams.flatMap(({ entries }) => entries)) {
+    for (const line of lines) {
       if (found.has(line))
         this.#recordViolation("doubled line", `${name} returned "${line}" twice`);
       found.add(line);

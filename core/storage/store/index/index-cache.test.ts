@@ -55,7 +55,9 @@ class TestEnv {
       for await (const { key } of server.objects.list("")) {
         // Give each day's index file its own uploader name: `u0` for today, `u1` for yesterday and
         // so on.
-        const name = key.startsWith("index/") ? key.replace(/-u-\d+\.tsdb/, `-u${-day}.tsdb`) : key;
+        const name = key.startsWith("index/")
+          ? key.replace(/-server-\d+\.tsdb/, `-u${-day}.tsdb`)
+          : key;
         await this.remote.put(name, (await server.objects.get(key))!);
       }
     }

@@ -1,33 +1,24 @@
 /** Builds the distributor, which forwards pushes to the local ingester or to those of the ring. */
 
-import { callUnary } from "../../../core/cluster/rpc/call.ts";
-import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
-import type { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
-import { Distributor } from "../../../core/ingest/distributor/distributor.ts";
-import { remotePusher } from "../../../core/ingest/distributor/push-client.ts";
-import { RateStore } from "../../../core/ingest/distributor/rate-store.ts";
-import { remoteRates } from "../../../core/ingest/distributor/rates-client.ts";
-import { RingPusher } from "../../../core/ingest/distributor/ring-pusher.ts";
-import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
-import type { Logger } from "../../../core/ports/logger.ts";
-import type { Meter } from "../../../core/ports/meter.ts";
-import type { Pusher } from "../../../core/ports/pusher.ts";
-import type { StreamRateSource } from "../../../core/ports/stream-rates.ts";
-import { teePatterns } from "../../../core/server/grpc/patterns/tee.ts";
-import { runtime } from "../../platform/runtime.ts";
-import type { Rings } from "../cluster/rings.ts";
-import type { AppSettings } from "../config.ts";
-import { withAppendCounters, withPushDurations } from "../telemetry/metrics.ts";
+import { callUnary } from "../../cluster/rpc/call.ts";
+import { HEALTH } from "../../cluster/rpc/methods.ts";
+import { Distributor } from "../../ingest/distributor/distributor.ts";
+import { remotePusher } from "../../ingest/distributor/push-client.ts";
+import { RateStore } from "../../ingest/distributor/rate-store.ts";
+import { remoteRates } from "../../ingest/distributor/rates-client.ts";
+import { RingPusher } from "../../ingest/distributor/ring-pusher.ts";
+import type { Ingester } from "../../ingest/ingester/ingester.ts";
+import type { Pusher } from "../../ports/pusher.ts";
+import type { StreamRateSource } from "../../ports/stream-rates.ts";
+import { teePatterns } from "../grpc/patterns/tee.ts";
+import type { RoleContext } from "./context.ts";
+import { withAppendCounters, withPushDurations } from "./local-push-metrics.ts";
+import type { ClusterAccess } from "./rings.ts";
 
-export interface DistributorDeps {
+export interface DistributorPorts extends ClusterAccess {
   /** The local ingester, if any. */
   readonly ingester: Ingester | undefined;
-  readonly rings: Rings;
-  readonly peers: PeerPool;
-  readonly memory: MemoryHolder;
-  readonly meter: Meter;
-  readonly logger: Logger;
+  readonly maxDecompressedBytes: number;
   /** Stops the polling of stream rates. */
   readonly signal: AbortSignal;
 }
@@ -41,11 +32,9 @@ interface Forwarding {
   readonly distributors: () => number;
 }
 
-export function openDistributor(settings: AppSettings, deps: DistributorDeps): Distributor {
-  const { clock, codecs } = runtime;
-  const { config } = settings.loaded;
-  const { meter, logger, signal } = deps;
-  const { pusher, listRateSources, distributors } = openForwarding(settings, deps);
+export function createDistributorRole(context: RoleContext, ports: DistributorPorts): Distributor {
+  const { config, clock, codecs, meter, logger } = context;
+  const { pusher, listRateSources, distributors } = openForwarding(context, ports);
   const replicationFactor = config.number("ingester.lifecycler.ring.replication_factor");
   const streamRates = new RateStore({
     sources: listRateSources,
@@ -55,15 +44,15 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
     logger,
     intervalMs: config.ms("distributor.rate_store.stream_rate_update_interval"),
   });
-  void streamRates.run(signal);
+  void streamRates.run(ports.signal);
   return new Distributor({
     pusher,
     distributors,
     streamRates,
-    memory: deps.memory,
-    remoteReplicas: deps.rings.isShared ? replicationFactor : 0,
-    limits: settings.limits,
-    maxDecompressedBytes: settings.http.maxDecompressedPushBytes,
+    memory: context.memory.holder("pushes"),
+    remoteReplicas: ports.rings.isShared ? replicationFactor : 0,
+    limits: context.limits,
+    maxDecompressedBytes: ports.maxDecompressedBytes,
     maxChunkAgeMs: config.ms("ingester.max_chunk_age"),
     clock,
     codecs,
@@ -73,9 +62,10 @@ export function openDistributor(settings: AppSettings, deps: DistributorDeps): D
 }
 
 /** A standalone process calls its own ingester. In a cluster, pushes are replicated over gRPC. */
-function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwarding {
-  const { ingester, rings, peers, meter } = deps;
-  const localPusher = ingester && withPushDurations(ingester, meter);
+function openForwarding(context: RoleContext, ports: DistributorPorts): Forwarding {
+  const { ingester, rings, peers } = ports;
+  const { config, clock, meter } = context;
+  const localPusher = ingester && withPushDurations(ingester, meter, clock);
   const standalonePusher = localPusher && withAppendCounters(localPusher, meter);
   if (!rings.isShared && ingester !== undefined)
     return {
@@ -84,15 +74,14 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
       distributors: () => 1,
     };
 
-  const { config } = settings.loaded;
   const ring = rings.ring("ingester");
   const lifecycler = ingester && rings.lifecycler("ingester");
   const timeoutMs = config.ms("ingester_client.remote_timeout");
   const ringPusher = new RingPusher({
     ring,
-    clock: runtime.clock,
+    clock,
     meter,
-    memory: deps.memory,
+    memory: context.memory.holder("pushes"),
     retryMs: timeoutMs,
     getPusher: ({ id, address }) =>
       localPusher !== undefined && id === lifecycler?.id
@@ -121,7 +110,7 @@ function openForwarding(settings: AppSettings, deps: DistributorDeps): Forwardin
       ? teePatterns(pusher, { ring: rings.ring("pattern-ingester"), peers, meter, timeoutMs })
       : pusher,
     listRateSources: () =>
-      settings.limits.anyTenantShardsStreams
+      context.limits.anyTenantShardsStreams
         ? ring
             .healthy("read")
             .map(({ address }) => remoteRates(peers.getPeer(address), ratesTimeoutMs))

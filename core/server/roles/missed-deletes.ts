@@ -2,25 +2,15 @@
  * Handles delete requests that the compactor processed while this ingester was down. Matching lines
  * in the ingester's WAL were not deleted, so the requests are submitted again after the WAL replay.
  */
-import { readdir, stat } from "node:fs/promises";
-import { join } from "node:path";
-import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
-import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
-import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
-import { unindexedChunks } from "../../../core/ingest/ingester/unindexed-chunks.ts";
-import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
-import type { DeleteRequest } from "../../../core/model/delete-request.ts";
-import { BadRequest } from "../../../core/model/errors.ts";
-import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
-import {
-  type ReplayedRange,
-  repeatedRequests,
-} from "../../../core/storage/deletes/missed-requests.ts";
-import { sharesRings } from "../cluster/rings.ts";
-import type { AppSettings } from "../config.ts";
-import { openBucketRequests } from "./deletes.ts";
+import type { Ingester } from "../../ingest/ingester/ingester.ts";
+import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
+import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
+import type { DeleteRequest } from "../../model/delete-request.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import { type ReplayedRange, repeatedRequests } from "../../storage/deletes/missed-requests.ts";
 
-const WAL_SEGMENT_NAME = /\d{8}$/;
 const RETRY_MS = 10_000;
 /** How long startup waits for the check. After that, the check continues in the background. */
 const START_WAIT_MS = 3000;
@@ -35,28 +25,6 @@ export interface MissedDeletesOptions {
   readonly cancelPeriodMs: number;
   readonly isClustered: boolean;
   readonly signal: AbortSignal;
-}
-
-/**
- * Replays the WAL and starts the ingester. If retention is enabled, it also resubmits the delete
- * requests that the ingester missed.
- */
-export async function startIngesterFromSettings(
-  settings: AppSettings,
-  { lifecycle, ingester }: Pick<MissedDeletesOptions, "lifecycle" | "ingester">,
-  signal: AbortSignal,
-): Promise<void> {
-  const { config } = settings.loaded;
-  if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
-  await startAndResubmitDeletes({
-    lifecycle,
-    ingester,
-    signal,
-    openRequests: () => openBucketRequests(settings, ingester.deps.logger),
-    writtenMs: await lastWriteMs(settings.walDir),
-    cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
-    isClustered: sharesRings(config),
-  });
 }
 
 /**
@@ -112,16 +80,4 @@ async function resubmitMissedRequests(
       id: request.id,
     });
   }
-}
-
-/** Returns the latest modification time of any non-empty WAL segment. */
-async function lastWriteMs(walDir: string): Promise<number> {
-  let latestMs = 0;
-  const names = await ignoreErrorCodes(["ENOENT"], readdir(walDir, { recursive: true }));
-  for (const name of names ?? []) {
-    if (!WAL_SEGMENT_NAME.test(name)) continue;
-    const { size, mtimeMs } = await stat(join(walDir, name));
-    if (size > 0) latestMs = Math.max(latestMs, Math.floor(mtimeMs));
-  }
-  return latestMs;
 }

@@ -1,0 +1,381 @@
+/**
+ * The ingester role, which holds recent logs until they are flushed to the store: how it is built,
+ * started and stopped, and what it serves to other processes and to operators.
+ */
+
+import type { PatternStore } from "../../analysis/patterns/pattern-store.ts";
+import { checkRingReady } from "../../cluster/ring/readiness.ts";
+import { hashesSampleLabels } from "../../config/compatibility.ts";
+import type { Config } from "../../config/config.ts";
+import { splitTargets } from "../../config/targets.ts";
+import { Ingester } from "../../ingest/ingester/ingester.ts";
+import type { IngesterPhase } from "../../ingest/ingester/lifecycle.ts";
+import { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
+import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
+import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
+import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Codecs } from "../../ports/codecs.ts";
+import type { DeleteRequests } from "../../ports/delete-requests.ts";
+import type { LogSource } from "../../ports/log-source.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import type { WalDisk } from "../../ports/wal-disk.ts";
+import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
+import { filtersByTenant } from "../../storage/deletes/filter.ts";
+import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
+import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
+import type { Buckets } from "../../storage/store/objects/buckets.ts";
+import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
+import { serveFlush } from "../grpc/compactor/flush-barrier.ts";
+import { serveIngester } from "../grpc/ingester-server/service.ts";
+import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../http/services.ts";
+import { sharesRings } from "../settings/ring-settings.ts";
+import type { RoleContext } from "./context.ts";
+import { startAndResubmitDeletes } from "./missed-deletes.ts";
+import type { ClusterAccess } from "./rings.ts";
+
+/**
+ * The maximum time to wait for a requested flush. It is short because HTTP clients and proxies time
+ * out.
+ */
+const FLUSH_WAIT_MS = 10_000;
+
+/** How long start-up waits to read this ingester's recently uploaded index files. */
+const RECENT_UPLOADS_WAIT_MS = 5000;
+
+/** An empty object that all ingesters read and overwrite, to check that the store is available. */
+const PROBE_KEY = "lokits/probe";
+
+const MIN_READY_KEY = "ingester.lifecycler.min_ready_duration";
+const RING_BLOCK = "ingester.lifecycler.ring";
+
+/**
+ * The module state to report in these ingester phases. An admin request can stop the ingester
+ * without the module manager's knowledge.
+ */
+const STATE_BY_PHASE: Readonly<Partial<Record<IngesterPhase["name"], ServiceState["state"]>>> = {
+  stopping: "Stopping",
+  stopped: "Terminated",
+};
+
+export interface IngesterPorts {
+  readonly buckets: Buckets;
+  /** Not called before `start`, because the role exists before the process joins its cluster. */
+  readonly cluster: () => ClusterAccess;
+  /** Unused if the WAL is disabled. */
+  readonly walDisk: WalDisk;
+  /** Returns when the previous process last wrote to the WAL. */
+  readonly readLastWalWriteMs: () => Promise<number>;
+  readonly localIndexFiles: LocalIndexFiles;
+  /** The marker file that makes the next shutdown flush, if a path for it is configured. */
+  readonly marker: ShutdownMarker | undefined;
+  /** The codecs that compress the blocks of chunks. */
+  readonly blockCodecs: Codecs;
+  readonly openDeleteRequests: () => Promise<DeleteRequests>;
+  /** Undefined unless `pattern_ingester.enabled` is set. */
+  readonly patterns: PatternStore | undefined;
+  /** If the cluster has dedicated pattern ingesters, this ingester skips pattern detection. */
+  readonly hasPatternIngesters: () => boolean;
+}
+
+export class IngesterRole {
+  /** Accepts pushes and holds their lines in memory. */
+  readonly ingester: Ingester;
+  /** Replays the write-ahead log (WAL) at startup, and flushes chunks. */
+  readonly lifecycle: IngesterLifecycle;
+  /** Reads in-memory lines once the WAL is replayed. */
+  readonly source: LogSource;
+  readonly #context: RoleContext;
+  readonly #ports: IngesterPorts;
+  /** Tracks the recently flushed chunks, which queriers may not yet see in the index. */
+  readonly #uploaded: UploadedChunks;
+  readonly #checkReadiness: () => string | undefined;
+  #hasNewPeers = false;
+
+  constructor(context: RoleContext, ports: IngesterPorts) {
+    const { config, isSet, clock, ingesterSettings } = context;
+    this.#context = context;
+    this.#ports = ports;
+    this.ingester = createIngester(context, ports);
+    this.#uploaded = new UploadedChunks(ports.buckets, context);
+    const disk = ingesterSettings.wal.enabled ? ports.walDisk : undefined;
+    this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk);
+    this.source = new ReplayedSource(new IngesterSource(this.ingester), this.lifecycle.replayed);
+    // Loki delays readiness so that the ring can propagate. A standalone process waits only if
+    // configured to.
+    const delaysReadiness = isSet(MIN_READY_KEY) || sharesRings(config);
+    this.#checkReadiness = createReadinessCheck({
+      phase: () => this.lifecycle.phase,
+      clock,
+      waitMs: delaysReadiness ? config.ms(MIN_READY_KEY) : 0,
+      inRing: () => this.#findRingProblem(),
+    });
+  }
+
+  /** Replays the WAL, and then joins the ring. */
+  async start(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#context;
+    const { rings } = this.#ports.cluster();
+    if (await this.#isMarkerSet())
+      logger.log("info", "prepared for shutdown: the next stop flushes");
+    if (rings.isShared) await this.#ports.localIndexFiles.loadLocalCopies(this.#uploaded);
+    const uploadsLoaded = rings.isShared ? this.#loadRecentUploads() : undefined;
+    await this.#replay(signal);
+    await waitAtMost({ clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
+    // Lines accepted while this ingester was alone have only one replica, which a quorum read
+    // could miss. Flush them once there is a peer, which may have appeared during the replay.
+    rings.history?.firstPeer
+      .then(() => {
+        this.#hasNewPeers = true;
+        return this.lifecycle.flush(FLUSH_WAIT_MS);
+      })
+      .catch((err) => logger.log("warn", "unreplicated lines were not flushed", { err }));
+    await rings.lifecycler("ingester").join();
+  }
+
+  async stop(): Promise<void> {
+    await this.#stopAndLeaveRing({ flush: await this.#shouldFlushOnStop(), keepsTokens: true });
+  }
+
+  getNotReadyReason(): string | undefined {
+    const reason = this.#checkReadiness();
+    if (reason === undefined && this.#hasNewPeers) {
+      // The peers have flushed their unreplicated lines during the readiness delay. Index listings
+      // from startup would hide those lines from this process's queries.
+      for (const { files } of this.#ports.buckets.all) files.clearCaches();
+      this.#hasNewPeers = false;
+    }
+    return reason;
+  }
+
+  get state(): ServiceState["state"] | undefined {
+    return STATE_BY_PHASE[this.lifecycle.phase.name];
+  }
+
+  /** Whether shutdown can rely on the WAL for the unflushed lines, so that it needs no flush. */
+  async isCoveredByWal(): Promise<boolean> {
+    if (!this.#context.ingesterSettings.wal.enabled) return false;
+    // A shutdown request that is in progress also expects the lines to reach the store.
+    return this.lifecycle.phase.name === "running" && !(await this.#shouldFlushOnStop());
+  }
+
+  /** Flushes the chunks that match the given delete requests. */
+  readonly flushForDeletes: FlushForDeletes = async (requests) => {
+    const filters = filtersByTenant(requests);
+    for (const [tenant, filter] of filters) this.#ports.patterns?.forget(tenant, filter);
+    try {
+      // `forStream` returns undefined unless a request covers the chunk's stream and time range.
+      await this.lifecycle.flushSelected(
+        ({ tenant, stream, minTime, maxTime }) =>
+          filters.get(tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
+      );
+      return true;
+    } catch (err) {
+      this.#context.logger.log("error", "failed to flush for delete requests", { err });
+      return false;
+    }
+  };
+
+  /** Returns the gRPC handlers through which other processes call this ingester. */
+  createHandlers(): RpcHandlers {
+    const { config, schema, limits, search, clock, logger } = this.#context;
+    const { codecs, workers, queryMemory: memory, partialResults } = this.#context;
+    const readsStore =
+      splitTargets(config.text("target")).includes("all") ||
+      config.ms("ingester.query_store_max_look_back_period") !== 0;
+    const queryDeps = {
+      schema,
+      limits,
+      search,
+      clock,
+      source: this.source,
+      uploaded: this.#uploaded,
+      store: readsStore ? this.#ports.buckets.source : undefined,
+      includesLabelsInHash: createSampleHashPolicy(config, logger),
+    };
+    const snapshots = { release: PLAN_VERSION, codecs, workers, memory, partialResults };
+    return {
+      ...serveIngester(this.ingester, queryDeps, snapshots),
+      ...serveFlush(this.flushForDeletes),
+    };
+  }
+
+  /** Implements the admin routes. `requestStop` ends the process. */
+  createAdmin(requestStop: () => void): IngesterAdmin {
+    const { marker } = this.#ports;
+    return {
+      ...(marker === undefined ? {} : { shutdownMarker: marker }),
+      flush: () => this.lifecycle.flush(FLUSH_WAIT_MS),
+      shutdown: async ({ flush, deleteRingTokens, terminate }) => {
+        if (this.#hasBegunToStop()) return false;
+        await this.#stopAndLeaveRing({ flush, keepsTokens: !deleteRingTokens });
+        if (terminate) requestStop();
+        return true;
+      },
+    };
+  }
+
+  /** With retention enabled, this also resubmits the delete requests that the ingester missed. */
+  async #replay(signal: AbortSignal): Promise<void> {
+    const { config } = this.#context;
+    const { lifecycle, ingester } = this;
+    if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
+    await startAndResubmitDeletes({
+      lifecycle,
+      ingester,
+      signal,
+      openRequests: this.#ports.openDeleteRequests,
+      writtenMs: await this.#ports.readLastWalWriteMs(),
+      cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
+      isClustered: sharesRings(config),
+    });
+  }
+
+  /**
+   * Reloads the references to chunks that this ingester uploaded shortly before it restarted.
+   * Without them, queriers with a cached index listing would miss those lines for some minutes.
+   */
+  async #loadRecentUploads(): Promise<void> {
+    const { instanceName, logger } = this.#context;
+    try {
+      await this.#uploaded.recall(this.#ports.buckets, instanceName);
+    } catch (err) {
+      logger.log("warn", "failed to read recently uploaded index files", { err });
+    }
+  }
+
+  /**
+   * The ring state first changes to LEAVING, so that distributors stop sending pushes while
+   * queriers can still read from the ingester.
+   */
+  async #stopAndLeaveRing({
+    flush,
+    keepsTokens,
+  }: {
+    flush: boolean;
+    keepsTokens: boolean;
+  }): Promise<void> {
+    const { logger } = this.#context;
+    const membership = this.#ports.cluster().rings.lifecycler("ingester");
+    // The flush must go ahead even if the ring's store is unavailable.
+    const logRingError = (err: unknown) => logger.log("warn", "failed to update the ring", { err });
+    await membership.changeState("LEAVING").catch(logRingError);
+    // Only the first call decides whether the ingester flushes.
+    const clearsMarker = flush && !this.#hasBegunToStop();
+    await this.lifecycle.stop({ flush });
+    if (clearsMarker) {
+      await this.#ports.marker
+        ?.clear()
+        .catch((err) => logger.log("error", "failed to remove the shutdown marker", { err }));
+    }
+    await membership.leave({ keepsTokens }).catch(logRingError);
+  }
+
+  #hasBegunToStop(): boolean {
+    return ["stopping", "stopped"].includes(this.lifecycle.phase.name);
+  }
+
+  async #shouldFlushOnStop(): Promise<boolean> {
+    return this.#context.ingesterSettings.wal.flushOnShutdown || (await this.#isMarkerSet());
+  }
+
+  /** An unreadable marker counts as unset, since the WAL keeps the unflushed lines. */
+  async #isMarkerSet(): Promise<boolean> {
+    try {
+      return (await this.#ports.marker?.isSet()) ?? false;
+    } catch (err) {
+      this.#context.logger.log("error", "failed to read the shutdown marker", { err });
+      return false;
+    }
+  }
+
+  #findRingProblem(): string | undefined {
+    const { config, clock } = this.#context;
+    const { rings } = this.#ports.cluster();
+    return checkRingReady(rings.members("ingester"), {
+      id: rings.lifecycler("ingester").id,
+      heartbeatTimeoutMs: rings.config("ingester").lookup.heartbeatTimeoutMs,
+      clock,
+      checksAllInstances: config.bool("ingester.lifecycler.readiness_check_ring_health"),
+    });
+  }
+}
+
+function createIngester(context: RoleContext, ports: IngesterPorts): Ingester {
+  const { config, schema, limits, clock, logger, meter, memory } = context;
+  const { patterns, buckets } = ports;
+  const ingesters = cacheForOneSecond(
+    clock,
+    () => ports.cluster().rings.ring("ingester").instances().length,
+  );
+  const replicationFactor = config.number(`${RING_BLOCK}.replication_factor`);
+  return new Ingester({
+    observe:
+      patterns &&
+      ((...rows) => {
+        if (!ports.hasPatternIngesters()) patterns.observe(...rows);
+      }),
+    settings: context.ingesterSettings,
+    indexMemory: config.bool("storage_config.index_segments")
+      ? memory.holder("live_segments")
+      : undefined,
+    schema,
+    limits,
+    codecs: ports.blockCodecs,
+    clock,
+    logger,
+    meter,
+    memoryBudget: memory,
+    probeStore: (kind) => {
+      const { objects } = buckets.all.at(-1)!;
+      if (kind === "read") return objects.get(PROBE_KEY, { failFast: true });
+      return objects.put(PROBE_KEY, new Uint8Array(), { failFast: true });
+    },
+    ring: () => {
+      const count = ingesters();
+      // A ring cannot hold more replicas than it has ingesters.
+      return { ingesters: count, replicationFactor: Math.min(count, replicationFactor) };
+    },
+  });
+}
+
+/**
+ * Returns a function that decides whether sample hashes include the labels, as they do since Loki
+ * 3.6. Queriers deduplicate replicas by these hashes, so all ingesters must compute them alike.
+ * Unless the configuration names a Loki release, the function guesses: a request with a query plan
+ * comes from Loki 3, which is assumed to be 3.6 or later.
+ */
+function createSampleHashPolicy(config: Config, logger: Logger): (hasPlan: boolean) => boolean {
+  const configured = hashesSampleLabels(config);
+  if (configured !== undefined) return () => configured;
+  let hasWarned = false;
+  return (hasPlan) => {
+    if (hasPlan && !hasWarned) {
+      hasWarned = true;
+      logger.log(
+        "warn",
+        "a Loki 3 querier is assumed to be 3.6 or later; 3.0 to 3.5 would count lines twice",
+        {
+          hint: "name the release, for example -compatibility=3.5",
+        },
+      );
+    }
+    return hasPlan;
+  };
+}
+
+/** Caches a count that is read for each new stream but seldom changes. */
+function cacheForOneSecond(clock: Clock, count: () => number): () => number {
+  let cached = 0;
+  let untilMs = Number.NEGATIVE_INFINITY;
+  return () => {
+    const nowMs = clock.ticksMs();
+    if (nowMs >= untilMs) {
+      cached = count();
+      untilMs = nowMs + 1000;
+    }
+    return cached;
+  };
+}

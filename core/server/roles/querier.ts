@@ -1,0 +1,148 @@
+/** The querier role: the query engine over the recent logs of the ingesters and the stored ones. */
+
+import { INGESTER_TENANTS } from "../../cluster/rpc/methods.ts";
+import { Quorum } from "../../cluster/rpc/quorum.ts";
+import type { Config } from "../../config/config.ts";
+import type { LogSource } from "../../ports/log-source.ts";
+import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
+import { Querier } from "../../query/engine/querier.ts";
+import type { FetchBounds } from "../../query/engine/scan/prefetch.ts";
+import { FETCH_BOUNDS } from "../../query/engine/scan/prefetch.ts";
+import type { SubscribeToTail } from "../../query/engine/tail.ts";
+import { chooseSliceBytes, IngestersSource } from "../../query/remote/ingesters-source.ts";
+import { tailIngesters } from "../../query/remote/tail-ingesters.ts";
+import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
+import type { Buckets } from "../../storage/store/objects/buckets.ts";
+import type { ListTenants } from "../http/tenant.ts";
+import type { AvailableSources } from "../settings/querier-sources.ts";
+import { querierSources } from "../settings/querier-sources.ts";
+import type { RoleContext } from "./context.ts";
+import type { IngesterRole } from "./ingester.ts";
+import type { ClusterAccess } from "./rings.ts";
+
+export interface QuerierPorts extends ClusterAccess {
+  /** The local ingester, if any. */
+  readonly ingester: IngesterRole | undefined;
+  readonly buckets: Buckets;
+  /** The store's index, read locally or through index gateways. */
+  readonly index: LogSource;
+  readonly withoutDeletedLines: (source: LogSource) => LogSource;
+}
+
+export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Querier {
+  const { config, schema, limits, search, clock, workers, partialResults } = context;
+  const sources = querierSources(config, createQuerySources(context, ports));
+  return new Querier({
+    sources: sources.map(ports.withoutDeletedLines),
+    follow: createTailSource(context, ports),
+    memory: context.queryMemory,
+    fetch: readFetchBounds(config),
+    schema,
+    limits,
+    search,
+    clock,
+    workers,
+    partialResults,
+  });
+}
+
+/**
+ * Builds the sources that a querier can read: the ingesters, the store, and the store extended with
+ * the recently flushed chunks that ingesters report. A standalone process reads its own ingester
+ * directly, without gRPC.
+ */
+function createQuerySources(
+  { config, schema, clock, memory }: RoleContext,
+  { ingester: localIngester, rings, peers, buckets, index }: QuerierPorts,
+): AvailableSources {
+  const store = index;
+  const ring = rings.ring("ingester");
+  const ringIngesters = new IngestersSource({
+    ring,
+    peers,
+    schema,
+    clock,
+    release: PLAN_VERSION,
+    withinMs: config.ms("querier.query_ingesters_within"),
+    sliceBytes: chooseSliceBytes(memory.holder("queries").maxBytes),
+  });
+  const storeWithRecentChunks = withIngesterChunks({
+    buckets,
+    index,
+    names: (select) => ringIngesters.chunkNames(select),
+  });
+  if (localIngester === undefined) return { ingester: ringIngesters, store, storeWithRecentChunks };
+  const localSource = localIngester.source;
+  if (!rings.isShared) return { ingester: localSource, store, storeWithRecentChunks: store };
+  const isAlone = () => rings.history?.isStandalone;
+  return {
+    ingester: dynamicSource(() => (isAlone() ? localSource : ringIngesters)),
+    store,
+    storeWithRecentChunks: dynamicSource(() => (isAlone() ? store : storeWithRecentChunks)),
+  };
+}
+
+/** Chooses the source anew for each request. */
+function dynamicSource(choose: () => LogSource): LogSource {
+  return {
+    streams: (select, hints) => choose().streams(select, hints),
+    labelNames: (select) => choose().labelNames(select),
+    labelValues: (select, name) => choose().labelValues(select, name),
+    series: (select) => choose().series(select),
+    volume: (select) => choose().volume(select),
+  };
+}
+
+/** Tails the local ingester, or every ingester of a shared ring. */
+function createTailSource(
+  { clock }: RoleContext,
+  { ingester: localIngester, rings, peers }: QuerierPorts,
+): SubscribeToTail {
+  if (localIngester !== undefined && !rings.isShared) {
+    const { tailers } = localIngester.ingester;
+    return (tenant, matchers) => tailers.follow(tenant, matchers);
+  }
+  return tailIngesters({ ring: rings.ring("ingester"), peers, clock });
+}
+
+/**
+ * Returns a function that lists all tenants, sorted. It asks the ingesters before the store, so
+ * that a flush in between cannot hide a tenant.
+ */
+export function createTenantLister(
+  { clock }: RoleContext,
+  {
+    ingester: localIngester,
+    rings,
+    peers,
+    buckets,
+  }: Omit<QuerierPorts, "index" | "withoutDeletedLines">,
+): ListTenants {
+  const ring = rings.ring("ingester");
+  const network = { peers, clock };
+
+  async function listIngesterTenants(signal: AbortSignal): Promise<string[]> {
+    const isAlone = !rings.isShared || rings.history?.isStandalone;
+    if (localIngester !== undefined && isAlone) return localIngester.ingester.tenants();
+    const quorum = new Quorum(() => ring.allReplicas("read"), network, { signal });
+    return (await quorum.unary(INGESTER_TENANTS, {})).flatMap(({ values }) => values);
+  }
+
+  return async (signal) => {
+    const recent = await listIngesterTenants(signal);
+    const stored = await buckets.tenants();
+    return [...new Set([...recent, ...stored])].sort();
+  };
+}
+
+/**
+ * Returns how many bytes and concurrent reads (`spans`) one query may have in flight. Concurrency
+ * is capped, because a low value suffices for any store and keeps cancellation fast.
+ */
+function readFetchBounds(config: Config): FetchBounds {
+  const parallel = config.number("storage_config.max_parallel_get_chunk");
+  return {
+    bytes: config.bytes("storage_config.max_bytes_in_flight"),
+    spans: Math.max(1, Math.min(FETCH_BOUNDS.spans, parallel)),
+  };
+}

@@ -1,0 +1,135 @@
+/**
+ * Gives access to the hash rings and to this process's lifecyclers. A lifecycler registers the
+ * process in one ring and sends its heartbeats.
+ */
+
+import type { TokensFile } from "../../cluster/ring/lifecycler.ts";
+import { Lifecycler } from "../../cluster/ring/lifecycler.ts";
+import { MemoryRingStore } from "../../cluster/ring/memory-store.ts";
+import { StoredRing } from "../../cluster/ring/ring.ts";
+import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
+import { Bug } from "../../model/errors.ts";
+import type { Ring, RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
+import type { RpcDialer } from "../../ports/rpc.ts";
+import { type RingConfig, ringConfig, type SelfConfig } from "../settings/ring-settings.ts";
+import type { RoleContext } from "./context.ts";
+
+export interface Rings {
+  /** Whether other processes can join the rings. */
+  readonly isShared: boolean;
+  readonly store: RingStore;
+  /**
+   * Tracks whether this ingester has had peers. Undefined unless the process is an ingester in a
+   * shared ring.
+   */
+  readonly history: KnownPeers | undefined;
+  config(name: RingName): RingConfig;
+  ring(name: RingName): Ring;
+  /** Returns all stored members, healthy or not. */
+  members(name: RingName): RingMembers;
+  /**
+   * Returns this process's lifecycler for a ring, creating it on first use. The process enters the
+   * ring only when `join()` is called.
+   */
+  lifecycler(name: RingName): Lifecycler;
+  /** Returns the lifecyclers created so far. */
+  lifecyclers(): ReadonlyMap<RingName, Lifecycler>;
+}
+
+/** What an ingester in a shared ring knows about its peers, also from before a restart. */
+export interface KnownPeers {
+  readonly hadPeers: boolean;
+  /** Whether the ingester may serve without a quorum. */
+  readonly isStandalone: boolean;
+  /** Resolves when an ingester that has never had a peer sees one. */
+  readonly firstPeer: Promise<void>;
+}
+
+/** How a role finds and calls the other processes. */
+export interface ClusterAccess {
+  readonly rings: Rings;
+  /** The pool of gRPC connections to ingesters and pattern ingesters. */
+  readonly peers: PeerPool;
+}
+
+export interface RingPorts {
+  /** Without a shared store, the rings are kept in memory and this process is their only member. */
+  readonly shared: RingStore | undefined;
+  readonly history: KnownPeers | undefined;
+  readonly identify: (self: SelfConfig) => RingIdentity;
+  readonly openTokensFile: (path: string) => TokensFile | undefined;
+}
+
+export function createRings(
+  { config, clock, random, logger }: Pick<RoleContext, "config" | "clock" | "random" | "logger">,
+  { shared, history, identify, openTokensFile }: RingPorts,
+): Rings {
+  const store = shared ?? new MemoryRingStore();
+  const lifecyclers = new Map<RingName, Lifecycler>();
+  return {
+    isShared: shared !== undefined,
+    store,
+    history,
+    config: (name) => ringConfig(config, name),
+    members: (name) => store.read(ringConfig(config, name).key),
+    ring: (name) => {
+      const { key, lookup: settings } = ringConfig(config, name);
+      return new StoredRing({
+        store,
+        key,
+        clock,
+        settings,
+        history: name === "ingester" ? history : undefined,
+      });
+    },
+    lifecycler: (name) => {
+      const existing = lifecyclers.get(name);
+      if (existing !== undefined) return existing;
+      const { key, self, lifecycler: settings, tokensFile: file } = ringConfig(config, name);
+      const lifecycler = new Lifecycler({
+        store,
+        key,
+        settings,
+        clock,
+        random,
+        logger,
+        self: identify(self),
+        tokensFile: file === "" ? undefined : openTokensFile(file),
+      });
+      lifecyclers.set(name, lifecycler);
+      return lifecycler;
+    },
+    lifecyclers: () => lifecyclers,
+  };
+}
+
+/** Creates the pool of connections to the ingesters and pattern ingesters in the rings. */
+export function createIngesterPool(
+  { config, clock }: Pick<RoleContext, "config" | "clock">,
+  rings: Rings,
+  dialer: RpcDialer,
+): PeerPool {
+  const peerRings: RingName[] = config.bool("pattern_ingester.enabled")
+    ? ["ingester", "pattern-ingester"]
+    : ["ingester"];
+  const addresses = () =>
+    peerRings.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
+  // Read each ring once now. With Consul or etcd, the first read only starts the watch and returns
+  // an empty ring.
+  for (const name of peerRings) rings.members(name);
+  return new PeerPool({
+    dialer,
+    clock,
+    checkIntervalMs: config.bool("ingester_client.pool_config.health_check_ingesters")
+      ? config.ms("ingester_client.pool_config.client_cleanup_period")
+      : 0,
+    checkTimeoutMs: config.ms("ingester_client.pool_config.remote_timeout"),
+    getActiveAddresses: () => new Set(addresses()),
+  });
+}
+
+export const STANDALONE_DIALER: RpcDialer = {
+  connect: (address) => {
+    throw new Bug(`a standalone process dialed ${address}`);
+  },
+};

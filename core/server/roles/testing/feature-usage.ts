@@ -1,0 +1,50 @@
+/**
+ * Counts how often simulated servers used the features that only load or memory pressure brings
+ * out. A batch of seeds that never used one has not tested it, and fails.
+ */
+
+import type { Meter } from "../../../ports/meter.ts";
+import type { RoleContext } from "../context.ts";
+
+const FEATURES = ["spilled", "indexedInMemory", "reusedResults", "waitedForMemory"] as const;
+
+export type FeatureCounts = Record<(typeof FEATURES)[number], number>;
+
+/** A smaller batch, such as the repetition of one seed, may miss a feature by chance. */
+const MIN_BATCH_SEEDS = 50;
+
+/** The meter of all servers of one run. */
+export class FeatureUsage implements Meter {
+  readonly #counts = { spilled: 0, indexedInMemory: 0, reusedResults: 0 };
+  readonly #contexts: RoleContext[] = [];
+
+  track(context: RoleContext): void {
+    this.#contexts.push(context);
+  }
+
+  count(name: string, add: number, labels?: Readonly<Record<string, string>>): void {
+    if (name === "lokits_cache_hits_total" && labels?.["region"] === "partial_results")
+      this.#counts.reusedResults += add;
+  }
+
+  gauge(name: string, value: number): void {
+    if (value === 0) return;
+    if (name === "lokits_ingester_spilled_bytes") this.#counts.spilled = 1;
+    if (name === "lokits_live_segment_lines") this.#counts.indexedInMemory = 1;
+  }
+
+  observe(): void {}
+
+  summarize(): FeatureCounts {
+    for (const { cache } of this.#contexts) cache.report(this);
+    const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
+    return { ...this.#counts, waitedForMemory };
+  }
+}
+
+export function listUnusedFeatures(
+  totals: Readonly<Record<string, number>>,
+  seeds: number,
+): string[] {
+  return seeds < MIN_BATCH_SEEDS ? [] : FEATURES.filter((name) => !totals[name]);
+}
