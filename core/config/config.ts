@@ -11,8 +11,11 @@ const NS_PER_MS = 1e6;
 
 export class Config {
   readonly #layers: readonly Layer[];
+  /** Whether the built-in configuration supplies the defaults, unlike with a file in Loki's form. */
+  readonly isDefaultServer: boolean;
 
-  constructor(layers: readonly Layer[]) {
+  constructor(layers: readonly Layer[], { isDefaultServer = false } = {}) {
+    this.isDefaultServer = isDefaultServer;
     this.#layers = layers;
   }
 

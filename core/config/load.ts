@@ -24,7 +24,7 @@ import { isOn, readFlags } from "./flags.ts";
 import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
 import { type PrintMode, printConfig } from "./print.ts";
-import { ineffectiveRetentionWarnings } from "./retention-warnings.ts";
+import { ineffectiveRetentionWarnings, shortRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
 import { unusedObjectStoreWarnings } from "./thanos-objstore.ts";
 import { configProblems } from "./validate.ts";
@@ -147,7 +147,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
   }
 
   return {
-    config,
+    config: new Config(layers, { isDefaultServer }),
     file: fileName,
     isDefaultServer,
     warnings: [
@@ -159,6 +159,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ...(fileName === undefined ? await ignoredFileWarnings(options.readFile) : []),
       ...ignoredAndDeprecatedWarnings(explicit),
       ...ineffectiveRetentionWarnings(config),
+      ...shortRetentionWarnings(config),
       ...unusedObjectStoreWarnings(config),
       ...warnings,
       ...inferred.warnings,

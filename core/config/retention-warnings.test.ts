@@ -1,10 +1,10 @@
-/** Tests the warnings for retention periods that are set while retention is disabled. */
+/** Tests the warnings for retention periods that are set while retention is disabled, or are short. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "./config.ts";
 import { loadConfig } from "./load.ts";
 import { readOverrides } from "./overrides.ts";
-import { ineffectiveOverrideWarnings } from "./retention-warnings.ts";
+import { ineffectiveOverrideWarnings, shortRetentionWarnings } from "./retention-warnings.ts";
 
 const SCHEMA = `
 schema_config:
@@ -50,3 +50,26 @@ test("ineffective retention overrides cause a single warning", () => {
   const retentionEnabled = new Config([new Map([["compactor.retention_enabled", true]])]);
   assert.deepEqual(ineffectiveOverrideWarnings(retentionEnabled, limits), []);
 });
+
+for (const [period, expected] of [
+  ["6m", /is 6 minutes, less than a day.* for 6 months write 180d$/],
+  ["1h", /is 1 hour, less than a day/],
+  ["90s", /is 90 seconds, less than a day/],
+  ["24h", /^$/],
+  ["0", /^$/],
+] as const) {
+  test(`--retention ${period} is spelled out only if it is under a day`, async () => {
+    const readFile = async () => undefined;
+    const { warnings, config } = await loadConfig({
+      args: ["--retention", period],
+      readFile,
+      env: {},
+    });
+    assert.match(warnings.join(), expected);
+    const text = `overrides: {a: {retention_period: "${period}"}}`;
+    assert.match(
+      shortRetentionWarnings(config, readOverrides([{ name: "o.yaml", text }]).limits).join(),
+      expected,
+    );
+  });
+}

@@ -1,13 +1,21 @@
 /**
  * Warns about retention periods that delete nothing because the compactor's retention is disabled.
- * Otherwise users notice only when the disk is full.
+ * Otherwise users notice only when the disk is full. Also warns about periods so short that their
+ * unit is probably a mistake.
  */
 import { printPromDuration } from "../lib/go/duration.ts";
+import { pluralize } from "../lib/text/pluralize.ts";
 import type { Config } from "./config.ts";
 import type { Layer, Value } from "./value.ts";
 
 const HOUR_NS = 3_600_000_000_000n;
-const KEYS = ["limits_config.retention_period", "limits_config.retention_stream"];
+const UNITS = [
+  [HOUR_NS, "hour"],
+  [HOUR_NS / 60n, "minute"],
+  [HOUR_NS / 3600n, "second"],
+] as const;
+const PERIOD_KEY = "limits_config.retention_period";
+const KEYS = [PERIOD_KEY, "limits_config.retention_stream"];
 
 /** Returns a warning if the global limits set a retention period while retention is disabled. */
 export function ineffectiveRetentionWarnings(config: Config): readonly string[] {
@@ -29,6 +37,32 @@ export function ineffectiveOverrideWarnings(
   if (first === undefined) return [];
   const othersSuffix = others.length === 0 ? "" : ` and of ${others.length} more`;
   return formatWarning(config, [first + othersSuffix]);
+}
+
+/** Returns a warning for a period under 24 hours in the global limits, or else in `tenants`. */
+export function shortRetentionWarnings(
+  config: Config,
+  tenants?: ReadonlyMap<string, Layer>,
+): readonly string[] {
+  if (!config.bool("compactor.retention_enabled")) return [];
+  const periods = tenants
+    ? Array.from(
+        tenants,
+        ([tenant, layer]) => [` of tenant ${tenant}`, layer.get(PERIOD_KEY)] as const,
+      )
+    : [["", config.value(PERIOD_KEY)] as const];
+  return periods.flatMap(([owner, ns]) => {
+    if (typeof ns !== "bigint" || ns <= 0n || ns >= 24n * HOUR_NS) return [];
+    const [unitNs, unit] = UNITS.find(([size]) => ns % size === 0n) ?? UNITS.at(-1)!;
+    const count = Number(ns) / Number(unitNs);
+    const hint =
+      unit === "minute"
+        ? `; m means minutes, and for ${pluralize(count, "month")} write ${30 * count}d`
+        : "";
+    return [
+      `${PERIOD_KEY}${owner} is ${pluralize(count, unit)}, less than a day: older logs are deleted${hint}`,
+    ];
+  });
 }
 
 function formatWarning(config: Config, settings: readonly string[]): readonly string[] {

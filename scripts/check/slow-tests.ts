@@ -97,6 +97,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/store-outage.test.ts",
   "cmd/e2e/thanos-objstore.test.ts",
   "cmd/e2e/tls.test.ts",
+  "cmd/e2e/upgrade-mid-merge.test.ts",
   "cmd/edge/ended-requests.test.ts",
   "cmd/edge/recorded.test.ts",
   "cmd/edge/service.test.ts",

@@ -3,11 +3,25 @@
  * await deletion.
  */
 
+import { loadConfig } from "../../../core/config/load.ts";
+import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
 import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
+import {
+  type MarkSelection,
+  selectMarkedChunks,
+} from "../../../core/storage/compactor/marked-chunks.ts";
 import { decodeMarks } from "../../../core/storage/compactor/marks.ts";
+import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { readTextFile } from "../../platform/text-file.ts";
+import { listAppliedDeletes } from "../../server/compactor/deletes.ts";
+import { resolveStores } from "../../stores/open-buckets.ts";
+import type { Flags } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
 
 /**
  * Returns false if any mark file is corrupt. In that case there is no telling whether an unindexed
@@ -27,18 +41,51 @@ export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
 }
 
 /**
- * Yields every chunk that is marked for deletion. Corrupt mark files are reported on stderr and
- * skipped.
+ * Yields the marked chunks that have one of the given verdicts. Corrupt mark files are reported on
+ * stderr and skipped.
  */
-export async function* readMarkedChunks(store: ObjectStore): AsyncGenerator<ChunkName> {
-  for await (const { key } of store.list(MARKS_PREFIX)) {
-    const bytes = await store.get(key);
-    if (bytes === undefined) continue;
-    try {
-      yield* decodeMarks(bytes);
-    } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
-      console.error(`lokits compact: ${key}: ${error.message}`);
-    }
-  }
+export async function* readMarkedChunks(
+  { objects, chunks, indexObjects, indexPrefix }: Bucket,
+  flags: Flags,
+  { signal, ...selection }: MarkSelection & { readonly signal: AbortSignal },
+): AsyncGenerator<ChunkName> {
+  const progress = new Progress("marks", {
+    quiet: flags.isEnabled("quiet"),
+    unit: "chunks",
+    showsRate: false,
+  });
+  yield* selectMarkedChunks(
+    {
+      ...selection,
+      onDamaged: (key, { message }) => console.error(`lokits compact: ${key}: ${message}`),
+      onJudged: (items) => progress.add({ bytes: 0, items, totalBytes: 0 }),
+    },
+    {
+      ...runtime,
+      objects,
+      chunks,
+      indexes: [{ store: indexObjects, prefix: indexPrefix }],
+      logger: NOOP_LOGGER,
+      appliedDeletes: () => loadAppliedDeletes(flags),
+      signal,
+    },
+  );
+  progress.done();
+}
+
+export async function loadAppliedDeletes(flags: Flags): Promise<DeleteRequest[]> {
+  const store = flags.text("store");
+  const config = flags.text("config.file");
+  // With --store, the request store of the configuration belongs to another bucket.
+  const usesConfig = config !== undefined && store === undefined;
+  // If no configuration applies, load an empty document to get the defaults.
+  const loaded = await loadConfig({
+    args: ["-config.file", config ?? "empty"],
+    readFile: usesConfig ? readTextFile : async () => "{}",
+    env: process.env,
+  });
+  return await listAppliedDeletes(
+    { loaded, storage: await resolveStores({ store, config }) },
+    NOOP_LOGGER,
+  );
 }

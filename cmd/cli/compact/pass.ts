@@ -198,7 +198,13 @@ export async function loadPassOptions(flags: Flags, logger: Logger): Promise<Lea
     ignoresOrphans: true,
     // A `maxTables` of 0 selects all tables.
     tableSelection: { skipLatestTables: 0, maxTables: 0, parallelism: 1 },
-    retention: { enabled: false, sizeBytes: 0, confirmed: false, tableTimeoutMs: 0 },
+    retention: {
+      enabled: false,
+      sizeBytes: 0,
+      confirmed: false,
+      tableTimeoutMs: 0,
+      isUnknown: true,
+    },
     sweepSettings: { delayMs: 2 * 3_600_000, workers: 16 },
   };
 }

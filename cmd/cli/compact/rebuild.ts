@@ -5,13 +5,11 @@
  */
 
 import { type ArgsDef, defineCommand } from "citty";
-import { loadConfig } from "../../../core/config/load.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { rewriteSelected } from "../../../core/storage/compactor/rewrite-chunk.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
@@ -19,9 +17,6 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
-import { readTextFile } from "../../platform/text-file.ts";
-import { listAppliedDeletes } from "../../server/compactor/deletes.ts";
-import { resolveStores } from "../../stores/open-buckets.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import {
@@ -34,7 +29,7 @@ import {
   RESUME_ARGS,
   runInterruptible,
 } from "./bucket-tools.ts";
-import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
+import { areMarksReadable, loadAppliedDeletes, readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
 
 /** The default prefix of index table names, taken from Loki's documentation. */
@@ -59,7 +54,7 @@ const args: ArgsDef = {
   },
   "without-marked": {
     type: "boolean",
-    description: "Leave out chunks that the compactor has marked for deletion",
+    description: "Leave out marked chunks that the compactor would delete",
   },
   "ignore-deletes": {
     type: "boolean",
@@ -75,8 +70,8 @@ export const command = defineCommand({
     name: "compact rebuild",
     description: `Rebuild a bucket's index from its chunks, one file for each tenant and table
 
-Existing tables gain the chunks that are neither indexed nor marked for deletion. In tables without an index,
-chunks that the compactor has marked but not yet removed are indexed again, unless --without-marked
+Existing tables gain their unindexed chunks, except marked ones whose lines are all expired, deleted
+or in an indexed chunk. Tables without an index gain those too, unless --without-marked
 is given. Lines of processed delete requests are left out. Unreadable chunks are reported and skipped.
 
 Examples:
@@ -137,7 +132,7 @@ async function rebuildBucket(
     tablePrefix: flags.text("index-prefix") ?? DEFAULT_TABLE_PREFIX,
     tenants: tenants.length > 0 ? tenants : undefined,
     replace,
-    marked: readMarkedChunks(bucket.objects),
+    marked: readMarkedChunks(bucket, flags, { kinds: ["obsolete"], signal }),
     // If marks are corrupt, the unindexed chunks of an indexed table may hold deleted lines.
     skipIndexedTables: !(await areMarksReadable(bucket.objects)),
     withoutMarked: flags.isEnabled("without-marked"),
@@ -195,21 +190,8 @@ async function rebuildBucket(
 
 /** Loads the processed delete requests, so that the rebuild does not bring deleted lines back. */
 async function readDeletes(flags: Flags): Promise<DeleteRequest[]> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  // With --store, the request store of the configuration belongs to another bucket.
-  const usesConfig = config !== undefined && store === undefined;
-  // If no configuration applies, load an empty document to get the defaults.
-  const loaded = await loadConfig({
-    args: ["-config.file", config ?? "empty"],
-    readFile: usesConfig ? readTextFile : async () => "{}",
-    env: process.env,
-  });
   try {
-    return await listAppliedDeletes(
-      { loaded, storage: await resolveStores({ store, config }) },
-      NOOP_LOGGER,
-    );
+    return await loadAppliedDeletes(flags);
   } catch (error) {
     if (!(error instanceof Corrupt)) throw error;
     throw new Corrupt(`${error.message}; --ignore-deletes rebuilds without the requests`, {

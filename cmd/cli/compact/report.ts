@@ -53,6 +53,7 @@ export function isUneventful(report: PassReport): boolean {
     retention?.finished.length,
     retention?.unconfirmedReductions.length,
     sweep?.chunksDeleted,
+    sweep?.chunksRestored,
     segments.written + segments.removed,
     chunkMerge?.chunksBefore,
     recompression?.packed,
@@ -116,8 +117,10 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   ];
   if (report.orphans) lines.push(`orphans: ${report.orphans} unindexed chunks recovered`);
   if (retention !== undefined) lines.push(...formatRetention(retention, options));
-  if (sweep !== undefined && sweep.markFiles > 0)
+  if (sweep !== undefined && sweep.markFiles + sweep.chunksDeleted > 0)
     lines.push(`sweep: ${sweep.chunksDeleted} marked chunks deleted`);
+  if (sweep?.chunksRestored)
+    lines.push(`sweep: ${sweep.chunksRestored} marked chunks are needed and were indexed again`);
   if (report.joined?.chunksBefore) lines.push(formatMergeReport(report.joined, options));
   if (recompression !== undefined && recompression.chunks > 0)
     lines.push(formatRecompressReport(recompression, options));

@@ -5,6 +5,7 @@
 
 import { type ArgsDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
+import { SKIP_PROBABLY_REPLACED } from "../../../core/storage/compactor/evidence.ts";
 import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { type VerifyReport, verifyBucket } from "../../../core/storage/repair/verify.ts";
 import type { VerifyState } from "../../../core/storage/repair/verify-progress.ts";
@@ -106,7 +107,12 @@ async function verifyAndReport(
     sample: { share, seed },
     graceMs: Number(graceNs / 1_000_000n),
     schemaFromMs: bucket.schema?.[0]?.fromMs,
-    marked: readMarkedChunks(bucket.objects),
+    marked: readMarkedChunks(bucket, flags, {
+      // A compactor may have indexed or deleted a chunk since the index was read.
+      kinds: ["obsolete", "skipped", "indexed", "absent"],
+      ...(share < 1 && { skip: SKIP_PROBABLY_REPLACED }),
+      signal,
+    }),
     signal,
     state,
     onState: (checkpoint) => resume.save(checkpoint),

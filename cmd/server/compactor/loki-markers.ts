@@ -41,7 +41,8 @@ export async function importLokiMarkers(
       const file = createdNs && (await source.get(key));
       if (!file) continue;
       try {
-        const chunks = await decodeLokiMarkers(file);
+        const reason = { kind: "loki" } as const;
+        const chunks = (await decodeLokiMarkers(file)).map((name) => ({ ...name, reason }));
         for (const [store, storeChunks] of groupBy(chunks, findStoreOfChunk)) {
           await new Marker({ ...runtime, store }).mark(storeChunks, nsToMs(BigInt(createdNs)));
         }

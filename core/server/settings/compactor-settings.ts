@@ -28,6 +28,7 @@ export function compactorSettings(config: Config): CompactorSettings {
       enabled: config.bool("compactor.retention_enabled"),
       sizeBytes: config.bytes("compactor.retention_size"),
       confirmed: config.bool("compactor.retention_confirm"),
+      recordsKeepAll: config.isDefaultServer,
       tableTimeoutMs: ms("retention_table_timeout"),
     },
     sweepSettings: {

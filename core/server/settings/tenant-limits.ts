@@ -3,7 +3,10 @@
 import type { Config } from "../../config/config.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import { NO_OVERRIDES, type Overrides } from "../../config/override-values.ts";
-import { ineffectiveOverrideWarnings } from "../../config/retention-warnings.ts";
+import {
+  ineffectiveOverrideWarnings,
+  shortRetentionWarnings,
+} from "../../config/retention-warnings.ts";
 import type { Item } from "../../config/value.ts";
 import { sha256 } from "../../lib/bytes/digest.ts";
 import { toHex } from "../../lib/bytes/text.ts";
@@ -83,7 +86,10 @@ export class TenantLimits implements LimitsProvider {
     if (digest === this.#sha256) return;
     const { readOverrides } = await import("../../config/overrides.ts");
     const parsed = readOverrides(files);
-    const retentionWarnings = ineffectiveOverrideWarnings(this.#loaded.config, parsed.limits);
+    const retentionWarnings = [
+      ...ineffectiveOverrideWarnings(this.#loaded.config, parsed.limits),
+      ...shortRetentionWarnings(this.#loaded.config, parsed.limits),
+    ];
     const overrides = { ...parsed, warnings: [...parsed.warnings, ...retentionWarnings] };
     const byTenant = new Map<string, Limits>();
     for (const [tenant, layer] of overrides.limits) {

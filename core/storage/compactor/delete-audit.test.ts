@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { Marker } from "./marks.ts";
+import { CREATED, Marker } from "./marks.ts";
 import { runPass, runSweep } from "./pass.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -62,7 +62,9 @@ test("a damaged chunk of another stream does not hold requests back", async () =
   await storeLine("b");
   const { key, name } = (await env.indexedChunks())[0]!;
   await env.objects.put(key, DAMAGED_OBJECT);
-  await new Marker({ ...env.passOptions(), store: env.objects }).mark([name]);
+  await new Marker({ ...env.passOptions(), store: env.objects }).mark([
+    { ...name, reason: CREATED },
+  ]);
   await runSweep(env.passOptions());
   assert.deepEqual(await readStatuses(), ["processed", "processed"]);
 });

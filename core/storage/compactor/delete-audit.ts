@@ -12,8 +12,9 @@ import { Corrupt } from "../../model/errors.ts";
 import type { RewrittenRequest } from "../../ports/delete-requests.ts";
 import { DeleteFilter } from "../deletes/filter.ts";
 import { logBlockedRequests } from "./delete-run.ts";
+import { toChunkLocation } from "./index-lookup.ts";
 import { findMatchingDeletes } from "./rewrite-chunk.ts";
-import { type KeptChunk, type SweepOptions, toChunkLocation } from "./sweep.ts";
+import type { KeptChunk, SweepOptions } from "./sweep.ts";
 
 export class DeleteAudit {
   /** Each request has its own filter, because a shared one credits a line to only one request. */

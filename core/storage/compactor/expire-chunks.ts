@@ -1,7 +1,6 @@
 /**
  * Applies retention and deletes to one tenant's index in one table. Each chunk is kept, dropped, or
- * rewritten without the deleted lines. Chunks are not deleted here, only "marked": a later sweep
- * deletes each marked chunk that no index references.
+ * rewritten without the deleted lines. Chunks are not deleted here, only "marked" for a later sweep.
  *
  * The write order is crash-safe: mark the dropped and the new chunks, save the delete progress,
  * upload the new chunks, upload the new index file, delete the old index files. An index therefore
@@ -16,7 +15,6 @@ import type { Labels } from "../../model/labels.ts";
 import { getIndexVersion, type Schema } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
-import type { ChunkName } from "../chunk/keys.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
 import type { Cutoffs } from "../deletes/retention-cutoffs.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
@@ -26,7 +24,14 @@ import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { compressIndexFile, type IndexDeps, removeIndex, uploadIndex } from "./index-io.ts";
-import { MAX_MARKS_PER_FILE, type Marker } from "./marks.ts";
+import {
+  CREATED,
+  MAX_MARKS_PER_FILE,
+  type Mark,
+  type Marker,
+  type MarkReason,
+  type SizeCutoff,
+} from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { rewriteChunk } from "./rewrite-chunk.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
@@ -50,6 +55,8 @@ interface TenantTable {
   readonly tenant: Tenant;
   /** Gives, for each stream, the time before which its chunks have expired. */
   readonly cutoffs: Cutoffs;
+  /** The part that `retention_size` has in the cutoffs. */
+  readonly size?: SizeCutoff | undefined;
   /**
    * The cutoffs of a policy awaiting confirmation. Chunks that they would expire are only counted.
    */
@@ -99,7 +106,7 @@ class TenantIndexRewriter {
   #oldestMs = Infinity;
   #changed = false;
   /** The marks and new chunks buffered since the last flush. */
-  #marks: ChunkName[] = [];
+  #marks: Mark[] = [];
   #pendingChunks: StoredChunk[] = [];
   #pendingBytes = 0;
 
@@ -120,7 +127,8 @@ class TenantIndexRewriter {
     fingerprint: bigint,
     chunks: readonly ChunkRef[],
   ): Promise<void> | undefined {
-    const { table, cutoffs } = this.#job;
+    const { table, cutoffs, size } = this.#job;
+    const reason = { kind: "expired", labels, size } as const;
     this.#chunksSeen += chunks.length;
     const cutoffMs = cutoffs.forStream(labels);
     // If the whole table has expired, a chunk that extends into the next table stays indexed there.
@@ -128,8 +136,9 @@ class TenantIndexRewriter {
     const kept: ChunkRef[] = [];
     const matched: ChunkRef[] = [];
     for (const ref of chunks) {
-      if (ref.throughMs < cutoffMs) this.#unindexAndCount(labels, fingerprint, ref);
-      else if (isTableExpired && ref.throughMs > table.throughMs) this.#unindex(fingerprint, ref);
+      if (ref.throughMs < cutoffMs) this.#unindexAndCount(reason, fingerprint, ref);
+      else if (isTableExpired && ref.throughMs > table.throughMs)
+        this.#unindex(reason, fingerprint, ref);
       else if (this.#filter?.forChunk(labels, ref) !== undefined) matched.push(ref);
       else kept.push(ref);
     }
@@ -192,13 +201,14 @@ class TenantIndexRewriter {
     const from = msToNs(ref.fromMs);
     const through = msToNs(ref.throughMs);
     const streamDeletes = this.#filter!.forStream(labels, from, through)!;
+    const reason = { kind: "deleted", labels, requests: streamDeletes.requests } as const;
     const name = { tenant, fingerprint, ...ref };
     // If the index has no entry count, the chunk must be read to count its lines.
     const request =
       ref.entries === 0 ? undefined : streamDeletes.findCoveringRequest(from, through);
     if (request !== undefined) {
       deletes!.record(name, "removed", new Map([[request, ref.entries]]));
-      this.#unindexAndCount(labels, fingerprint, ref);
+      this.#unindexAndCount(reason, fingerprint, ref);
       return undefined;
     }
     const location = { tenant, fingerprint, ref };
@@ -225,16 +235,16 @@ class TenantIndexRewriter {
     const lines = [...rewritten.counts.values()].reduce((sum, count) => sum + count, 0);
     if (rewritten.kind === "emptied") {
       deletes!.record(name, "removed", rewritten.counts);
-      this.#unindexAndCount(labels, fingerprint, ref);
+      this.#unindexAndCount(reason, fingerprint, ref);
       return undefined;
     }
     deletes!.record(name, "rewritten", rewritten.counts);
-    this.#unindexAndCount(labels, fingerprint, ref, lines);
+    this.#unindexAndCount(reason, fingerprint, ref, lines);
     const newRef = rewritten.ref;
     // The remaining lines may all fall in an adjacent table, which also references the old chunk.
     if (newRef.throughMs < table.fromMs || newRef.fromMs > table.throughMs) return undefined;
     // The new chunk is marked too, so that the sweep deletes it if a crash leaves it unindexed.
-    this.#marks.push({ tenant, fingerprint, ...newRef });
+    this.#marks.push({ tenant, fingerprint, ...newRef, reason: CREATED });
     this.#pendingChunks.push({
       tenant,
       labels,
@@ -261,19 +271,24 @@ class TenantIndexRewriter {
   /**
    * `lines` is the number of lines deleted from a rewritten chunk. Omit it if the whole chunk goes.
    */
-  #unindexAndCount(labels: Labels, fingerprint: bigint, ref: ChunkRef, lines?: number): void {
+  #unindexAndCount(
+    reason: MarkReason & { labels: Labels },
+    fingerprint: bigint,
+    ref: ChunkRef,
+    lines?: number,
+  ): void {
     const { tenant, table } = this.#job;
-    this.#unindex(fingerprint, ref);
-    this.#deps.removals.add({ tenant, labels, fingerprint, table }, ref, lines);
+    this.#unindex(reason, fingerprint, ref);
+    this.#deps.removals.add({ tenant, labels: reason.labels, fingerprint, table }, ref, lines);
   }
 
-  #unindex(fingerprint: bigint, ref: ChunkRef): void {
+  #unindex(reason: MarkReason, fingerprint: bigint, ref: ChunkRef): void {
     this.#changed = true;
     this.#dropped++;
     const { fromMs, throughMs, checksum } = ref;
     const { tenant } = this.#job;
     // Every table that drops the chunk marks it. The sweep checks for remaining references.
-    this.#marks.push({ tenant, fingerprint, fromMs, throughMs, checksum });
+    this.#marks.push({ tenant, fingerprint, fromMs, throughMs, checksum, reason });
   }
 
   async #flush(): Promise<void> {

@@ -21,6 +21,7 @@ import type { IndexReader } from "../tsdb/reader.ts";
 import { isIndexKey, TENANT_LABEL, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
 import { type IndexLocation, listSchemaTables } from "./compact-table.ts";
 import { listTable, withIndex } from "./index-io.ts";
+import { toChunkLocation } from "./index-lookup.ts";
 import { STATE_PREFIX } from "./keys.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
 import { type LeaseDeps, listObsoleteTerms, TERM_MS } from "./lease-terms.ts";
@@ -28,7 +29,7 @@ import { createSweepOptions, type PassOptions } from "./pass.ts";
 import { planRetention } from "./retention-policy.ts";
 import { computeSizeCutoff } from "./retention-size.ts";
 import { isStoreFull } from "./spare-space.ts";
-import { deleteChunk, dueChunks, type SweepOptions, toChunkLocation } from "./sweep.ts";
+import { deleteChunk, dueChunks, type SweepOptions } from "./sweep.ts";
 
 /** Yields one function for each object that may go. Calling the function deletes the object. */
 type Deletions = AsyncGenerator<() => Promise<void>>;

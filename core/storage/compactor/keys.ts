@@ -28,6 +28,9 @@ export const MERGED_PREFIX = `${STATE_PREFIX}joined/`;
 /** When a large store was last scanned for orphaned chunks. */
 export const ORPHAN_SCANS_PREFIX = `${STATE_PREFIX}orphan-scans/`;
 
+/** When lokits took the bucket over from Loki's compactor. */
+export const TAKEOVER_KEY = `${STATE_PREFIX}takeover.json`;
+
 const TIMESTAMPED_NAME = /^(\d{13})-[0-9a-f]{16}$/;
 
 /** Returns a unique key that sorts by time, such as `<folder>1795418191500-5f3a9c0e77d1b2c4`. */

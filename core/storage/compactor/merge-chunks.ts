@@ -1,8 +1,7 @@
 /**
  * Merges the small chunks of each stream in old tables. Settings and logs call this "joining".
  * Groups of chunks are chosen from the index; each group is then decoded, deduplicated, encoded as
- * fewer chunks and verified. Chunks are not deleted here, only "marked": a later sweep deletes each
- * marked chunk that no index references.
+ * fewer chunks and verified. Chunks are not deleted here, only "marked" for a later sweep.
  *
  * The write order is crash-safe: mark the new chunks, upload and read them back, mark the
  * originals, upload the new index file, delete the old one. An index references only existing
@@ -18,7 +17,6 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import type { ChunkName } from "../chunk/keys.ts";
 import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
@@ -31,7 +29,7 @@ import {
 } from "./cold-indexes.ts";
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
-import { Marker } from "./marks.ts";
+import { CREATED, type Mark, Marker, REPLACED } from "./marks.ts";
 import {
   type DecodedChunk,
   decodeChunk,
@@ -98,7 +96,7 @@ class TenantChunkMerger {
   readonly #options: ChunkMergeOptions;
   readonly #marker: Marker;
   readonly #pacer: Pacer;
-  readonly #originals: ChunkName[] = [];
+  readonly #originals: Mark[] = [];
   #written = 0;
   #duplicates = 0;
   #pending: StoredChunk[] = [];
@@ -186,7 +184,7 @@ class TenantChunkMerger {
     if (!space.take(merged.map(({ object }) => object))) return;
     for (const ref of group.filter((_, index) => read[index] !== undefined)) {
       refs.delete(ref);
-      this.#originals.push({ tenant, fingerprint, ...ref });
+      this.#originals.push({ tenant, fingerprint, ...ref, reason: REPLACED });
     }
     for (const { ref, object } of merged) {
       refs.add(ref);
@@ -223,7 +221,12 @@ class TenantChunkMerger {
     this.#pending = [];
     this.#pendingBytes = 0;
     await this.#marker.mark(
-      pending.map(({ tenant, fingerprint, ref }) => ({ tenant, fingerprint, ...ref })),
+      pending.map(({ tenant, fingerprint, ref }) => ({
+        tenant,
+        fingerprint,
+        ...ref,
+        reason: CREATED,
+      })),
     );
     await mapConcurrent(pending, CONCURRENT_REQUESTS, async (chunk) => {
       await chunks.put(chunk);

@@ -9,8 +9,6 @@ import { Corrupt } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
-import type { DeleteRequests } from "../../ports/delete-requests.ts";
-import { appliedRequests } from "../deletes/bucket-request-store.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
 import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
 import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
@@ -19,19 +17,14 @@ import { objectExists } from "../store/objects/visibility.ts";
 import type { IndexEntry } from "../store/sink.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
+import { readAppliedDeletes } from "./evidence.ts";
 import { compressIndexFile, uploadIndex } from "./index-io.ts";
-import { Marker } from "./marks.ts";
+import { type Mark, Marker } from "./marks.ts";
 import { type Orphan, type OrphanSearchOptions, tablesForChunk } from "./orphan-search.ts";
 import { findMatchingDeletes, rewriteSelected } from "./rewrite-chunk.ts";
 
 export interface OrphanIndexingOptions extends OrphanSearchOptions {
   readonly random: Random;
-  readonly deletes?: { readonly requests: DeleteRequests };
-  /**
-   * Returns the delete requests that lokits or Loki has already applied. By default they are read
-   * from `deletes`.
-   */
-  readonly appliedDeletes?: () => Promise<readonly DeleteRequest[]>;
 }
 
 const CONCURRENT_READS = 8;
@@ -40,7 +33,7 @@ interface Recovery {
   /** The orphan or its copy. Absent if all of its lines were deleted. */
   readonly toIndex?: IndexEntry;
   /** The orphan, if it has deleted lines. */
-  readonly toDelete?: Orphan;
+  readonly toDelete?: Mark;
 }
 
 /**
@@ -67,7 +60,6 @@ export async function indexOrphans(
     recoveries.flatMap(({ toIndex }) => toIndex ?? []),
     options,
   );
-  // Marks come last, because the sweep deletes an orphan even if its copy is not indexed.
   const marker = new Marker({ ...options, store: objects });
   await marker.mark(recoveries.flatMap(({ toDelete }) => toDelete ?? []));
   return recoveries.length;
@@ -99,10 +91,12 @@ async function prepareRecovery(
     });
     return undefined;
   }
-  if (rewrite.kind === "emptied") return { toDelete: orphan };
+  const requests = [...rewrite.counts.keys()];
+  const toDelete: Mark = { ...orphan, reason: { kind: "deleted", labels: entry.labels, requests } };
+  if (rewrite.kind === "emptied") return { toDelete };
   const copy = { ...entry, ref: rewrite.ref };
   await chunks.put({ ...copy, object: rewrite.object });
-  return { toIndex: copy, toDelete: orphan };
+  return { toIndex: copy, toDelete };
 }
 
 async function hasLinesToDelete(
@@ -125,8 +119,7 @@ async function hasLinesToDelete(
 async function loadAppliedFilters(
   options: OrphanIndexingOptions,
 ): Promise<Map<Tenant, DeleteFilter>> {
-  const { appliedDeletes, deletes } = options;
-  const requests = await (appliedDeletes?.() ?? (deletes ? appliedRequests(deletes.requests) : []));
+  const requests = await readAppliedDeletes(options);
   return filtersByTenant(requests.toSorted((a, b) => appliedMs(b) - appliedMs(a)));
 }
 
@@ -148,7 +141,7 @@ async function readIndexEntry(
 }
 
 /** Uploads one new index file to each table that the entries belong in. */
-async function addToIndex(
+export async function addToIndex(
   entries: readonly IndexEntry[],
   options: OrphanIndexingOptions,
 ): Promise<void> {

@@ -12,9 +12,10 @@ import { ChunkSet } from "./chunk-set.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { withIndex } from "./index-io.ts";
+import { indexFiles, MAX_CHUNK_SPAN_DAYS, spannedDays } from "./index-lookup.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
-import { indexFiles, MAX_CHUNK_SPAN_DAYS, type SweepOptions, spannedDays } from "./sweep.ts";
+import type { SweepOptions } from "./sweep.ts";
 import type { TaskMemory } from "./task-memory.ts";
 
 export interface OrphanSearchOptions extends SweepOptions {

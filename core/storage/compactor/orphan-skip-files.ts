@@ -6,12 +6,9 @@
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { LEGACY_SKIP_PREFIX } from "../store/segments/legacy-skip-files.ts";
-import {
-  findIndexedChunks,
-  maxChunksPerBatch,
-  type SweepOptions,
-  toChunkLocation,
-} from "./sweep.ts";
+import { IndexView, toChunkLocation } from "./index-lookup.ts";
+import { maxChunksPerBatch } from "./mark-batches.ts";
+import type { SweepOptions } from "./sweep.ts";
 
 /** Returns the number of files deleted. */
 export async function deleteOrphanSkipFiles(options: SweepOptions): Promise<number> {
@@ -34,8 +31,8 @@ async function deleteOrphans(
   options: SweepOptions,
 ): Promise<number> {
   const { objects, chunks, workers, signal } = options;
-  const indexed = await findIndexedChunks(batch, options);
-  const unindexed = [...batch].filter(([chunkKey]) => !indexed.has(chunkKey));
+  const index = await IndexView.read([...batch.values()], options);
+  const unindexed = [...batch].filter(([, name]) => !index.find(name) && !index.findFailure(name));
   let deleted = 0;
   await mapConcurrent(unindexed, workers, async ([chunkKey, name]) => {
     signal?.throwIfAborted();

@@ -146,3 +146,16 @@ test("with recovery off, neither retention nor deletes touch an unindexed chunk"
   assert.equal((await env.leakedChunks()).length, 1);
   assert.equal(await anyChunkHasSecret(), true);
 });
+
+test("chunks that Loki wrote after its last upload of delete requests are left alone", async () => {
+  const { env, storeOrphan } = setUp();
+  await env.objects.put("index/delete_requests/delete_requests.gz", Uint8Array.of(1));
+  await env.clock.advance(HOUR_MS);
+  await storeOrphan("expired by Loki");
+  await env.clock.advance(2 * HOUR_MS);
+  assert.equal((await runPass(env.passOptions())).orphans, 0);
+  await env.clock.advance(HOUR_MS);
+  await storeOrphan("written by lokits");
+  await env.clock.advance(2 * DAY_MS);
+  assert.equal((await runPass(env.passOptions())).orphans, 1);
+});

@@ -7,19 +7,16 @@
  * them, and orphan-indexing.ts indexes them.
  */
 import { DAY_MS } from "../../model/schema.ts";
-import type { ObjectStore } from "../../ports/object-store.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { DELETE_REQUESTS, isIndexKey, type Table, tableNumber } from "../tsdb/table.ts";
+import { DELETE_REQUESTS, type Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import {
-  createTimestampedKey,
-  ORPHAN_SCANS_PREFIX,
-  parseKeyTimestamp,
-  STATE_PREFIX,
-} from "./keys.ts";
+import { findForeignIndex, firstKeys } from "./foreign-index.ts";
+import { createTimestampedKey, ORPHAN_SCANS_PREFIX, parseKeyTimestamp } from "./keys.ts";
+import { findTakeoverMs } from "./loki-takeover.ts";
 import { indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { findOrphans, type Orphan } from "./orphan-search.ts";
+import { recoverMarkedChunks } from "./restore-chunks.ts";
 import type { RetentionSettings } from "./retention.ts";
 import { withTaskMemory } from "./task-memory.ts";
 
@@ -35,10 +32,6 @@ export const ORPHAN_AGE_MS = 3_600_000;
 const LARGE_STORE_OBJECTS = 10_000;
 /** Orphans per index upload. A periodic scan ends when it has handled this many. */
 const BATCH_SIZE = 10_000;
-/** Several keys of a folder are examined, because Loki's delete requests sort before its tables. */
-const SAMPLED_KEYS = 4;
-/** The name of a table's folder ends in its number, as in `index_19658/`. */
-const TABLE_FOLDER = /\d{4}\//;
 
 /** Scans the whole store if a scan is due, and returns the number of recovered orphans. */
 export async function recoverOrphans(options: OrphanOptions): Promise<number> {
@@ -56,7 +49,7 @@ export async function recoverOrphans(options: OrphanOptions): Promise<number> {
       hint: "lokits compact verify lists them, lokits compact rebuild indexes them",
     });
   }
-  return count;
+  return count + (await recoverMarkedChunks(newestMs, options));
 }
 
 /**
@@ -126,13 +119,15 @@ async function beginScanIfDue({ objects, clock, random }: OrphanOptions): Promis
 
 /**
  * Returns the time before which unindexed chunks may have been removed on purpose, without a
- * deletion mark. Either Loki's compactor removed them (it last ran when it uploaded its delete
- * request file), or the operator deletes old tables instead of enabling retention.
+ * deletion mark. Either Loki's compactor removed them before lokits took over, or the operator
+ * deletes old tables instead of enabling retention.
  */
 async function findOldestRecoverableMs({
   indexes,
   schema,
   retention,
+  objects,
+  clock,
 }: OrphanOptions): Promise<number> {
   let untilMs = 0;
   const tables: Table[] = [];
@@ -142,36 +137,7 @@ async function findOldestRecoverableMs({
     if (!retention.enabled && retention.sizeBytes <= 0)
       tables.push(...(await listSchemaTables({ store, prefix, schema })));
   }
+  if (untilMs > 0) untilMs = await findTakeoverMs(untilMs, objects, clock);
   if (tables.length === 0) return untilMs;
   return Math.max(untilMs, Math.min(...tables.map(({ fromMs }) => fromMs)));
-}
-
-/**
- * Returns a folder that holds another installation's index, if any. That installation's chunks
- * would all look like orphans.
- */
-async function findForeignIndex(options: OrphanOptions, parent = ""): Promise<string | undefined> {
-  const { objects, indexes } = options;
-  const prefixes = indexes.map(({ prefix }) => prefix);
-  for (const name of (await objects.folders(parent)).folders) {
-    const folder = `${parent}${name}/`;
-    // Skips this installation's own state and tables.
-    if (folder === STATE_PREFIX || (prefixes.includes(parent) && tableNumber(name) !== undefined))
-      continue;
-    // The folder is one of our index prefixes or leads to one, so its subfolders are examined.
-    if (prefixes.some((prefix) => prefix.startsWith(folder))) {
-      const found = await findForeignIndex(options, folder);
-      if (found !== undefined) return found;
-    } else {
-      const keys = await firstKeys(objects, folder, SAMPLED_KEYS);
-      if (keys.some((key) => isIndexKey(key) && TABLE_FOLDER.test(key))) return folder;
-    }
-  }
-  return undefined;
-}
-
-async function firstKeys(store: ObjectStore, prefix: string, count: number): Promise<string[]> {
-  const keys: string[] = [];
-  for await (const { key } of store.list(prefix)) if (keys.push(key) === count) break;
-  return keys;
 }

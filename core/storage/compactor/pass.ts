@@ -49,12 +49,14 @@ import {
   recompressColdChunks,
 } from "./recompress.ts";
 import { RemovalStats } from "./removal-stats.ts";
+import { restoreChunks } from "./restore-chunks.ts";
 import {
   applyRetention,
   type RetentionOptions,
   type RetentionReport,
   type RetentionSettings,
 } from "./retention.ts";
+import { recordKeepAll } from "./retention-policy.ts";
 import {
   type MaintenanceOptions,
   purgeSegments,
@@ -62,7 +64,7 @@ import {
   type SegmentReport,
 } from "./segments.ts";
 import { isStoreFull } from "./spare-space.ts";
-import { isSweepDue, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
+import { findWaitingRequests, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, reportRetention } from "./telemetry.ts";
 import { verifyUnknownTables } from "./verify-indexes.ts";
 
@@ -201,6 +203,8 @@ export async function runRetention(
 ): Promise<PassRetention | undefined> {
   const { retention, locations, deletes: deleteOptions, onMerged: _, ...rest } = options;
   const isEnabled = retention.enabled || retention.sizeBytes > 0 || deleteOptions !== undefined;
+  if (retention.recordsKeepAll && !retention.enabled && retention.sizeBytes <= 0 && !options.dryRun)
+    for (const { objects } of locations) await recordKeepAll(objects, options.logger);
   if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options, repeated);
@@ -323,10 +327,7 @@ export async function runRecompression(
   return { ...sum, failures };
 }
 
-/**
- * Sweeps every store. A marked chunk is deleted only if no index that shares its store references
- * it.
- */
+/** Sweeps every store, and completes the delete requests that waited for it. */
 export async function runSweep(options: PassOptions): Promise<SweepReport> {
   const reports: SweepReport[] = [];
   const swept = new Set<ObjectStore>();
@@ -336,7 +337,12 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     if (swept.has(objects)) continue;
     swept.add(objects);
     const sweepOptions = createSweepOptions({ objects, chunks }, options);
-    reports.push(await sweep(sweepOptions, (chunk) => audit.check(chunk, sweepOptions)));
+    reports.push(
+      await sweep(sweepOptions, {
+        needsMark: (chunk) => audit.check(chunk, sweepOptions),
+        restore: (marks, evidence) => restoreChunks(marks, evidence, sweepOptions),
+      }),
+    );
   }
   const repeated = audit.requestsToRepeat;
   if (repeated.length > 0) {
@@ -351,6 +357,8 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     left: a.left + b.left,
     chunksDeleted: a.chunksDeleted + b.chunksDeleted,
     chunksNamed: a.chunksNamed + b.chunksNamed,
+    chunksRestored: a.chunksRestored + b.chunksRestored,
+    failures: [...a.failures, ...b.failures],
   }));
 }
 
@@ -368,9 +376,17 @@ async function completeDeletes(
   if (requests === undefined) return;
   const byRun = groupBy(rewritten, ({ receipt }) => receipt.processedMs);
   for (const [endMs, run] of byRun) {
-    const hasMarks = await Promise.all(stores.map((store) => isSweepDue(store, endMs)));
-    if (hasMarks.includes(true)) continue;
+    const waiting: RewrittenRequest[] = [];
+    for (const objects of stores)
+      waiting.push(
+        ...(await findWaitingRequests(run, endMs, {
+          ...options,
+          ...options.sweepSettings,
+          objects,
+        })),
+      );
     for (const request of run) {
+      if (waiting.includes(request)) continue;
       const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
       await requests.process(request.tenant, request.id, request.part, receipt);
       reportProcessed({ request, receipt }, options);
@@ -399,7 +415,7 @@ export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
 export function createSweepOptions(
   { objects, chunks }: Pick<IndexLocation, "objects" | "chunks">,
   options: PassOptions,
-): SweepOptions {
+): PassOptions & SweepOptions & { readonly indexes: readonly IndexLocation[] } {
   const indexes = options.locations.filter((indexLocation) => indexLocation.objects === objects);
   return { ...options, ...options.sweepSettings, objects, chunks, indexes };
 }

@@ -1,7 +1,7 @@
 /**
  * Recompresses the chunks of old tables if that saves enough space. Settings and logs call this
  * "packing". Lines, blocks and timestamps are unchanged. Chunks are not deleted here, only
- * "marked": a later sweep deletes each marked chunk that no index references.
+ * "marked" for a later sweep.
  *
  * The write order is crash-safe: mark the old and new chunks, upload the new chunks, upload the new
  * index file, delete the old one. An index references only existing chunks, and every unreferenced
@@ -31,7 +31,7 @@ import {
 } from "./cold-indexes.ts";
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
-import { Marker } from "./marks.ts";
+import { CREATED, Marker, REPLACED } from "./marks.ts";
 import type { SpareSpace } from "./spare-space.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
 
@@ -210,9 +210,10 @@ class RecompressRun {
     this.#pending = [];
     this.#replaced = [];
     this.#pendingBytes = 0;
-    const names = [...replaced, ...pending].map(({ tenant, fingerprint, ref }) => {
+    const names = [...replaced, ...pending].map(({ tenant, fingerprint, ref }, index) => {
+      const reason = index < replaced.length ? REPLACED : CREATED;
       const { fromMs, throughMs, checksum } = ref;
-      return { tenant, fingerprint, fromMs, throughMs, checksum };
+      return { tenant, fingerprint, fromMs, throughMs, checksum, reason };
     });
     if (names.length === 0) return;
     await this.#marker.mark(names);

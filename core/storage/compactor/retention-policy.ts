@@ -10,8 +10,9 @@ import {
   UnknownVersion,
 } from "../../lib/bytes/versioned-json.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider, RetentionRule } from "../../model/limits.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { MatchOp } from "../../model/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -65,6 +66,8 @@ export interface ConfiguredRetention {
 /** No tenant has this name, so it has the default limits. */
 const NO_TENANT = "" as Tenant;
 
+const KEEP_FOREVER: RetentionRules = { periodMs: 0, streams: [] };
+
 const RETENTION_DISABLED: RetentionPlan = {
   enforced: () => KEEP_ALL,
   unconfirmed: () => undefined,
@@ -85,9 +88,8 @@ export async function planRetention(
 ): Promise<RetentionPlan> {
   if (!configured.enabled && configured.sizeBytes <= 0) return RETENTION_DISABLED;
   const { store, clock, tenantLimits, dryRun } = deps;
-  const keepForever = { periodMs: 0, streams: [] };
   const rules = (tenant: Tenant) =>
-    configured.enabled ? getRetentionRules(tenantLimits.forTenant(tenant)) : keepForever;
+    configured.enabled ? getRetentionRules(tenantLimits.forTenant(tenant)) : KEEP_FOREVER;
   const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
   const storedOrError = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;
@@ -138,7 +140,7 @@ export async function planRetention(
   }
   // Until confirmation, only data that has expired under both policies is removed.
   const previousRules = (tenant: Tenant) =>
-    previous!.tenants.get(tenant) ?? previous!.defaults ?? keepForever;
+    previous!.tenants.get(tenant) ?? previous!.defaults ?? KEEP_FOREVER;
   const newCutoffs = (tenant: Tenant) => computeCutoffs(rules(tenant), nowMs);
   return {
     enforced: (tenant) =>
@@ -152,6 +154,67 @@ export async function planRetention(
     unconfirmedSizeBytes: current.sizeBytes,
     isFirst: false,
     unconfirmedReductions: reductions,
+  };
+}
+
+/** Records that everything is kept. A record that cannot be decoded already has that effect. */
+export async function recordKeepAll(store: ObjectStore, logger: Logger): Promise<void> {
+  const policy = { tenants: new Map(), defaults: KEEP_FOREVER, sizeBytes: 0 };
+  try {
+    const previous = await readAppliedPolicy(store);
+    if (previous === undefined || !isSamePolicy(previous, policy))
+      await writeAppliedPolicy(store, policy);
+  } catch (error) {
+    if (error instanceof Unavailable)
+      logger.log("warn", "failed to record that all logs are kept", { err: error });
+    else if (!(error instanceof Corrupt)) throw error;
+  }
+}
+
+export interface PolicyInForceDeps {
+  readonly objects: ObjectStore;
+  readonly clock: Clock;
+  /** Without these, only the recorded policy counts. */
+  readonly retention?: ConfiguredRetention & { readonly isUnknown?: boolean };
+  readonly tenantLimits?: LimitsProvider;
+}
+
+/**
+ * Returns what has expired under both the recorded and the configured policy, as far as each is
+ * known. Throws Corrupt if the record is damaged.
+ */
+export async function readPolicyInForce(
+  deps: PolicyInForceDeps,
+): Promise<Pick<RetentionPlan, "enforced" | "sizeBytes">> {
+  const { objects, clock, retention, tenantLimits } = deps;
+  const policies: { rules: (tenant: Tenant) => RetentionRules; sizeBytes: number }[] = [];
+  if (retention !== undefined && !retention.isUnknown && tenantLimits !== undefined) {
+    const { enabled, sizeBytes } = retention;
+    if (!enabled && sizeBytes <= 0) return RETENTION_DISABLED;
+    const rules = (tenant: Tenant) =>
+      enabled ? getRetentionRules(tenantLimits.forTenant(tenant)) : KEEP_FOREVER;
+    policies.push({ rules, sizeBytes });
+  }
+  const recorded = await readAppliedPolicy(objects).catch((cause) => {
+    throw cause instanceof Corrupt
+      ? new Corrupt(`${RETENTION_POLICY_KEY}: ${cause.message}`, { cause })
+      : cause;
+  });
+  if (recorded !== undefined) {
+    const { tenants, defaults = KEEP_FOREVER, sizeBytes } = recorded;
+    policies.push({ rules: (tenant) => tenants.get(tenant) ?? defaults, sizeBytes });
+  }
+  if (policies.length === 0) return RETENTION_DISABLED;
+  const sizes = policies.map(({ sizeBytes }) => sizeBytes);
+  const cutoffs = new Map<Tenant, Cutoffs>();
+  return {
+    enforced: (tenant) =>
+      getOrInsert(cutoffs, tenant, () =>
+        policies
+          .map(({ rules }) => computeCutoffs(rules(tenant), clock.nowMs()))
+          .reduce(intersectCutoffs),
+      ),
+    sizeBytes: Math.min(...sizes) > 0 ? Math.max(...sizes) : 0,
   };
 }
 

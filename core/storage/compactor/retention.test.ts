@@ -241,7 +241,7 @@ test("the oldest days are removed until the bucket fits retention_size", async (
   // Chunks marked for deletion no longer count towards the size, so a second run does not remove
   // too much.
   await applyRetention(env.passOptions({ enabled: false, sizeBytes }));
-  await sweepAll(env);
+  await runSweep(env.passOptions({ enabled: false, sizeBytes }));
   const after = await sizes();
   assert.ok(after <= sizeBytes && after > sizeBytes - before / 5, `${before} → ${after}`);
   // The remaining days must be consecutive and end with day 40. A line's third field is its time.

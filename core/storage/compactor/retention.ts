@@ -29,7 +29,7 @@ import {
   type TableFiles,
   withIndex,
 } from "./index-io.ts";
-import { Marker } from "./marks.ts";
+import { Marker, type SizeCutoff } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { planRetention } from "./retention-policy.ts";
 import { computeSizeCutoff } from "./retention-size.ts";
@@ -44,6 +44,10 @@ export interface RetentionSettings {
   readonly confirmed: boolean;
   /** How long one table may take; 0 for no limit. */
   readonly tableTimeoutMs: number;
+  /** Whether a pass without retention records that, so that a first period needs confirmation. */
+  readonly recordsKeepAll?: boolean;
+  /** Set for a command without a configuration. The sweep then follows the recorded policy. */
+  readonly isUnknown?: boolean;
 }
 
 export interface RetentionOptions extends CompactOptions {
@@ -113,7 +117,10 @@ class RetentionRun {
       const rules = plan.unconfirmed(tenant);
       return rules && withMinimumCutoff(rules, unconfirmedSizeCutoffMs);
     };
-    const tenantCutoffs = { cutoffs, unconfirmedCutoffs };
+    const size = Number.isFinite(sizeCutoffMs)
+      ? { limitBytes: plan.sizeBytes, cutoffMs: sizeCutoffMs }
+      : undefined;
+    const tenantCutoffs = { cutoffs, unconfirmedCutoffs, size };
     for (const [index, { table, files, tenants }] of listed.entries()) {
       const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
       await this.#tryTable(table, () => visit.run(files, tenants));
@@ -192,6 +199,7 @@ interface ListedTable {
 
 /** The cutoffs to enforce, and those that would apply once the policy is confirmed. */
 interface TenantCutoffs {
+  readonly size: SizeCutoff | undefined;
   readonly cutoffs: (tenant: Tenant) => Cutoffs;
   readonly unconfirmedCutoffs: (tenant: Tenant) => Cutoffs | undefined;
 }
@@ -296,6 +304,7 @@ class TableVisit {
       tenantFiles,
       reader,
       cutoffs: cutoffs(tenant),
+      size: this.#cutoffs.size,
       ...(unconfirmedCutoffs && {
         unconfirmed: { cutoffs: unconfirmedCutoffs, removals: this.#options.withheldRemovals },
       }),

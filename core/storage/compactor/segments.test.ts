@@ -14,10 +14,10 @@ import { MemoryObjectStore } from "../../sim/store.ts";
 import type { Bucket, SegmentSettings } from "../store/bucket.ts";
 import { startInlineBuild } from "../store/segments/build.ts";
 import { SEGMENTS_PREFIX } from "../store/segments/keys.ts";
+import { toChunkLocation } from "./index-lookup.ts";
 import { runPass } from "./pass.ts";
 import { type MaintenancePolicy, SegmentMaintenance } from "./segments.ts";
 import { Compactor, withLease } from "./service.ts";
-import { toChunkLocation } from "./sweep.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;

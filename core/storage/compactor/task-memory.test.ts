@@ -6,7 +6,7 @@ import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
-import { Marker } from "./marks.ts";
+import { CREATED, Marker } from "./marks.ts";
 import { runChunkMerge, runCompaction, runPass, runRetention, runSweep } from "./pass.ts";
 import { CompactorTestEnv, DAY_0 } from "./testing/test-env.ts";
 
@@ -93,7 +93,7 @@ test("the sweep handles more marks than fit in the budget at once", async () => 
   const { env, options, assertWithinBudget } = setUp(100 * KIB);
   const marker = new Marker({ ...options, store: env.objects });
   for (let fingerprint = 0n; fingerprint < 20n; fingerprint++) {
-    const chunk = { tenant: "t", fingerprint, fromMs: DAY_0, throughMs: DAY_0 };
+    const chunk = { tenant: "t", fingerprint, fromMs: DAY_0, throughMs: DAY_0, reason: CREATED };
     await marker.mark(Array.from({ length: 50 }, (_, checksum) => ({ ...chunk, checksum })));
   }
   assert.equal((await runSweep(options)).chunksDeleted, 20 * 50);

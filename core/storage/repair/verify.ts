@@ -36,7 +36,7 @@ export interface VerifyOptions extends IndexFolder, ProgressOptions {
   readonly graceMs: number;
   /** The start of the first schema period, if known. */
   readonly schemaFromMs?: number | undefined;
-  /** The chunks marked for deletion, which are not orphans. */
+  /** The marked chunks that have no needed lines, and so are not orphans. */
   readonly marked?: AsyncIterable<ChunkId>;
   readonly onFinding: (finding: Finding) => Promise<void> | void;
 }
@@ -94,9 +94,10 @@ class Verification {
 
   async run(): Promise<VerifyReport> {
     for (const finding of this.#options.state?.findings ?? []) await this.#report(finding);
+    this.#indexed = await readIndexedChunks(this.#options, (finding) => this.#report(finding));
+    // Marks are read second, because a chunk is marked before it leaves the index.
     for await (const id of this.#options.marked ?? [])
       this.#markedForDeletion.add(id, { kb: 0, entries: 0 });
-    this.#indexed = await readIndexedChunks(this.#options, (finding) => this.#report(finding));
     const { refs, files } = this.#indexed;
     const unrecognizedKeys: string[] = [];
     // This listing only collects the objects under the index prefix that are not index files.

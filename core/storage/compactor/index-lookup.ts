@@ -1,0 +1,202 @@
+/** Looks chunks up in every index that shares their store. */
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import type { Labels } from "../../model/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { DAY_MS } from "../../model/schema.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { ChunkName } from "../chunk/keys.ts";
+import type { ChunkLocation } from "../store/sink.ts";
+import type { SeriesRefs } from "../tsdb/reader.ts";
+import { tableDays, tableNumber, tenantMatcher, withoutTenant } from "../tsdb/table.ts";
+import { type IndexDeps, listTable, withIndex } from "./index-io.ts";
+import { formatChunkName } from "./marks.ts";
+
+export interface IndexLookupOptions extends Omit<IndexDeps, "store" | "prefix"> {
+  /** Holds the marks and the chunks. */
+  readonly objects: ObjectStore;
+  /** Every index that can reference a chunk in this store. */
+  readonly indexes: readonly Pick<IndexDeps, "store" | "prefix">[];
+}
+
+export interface IndexedChunk extends ChunkName {
+  readonly labels: Labels;
+  /** The start of the earliest table that references the chunk. */
+  firstTableMs: number;
+}
+
+/** An object that could not be read, written or deleted. */
+export interface ObjectFailure {
+  readonly key: string;
+  readonly error: unknown;
+}
+
+interface IndexFile {
+  readonly key: string;
+  /** The number of its table. */
+  readonly number: number;
+  readonly tenant?: Tenant;
+  readonly deps: IndexDeps;
+}
+
+interface TimeRange {
+  fromMs: number;
+  throughMs: number;
+}
+
+/** A chunk that spans more days is searched for in every table. */
+export const MAX_CHUNK_SPAN_DAYS = 400;
+/**
+ * A listing may omit an index file, so a chunk counts as unindexed only after this many listings.
+ */
+const REQUIRED_LISTINGS = 2;
+
+/** What the index has for the streams and times of some chunks. */
+export class IndexView {
+  readonly #streams = new Map<string, TimeRange & { readonly indexed: IndexedChunk[] }>();
+  readonly #byName = new Map<string, IndexedChunk>();
+  readonly #unreadable: (TimeRange & { tenant: Tenant | undefined; failure: ObjectFailure })[] = [];
+
+  private constructor(chunks: readonly ChunkName[]) {
+    for (const chunk of chunks) {
+      const { fromMs, throughMs } = chunk;
+      const stream = getOrInsert(this.#streams, formatStreamKey(chunk), () => ({
+        fromMs,
+        throughMs,
+        indexed: [],
+      }));
+      stream.fromMs = Math.min(stream.fromMs, fromMs);
+      stream.throughMs = Math.max(stream.throughMs, throughMs);
+    }
+  }
+
+  static async read(chunks: readonly ChunkName[], options: IndexLookupOptions): Promise<IndexView> {
+    const view = new IndexView(chunks);
+    const days = spannedDays(chunks);
+    const tenants = new Set(chunks.map(({ tenant }) => tenant as Tenant));
+    const visitedKeys = new Map<ObjectStore, Set<string>>();
+    for (let round = 0; round < REQUIRED_LISTINGS; round++) {
+      if (chunks.every((chunk) => view.find(chunk) !== undefined)) break;
+      for await (const file of indexFiles(options, days)) {
+        const { key, tenant, deps } = file;
+        const keys = getOrInsert(visitedKeys, deps.store, () => new Set());
+        if (keys.has(key) || (tenant !== undefined && !tenants.has(tenant))) continue;
+        keys.add(key);
+        await view.#addFile(file, tenants);
+      }
+    }
+    return view;
+  }
+
+  find(chunk: ChunkName): IndexedChunk | undefined {
+    return this.#byName.get(formatChunkName(chunk));
+  }
+
+  /** Returns the indexed chunks of the same stream that overlap a chunk in time. */
+  findOverlapping(chunk: ChunkName): IndexedChunk[] {
+    return this.#streams
+      .get(formatStreamKey(chunk))!
+      .indexed.filter((other) => overlaps(other, chunk));
+  }
+
+  /** Returns an unreadable index file that may reference the chunk. */
+  findFailure(chunk: ChunkName): ObjectFailure | undefined {
+    return this.#unreadable.find(
+      (file) => (file.tenant ?? chunk.tenant) === chunk.tenant && overlaps(file, chunk),
+    )?.failure;
+  }
+
+  async #addFile(
+    { key, number, tenant, deps }: IndexFile,
+    tenants: ReadonlySet<Tenant>,
+  ): Promise<void> {
+    const tableMs = tableDays(key, number) * DAY_MS;
+    const fromMs = number * tableMs;
+    try {
+      await withIndex(key, deps, (reader) => {
+        if (tenant !== undefined) return this.#addSeries(tenant, reader.wholeSeries(), fromMs);
+        for (const owner of tenants)
+          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), fromMs);
+      });
+    } catch (error) {
+      if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
+      this.#unreadable.push({
+        tenant,
+        fromMs,
+        throughMs: fromMs + tableMs - 1,
+        failure: { key, error },
+      });
+    }
+  }
+
+  #addSeries(tenant: Tenant, allSeries: Iterable<SeriesRefs>, firstTableMs: number): void {
+    for (const series of allSeries) {
+      const { fingerprint } = series;
+      const stream = this.#streams.get(formatStreamKey({ tenant, fingerprint }));
+      if (stream === undefined) continue;
+      const labels = withoutTenant(series.labels);
+      for (const { fromMs, throughMs, checksum } of series.chunks) {
+        const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, firstTableMs };
+        if (!overlaps(chunk, stream)) continue;
+        const entry = getOrInsert(this.#byName, formatChunkName(chunk), () => chunk);
+        if (entry === chunk) stream.indexed.push(chunk);
+        else entry.firstTableMs = Math.min(entry.firstTableMs, firstTableMs);
+      }
+    }
+  }
+}
+
+export function formatStreamKey({
+  tenant,
+  fingerprint,
+}: Pick<ChunkName, "tenant" | "fingerprint">): string {
+  return `${tenant}/${fingerprint.toString(16)}`;
+}
+
+export function overlaps(a: TimeRange, b: TimeRange): boolean {
+  return a.fromMs <= b.throughMs && a.throughMs >= b.fromMs;
+}
+
+/** Returns a chunk's location. Its sizes are 0, because fetching and deleting do not need them. */
+export function toChunkLocation(name: ChunkName): ChunkLocation {
+  const { tenant, fingerprint, fromMs, throughMs, checksum } = name;
+  return { tenant, fingerprint, ref: { fromMs, throughMs, checksum, kb: 0, entries: 0 } };
+}
+
+/**
+ * Yields the index files of the tables that may cover `days`, or of all tables. `tenant` is absent
+ * for a multi-tenant file.
+ */
+export async function* indexFiles(
+  options: IndexLookupOptions,
+  days?: ReadonlySet<number>,
+): AsyncGenerator<IndexFile> {
+  // Older indexes may use weekly tables.
+  const numbers = days && new Set([...days].flatMap((day) => [day, Math.floor(day / 7)]));
+  for (const index of options.indexes) {
+    const deps = { ...options, ...index };
+    const { folders } = await index.store.folders(index.prefix);
+    for (const table of folders) {
+      const number = tableNumber(table);
+      if (number === undefined || numbers?.has(number) === false) continue;
+      const files = await listTable(index.store, index.prefix, table, options.logger);
+      for (const [tenant, keys] of files.tenantFiles)
+        for (const key of keys) yield { key, number, tenant, deps };
+      for (const key of files.multiTenantFiles) yield { key, number, deps };
+    }
+  }
+}
+
+/** Returns the days that the chunks span, or undefined if all tables must be searched. */
+export function spannedDays(
+  chunks: Iterable<Pick<ChunkName, "fromMs" | "throughMs">>,
+): Set<number> | undefined {
+  const days = new Set<number>();
+  for (const { fromMs, throughMs } of chunks) {
+    const first = Math.floor(fromMs / DAY_MS);
+    const final = Math.floor(throughMs / DAY_MS);
+    if (final - first > MAX_CHUNK_SPAN_DAYS) return undefined;
+    for (let day = first; day <= final; day++) days.add(day);
+  }
+  return days;
+}

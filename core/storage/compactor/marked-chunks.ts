@@ -1,0 +1,32 @@
+/** Selects marked chunks by their verdict, for the tools that run beside the compactor. */
+import { Corrupt } from "../../model/errors.ts";
+import type { ChunkName } from "../chunk/keys.ts";
+import { Evidence, type EvidenceOptions, type SkipRule, type Verdict } from "./evidence.ts";
+import { readMarkBatches } from "./mark-batches.ts";
+import { listMarkKeys } from "./marks.ts";
+
+export interface MarkSelection {
+  readonly kinds: readonly Verdict["kind"][];
+  readonly skip?: SkipRule;
+  /** Called for each damaged mark file. */
+  readonly onDamaged?: (key: string, error: Corrupt) => void;
+  readonly onJudged?: (chunks: number) => void;
+}
+
+export async function* selectMarkedChunks(
+  { kinds, skip, onDamaged, onJudged }: MarkSelection,
+  options: EvidenceOptions,
+): AsyncGenerator<ChunkName> {
+  const evidence = new Evidence(options);
+  const { due } = await listMarkKeys(options.objects);
+  for await (const { files, marks } of readMarkBatches(due, options)) {
+    for (const { key, error } of files) {
+      if (error instanceof Corrupt) onDamaged?.(key, error);
+      else if (error !== undefined) throw error;
+    }
+    for await (const judgements of evidence.judge(marks, skip)) {
+      onJudged?.(judgements.length);
+      for (const { mark, verdict } of judgements) if (kinds.includes(verdict.kind)) yield mark;
+    }
+  }
+}
