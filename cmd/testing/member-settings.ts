@@ -11,7 +11,7 @@ export interface MemberAddress {
   readonly port: number;
 }
 
-interface ClusterLayout {
+export interface ClusterLayout {
   readonly folder: string;
   readonly roles: readonly string[];
   readonly getAddress: (name: string) => MemberAddress;

@@ -18,7 +18,7 @@ import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
 import { snappyDecodeBlock } from "../../core/lib/compress/snappy.ts";
 import { lineBytes } from "../../core/model/block.ts";
 import { Random } from "../../core/sim/random.ts";
-import { cpuMs, peakBytes } from "./processes.ts";
+import { cpuMs, peakBytes } from "../harness/processes.ts";
 
 const numberOption = (value: number) => ({ type: "string", default: String(value) }) as const;
 const {

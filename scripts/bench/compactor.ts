@@ -30,7 +30,7 @@ import { ChunkStore } from "../../core/storage/store/chunks/chunk-store.ts";
 import { withTenant } from "../../core/storage/tsdb/table.ts";
 import { readToc } from "../../core/storage/tsdb/toc.ts";
 import { IndexWriter } from "../../core/storage/tsdb/writer.ts";
-import { memoryBytes, peakBytes } from "./processes.ts";
+import { memoryBytes, peakBytes } from "../harness/processes.ts";
 
 const SERIES = 10_000;
 const TENANT = "bench";

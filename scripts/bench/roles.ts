@@ -6,13 +6,14 @@
  * Usage: bun scripts/bench/roles.ts [LINES]
  */
 import { inFolder } from "../../cmd/testing/process.ts";
+import { cpuMs, peakBytes, waitUntilIdle } from "../harness/processes.ts";
+import type { Storage } from "../harness/settings.ts";
 import { encodePushes } from "./fleet/pushes.ts";
 import { drawQueries } from "./fleet/queries.ts";
 import { SlowS3 } from "./fleet/slow-s3.ts";
-import { Lokits, type Server, type Storage, stopServer } from "./fleet/subjects.ts";
+import { Lokits, type Server, stopServer } from "./fleet/subjects.ts";
 import { DRAWS, type Entry, Workload } from "./fleet/workload.ts";
 import { post } from "./load.ts";
-import { cpuMs, peakBytes, waitUntilIdle } from "./processes.ts";
 
 const WRITE_MEMBERS = ["distributor", "ingester-1", "ingester-2", "ingester-3"];
 

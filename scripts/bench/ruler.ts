@@ -2,43 +2,33 @@
  * Measures the ruler's CPU time and memory with many groups of five rules, both when idle and while
  * it evaluates them every minute over stored logs.
  *
- * bun scripts/bench/ruler.ts [--groups 1000] [--rounds 2] [--distinct]
- *
  * Groups are spread over 48 pods and have different thresholds. With --distinct each also has its
  * own filter, so that groups cannot share results.
  */
-import { renameSync } from "node:fs";
+import { readFileSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parseArgs } from "node:util";
 import { buildServerConfig, withWebhook, writeJson } from "../../cmd/cli/rules/testing/services.ts";
-import { inFolder, type RunningServer, startServer } from "../../cmd/testing/process.ts";
+import type { TestCluster } from "../../cmd/testing/cluster.ts";
+import { cpuMs, memoryBytes, peakBytes } from "../harness/processes.ts";
+import { defineScenario } from "../harness/scenario.ts";
 import { corpus, START_MS } from "./corpus.ts";
-import { Lokits, stopServer } from "./fleet/subjects.ts";
 import { LOAD, postCorpus } from "./load.ts";
-import { cpuMs, memoryBytes, peakBytes } from "./processes.ts";
 
-const { values } = parseArgs({
-  options: {
-    groups: { type: "string", default: "1000" },
-    rounds: { type: "string", default: "2" },
-    distinct: { type: "boolean", default: false },
-  },
-});
-const GROUPS = Number(values.groups);
+const FLAGS = { groups: 1000, rounds: 2, distinct: false };
 const GROUPS_PER_FILE = 50;
 /** An evaluation interval far longer than the benchmark. */
 const NEVER_EVALUATE = "8000h";
-const ROUNDS = Number(values.rounds);
 /** A small sample of the corpus is enough to collect the pod names. */
 const PODS = [...new Set([...corpus({ ...LOAD, lines: 5000 })].map(({ labels }) => labels["pod"]))];
 
-await inFolder((cwd) =>
+export const scenario = defineScenario("ruler", FLAGS, (testbed, flags) =>
   withWebhook(async ({ url, requests }) => {
-    const writer = await (await Lokits.open()).start({ folder: join(cwd, "writer") });
-    await postCorpus(writer.pushUrl);
-    await stopServer(writer);
-    renameSync(join(cwd, "writer/bucket"), join(cwd, "chunks"));
+    const cwd = testbed.folder;
+    const writer = await testbed.startSingle();
+    await postCorpus(`${writer.url("all")}/loki/api/v1/push`);
+    await writer.stop();
+    renameSync(join(cwd, "bucket"), join(cwd, "chunks"));
     const file = writeJson(join(cwd, "lokits.yaml"), {
       ...buildServerConfig(cwd),
       // Delay evaluation so that the rules query the middle of the corpus's time range.
@@ -47,33 +37,29 @@ await inFolder((cwd) =>
       },
       ruler: { alertmanager_url: url, remote_write: { enabled: true, client: { url } } },
     });
-    const withRuler = async (
-      interval: string,
-      measure: (server: RunningServer) => Promise<void>,
-    ) => {
-      const server = await startServer(
-        [`-config.file=${file}`, `-ruler.evaluation-interval=${interval}`],
-        { cwd },
-      );
-      await measure(server).finally(() => server.stop());
+    const startRuler = (interval: string) => {
+      // Each server gets an empty log, which `waitForRules` reads.
+      rmSync(writer.logPath("all"));
+      return testbed.startDefault(`-config.file=${file}`, `-ruler.evaluation-interval=${interval}`);
     };
-    await withRuler("1m", (server) => measureIdle("without rules", server));
-    for (let first = 0; first < GROUPS; first += GROUPS_PER_FILE) {
-      const groups = Array.from({ length: Math.min(GROUPS_PER_FILE, GROUPS - first) }, (_, index) =>
-        createGroup(first + index),
+    await measureIdle("without rules", await startRuler("1m"));
+    for (let first = 0; first < flags.groups; first += GROUPS_PER_FILE) {
+      const groups = Array.from(
+        { length: Math.min(GROUPS_PER_FILE, flags.groups - first) },
+        (_, index) => createGroup(first + index, flags.distinct),
       );
       writeJson(join(cwd, "rules/fake", `${first}.yaml`), { groups });
     }
-    await withRuler(NEVER_EVALUATE, (server) =>
-      waitForRules(server).then(() => measureIdle(`${GROUPS} groups, idle`, server)),
-    );
-    if (ROUNDS > 0) await withRuler("1m", measureRounds);
+    const idleServer = await startRuler(NEVER_EVALUATE);
+    await waitForRules(idleServer);
+    await measureIdle(`${flags.groups} groups, idle`, idleServer);
+    if (flags.rounds > 0) await measureRounds(await startRuler("1m"), flags.rounds);
     console.log(`${requests.length} requests with alerts and samples`);
   }),
 );
 
-function createGroup(index: number): object {
-  const logQuery = `{pod="${PODS[index % PODS.length]}"}${values.distinct ? ` != "id=${index}"` : ""}`;
+function createGroup(index: number, isDistinct: boolean): object {
+  const logQuery = `{pod="${PODS[index % PODS.length]}"}${isDistinct ? ` != "id=${index}"` : ""}`;
   const alert = (name: string, expr: string) => ({
     alert: `${name}${index}`,
     expr,
@@ -95,24 +81,24 @@ function createGroup(index: number): object {
   return { name: `group ${index}`, rules };
 }
 
-async function waitForRules(server: RunningServer): Promise<void> {
-  while (!server.log().includes("rule groups running")) await sleep(200);
+async function waitForRules(server: TestCluster): Promise<void> {
+  while (!readFileSync(server.logPath("all"), "utf8").includes("rule groups running"))
+    await sleep(200);
 }
 
-async function measureIdle(name: string, { child }: RunningServer): Promise<void> {
+async function measureIdle(name: string, server: TestCluster): Promise<void> {
+  const { pid } = server.child("all");
   await sleep(15_000);
-  console.log(
-    `${name}: ${cpuMs(child.pid!)} ms of CPU since the start, ${formatMemory(child.pid!)}`,
-  );
+  console.log(`${name}: ${cpuMs(pid)} ms of CPU since the start, ${formatMemory(pid)}`);
 }
 
-async function measureRounds(server: RunningServer): Promise<void> {
-  const pid = server.child.pid!;
+async function measureRounds(server: TestCluster, rounds: number): Promise<void> {
+  const { pid } = server.child("all");
   await waitForRules(server);
-  for (let round = 1; round <= ROUNDS; round++) {
+  for (let round = 1; round <= rounds; round++) {
     const beforeMs = cpuMs(pid);
     await sleep(60_000);
-    const metrics = await (await fetch(`${server.url}/metrics`)).text();
+    const metrics = await (await fetch(`${server.url("all")}/metrics`)).text();
     // Sums all series of the counters whose names end in `<name>_total`.
     const sumCounter = (name: string) => {
       const samples = [...metrics.matchAll(new RegExp(`^\\w+${name}_total\\{.* (\\d+)$`, "gm"))];

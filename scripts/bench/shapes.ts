@@ -2,19 +2,17 @@
  * Checks that time grows linearly with load. Each workload of shape-loads.ts runs on a new server
  * at 1× and 10× its size: push, query, WAL replay after a kill, flush, and query again.
  *
- * bun scripts/bench/shapes.ts [--all] [SHAPE…]
- *
- * Prints the steps that grow faster, delay `/ready` or time out; `--all` prints every step. Exits
- * with 1 on faster growth or a timeout. The push must succeed, but a query may return any status,
+ * Prints the steps that grow faster, delay `/ready` or time out; `--all` prints every step. Fails
+ * on faster growth or a timeout. The push must succeed, but a query may return any status,
  * since limits reject some.
  */
-import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import assert from "node:assert/strict";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { parseArgs } from "node:util";
-import { type MonitoredServer, NO_RATE_LIMITS, startMonitoredServer } from "./monitored-server.ts";
-import { peakBytes } from "./processes.ts";
+import type { TestCluster } from "../../cmd/testing/cluster.ts";
+import { peakBytes } from "../harness/processes.ts";
+import { defineScenario } from "../harness/scenario.ts";
+import type { Testbed } from "../harness/testbed.ts";
 import { buildPushBody, SHAPES, type Shape } from "./shape-loads.ts";
 import { SHAPE_REQUESTS } from "./shape-requests.ts";
 
@@ -35,59 +33,47 @@ const MAX_GROWTH = 25;
 const MIN_SIGNIFICANT_MS = 400;
 const MAX_READY_LATENCY_MS = 400;
 const STEP_TIMEOUT_MS = 20_000;
-const FLAGS = [
-  "-server.http-listen-port=0",
-  ...NO_RATE_LIMITS,
-  "-ingester.max-global-streams-per-user=0",
-];
 
-const { values, positionals } = parseArgs({
-  options: { all: { type: "boolean" } },
-  allowPositionals: true,
-});
-// Heap statistics are turned off, because collecting them would delay `/ready`.
-process.env["SOAK_NO_HEAP"] = "1";
-for (const name of positionals.length > 0 ? positionals : Object.keys(SHAPES)) {
-  const shape = SHAPES[name];
-  if (shape === undefined) throw new Error(`no shape ${name}: ${Object.keys(SHAPES).join(", ")}`);
-  const small = await measure(shape, 1);
-  const large = await measure(shape, SCALE);
-  console.log(`${name}: ${small.peakMb} MB, ${large.peakMb} MB`);
+export const SHAPE_SCENARIOS = Object.entries(SHAPES).map(([name, shape]) =>
+  defineScenario(name, { all: false }, (testbed, { all }) => compareSizes(testbed, shape, all)),
+);
+
+async function compareSizes(testbed: Testbed, shape: Shape, printsAll: boolean): Promise<void> {
+  const small = await measure(testbed, shape, 1);
+  const large = await measure(testbed, shape, SCALE);
+  const failedSteps: string[] = [];
+  console.log(`  ${small.peakMb} MB, ${large.peakMb} MB`);
   for (const [step, { ms, readyLatencyMs, status }] of large.steps) {
     const smallLoadMs = small.steps.get(step)?.ms ?? Number.NaN;
     // The push must succeed, or the later steps would measure an empty server.
     const requestFailed = step === "push" ? status !== 204 : status === 0;
     const stepFailed = (ms > MIN_SIGNIFICANT_MS && ms > MAX_GROWTH * smallLoadMs) || requestFailed;
-    if (stepFailed) process.exitCode = 1;
-    if (!stepFailed && readyLatencyMs <= MAX_READY_LATENCY_MS && !values.all) continue;
+    if (stepFailed) failedSteps.push(step);
+    if (!stepFailed && readyLatencyMs <= MAX_READY_LATENCY_MS && !printsAll) continue;
     const times = `${smallLoadMs.toFixed(0)} ms, ${ms.toFixed(0)} ms; /ready ${readyLatencyMs.toFixed(0)} ms`;
     console.log(`  ${stepFailed ? "!" : " "} ${step}: ${times}; status ${status}`);
   }
+  assert.deepEqual(failedSteps, []);
 }
 
-async function measure(shape: Shape, size: number) {
-  const folder = mkdtempSync(join(tmpdir(), "lokits-shapes-"));
+async function measure(testbed: Testbed, shape: Shape, size: number) {
   const fromMs = Date.now() - 300_000;
   const steps = new Map<string, Step>();
-  let server = await startMonitoredServer(folder, FLAGS);
+  const server = await testbed.startDefault("-ingester.max-global-streams-per-user=0");
   let peak = 0;
-  const stop = async (signal: NodeJS.Signals) => {
-    if (server.child.killed) return;
-    peak = Math.max(peak, peakBytes(server.child.pid!));
-    server.child.kill(signal);
-    await once(server.child, "exit");
+  const recordPeak = () => {
+    if (server.child("all").isRunning) peak = Math.max(peak, peakBytes(server.child("all").pid));
   };
   const restart = async (signal: NodeJS.Signals, step: string) => {
     const startMs = performance.now();
-    await stop(signal);
-    server = await startMonitoredServer(folder, FLAGS);
-    while ((await fetchStatus(`${server.url}/ready`)) === 503) await Bun.sleep(20);
+    recordPeak();
+    await server.restart("all", signal);
     steps.set(step, { ms: performance.now() - startMs, readyLatencyMs: 0, status: 200 });
   };
   const runQueries = async (phase: string) => {
     const window = { start: `${fromMs / 1000 - 1}`, end: `${fromMs / 1000 + 240}` };
     for (const [name, { path, params, headers = {} }] of Object.entries(SHAPE_REQUESTS)) {
-      if (server.child.killed) return;
+      if (!server.child("all").isRunning) return;
       const target = `/loki/api/v1/${path}?${new URLSearchParams({ ...window, ...params })}`;
       steps.set(`${name}, ${phase}`, await timeRequest(server, target, { headers }));
     }
@@ -103,8 +89,9 @@ async function measure(shape: Shape, size: number) {
   steps.set("flush", await timeRequest(server, "/flush", { method: "POST" }));
   await restart("SIGTERM", "stop and start");
   await runQueries("stored");
-  await stop("SIGKILL");
-  rmSync(folder, { recursive: true, force: true });
+  recordPeak();
+  await server.stop("SIGKILL");
+  rmSync(join(testbed.folder, "all"), { recursive: true });
   return { steps, peakMb: Math.round(peak / 1e6) };
 }
 
@@ -112,11 +99,8 @@ async function measure(shape: Shape, size: number) {
  * Times a request while polling `/ready`. A timeout kills the server, and queries are skipped until
  * it restarts.
  */
-async function timeRequest(
-  { url, child }: MonitoredServer,
-  path: string,
-  init: RequestInit,
-): Promise<Step> {
+async function timeRequest(server: TestCluster, path: string, init: RequestInit): Promise<Step> {
+  const url = server.url("all");
   const startMs = performance.now();
   let step: Omit<Step, "readyLatencyMs"> | undefined;
   void fetchStatus(url + path, init).then((status) => {
@@ -129,7 +113,7 @@ async function timeRequest(
     readyLatencyMs = Math.max(readyLatencyMs, performance.now() - probeStartMs);
     await Bun.sleep(10);
   }
-  if (step.status === 0) child.kill("SIGKILL");
+  if (step.status === 0) await server.stop("SIGKILL");
   return { ...step, readyLatencyMs };
 }
 

@@ -11,7 +11,7 @@ import { openBrowser, openPage } from "../../cmd/ui/testing/browser.ts";
 import { measureBundleSizes } from "../../cmd/ui/testing/bundle-size.ts";
 import { createStream, push, startUiServer } from "../../cmd/ui/testing/server.ts";
 import { User } from "../../cmd/ui/testing/user.ts";
-import { median } from "./statistics.ts";
+import { median } from "../harness/statistics.ts";
 import {
   measureBaselineMs,
   measureClickToRowsMs,

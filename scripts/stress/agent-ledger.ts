@@ -1,45 +1,32 @@
 /**
  * Checks that the agent delivers each line exactly once while files rotate and the agent and server
- * are killed. Exits with 1 if a line is `missing`, stored `twice`, or `invented` (stored but never
+ * are killed. Fails if a line is `missing`, stored `twice`, or `invented` (stored but never
  * written).
- *
- * Usage: bun scripts/stress/agent-ledger.ts --seconds 600 --seed 7
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { parseArgs } from "node:util";
+import assert from "node:assert/strict";
 import { runExactlyOnceTest } from "../../cmd/agent/testing/exactly-once.ts";
+import { defineScenario } from "../harness/scenario.ts";
 
-const { values } = parseArgs({
-  options: {
-    seconds: { type: "string", default: "600" },
-    seed: { type: "string", default: String(Date.now() % 100_000) },
-    files: { type: "string", default: "20" },
-    rate: { type: "string", default: "1000" },
-    "rotate-seconds": { type: "string", default: "5" },
-    "kill-seconds": { type: "string", default: "8" },
-    port: { type: "string", default: "0" },
-  },
+const FLAGS = {
+  seconds: 600,
+  seed: Date.now() % 100_000,
+  files: 20,
+  rate: 1000,
+  "rotate-seconds": 5,
+  "kill-seconds": 8,
+};
+
+export const scenario = defineScenario("agent", FLAGS, async ({ folder, options }, flags) => {
+  const { missing, twice, invented, ...totals } = await runExactlyOnceTest({
+    ...flags,
+    folder,
+    linesPerSecond: flags.rate,
+    rotateSeconds: flags["rotate-seconds"],
+    killSeconds: flags["kill-seconds"],
+    port: options.port ?? 0,
+    report: console.log,
+  });
+  console.log(JSON.stringify(totals));
+  assert.deepEqual({ missing, twice, invented }, { missing: [], twice: [], invented: [] });
+  assert.equal(totals.counted, totals.written);
 });
-const folder = mkdtempSync(join(tmpdir(), "lokits-ledger-"));
-console.log(`seed ${values.seed}, in ${folder}`);
-const result = await runExactlyOnceTest({
-  folder,
-  seconds: Number(values.seconds),
-  seed: Number(values.seed),
-  files: Number(values.files),
-  linesPerSecond: Number(values.rate),
-  rotateSeconds: Number(values["rotate-seconds"]),
-  killSeconds: Number(values["kill-seconds"]),
-  port: Number(values.port),
-  report: (text) => console.log(text),
-});
-const { missing, twice, invented, ...totals } = result;
-const counts = { missing: missing.length, twice: twice.length, invented: invented.length };
-console.log(JSON.stringify({ ...totals, ...counts }));
-const passed =
-  missing.length + twice.length + invented.length === 0 && totals.counted === totals.written;
-if (passed) rmSync(folder, { recursive: true, force: true });
-else console.log([...missing.slice(0, 10), ...twice.slice(0, 10), ...invented.slice(0, 10)]);
-process.exit(passed ? 0 : 1);

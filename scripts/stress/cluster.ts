@@ -9,6 +9,7 @@ import { mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
+import { parse } from "yaml";
 import { ALL_ROLES, TestCluster } from "../../cmd/testing/cluster.ts";
 
 const { values } = parseArgs({
@@ -19,7 +20,7 @@ const { values } = parseArgs({
   },
 });
 const folder = values.folder ?? mkdtempSync(join(tmpdir(), "lokits-cluster-"));
-const settings = values.settings === undefined ? "" : readFileSync(values.settings, "utf8");
+const settings = (values.settings && parse(readFileSync(values.settings, "utf8"))) || {};
 const port = Number(values.port);
 const cluster = new TestCluster({ folder, port, roles: ALL_ROLES, settings });
 const stopped = new Promise<void>((stop) => {

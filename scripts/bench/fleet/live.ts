@@ -4,9 +4,9 @@
  * pushes, and finally receives bursts of small pushes. It is never flushed or restarted.
  */
 import { join } from "node:path";
+import { cpuMs, measureCpuMs, peakBytes, waitUntilIdle } from "../../harness/processes.ts";
+import { median, quantile } from "../../harness/statistics.ts";
 import { post } from "../load.ts";
-import { cpuMs, measureCpuMs, peakBytes, waitUntilIdle } from "../processes.ts";
-import { median, quantile } from "../statistics.ts";
 import { inspectResponse, pushAll, sendQuery, type TimedResponse } from "./client.ts";
 import { LAST_HOUR, type LivePlan } from "./live-plan.ts";
 import type { PushBody } from "./pushes.ts";
@@ -64,7 +64,7 @@ export async function measureLive(
     rows[`CPU µs per push of ${linesPerPush} lines`] = (1000 * burstMs) / bodies.length;
   }
   rows["peak MB"] = peakBytes(pid) / 2 ** 20;
-  await child.kill();
+  await child.end("SIGKILL");
 
   const firstAnswers = firstResponses.map((response) => inspectResponse(server, response));
   return {

@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { groupBy } from "../../../core/model/maps.ts";
-import { geometricMean } from "../statistics.ts";
+import { geometricMean } from "../../harness/statistics.ts";
 import type { Query } from "./queries.ts";
 
 /** Measured values by row title. */

@@ -4,8 +4,9 @@
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { cpuMs, peakBytes, waitUntilIdle } from "../processes.ts";
-import { quantile } from "../statistics.ts";
+import { cpuMs, peakBytes, waitUntilIdle } from "../../harness/processes.ts";
+import type { Storage } from "../../harness/settings.ts";
+import { quantile } from "../../harness/statistics.ts";
 import { inspectResponse, pushAll, sendQuery, timeRequest } from "./client.ts";
 import type { PushBody } from "./pushes.ts";
 import { ALL_STREAMS, type Query } from "./queries.ts";
@@ -16,7 +17,6 @@ import {
   Lokits,
   NO_RESULTS_CACHE,
   type Server,
-  type Storage,
   type Subject,
   stopServer,
   VictoriaLogs,

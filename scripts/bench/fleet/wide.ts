@@ -3,8 +3,8 @@
  * number of lines over many tenants, and then over many streams.
  */
 import { join } from "node:path";
+import { cpuMs, measureCpuMs, peakBytes, waitUntilIdle } from "../../harness/processes.ts";
 import { post } from "../load.ts";
-import { cpuMs, measureCpuMs, peakBytes, waitUntilIdle } from "../processes.ts";
 import { inspectResponse, pushAll, sendQuery, timeRequest } from "./client.ts";
 import { encodePushes, type PushBody } from "./pushes.ts";
 import { ALL_STREAMS, type Query } from "./queries.ts";
@@ -87,7 +87,7 @@ async function measureTenants(subject: Subject, plan: WidePlan, folder: string):
       await post(server.pushUrl, body, { [server.tenantHeader]: `${index + 1}` });
     for (const url of server.flushUrls) await timeRequest(url, "POST");
   });
-  await child.kill();
+  await child.end("SIGKILL");
   return { "tenants: ingest and flush CPU ms": usedMs };
 }
 
@@ -107,6 +107,6 @@ async function measureStreams(subject: Subject, plan: WidePlan, folder: string) 
     answers.push(inspectResponse(server, response));
   }
   rows["streams: peak MB"] = peakBytes(child.pid) / 2 ** 20;
-  await child.kill();
+  await child.end("SIGKILL");
   return { rows, answers };
 }

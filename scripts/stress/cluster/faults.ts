@@ -28,16 +28,6 @@ function flush({ cluster }: Pick<Topology, "cluster">): Promise<unknown> {
  */
 export function createFaults(topology: Topology, network: Network, cutSeconds: number): Fault[] {
   const { cluster, folder } = topology;
-  const restart = async (
-    name: string,
-    signal: NodeJS.Signals,
-    whileDown = (): unknown => sleep(5000),
-  ) => {
-    await cluster.end(name, signal);
-    await whileDown();
-    await cluster.run(name);
-    await cluster.ready(name);
-  };
   /** Creates a fault that `setActive` turns on, and turns off again after `seconds`. */
   const createTimedFault = (
     description: string,
@@ -53,7 +43,8 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
   });
   const killFault = (...names: string[]): Fault => ({
     description: `${names.join(" and ")} killed`,
-    inject: () => Promise.all(names.map((name) => restart(name, "SIGKILL"))),
+    inject: () =>
+      Promise.all(names.map((name) => cluster.restart(name, "SIGKILL", () => sleep(5000)))),
   });
   const pauseFault = (name: string) =>
     createTimedFault(`${name} paused`, 20, (isOn) =>
@@ -63,7 +54,7 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     createTimedFault(`${name} cut off`, seconds, (isOn) => network.cut(name, isOn));
   const rollingRestart = async () => {
     for (const name of INGESTERS) {
-      await restart(name, "SIGTERM", () => {});
+      await cluster.restart(name, "SIGTERM");
       // Give the other members time to see the restart, as `min_ready_duration` does in production.
       await sleep(3000);
     }
@@ -74,7 +65,7 @@ export function createFaults(topology: Topology, network: Network, cutSeconds: n
     // with two, and losing one of those would break the quorum.
     {
       description: "ingester-2 loses its disk",
-      inject: () => restart("ingester-2", "SIGKILL", wipe),
+      inject: () => cluster.restart("ingester-2", "SIGKILL", wipe),
     },
     killFault("ingester-0"),
     pauseFault("ingester-1"),

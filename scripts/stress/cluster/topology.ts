@@ -5,13 +5,14 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
-import { type ClusterOptions, TestCluster } from "../../../cmd/testing/cluster.ts";
+import type { TestCluster } from "../../../cmd/testing/cluster.ts";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
+import type { Testbed } from "../../harness/testbed.ts";
 import { type Daemon, startDaemon, startMemcached } from "../../integration/daemon.ts";
 import { freePorts } from "../../integration/free-port.ts";
-import { TEST_KEYS } from "../../integration/s3-service.ts";
+import { type S3Service, TEST_KEYS } from "../../integration/s3-service.ts";
 import { startS3rver } from "../../integration/s3rver.ts";
-import { BRIDGE_ADDRESS } from "./network.ts";
+import { BRIDGE_ADDRESS, type Network } from "./network.ts";
 
 export interface Topology {
   readonly cluster: TestCluster;
@@ -19,7 +20,6 @@ export interface Topology {
   /** The URL of nginx. */
   readonly url: string;
   memcached: Daemon;
-  stop(): Promise<void>;
 }
 
 const readProjectFile = (name: string) =>
@@ -38,51 +38,48 @@ const RECORDING_SETTINGS = {
 };
 
 export async function startTopology(
-  options: ClusterOptions & { readonly settings?: Settings },
+  testbed: Testbed,
+  roles: readonly string[],
+  network: Network,
 ): Promise<Topology> {
-  const { folder, network } = options;
-  const host = network === undefined ? "127.0.0.1" : BRIDGE_ADDRESS;
+  const { folder } = testbed;
+  const s3 = await startS3rver(BRIDGE_ADDRESS);
+  testbed.defer(() => s3.close());
+  await s3.makeBucket("logs");
+  const memcached = await startMemcached(`${BRIDGE_ADDRESS}:${await freePorts(1)}`);
+  const reference = referenceSettings(folder, s3, memcached);
+  const settings = mergeSettings(reference.settings, RECORDING_SETTINGS);
+  const cluster = await testbed.launch({ ...reference, settings, roles, network });
+  const nginx = await startNginx(cluster, folder);
+  const topology = { cluster, folder, memcached, url: `http://${nginx.address}` };
+  testbed.defer(() => Promise.all([nginx.stop(), topology.memcached.stop()]));
+  return topology;
+}
+
+/** Returns the chart's configuration, and the settings that point it at local services. */
+function referenceSettings(
+  folder: string,
+  s3: S3Service,
+  memcached: Daemon,
+): { base: Settings; settings: Settings } {
   const base = parse(readProjectFile("fixtures/config/seed-rendered.yaml"));
-  const s3 = await startS3rver(host);
-  await s3.makeBucket(base.storage_config.aws.bucketnames);
-  const memcached = await startMemcached(`${host}:${await freePorts(1)}`);
   const cache = { memcached_client: { addresses: memcached.address } };
-  const keys = {
-    access_key_id: TEST_KEYS.accessKeyId,
-    secret_access_key: TEST_KEYS.secretAccessKey,
-  };
+  const { accessKeyId, secretAccessKey } = s3.keys ?? TEST_KEYS;
+  const keys = { access_key_id: accessKeyId, secret_access_key: secretAccessKey };
   mkdirSync(join(folder, "rules"), { recursive: true });
-  const localSettings = {
+  const settings = {
     server: { admin_routes: "open" },
     runtime_config: { file: "" },
     schema_config: { configs: [{ ...base.schema_config.configs[0], from: "2023-01-01" }] },
     storage_config: {
-      aws: { endpoint: s3.endpoint, s3forcepathstyle: true, ...keys },
+      aws: { endpoint: s3.endpoint, bucketnames: "logs", s3forcepathstyle: true, ...keys },
       index_queries_cache_config: cache,
     },
     chunk_store_config: { chunk_cache_config: cache, write_dedupe_cache_config: cache },
     query_range: { results_cache: { cache } },
     ruler: { storage: { local: { directory: join(folder, "rules") } }, alertmanager_url: "" },
   };
-  const settings = [RECORDING_SETTINGS, options.settings ?? {}].reduce(
-    mergeSettings,
-    localSettings,
-  );
-  const cluster = new TestCluster({ ...options, base, settings });
-  process.once("exit", () => void cluster.stop("SIGKILL"));
-  await cluster.start();
-  const nginx = await startNginx(cluster, folder);
-  const topology = {
-    cluster,
-    folder,
-    memcached,
-    url: `http://${nginx.address}`,
-    stop: async () => {
-      await Promise.all([cluster.stop("SIGKILL"), nginx.stop(), topology.memcached.stop()]);
-      await s3.close();
-    },
-  };
-  return topology;
+  return { base, settings };
 }
 
 async function startNginx(cluster: TestCluster, folder: string): Promise<Daemon> {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Random } from "../../../core/sim/random.ts";
+import { requestApi } from "../../harness/api.ts";
 
 /** Lines take their padding from this text, which snappy cannot compress. */
 export const NOISE = Buffer.from(new Random(1).bytes(3 << 20)).toString("base64url");
@@ -118,19 +119,6 @@ export async function pushWithRetries(
     await sleep(1000);
   }
   storedPushes++;
-}
-
-/** Requests an endpoint of the query API, such as "query_range". */
-export function requestApi(url: string, endpoint: string, parameters: Record<string, string>) {
-  // Bun would give up after five minutes, before the server's own timeout.
-  const options = { timeout: false } as RequestInit;
-  return fetch(`${url}/loki/api/v1/${endpoint}?${new URLSearchParams(parameters)}`, options);
-}
-
-/** Returns the value of a metric that has no labels. */
-export async function readGauge(url: string, name: string): Promise<number> {
-  const metrics = await (await fetch(`${url}/metrics`)).text();
-  return Number(new RegExp(`^${name} (\\S+)`, "m").exec(metrics)?.[1]);
 }
 
 async function sumByGroup(url: string, expression: string): Promise<Record<string, number>> {

@@ -6,9 +6,11 @@ import type { FieldCounts, TopValues } from "../../../core/ports/counts.ts";
 import { encodePushes } from "../../bench/fleet/pushes.ts";
 import { drawQueries, STEP_SECONDS } from "../../bench/fleet/queries.ts";
 import { START_SECONDS, Workload } from "../../bench/fleet/workload.ts";
-import { NOISE, pushWithRetries, requestApi } from "./client.ts";
-import { MIB, type Scenario, type Testbed } from "./testbed.ts";
-import { flush, freeze, killAndRestart } from "./write-scenarios.ts";
+import { requestApi } from "../../harness/api.ts";
+import type { Scenario } from "../../harness/scenario.ts";
+import { MIB, type Testbed } from "../../harness/testbed.ts";
+import { NOISE, pushWithRetries } from "./client.ts";
+import { flush, freeze } from "./write-scenarios.ts";
 
 export const QUERY_SCENARIOS: readonly Scenario[] = [
   { name: "full-chunks", isShort: false, run: fullChunks },
@@ -133,7 +135,7 @@ async function startWithDataset(testbed: Testbed, dataset: Dataset, settings = {
     await pushWithRetries(cluster.url("distributor"), body);
   await flush(cluster.url("ingester-0"));
   // A new querier lists the bucket at once.
-  await killAndRestart(cluster, "querier");
+  await cluster.restart("querier", "SIGKILL");
   await cluster.ready("query-frontend");
   return { cluster, readerUrls: [cluster.url("querier"), cluster.url("query-frontend")] };
 }

@@ -7,8 +7,11 @@ import { gzipSync } from "node:zlib";
 import type { TestCluster } from "../../../cmd/testing/cluster.ts";
 import { DAY_MS } from "../../../core/model/schema.ts";
 import { Random } from "../../../core/sim/random.ts";
-import { Ledger, pushWithRetries, readGauge, requestApi, tryPush } from "./client.ts";
-import { MIB, type Scenario, type Testbed } from "./testbed.ts";
+import { readGauge, requestApi } from "../../harness/api.ts";
+import type { Scenario } from "../../harness/scenario.ts";
+import { defineScenario } from "../../harness/scenario.ts";
+import { MIB, type Testbed } from "../../harness/testbed.ts";
+import { Ledger, pushWithRetries, tryPush } from "./client.ts";
 
 export const WRITE_SCENARIOS: readonly Scenario[] = [
   { name: "push-burst", isShort: true, run: pushBurst },
@@ -18,7 +21,10 @@ export const WRITE_SCENARIOS: readonly Scenario[] = [
   { name: "many-streams", isShort: false, run: manyStreams },
   { name: "overlapping-chunks", isShort: false, run: overlappingChunks },
   { name: "old-day", isShort: false, run: compactOldDay },
-  { name: "reference-cluster", isShort: false, run: referenceCluster },
+  {
+    ...defineScenario("reference-cluster", { "outage-seconds": 60 }, referenceCluster),
+    isShort: false,
+  },
 ];
 
 const INGESTERS = ["ingester-0", "ingester-1", "ingester-2"];
@@ -115,7 +121,7 @@ async function storeOutage(testbed: Testbed, limitMultiple: number): Promise<voi
   const ledger = new Ledger(LONG_LINES);
   bucket.setAvailable(false);
   await ledger.write(url, limitMultiple * testbed.options.scale * testbed.limitMib("all") * MIB);
-  await killAndRestart(cluster, "all");
+  await cluster.restart("all", "SIGKILL");
   await ledger.verify(url);
   bucket.setAvailable(true);
   await flush(url);
@@ -139,8 +145,11 @@ async function manyStreams(testbed: Testbed): Promise<void> {
  * Three replicas take a steady load and serve a dashboard. Meanwhile the bucket is away, and one
  * ingester is killed in the middle of that outage.
  */
-async function referenceCluster(testbed: Testbed): Promise<void> {
-  const { scale, outageSeconds } = testbed.options;
+async function referenceCluster(
+  testbed: Testbed,
+  { "outage-seconds": outageSeconds }: { "outage-seconds": number },
+): Promise<void> {
+  const { scale } = testbed.options;
   const bucket = await testbed.startBucket();
   const roles = [...INGESTERS, "distributor", "querier", "query-frontend", "compactor", "gateway"];
   const cluster = await testbed.start(roles, bucket.settings, {
@@ -162,7 +171,7 @@ async function referenceCluster(testbed: Testbed): Promise<void> {
     await Promise.all(INGESTERS.map((name) => requestFlush(cluster.url(name))));
     bucket.setAvailable(false);
     await sleep((outageSeconds * 1000) / 2);
-    await killAndRestart(cluster, "ingester-1");
+    await cluster.restart("ingester-1", "SIGKILL");
     await sleep((outageSeconds * 1000) / 2);
     const ingesterUrl = cluster.url("ingester-0");
     const reportedSeconds = await readGauge(ingesterUrl, "lokits_ingester_store_outage_seconds");
@@ -228,12 +237,6 @@ export async function freeze(cluster: TestCluster, names: readonly string[]): Pr
   for (const child of processes) child.kill("SIGSTOP");
   await sleep(STALL_MS);
   for (const child of processes) child.kill("SIGCONT");
-}
-
-export async function killAndRestart(cluster: TestCluster, name: string): Promise<void> {
-  await cluster.end(name, "SIGKILL");
-  await cluster.run(name);
-  await cluster.ready(name);
 }
 
 function requestFlush(url: string): Promise<Response> {

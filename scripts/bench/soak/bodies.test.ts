@@ -4,12 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
-import { fromUtf8 } from "../../core/lib/bytes/text.ts";
-import { snappyDecodeBlock, snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
-import { corpus } from "./corpus.ts";
-import { LOAD } from "./load.ts";
-import { buildPushBodies, restampBody } from "./soak-bodies.ts";
+import { decodeProto } from "../../../core/ingest/codec/decode-proto.ts";
+import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
+import { snappyDecodeBlock, snappyEncodeBlock } from "../../../core/lib/compress/snappy.ts";
+import { corpus } from "../corpus.ts";
+import { LOAD } from "../load.ts";
+import { buildPushBodies, restampBody } from "./bodies.ts";
 
 const LINES = 2000;
 

@@ -1,4 +1,4 @@
-/** Starts and measures the processes of a benchmark. Linux only. */
+/** Starts the processes of tests and benchmarks, and measures them on Linux. */
 import { closeSync, openSync, readFileSync } from "node:fs";
 import type { Subprocess } from "bun";
 
@@ -16,12 +16,15 @@ export class Child {
   readonly #process: Subprocess;
   readonly #logFile: string;
 
-  constructor(command: string[], logFile: string, env: Record<string, string> = {}) {
+  #wasKilled = false;
+
+  constructor(command: string[], logFile: string, { cwd = process.cwd(), env = {} } = {}) {
     const log = openSync(logFile, "a");
     this.#logFile = logFile;
     this.#process = Bun.spawn(command, {
+      cwd,
       stdio: ["ignore", log, log],
-      env: { ...env, ...process.env },
+      env: { ...process.env, ...env },
       onExit: (child) => void running.delete(child),
     });
     running.add(this.#process);
@@ -32,12 +35,23 @@ export class Child {
     return this.#process.pid;
   }
 
-  async ready(url: string): Promise<void> {
-    const deadline = performance.now() + READY_TIMEOUT_MS;
-    while (!(await fetch(url).catch(() => undefined))?.ok) {
-      if (!running.has(this.#process) || performance.now() > deadline)
-        throw new Error(`${url} is not ready: see ${this.#logFile}`);
-      await Bun.sleep(100);
+  /** The exit code or signal of a process that has failed without being killed by us. */
+  get failure(): number | string | undefined {
+    const status = this.#process.exitCode ?? this.#process.signalCode;
+    return !status || (this.#wasKilled && status === "SIGKILL") ? undefined : status;
+  }
+
+  get isRunning(): boolean {
+    return running.has(this.#process);
+  }
+
+  async ready(url: string, pauseMs = 25): Promise<void> {
+    for (const deadline = performance.now() + READY_TIMEOUT_MS; ; await Bun.sleep(pauseMs)) {
+      if (!this.isRunning) throw new Error(`${url} has exited: see ${this.#logFile}`);
+      const response = await fetch(url).catch(() => undefined);
+      if (response?.ok) return;
+      if (performance.now() > deadline)
+        throw new Error(`${url} is not ready: ${await response?.text()}; see ${this.#logFile}`);
     }
   }
 
@@ -48,15 +62,16 @@ export class Child {
     return Number(this.#process.resourceUsage()!.cpuTime.total) / 1000;
   }
 
-  stop(): Promise<number> {
-    this.#process.kill();
-    return this.wait();
+  kill(signal: NodeJS.Signals): void {
+    this.#wasKilled ||= signal === "SIGKILL";
+    this.#process.kill(signal);
   }
 
-  /** Ends the process without the work of an orderly shutdown. */
-  async kill(): Promise<void> {
-    this.#process.kill("SIGKILL");
+  /** Sends the signal, and returns the exit code, or null if the signal ended the process. */
+  async end(signal: NodeJS.Signals): Promise<number | null> {
+    this.kill(signal);
     await this.#process.exited;
+    return this.#process.exitCode;
   }
 }
 

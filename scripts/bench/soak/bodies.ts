@@ -1,15 +1,15 @@
 /**
- * Builds the push bodies for soak-load.ts. The sender shares CPUs with the server under test, so
+ * Builds the push bodies for load.ts. The sender shares CPUs with the server under test, so
  * each body is compressed only once. Its timestamps are then overwritten in the compressed bytes
  * before each push.
  */
-import { ByteCursor } from "../../core/lib/bytes/cursor.ts";
-import { ProtoWriter } from "../../core/lib/bytes/proto.ts";
-import { ByteWriter } from "../../core/lib/bytes/writer.ts";
-import { snappyEncodeBlock } from "../../core/lib/compress/snappy.ts";
-import { createLabels, printLabels } from "../../core/lib/labels/labels.ts";
-import { corpus } from "./corpus.ts";
-import { LOAD } from "./load.ts";
+import { ByteCursor } from "../../../core/lib/bytes/cursor.ts";
+import { ProtoWriter } from "../../../core/lib/bytes/proto.ts";
+import { ByteWriter } from "../../../core/lib/bytes/writer.ts";
+import { snappyEncodeBlock } from "../../../core/lib/compress/snappy.ts";
+import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
+import { corpus } from "../corpus.ts";
+import { LOAD } from "../load.ts";
 
 const VARINT_SIZE = 5;
 /**

@@ -1,5 +1,5 @@
 /**
- * The worker thread that sends and times the queries of soak-load.ts. On the pushing thread, the
+ * The worker thread that sends and times the queries of load.ts. On the pushing thread, the
  * time spent pushing would count as server latency.
  */
 import { parentPort, workerData } from "node:worker_threads";

@@ -14,3 +14,12 @@ export function geometricMean(values: readonly number[]): number {
   const sum = values.reduce((total, value) => total + Math.log(Math.max(value, 1)), 0);
   return Math.exp(sum / values.length);
 }
+
+export function mean(values: readonly number[]): number {
+  return values.reduce((sum, value) => sum + value, 0) / values.length;
+}
+
+export function formatPercentiles(times: readonly number[]): string {
+  const formatQuantile = (fraction: number) => `${quantile(times, fraction).toFixed(0)} ms`;
+  return `p50 ${formatQuantile(0.5)}, p99 ${formatQuantile(0.99)}, max ${formatQuantile(1)}`;
+}

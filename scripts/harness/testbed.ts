@@ -1,17 +1,20 @@
 /**
- * Starts the processes of one memory scenario and watches them. Each process sees its limit as
- * /sys/fs/cgroup/memory.max in a mount namespace of its own. The scenario fails as soon as the
- * anonymous resident memory of a process passes that limit, which is when the kernel would kill it.
+ * Starts the servers of one scenario, watches them, and cleans up. The scenario fails as soon as a
+ * server dies, or its anonymous resident memory passes its limit, which is when the kernel would
+ * kill it. A server sees that limit as /sys/fs/cgroup/memory.max in a mount namespace of its own.
  */
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readIfPresent } from "../../../cmd/platform/cgroup.ts";
-import { TestCluster } from "../../../cmd/testing/cluster.ts";
-import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
-import { startMinio, WITHOUT_MINIO } from "../../integration/minio.ts";
+import { readIfPresent } from "../../cmd/platform/cgroup.ts";
+import { type ClusterOptions, type Program, TestCluster } from "../../cmd/testing/cluster.ts";
+import { mergeSettings, type Settings } from "../../cmd/testing/member-settings.ts";
+import { startMinio, WITHOUT_MINIO } from "../integration/minio.ts";
+import type { S3Service } from "../integration/s3-service.ts";
+import { readHolders } from "./api.ts";
+import { baseSettings } from "./settings.ts";
 
 export const MIB = 1 << 20;
 const SAMPLE_INTERVAL_MS = 20;
@@ -49,19 +52,19 @@ const SINGLE_PROCESS_SETTINGS: Settings = {
   memberlist: { join_members: [] },
 };
 
-export interface Scenario {
-  readonly name: string;
-  /** Whether it is part of the default run, which should take about a minute in all. */
-  readonly isShort: boolean;
-  /** Throws if a response is wrong. */
-  run(testbed: Testbed): Promise<void>;
-}
+const NO_RATE_LIMIT_FLAGS = [
+  "-distributor.ingestion-rate-limit-mb=10000",
+  "-distributor.ingestion-burst-size-mb=10000",
+  "-ingester.per-stream-rate-limit=10GB",
+  "-ingester.per-stream-rate-limit-burst=10GB",
+];
 
 interface TestbedOptions {
   readonly scale: number;
-  readonly outageSeconds: number;
   readonly limitsMib: Readonly<Record<string, number>>;
-  readonly port: number | undefined;
+  readonly port?: number | undefined;
+  readonly keepsFolder?: boolean;
+  readonly program?: Program | undefined;
 }
 
 /** A MinIO bucket behind a proxy that can cut it off. */
@@ -72,37 +75,94 @@ interface TestBucket {
 
 export class Testbed {
   readonly options: TestbedOptions;
-  readonly #folder = mkdtempSync(join(tmpdir(), "lokits-memory-"));
   readonly #peaksMib = new Map<string, number>();
+  readonly #cleanups: (() => unknown)[] = [];
+  readonly #ended = new AbortController();
+  #folder: string | undefined;
   #cluster: TestCluster | undefined;
-  #closeBucket: (() => Promise<void>) | undefined;
+  #hasLimits = false;
 
   constructor(options: TestbedOptions) {
     this.options = options;
   }
 
-  /** Runs the scenario, prints the peak memory of each process, and returns whether it passed. */
-  async run(scenario: Scenario): Promise<boolean> {
+  /** A temporary folder, which is kept if the scenario fails. */
+  get folder(): string {
+    return (this.#folder ??= mkdtempSync(join(tmpdir(), "lokits-scenario-")));
+  }
+
+  /** Aborts when the scenario has ended. */
+  get signal(): AbortSignal {
+    return this.#ended.signal;
+  }
+
+  /** Runs a scenario, prints the peak memory of each limited server, and returns whether it passed. */
+  async run(scenario: () => Promise<void>, interrupt?: AbortSignal): Promise<boolean> {
     const violation = Promise.withResolvers<never>();
     const timer = setInterval(() => this.#sample(violation.reject), SAMPLE_INTERVAL_MS);
-    const onTerminate = () => violation.reject(new Error("the run was terminated"));
-    process.once("SIGTERM", onTerminate);
+    interrupt?.addEventListener("abort", () => violation.reject(new Error("interrupted")));
     let hasPassed = true;
     try {
-      await Promise.race([scenario.run(this), violation.promise]);
+      await Promise.race([scenario(), violation.promise]);
     } catch (error) {
       hasPassed = false;
-      console.log(`  FAILED: ${error}\n  the logs are in ${this.#folder}`);
-      await this.#printHolders();
+      console.log(`  FAILED: ${error}`);
+      if (this.#hasLimits) await this.#printHolders();
     }
     clearInterval(timer);
-    process.off("SIGTERM", onTerminate);
+    this.#ended.abort();
     await this.#cluster?.stop("SIGKILL");
-    await this.#closeBucket?.();
+    for (const cleanup of this.#cleanups.reverse()) await cleanup();
     for (const [name, peakMib] of this.#peaksMib)
       console.log(`  ${name}: peak ${peakMib} of ${this.limitMib(name)} MiB`);
-    if (hasPassed) rmSync(this.#folder, { recursive: true, force: true });
+    if (hasPassed && !this.options.keepsFolder)
+      rmSync(this.folder, { recursive: true, force: true });
+    else console.log(`  the data and logs are in ${this.folder}`);
     return hasPassed;
+  }
+
+  /** Registers work for the end of the scenario, whether it passes or fails. */
+  defer(cleanup: () => unknown): void {
+    this.#cleanups.push(cleanup);
+  }
+
+  /** Runs an action at most once in each interval, for `seconds` or until the scenario ends. */
+  async repeat(seconds: number, intervalMs: number, action: () => unknown): Promise<void> {
+    const endMs = performance.now() + 1000 * seconds;
+    while (!this.signal.aborted && performance.now() < endMs)
+      await Promise.all([Bun.sleep(Math.min(intervalMs, endMs - performance.now())), action()]);
+  }
+
+  /** Starts servers in place of any earlier ones. */
+  async launch(options: Partial<ClusterOptions> & { hasLimits?: boolean }): Promise<TestCluster> {
+    await this.#cluster?.stop("SIGKILL");
+    const { port, program } = this.options;
+    this.#hasLimits = options.hasLimits ?? false;
+    const before = (name: string) =>
+      this.#hasLimits ? limitCommand(this.limitMib(name) * MIB) : [];
+    const defaults = { folder: this.folder, roles: ["all"], port, program, before };
+    this.#cluster = new TestCluster({ ...defaults, ...options });
+    return await this.#cluster.start();
+  }
+
+  /** Starts the single process "all" with the benchmark's configuration. */
+  startSingle(settings: Settings = {}, { hasLimits = false } = {}): Promise<TestCluster> {
+    return this.launch({
+      settings,
+      hasLimits,
+      configure: (name, { folder, getAddress }) => baseSettings({ folder }, getAddress(name).port),
+    });
+  }
+
+  /** Starts the single process "all" without a configuration file, and without rate limits. */
+  startDefault(...flags: string[]): Promise<TestCluster> {
+    return this.launch({
+      configure: (name, { getAddress }) => [
+        `-server.http-listen-port=${getAddress(name).port}`,
+        ...NO_RATE_LIMIT_FLAGS,
+        ...flags,
+      ],
+    });
   }
 
   /** Returns the limit of a member such as "ingester-0". */
@@ -111,9 +171,8 @@ export class Testbed {
     return this.options.limitsMib[role] ?? DEFAULT_LIMITS_MIB[role]!;
   }
 
-  /** Starts the members, once for each scenario. `["all"]` starts a single process. */
+  /** Starts members under their memory limits. `["all"]` starts a single process. */
   async start(roles: readonly string[], ...overrides: Settings[]): Promise<TestCluster> {
-    const { port } = this.options;
     const ingesters = roles.filter((name) => name.startsWith("ingester")).length;
     const layers = [
       BASE_SETTINGS,
@@ -121,25 +180,22 @@ export class Testbed {
       roles.includes("all") ? SINGLE_PROCESS_SETTINGS : {},
       ...overrides,
     ];
-    this.#cluster = new TestCluster({
-      folder: this.#folder,
-      roles,
-      settings: layers.reduce(mergeSettings),
-      before: (name) => limitCommand(this.limitMib(name) * MIB),
-      ...(port !== undefined && { port }),
-    });
-    return await this.#cluster.start();
+    return await this.launch({ roles, settings: layers.reduce(mergeSettings), hasLimits: true });
+  }
+
+  /** Starts MinIO with the bucket "logs". */
+  async startMinio(): Promise<Required<S3Service>> {
+    const minio = await startMinio();
+    if (minio === undefined) throw new Error(WITHOUT_MINIO);
+    this.defer(minio.close);
+    await minio.makeBucket("logs");
+    return minio;
   }
 
   async startBucket(): Promise<TestBucket> {
-    const minio = await startMinio();
-    if (minio === undefined) throw new Error(WITHOUT_MINIO);
-    await minio.makeBucket("logs");
+    const minio = await this.startMinio();
     const proxy = await startSwitchableProxy(Number(new URL(minio.endpoint).port));
-    this.#closeBucket = async () => {
-      proxy.close();
-      await minio.close();
-    };
+    this.defer(proxy.close);
     const aws = {
       endpoint: `http://127.0.0.1:${proxy.port}`,
       bucketnames: "logs",
@@ -159,26 +215,21 @@ export class Testbed {
   async #printHolders(): Promise<void> {
     for (const { name, url } of this.#cluster?.members.values() ?? []) {
       const signal = AbortSignal.timeout(METRICS_TIMEOUT_MS);
-      const response = await fetch(`${url}/metrics`, { signal }).catch(() => undefined);
-      const metrics = (await response?.text()) ?? "";
-      const holders = Array.from(
-        // Match only the holders with a nonzero value.
-        metrics.matchAll(/^lokits_memory_used_bytes\{holder="(\w+)"\} ([1-9]\S*)/gm),
-        ([, holder, bytes]) => `${holder} ${Math.round(Number(bytes) / MIB)}`,
-      );
+      const holders = (await readHolders(url, signal).catch(() => []))
+        .filter(([, bytes]) => bytes > 0)
+        .map(([holder, bytes]) => `${holder} ${Math.round(bytes / MIB)}`);
       console.log(`  ${name} has reserved: ${holders.join(", ")}`);
     }
   }
 
   #sample(fail: (error: Error) => void): void {
     for (const { name, child } of this.#cluster?.members.values() ?? []) {
+      if (child.failure !== undefined) fail(new Error(`${name} ended with ${child.failure}`));
+      if (!this.#hasLimits) continue;
       const status = readIfPresent(`/proc/${child.pid}/status`) ?? "";
       const usedMib = Math.round(Number(/RssAnon:\s+(\d+)/.exec(status)?.[1] ?? 0) / 1024);
       this.#peaksMib.set(name, Math.max(usedMib, this.#peaksMib.get(name) ?? 0));
       if (usedMib > this.limitMib(name)) fail(new Error(`${name} passed its memory limit`));
-      const exitStatus = child.exitCode ?? child.signalCode;
-      const wasKilledByScenario = child.killed && exitStatus === "SIGKILL";
-      if (exitStatus && !wasKilledByScenario) fail(new Error(`${name} ended with ${exitStatus}`));
     }
   }
 }
