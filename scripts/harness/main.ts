@@ -21,6 +21,7 @@ const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
     (await import("../stress/agent-ledger.ts")).scenario,
   ],
   faults: async () => [(await import("../stress/cluster-faults.ts")).scenario],
+  rollout: async () => (await import("../stress/rollout.ts")).ROLLOUT_SCENARIOS,
   shapes: async () => (await import("../bench/shapes.ts")).SHAPE_SCENARIOS,
   files: async () => [(await import("../bench/files.ts")).scenario],
   metadata: async () => [(await import("../bench/metadata.ts")).scenario],

@@ -57,7 +57,7 @@ export async function startTopology(
 }
 
 /** Returns the chart's configuration, and the settings that point it at local services. */
-function referenceSettings(
+export function referenceSettings(
   folder: string,
   s3: S3Service,
   memcached: Daemon,
