@@ -1,7 +1,6 @@
 /** Adjusts the memory budget and the caches to the memory that the process really uses. */
 
 import { every, watchBufferPool, watchGarbage, watchLimit } from "../../adapters/runtime/bun/gc.ts";
-import { scaleJitThresholds } from "../../adapters/runtime/bun/jit.ts";
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
 import { sharedLabelCache } from "../../core/ingest/codec/label-cache.ts";
 import type { MemoryCache } from "../../core/lib/cache/cache.ts";
@@ -36,7 +35,6 @@ export function watchMemory(budget: MemoryBudget, signal: AbortSignal): void {
   };
   watchGarbage(signal);
   watchBufferPool(signal);
-  scaleJitThresholds(signal);
   const checkLimit = watchLimit(signal, limitBytes, () => untracked.resize(measureUntracked()));
   let grownBytes = 0;
   budget.onGrowth = (bytes) => {
