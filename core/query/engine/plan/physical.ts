@@ -159,7 +159,7 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
   const orderedOp = read.leaves
     .map((leaf) => leaves[leaf]!.op)
     .find((leafOp) => ORDER_DEPENDENT_OPS.has(leafOp));
-  const textStage = stages.find((stage) => stage.kind !== "line-filter" && needsText(stage));
+  const textStage = findTextStage(stages);
   return {
     kind: "metric",
     aggregation: { ...read.aggregation, range: { ...range, log: { ...range.log, stages } } },
@@ -177,6 +177,19 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
       ? describeTextNeed(textStage)
       : orderedOp && `${orderedOp} needs exact timestamps`,
   };
+}
+
+/**
+ * Returns the first stage for which every row needs its text. After a parser, the column pipeline
+ * decides for each row whether a `regexp` stage does.
+ */
+function findTextStage(stages: readonly Stage[]): Stage | undefined {
+  let followsParser = false;
+  return stages.find((stage) => {
+    followsParser ||= stage.kind === "json" || stage.kind === "logfmt";
+    if (stage.kind === "regexp") return !followsParser;
+    return stage.kind !== "line-filter" && needsText(stage);
+  });
 }
 
 /** Returns the message that `explain` shows when a stage forces the scan to read line text. */

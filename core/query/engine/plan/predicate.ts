@@ -6,6 +6,7 @@
  * contain, for prefiltering blocks and files.
  */
 
+import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Node } from "../../../lib/regex/ast.ts";
 import { parseRegex } from "../../../lib/regex/parse.ts";
 import { compileRegex } from "../../../lib/regex/regex.ts";
@@ -70,7 +71,7 @@ const MAX_OPERANDS = 64;
 const MAX_SEARCHES = 256;
 const MAX_LITERAL_SETS = 3;
 /** Shorter fragments of a pattern are in too many lines to be worth a search. */
-const MIN_FRAGMENT_LENGTH = 3;
+const MIN_FRAGMENT_BYTES = 3;
 
 /** Builds a flattened conjunction. Operands beyond the size limits are replaced by UNDECIDED. */
 export function and(all: readonly Predicate[]): Predicate {
@@ -242,7 +243,7 @@ const MAYBE_ESCAPED_CHAR = /[^A-Za-z0-9_.:-]/;
 
 /** Splits `text` at `separator`, and requires the line to contain each part that is long enough. */
 function containsFragments(text: string, separator: RegExp, ignoreCase = false): Predicate {
-  const parts = text.split(separator).filter(({ length }) => length >= MIN_FRAGMENT_LENGTH);
+  const parts = text.split(separator).filter((part) => utf8(part).length >= MIN_FRAGMENT_BYTES);
   return and(parts.map((part) => contains(part, ignoreCase)));
 }
 
@@ -252,7 +253,7 @@ function fromRegex(filter: Simplified<"line">): Predicate {
 }
 
 /** Returns a condition that every match of the regex satisfies. */
-function deriveRegexCondition(node: Node): Predicate {
+export function deriveRegexCondition(node: Node): Predicate {
   switch (node.kind) {
     case "literal": {
       const text = node.runes.map((rune) => String.fromCodePoint(rune)).join("");

@@ -43,6 +43,7 @@ import {
   NOT_EMPTY,
   type ShapePlan,
 } from "./parsers.ts";
+import { ColumnRegexp } from "./regexp.ts";
 import {
   type Dimension,
   flagUsedCodes,
@@ -88,7 +89,10 @@ export interface BatchResult {
 export const REASON_RETURNS_LINES = "the query returns lines";
 const REASON_NOT_INDEXED = "a value is not indexed";
 const REASON_IRREGULAR = "a line has an irregular format";
+const REASON_REGEXP = "regexp reads the line";
 
+/** Each presence test doubles the evaluations of a tuple. */
+const MAX_PRESENCE_TESTS = 4;
 /** Past this many columns, parsing the text is cheaper. */
 const MAX_COLUMNS = 48;
 /** The number of stage evaluations between clock checks. */
@@ -119,6 +123,8 @@ interface Columns {
   readonly shapes: readonly ShapeColumn[];
   /** The columns of parsed fields, keyed by their column number in the row group. */
   readonly fields: ReadonlyMap<number, ClassifiedColumn>;
+  /** For each `regexp` stage, the rows that may match it. Empty until a row depends on one. */
+  readonly candidates: readonly Dimension[];
 }
 
 /** One pipeline of a query, compiled to read its labels from columns. */
@@ -127,6 +133,8 @@ export class ColumnPipeline implements FieldReader {
   readonly #pacer: Pacer;
   readonly #runner: StageRunner;
   readonly #parsers: ColumnParser[] = [];
+  readonly #regexps: ColumnRegexp[] = [];
+  #presenceTestCount = 0;
   readonly #labelRequirements: LabelRequirements;
   /**
    * If set, the reason why every row that passes needs its text. The columns are then used only to
@@ -157,6 +165,9 @@ export class ColumnPipeline implements FieldReader {
   #columns!: Columns;
   #row = 0;
   #stopReason: string | undefined;
+  /** One bit for each presence test that is assumed to match. */
+  #assumedMatches = 0;
+  #usedAssumption = false;
   #trackedColumn: ClassifiedColumn | undefined;
 
   /** Throws BadRequest for an invalid stage. */
@@ -195,12 +206,23 @@ export class ColumnPipeline implements FieldReader {
     // A string is the reason why every row needs its text, so all rows form one tuple.
     if (typeof columns === "string")
       return { tuples: new Int32Array(rows.length), outcomes: [columns] };
+    const result = await this.#evaluateBatch(batch, columns);
+    if (this.#regexps.length === 0 || !result.outcomes.includes(REASON_REGEXP)) return result;
+    const candidates = await Promise.all(
+      this.#regexps.map((regexp) => regexp.findCandidates(batch.group, rows, this.#context)),
+    );
+    return await this.#evaluateBatch(batch, { ...columns, candidates });
+  }
+
+  async #evaluateBatch(batch: ColumnBatch, columns: Columns): Promise<BatchResult> {
+    const { rows } = batch;
     const tuples = new Int32Array(rows.length);
     const states = batch.streams.map((stream) => this.#stateIds.get(stream));
     // Group the rows by stream state first, and then subdivide the groups by each column.
     let count = fillKeyIds(states, batch.bounds, tuples);
     const metadata = columns.metadata.map(({ column }) => column);
-    for (const dimension of [...columns.shapes, ...metadata, ...columns.fields.values()])
+    const { shapes, fields, candidates } = columns;
+    for (const dimension of [...shapes, ...metadata, ...fields.values(), ...candidates])
       count = refineTuples(tuples, count, rows, dimension);
     const positions = pickRepresentatives(tuples, count);
     const outcomes: Outcome[] = [];
@@ -231,6 +253,9 @@ export class ColumnPipeline implements FieldReader {
    * one that stops evaluation.
    */
   readonly #substitute: Substitute = (stage, { hints, names }) => {
+    const followsParser = this.#isReachable && this.#parsers.length > 0;
+    if (stage.kind === "regexp" && followsParser && this.#regexps.length < MAX_COLUMNS)
+      return this.#addRegexp(new ColumnRegexp(stage.pattern, names, this.#labelRequirements));
     if (!this.#isReachable || needsText(stage)) {
       const reason = describeTextNeed(stage);
       this.#isReachable = false;
@@ -251,6 +276,22 @@ export class ColumnPipeline implements FieldReader {
     };
   };
 
+  #addRegexp(regexp: ColumnRegexp): ReturnType<Substitute> {
+    const index = this.#regexps.push(regexp) - 1;
+    const canAssume = regexp.isPresenceTest && this.#presenceTestCount < MAX_PRESENCE_TESTS;
+    const bit = canAssume ? 1 << this.#presenceTestCount++ : 0;
+    return {
+      labelsOnly: true,
+      run: ({ labels }) => {
+        const isRuledOut = this.#columns.candidates[index]?.codes[this.#row] === 0;
+        if (isRuledOut || regexp.isRedundant(labels)) return true;
+        if (!canAssume) return this.#deferToText(REASON_REGEXP);
+        this.#usedAssumption = true;
+        return (this.#assumedMatches & bit) === 0 || regexp.assumeMatch(labels);
+      },
+    };
+  }
+
   #deferToText(reason: string): false {
     this.#stopReason ??= reason;
     return false;
@@ -270,7 +311,9 @@ export class ColumnPipeline implements FieldReader {
       this.#loadMetadata(batch),
       this.#loadFields(batch),
     ]);
-    return metadata && parsed ? { metadata, ...parsed } : "the query needs too many columns";
+    return metadata && parsed
+      ? { metadata, ...parsed, candidates: [] }
+      : "the query needs too many columns";
   }
 
   async #loadMetadata({ group, rows }: ColumnBatch): Promise<Columns["metadata"] | undefined> {
@@ -291,7 +334,10 @@ export class ColumnPipeline implements FieldReader {
     return columns;
   }
 
-  async #loadFields({ group, rows }: ColumnBatch): Promise<Omit<Columns, "metadata"> | undefined> {
+  async #loadFields({
+    group,
+    rows,
+  }: ColumnBatch): Promise<Pick<Columns, "shapes" | "fields"> | undefined> {
     const labelsByColumn = new Map<number, Set<string>>();
     const shapes: ShapeColumn[] = [];
     const loading = this.#parsers.map((parser) => parser.load(group, this.#context));
@@ -353,8 +399,14 @@ export class ColumnPipeline implements FieldReader {
    * Writes the row's cache key, which contains every value that its outcome depends on. Returns the
    * key's size, or UNCACHEABLE.
    */
-  #writeCacheKey({ metadata, shapes, fields }: Columns, row: number, state: number): number {
+  #writeCacheKey(
+    { metadata, shapes, fields, candidates }: Columns,
+    row: number,
+    state: number,
+  ): number {
     let size = this.#appendNumber(0, state);
+    for (let regexp = 0; regexp < this.#regexps.length; regexp++)
+      size = this.#appendNumber(size, candidates[regexp]?.codes[row] ?? 1);
     for (let parser = 0; parser < shapes.length; parser++) {
       const { codes, plans, signatures } = shapes[parser]!;
       size = this.#appendNumber(size, signatures[codes[row]!]!);
@@ -387,7 +439,18 @@ export class ColumnPipeline implements FieldReader {
     return size;
   }
 
+  /** A presence test needs no text if the outcome is the same whether or not it matches. */
   #evaluate(columns: Columns, index: number, stream: StreamState): Outcome {
+    this.#assumedMatches = 0;
+    this.#usedAssumption = false;
+    const outcome = this.#runStages(columns, index, stream);
+    while (this.#usedAssumption && ++this.#assumedMatches < 1 << this.#presenceTestCount) {
+      if (!isSameOutcome(outcome, this.#runStages(columns, index, stream))) return REASON_REGEXP;
+    }
+    return outcome;
+  }
+
+  #runStages(columns: Columns, index: number, stream: StreamState): Outcome {
     const { row } = this.#runner;
     const { labels } = row;
     this.#beginRow(columns, index);
@@ -441,6 +504,11 @@ export class ColumnPipeline implements FieldReader {
     }
     return true;
   }
+}
+
+function isSameOutcome(a: Outcome, b: Outcome): boolean {
+  if (typeof a !== "object" || typeof b !== "object") return a === b;
+  return (Object.keys(a) as (keyof Sample)[]).every((key) => a[key] === b[key]);
 }
 
 /** Returns a text that identifies the plan. Column numbers are capped at `maxColumn`. */
