@@ -64,7 +64,11 @@ export const highlightPattern = computed(() => {
 function listSearchWords(words: string): string[] {
   if (findTermsError(words)) return [];
   return listTerms(parseSearch(words))
-    .filter(({ kind }) => kind === "text")
+    .flatMap((term) => {
+      if (term.kind === "text") return term;
+      // `db:5432` also matches as text.
+      return term.sign === ":" ? { ...term, kind: "text" as const, value: term.typed } : [];
+    })
     .flatMap(({ value, isQuoted }) => (isQuoted ? value : value.split("*")))
     .filter((word) => word !== "");
 }

@@ -89,7 +89,7 @@ function formatLevelFilter(levels: readonly Level[]): string {
  * Formats text as a term that matches it literally. An ID stays unquoted, to match metadata too.
  */
 export function formatTerm(text: string): string {
-  // A plain word is not an operator, and has only characters that need no quotes.
-  const isPlainWord = /^(?!(AND|OR|NOT)$)[\w/][\w/.:-]*$/.test(text);
+  // A plain word is not an operator or `name:value`, and has only characters that need no quotes.
+  const isPlainWord = /^(?!(AND|OR|NOT)$|[a-zA-Z_][\w.-]*:(?!\/\/))[\w/][\w/.:-]*$/.test(text);
   return isPlainWord ? text : quotePhrase(text);
 }

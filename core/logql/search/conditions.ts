@@ -7,9 +7,11 @@
 
 import { quote } from "../../lib/go/quote.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
+import { isWordCharacter, NON_WORD } from "../../lib/text/word-characters.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES, LEVELS } from "../../model/levels.ts";
 import { ANY_METADATA } from "../../model/matcher.ts";
 import { sanitizeName } from "../stages/sanitize.ts";
+import { isNonAsciiName } from "./field-stages.ts";
 import { isValidLogql } from "./input.ts";
 import {
   type Comparison,
@@ -18,6 +20,7 @@ import {
   type Search,
   type TextTerm,
 } from "./parse.ts";
+import { anySpelling } from "./spellings.ts";
 
 export type Condition = Group | TextCondition | LabelCondition;
 
@@ -32,6 +35,11 @@ export interface TextCondition {
   readonly regex: string;
   /** Set if a search for this substring is equivalent to the regex. */
   readonly literal?: string;
+  /**
+   * A regex for the unescaped spelling alone, if there are others. The index can confirm its
+   * matches without reading the lines.
+   */
+  readonly plainRegex?: string;
 }
 
 export interface LabelCondition {
@@ -44,6 +52,8 @@ export interface LabelCondition {
   readonly operand: string;
   /** For an order operator, a regex for the values that can be compared with the operand. */
   readonly validValues?: string;
+  /** For an order operator, text that also satisfies the condition if the field is missing. */
+  readonly fallback?: TextCondition;
   /** For a level, the levels that the operand matches. */
   readonly levels?: readonly string[];
 }
@@ -70,6 +80,8 @@ const QUANTITIES = [
 
 /** A word also starts after a colour code or an escaped newline, although those end in a letter. */
 const WORD_START = String.raw`(?:\b|\x1b\[[\d;]*m|\\[nt])`;
+/** Matches a class of HTTP statuses, such as `5xx`. */
+const STATUS_CLASS = /^[1-5][\dx]x$/i;
 /** In text, `name=value` ends at a space, at punctuation, or at the end of a sentence. */
 const VALUE_END = String.raw`[.:]?(?:$|[\s,;&|)\]}>"'\\\x1b])`;
 
@@ -91,7 +103,7 @@ export function toCondition(search: Search, schema: Schema, isExcluded = false):
     case "text":
       return fromText(search, schema);
     case "comparison":
-      return fromLevel(search) ?? fromComparison(search, schema, isExcluded);
+      return fromTypedComparison(search, schema, isExcluded);
     default:
       return {
         kind: search.kind,
@@ -116,26 +128,74 @@ function fromText(term: TextTerm, { hasMetadata }: Schema): Condition {
   return or(inText, inMetadata);
 }
 
-function toTextCondition(term: TextTerm): TextCondition {
+function toTextCondition(term: Pick<TextTerm, "value" | "isQuoted">): TextCondition {
   const { value } = term;
   // A lower-case term matches in any case. Hexadecimal IDs are matched exactly, which is the
   // fastest lookup in the index.
   const isLowerCase = value === value.toLowerCase() && value !== value.toUpperCase();
   const flags = isLowerCase && !HEXADECIMAL_ID.test(value) ? "(?i)" : "";
-  const parts = splitAtWildcards(term);
+  const parts = splitAtWildcards(term).map((part) =>
+    anySpelling(part, { ignoresCase: flags !== "" }),
+  );
   if (parts.length === 1) {
     const condition = textCondition(flags + parts[0]);
+    const plainRegex = flags + escapeRegex(value);
+    if (condition.regex !== plainRegex) return { ...condition, plainRegex };
     return flags === "" ? { ...condition, literal: value } : condition;
   }
   // A wildcard stays within a word, and the term's other ends must lie on word boundaries.
-  const wordStart = /^\w/.test(value) ? WORD_START : "";
-  const wordEnd = /\w$/.test(value) ? "\\b" : "";
+  const wordStart = isWordCharacter(value[0]!) ? WORD_START.replace("\\b", `^|${NON_WORD}`) : "";
+  const wordEnd = isWordCharacter(value.at(-1)!) ? `(?:$|${NON_WORD})` : "";
   return textCondition(flags + wordStart + parts.filter(Boolean).join("\\S*") + wordEnd);
 }
 
-/** Returns regexes for the literal text between the wildcards. A run such as `***` is literal. */
-function splitAtWildcards({ value, isQuoted }: TextTerm | Comparison): string[] {
-  return (isQuoted ? [value] : value.split(/(?<!\*)\*(?!\*)/)).map(escapeRegex);
+/** Returns the literal text between the wildcards. A run such as `***` is literal. */
+function splitAtWildcards({ value, isQuoted }: Pick<TextTerm, "value" | "isQuoted">): string[] {
+  return isQuoted ? [value] : value.split(/(?<!\*)\*(?!\*)/);
+}
+
+/** Returns regexes for the parts of a compared value, between its wildcards. */
+function toValueRegexes(comparison: Comparison, spell: (text: string) => string): string[] {
+  const { value, isQuoted } = comparison;
+  if (!isQuoted && STATUS_CLASS.test(value)) return [value.replace(/x/gi, "[\\d$&]")];
+  return splitAtWildcards(comparison).map((part) => spell(part));
+}
+
+/** A comparison may be pasted text, such as `db:5432` or `code = Unavailable`, and matches that too. */
+function fromTypedComparison(
+  comparison: Comparison,
+  schema: Schema,
+  isExcluded: boolean,
+): Condition {
+  const { name, operator, sign, typed, value } = comparison;
+  // Datadog writes `@` before the name of every field.
+  const names = /^@\p{L}/u.test(name) ? [name, name.slice(1)] : [name];
+  const [first, second] = names.map((name) => {
+    const named = { ...comparison, name };
+    return fromLevel(named) ?? fromComparison(named, schema, isExcluded);
+  });
+  let condition = second === undefined ? first! : or(first!, second);
+  // The index has no column for such a name, but finds the lines that contain it.
+  if (isNonAsciiName(name) && operator !== "=~" && value !== "")
+    condition = and(
+      toTextCondition({ value: names.at(-1)!.split(".").at(-1)!, isQuoted: true }),
+      condition,
+    );
+  if (sign.startsWith(":"))
+    return or(toTextCondition({ value: typed, isQuoted: comparison.isQuoted }), condition);
+  const isUnusualEquality = operator === "=" && sign !== "=" && !sign.includes("!");
+  if (!isUnusualEquality || condition.kind === "stream" || condition.kind === "level")
+    return condition;
+  return or(condition, asTypedText(comparison));
+}
+
+function asTypedText({ name, typed }: Comparison): TextCondition {
+  return textCondition(nameStart(name) + anySpelling(typed) + VALUE_END);
+}
+
+/** `\b` does not match between a space and `@` or a letter outside ASCII. */
+function nameStart(name: string): string {
+  return /^\w/.test(name) ? WORD_START : "";
 }
 
 /** Returns undefined unless the comparison is between `level` and the name of a level. */
@@ -164,7 +224,7 @@ function fromComparison(
   isExcluded: boolean,
 ): Condition {
   const { operator, value } = comparison;
-  const name = sanitizeName(comparison.name);
+  const name = isNonAsciiName(comparison.name) ? comparison.name : sanitizeName(comparison.name);
   if (operator !== "=" && operator !== "=~") return fromOrderComparison(name, comparison);
 
   const kind = streamLabels.has(name) ? "stream" : "field";
@@ -172,8 +232,8 @@ function fromComparison(
   if (operator === "=" && value === "*" && !comparison.isQuoted)
     return negate(labelCondition(kind, name, "=", '""'));
 
-  const parts = splitAtWildcards(comparison);
-  const hasWildcard = operator === "=" && parts.length > 1;
+  const parts = toValueRegexes(comparison, escapeRegex);
+  const hasWildcard = operator === "=" && parts[0] !== escapeRegex(value);
   const inLabel = hasWildcard
     ? labelCondition(kind, name, "=~", quote(`(?s)${parts.join(".*")}`))
     : labelCondition(kind, name, operator, quote(value));
@@ -186,14 +246,16 @@ function fromComparison(
 
 /**
  * Lets `name=value` also match that text, where parsers miss the field or add punctuation to its
- * value, as logfmt does in `created id=7, total=12`.
+ * value, as logfmt does in `created id=7, total=12`. It also matches a member of a JSON array.
  */
 function orAssignment(inField: LabelCondition, comparison: Comparison, isExcluded: boolean) {
-  const parts = splitAtWildcards(comparison);
-  // `@` is not a word character, so there is usually no word boundary before it.
-  const nameStart = comparison.name.startsWith("@") ? "" : WORD_START;
-  const assignment = `${escapeRegex(comparison.name)}=["']?${parts.join("\\S*")}`;
-  const inText = textCondition(nameStart + assignment + VALUE_END);
+  const { name } = comparison;
+  const parts = toValueRegexes(comparison, escapeRegex);
+  const spelt = toValueRegexes(comparison, anySpelling);
+  const assignment = String.raw`${anySpelling(name)}=\\*["']?${spelt.join("\\S*")}`;
+  const array = String.raw`${anySpelling(name.split(".").at(-1)!)}":\s*\[`;
+  const member = String.raw`(?:[^\]]*,)?[\s\\"]*${spelt.join('[^"]*')}[\s\\"]*[,\]]`;
+  const inText = textCondition(`${nameStart(name)}${assignment}${VALUE_END}|[".]${array}${member}`);
   // The text counts only if the field is missing or contains the value.
   const missingOrSimilar = quote(`(?s)(.*${parts.join(".*")}.*)?`);
   const mayMatch = labelCondition("field", inField.name, "=~", missingOrSimilar);
@@ -202,12 +264,17 @@ function orAssignment(inField: LabelCondition, comparison: Comparison, isExclude
   return isExcluded ? or(inField, and(mayMatch, inText)) : and(mayMatch, or(inField, inText));
 }
 
-function fromOrderComparison(name: string, { operator, value }: Comparison): Condition {
+function fromOrderComparison(name: string, comparison: Comparison): Condition {
+  const { operator, value } = comparison;
   const validValues = QUANTITIES.find((regex) => new RegExp(`^(?:${regex})$`).test(value));
   // The dummy query checks that LogQL accepts the value in a label filter.
   if (validValues === undefined || !isValidLogql(`{a="b"} | c>${value}`))
     throw invalidSearch(`${name}${operator} needs a value like 500, 1.5s or 2MB, not ${value}`);
-  return { ...labelCondition("field", name, operator, value), validValues };
+  return {
+    ...labelCondition("field", name, operator, value),
+    validValues,
+    fallback: asTypedText(comparison),
+  };
 }
 
 function and(...operands: Condition[]): Condition {

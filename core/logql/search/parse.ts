@@ -4,17 +4,21 @@
  *     search       = alternatives { ["AND"] alternatives }
  *     alternatives = operand { "OR" operand }
  *     operand      = ("-" | "NOT") operand | "(" search ")" | comparison | phrase | word
- *     comparison   = name operator (phrase | word)
+ *     comparison   = name (operator | ":") (phrase | word)
  *
  * The parser is written by hand because the web UI loads it with its first screen.
  */
 import { BadRequest } from "../../model/errors.ts";
 import { LEVEL_NAMES } from "../../model/levels.ts";
 
-export type Search =
-  | { readonly kind: "and" | "or"; readonly operands: readonly Search[] }
-  | { readonly kind: "not"; readonly operand: Search }
-  | Term;
+export type Search = Group | { readonly kind: "not"; readonly operand: Search } | Term;
+
+interface Group {
+  readonly kind: "and" | "or";
+  readonly operands: readonly Search[];
+  /** Whether an `and` is written with `AND`, or an `or` in parentheses. */
+  readonly isExplicit?: boolean;
+}
 
 export type Term = TextTerm | Comparison;
 
@@ -26,6 +30,8 @@ interface Value {
 
 export interface TextTerm extends Value {
   readonly kind: "text";
+  /** The term as the user wrote it. */
+  readonly typed: string;
 }
 
 export type OrderOperator = "<" | "<=" | ">" | ">=";
@@ -35,6 +41,10 @@ export interface Comparison extends Value {
   readonly kind: "comparison";
   readonly name: string;
   readonly operator: "=" | "=~" | OrderOperator;
+  /** The operator as it was written, with any spaces around it. */
+  readonly sign: string;
+  /** The term as the user wrote it. */
+  readonly typed: string;
 }
 
 const MAX_DEPTH = 32;
@@ -48,11 +58,18 @@ const NOT = /NOT(?=[\s()]|$)|-(?=[^\s)>-])/y;
 const GROUP_END = /\)|$/y;
 const WORD_END = /[\s)]|$/y;
 const PHRASE = /"((?:[^"\\]|\\.)*)"/sy;
-/**
- * Captures a field name, the operator and the spaces on each side of it. The name cannot end in a
- * hyphen, so `a->b` is text.
- */
-const NAME_AND_OPERATOR = /([a-z_@][\w.@-]*)(?<!-)( *)(=~|!~|[!<>=]=|[=<>])( *)/iy;
+/** Single and curly quotes are also apostrophes, so they count only in pairs around whole words. */
+const OTHER_PHRASE = /(?:['‘]([^'‘’]+)['’]|[“„]([^“”]+)[”“])(?=[\s)]|$)/y;
+/** A name cannot end in a hyphen, so `a->b` is text. */
+const NAME = String.raw`([\p{L}_@][\p{L}\p{M}\w.@-]*)(?<!-)`;
+/** Captures a field name, the operator and the spaces on each side of it. */
+const NAME_AND_OPERATOR = new RegExp(`${NAME}( *)(=~|!~|[!<>=]=|[=<>])( *)`, "uy");
+/** Matches the start of `status:500` or `status:>=500`, but not of a URL, `C:\data` or `std::map`. */
+const NAME_AND_COLON = new RegExp(
+  String.raw`${NAME}:(?:([<>]=?)(?=-?\.?\d)|(?="(?:[^"\\]|\\.)*")|(?!//|[\s:\\()"|&!]|$))`,
+  "uy",
+);
+const GROUP_OF_VALUES = /([\w.@-]+):\([^\s()]+ (?:OR|or) /y;
 /** Operators of LogQL and of other search languages, which are unlikely to be meant as text. */
 const FOREIGN_OPERATOR = /^(?:&&|\|[|=~>]?|![=~])$/;
 
@@ -65,6 +82,18 @@ export function parseSearch(text: string): Search {
 export function listTerms(search: Search): Term[] {
   if ("operands" in search) return search.operands.flatMap(listTerms);
   return search.kind === "not" ? listTerms(search.operand) : [search];
+}
+
+/** Prints a search with its terms as they were typed, and every inner group in parentheses. */
+export function printSearch(search: Search): string {
+  const printOperand = (operand: Search) =>
+    "operands" in operand ? `(${printSearch(operand)})` : printSearch(operand);
+  if ("operands" in search)
+    return search.operands.map(printOperand).join(search.kind === "or" ? " OR " : " ");
+  if (search.kind !== "not") return search.typed;
+  const { operand } = search;
+  if (operand.kind === "comparison" && operand.sign.includes("!")) return operand.typed;
+  return `NOT ${printOperand(operand)}`;
 }
 
 /** Quotes text for use in a search, as a phrase or as the value of a comparison. */
@@ -94,12 +123,13 @@ class Parser {
 
   #parseSearch(depth: number): Search {
     const operands: Search[] = [];
+    let isExplicit = false;
     this.#consume(SPACE);
     while (!this.#peek(GROUP_END)) {
-      if (operands.length > 0) this.#consume(AND);
+      if (operands.length > 0 && this.#consume(AND)) isExplicit = true;
       operands.push(this.#parseAlternatives(depth));
     }
-    return operands.length === 1 ? operands[0]! : { kind: "and", operands };
+    return operands.length === 1 ? operands[0]! : { kind: "and", operands, isExplicit };
   }
 
   #parseAlternatives(depth: number): Search {
@@ -119,10 +149,34 @@ class Parser {
       this.#expectOperand();
       const group = this.#parseSearch(depth + 1);
       if (!this.#consume(/\)/y)) throw this.#error('missing ")"');
-      return group;
+      return group.kind === "or" ? { ...group, isExplicit: true } : group;
     }
     if (++this.#termCount > MAX_TERMS) throw this.#error(`more than ${MAX_TERMS} terms`);
-    return this.#parseComparison() ?? { kind: "text", ...this.#parseValue() };
+    return (
+      this.#parseComparison() ??
+      this.#parseColonComparison() ?? { kind: "text", ...this.#parseTermEnd(this.#position) }
+    );
+  }
+
+  #parseColonComparison(): Comparison | undefined {
+    const grouped = this.#peek(GROUP_OF_VALUES)?.[1];
+    if (grouped) throw this.#error(`write alternatives as ${grouped}:a OR ${grouped}:b`);
+    const match = this.#consume(NAME_AND_COLON);
+    if (match === null) return undefined;
+    const [, name = "", order = ""] = match;
+    const operator = (order || "=") as Comparison["operator"];
+    return {
+      kind: "comparison",
+      name,
+      operator,
+      sign: `:${order}`,
+      ...this.#parseTermEnd(match.index),
+    };
+  }
+
+  /** Parses the value of the term that begins at `start`. */
+  #parseTermEnd(start: number): Omit<TextTerm, "kind"> {
+    return { ...this.#parseValue(), typed: this.#text.slice(start, this.#position) };
   }
 
   #expectOperand(): void {
@@ -152,12 +206,20 @@ class Parser {
     const operator = written.replace("!", "=").replace("==", "=") as Comparison["operator"];
     if (operator === "=" && nextWord.startsWith("("))
       throw this.#error(`write alternatives as ${name}=a OR ${name}=b`);
-    const comparison: Comparison = { kind: "comparison", name, operator, ...this.#parseValue() };
+    const comparison: Comparison = {
+      kind: "comparison",
+      name,
+      operator,
+      sign: prefix.slice(name.length),
+      ...this.#parseTermEnd(match.index),
+    };
     return written.startsWith("!") ? { kind: "not", operand: comparison } : comparison;
   }
 
   #parseValue(): Value {
     const start = this.#position;
+    const other = this.#consume(OTHER_PHRASE);
+    if (other !== null) return { value: other[1] ?? other[2]!, isQuoted: true };
     if (this.#text[start] === '"') {
       const phrase = this.#consume(PHRASE);
       if (phrase === null) throw this.#error("unclosed quote");

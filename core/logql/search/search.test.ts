@@ -3,6 +3,7 @@
  * running that on stored lines. Each generated search comes with a JavaScript predicate that gives
  * the expected result.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../lib/labels/labels.ts";
@@ -20,6 +21,7 @@ import { Random } from "../../sim/random.ts";
 import { parseQuery } from "../syntax/parse.ts";
 import { splitInput } from "./input.ts";
 import { quotePhrase } from "./parse.ts";
+import { findWiderReading, getPrecedenceWarning } from "./readings.ts";
 import { compileSearch, translateSearch } from "./translate.ts";
 
 type Fields = Record<string, string>;
@@ -91,6 +93,11 @@ function generateTerm(random: Random): GeneratedSearch {
     [`session=${id}`, ({ metadata }) => metadata["session"] === id],
     [`${name}=${value}`, ({ fields }) => fields[name] === value],
     [`${name}!="${value}"`, ({ fields }) => fields[name] !== value],
+    [`${name}:'${value}'`, ({ fields }) => fields[name] === value],
+    ["@status:5xx", ({ fields }) => fields["status"] === "500"],
+    ["status:>=500", ({ fields }) => Number(fields["status"]) >= 500],
+    ["app:web", ({ app }) => app === "web"],
+    ["level:warn", ({ level }) => level === "warn"],
     [`${name}=*`, ({ fields }) => name in fields],
     ["tries=1", ({ line }) => line.includes("tries=1)")],
     ["user=an*", ({ fields }) => fields["user"]?.startsWith("an") === true],
@@ -179,7 +186,7 @@ test("index segments spare common searches from reading the lines that do not ma
     line: `{"msg":"served ${index}","status":200,"user":"bob"}`,
     metadata: { detected_level: "info", request: `request-${index}` },
   }));
-  const line = '{"msg":"Timeout of order_id=4711, 00f067aa0ba902b7","status":502,"user":"ann"}';
+  const line = String.raw`{"msg":"Timeout of order_id=4711, 00f067aa0ba902b7","status":502,"user":"ann","at":"\/api\/orders db:5432 \uacb0\uc81c","tags":["vip"]}`;
   const metadata = { detected_level: "error", request: "4bf92f3577b34da6" };
   const querier = await createQuerierWith([...routine, { line, metadata }]);
   for (const text of [
@@ -195,6 +202,12 @@ test("index segments spare common searches from reading the lines that do not ma
     "order_id=4711",
     "level>=info user=ann",
     "user=ann OR expired",
+    "user:ann",
+    "db:5432",
+    "status=5xx",
+    "tags=vip",
+    "/api/orders",
+    "결제",
   ]) {
     const { lines, scan } = await findLines(querier, compileSearch(splitInput(text)));
     assert.deepEqual(lines, [line], text);
@@ -276,4 +289,113 @@ test("any search either becomes valid LogQL or is rejected", () => {
     }
     assert.doesNotThrow(() => parseQuery(query), query);
   }
+});
+
+test("counts by field or path read no text, although other lines lack the field", async () => {
+  const lines = Array.from({ length: 300 }, (_, index) =>
+    index % 3 === 0 ? "started" : `{"status":${index % 3 === 1 ? 200 : 502},"at":"/api/orders"}`,
+  );
+  const querier = await createQuerierWith(lines.map((line) => ({ line })));
+  const range = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };
+  for (const text of ["status>=500", "status=502", "status!=200", "status=5xx", "/api/orders"]) {
+    const query = `sum(count_over_time(${compileSearch(splitInput(text))} [1m]))`;
+    const request = { kind: "range", query, ...range, limit: 1, direction: "forward" } as const;
+    const { stats } = await querier
+      .prepare([SINGLE_TENANT], request)
+      .run(new AbortController().signal);
+    assert.ok(stats.scan.indexedLines > 0, text);
+    assert.equal(stats.scan.blocksRead, 0, text);
+  }
+});
+
+/** Checks, in memory and from the index, which lines each search finds, by their positions. */
+async function assertFinds(lines: string[], expected: Record<string, number[]>): Promise<void> {
+  for (const layout of [MEMORY, INDEXED]) {
+    const querier = await createQuerierWith(
+      lines.map((line) => ({ line })),
+      layout,
+    );
+    for (const [text, positions] of Object.entries(expected)) {
+      const query = compileSearch(splitInput(text));
+      const found = (await findLines(querier, query)).lines;
+      assert.deepEqual(found, positions.map((position) => lines[position]).sort(), text);
+      assert.equal(await countLines(querier, query), positions.length, text);
+    }
+  }
+}
+
+test("comparisons match their own text, array members and names in any script", () =>
+  assertFinds(
+    [
+      "rpc error: code = Unavailable at db:5432",
+      "needs numpy==1.99 and torch>=2.1",
+      '{"tags":["eu", "vip"],"ports":[80,443],"관리자":"민수","사용자":"지우"}',
+      String.raw`{"tags":["vips"],"\uc0ac\uc6a9\uc790":"\ubbfc\uc218","torch":3}`,
+      'größe=12 사용자="민수" Limit überschritten',
+    ],
+    {
+      "code = Unavailable": [0],
+      "db:5432": [0],
+      "“rpc error”": [0],
+      "'error rpc'": [],
+      "numpy==1.99": [1],
+      "torch>=2.1": [1, 3],
+      "-torch>=2.1": [0, 2, 4],
+      "tags=vip": [2],
+      "ports:443": [2],
+      "ports=44": [],
+      "사용자=민수": [3, 4],
+      "größe>10": [4],
+      "über*": [4],
+      "ber*": [],
+    },
+  ));
+
+test("access logs have a status, a method and a path", () =>
+  assertFinds(
+    [
+      '10.0.0.1 - - [14/May/2024:09:30:07 +0000] "POST /pay?id=1 HTTP/1.1" 502 200 "-" "curl"',
+      '10.0.0.1 - - [14/May/2024:09:30:07 +0000] "GET /health HTTP/1.1" 200 502',
+      'h2 2024-05-14T09:30:07.1Z app/a/5 1.1.1.1:2 - -1 -1 -1 503 - 3 4 "GET https://a:443/pay HTTP/2.0" "curl"',
+      'haproxy[1]: 1.1.1.1:2 [14/May/2024:09:30:07.655] in a/1 1/0/3/6/9 504 27 - - ---- 1/1/1/1/0 0/0 "PUT /a HTTP/1.1"',
+      '[GIN] 2024/05/14 - 09:30:07 | 500 |  1.2ms |  ::1 | POST     "/pay"',
+      String.raw`{"status":200,"upstream":"\"GET /b HTTP/1.1\" 500"}`,
+    ],
+    {
+      "status>=500": [0, 2, 3, 4],
+      "-status=5xx": [1, 5],
+      "status=200": [1, 5],
+      "method=POST": [0, 4],
+      "path=/pay": [0, 2, 4],
+      "path=~/he.* OR method:PUT": [1, 3],
+    },
+  ));
+
+test("another reading of a search is offered only if it finds more lines", async () => {
+  const lines = ['{"status":503,"msg":"connection refused"}', "exit code -1", 'no "t" here'];
+  const querier = await createQuerierWith(lines.map((line) => ({ line })));
+  const hasLines = async (words: string) =>
+    (await findLines(querier, compileSearch({ logql: '{app="web"}', words }))).lines.length > 0;
+  for (const [typed, expected] of Object.entries({
+    "code -1": '"code -1"',
+    '"no "t" here"': String.raw`"no \"t\" here"`,
+    "refused or timeout": "refused OR timeout",
+    "refused|timeout": "(refused OR timeout)",
+    "refused\\|timeout": "(refused OR timeout)",
+    "status=500,503": "(status=500 OR status=503)",
+    "status:[500 TO *]": "(status>=500)",
+    "status: 503": "status:503",
+    "msg:refused": 'msg=~"(?is).*refused.*"',
+    "5xx": "status=5xx",
+    "conn.*refused": "(conn refused)",
+    "lease AND lost OR refused": "(lease lost) OR refused",
+    "lease AND (lost OR refused)": undefined,
+    '"refused or timeout"': undefined,
+    "connection not found": undefined,
+    "lease or timeout": undefined,
+    "code -2": undefined,
+  }))
+    assert.equal((await findWiderReading(typed, hasLines))?.words, expected, typed);
+  assert.match(getPrecedenceWarning("a AND b OR c")!, /means a \(b OR c\)$/);
+  assert.equal(getPrecedenceWarning("a b OR c"), undefined);
 });

@@ -28,6 +28,8 @@ export function describeTextConditions(message: string, query: string): string {
     // The empty text has no stage, so its label stays empty although every line matches.
     const matchingOperator = pattern === undefined ? "=" : "!=";
     const verb = operator === matchingOperator ? "matches" : "does not match";
+    // A longer pattern was generated from a comparison or from the spellings of a text.
+    if (pattern?.includes("(?:")) return `line ${verb} the typed text`;
     return `line ${verb} ${pattern ?? '""'}`;
   });
 }

@@ -5,6 +5,7 @@
  * LogQL has no `or` between a line filter and a label filter. Such a text condition becomes a
  * `regexp` stage that sets a temporary label, which the label filter then tests.
  */
+
 import { quote } from "../../lib/go/quote.ts";
 import { DETECTED_LEVEL, LEVEL_NAMES } from "../../model/levels.ts";
 import { DETECT_LEVEL_STAGE } from "../../model/line-level.ts";
@@ -19,6 +20,7 @@ import {
   type TextCondition,
   toCondition,
 } from "./conditions.ts";
+import { ACCESS_LOG_PATTERNS, isNonAsciiName, printNamedField } from "./field-stages.ts";
 import type { SearchInput } from "./input.ts";
 import { listTerms, parseSearch, type Search } from "./parse.ts";
 import { TEXT_MATCH_PREFIX } from "./text-conditions.ts";
@@ -94,7 +96,10 @@ function printLineFilter(alternatives: readonly TextCondition[]): string[] {
   const literals = alternatives.map(({ literal }) => literal);
   if (literals.every((literal) => literal !== undefined))
     return [`${sign}= ${literals.map((literal) => quote(literal)).join(" or ")}`];
-  return [`${sign}~ ${alternatives.map(({ regex }) => quoteRegex(regex)).join(" or ")}`];
+  const regexes = alternatives.flatMap(({ plainRegex, regex }) =>
+    plainRegex === undefined ? [regex] : [plainRegex, regex],
+  );
+  return [`${sign}~ ${regexes.map(quoteRegex).join(" or ")}`];
 }
 
 /** Uses backticks where they avoid doubled backslashes. */
@@ -137,11 +142,15 @@ function appendStages(query: string, stages: readonly string[]): string {
 }
 
 /**
- * Collects label filters and the stages that they depend on. Index segments can evaluate a pipeline
- * only up to the first stage that reads the line, so filters that need no such stage come first.
+ * Collects label filters and the stages that they depend on. A `regexp` stage is slow and may need
+ * the line's text, so filters that need no such stage come first.
  */
 class LabelStages {
   readonly #storedLevelFilters: string[] = [];
+  /** The temporary label of each field whose name is not ASCII, and the stages that set them. */
+  readonly #namedFields = new Map<string, string>();
+  readonly #namedFieldStages: string[] = [];
+  readonly #accessLogStages = new Set<string>();
   readonly #renames = new Set<string>();
   /** Comparisons with a number, duration or size that every line must pass. */
   readonly #quantityFilters: string[] = [];
@@ -159,24 +168,33 @@ class LabelStages {
     if (condition.kind === "level") this.#addStoredLevelFilter(condition);
     // Only order comparisons, such as `status>=500`, have `validValues`.
     if (condition.kind === "field" && condition.validValues && !condition.isNegated) {
-      this.#quantityFilters.push(`| ${printComparison(condition, this.#useLabel(condition))}`);
+      const label = this.#useLabel(condition);
+      const comparison = printComparison(condition, label);
+      this.#quantityFilters.push(`| ${label}="" or ${comparison}`);
+      const inText = this.#printTextFilter(condition.fallback!);
+      this.#textStages.push(`| (${comparison} and ${label}!="") or ${inText}`);
+      for (const name of ERROR_LABELS) this.#temporaryLabels.add(name);
       return;
     }
     const earlierMatches = this.#matchCount;
-    const filter = `| ${this.#printFilter(condition)}`;
+    const filter = this.#printFilter(condition);
     // If the count grew, the filter contains a text condition and must follow its `regexp` stage.
-    if (this.#matchCount > earlierMatches) this.#textStages.push(filter);
-    else this.#filters.push(filter);
+    const needsRegexp = this.#matchCount > earlierMatches || readsAccessLog(condition);
+    (needsRegexp ? this.#textStages : this.#filters).push(`| ${filter}`);
+    // Lines in which the parsers found the field can be decided before that stage.
+    if (needsRegexp && condition.kind === "field" && condition.validValues === undefined)
+      this.#filters.push(`| ${condition.name}="" or ${filter}`);
   }
 
   print(): string[] {
     const stages = [...this.#storedLevelFilters];
     if (this.#needsLevel) stages.push(DETECT_LEVEL_STAGE);
-    if (this.#needsParsers) stages.push("| json | logfmt", printDrop(ERROR_LABELS));
+    if (this.#needsParsers)
+      stages.push("| json | logfmt", ...this.#namedFieldStages, printDrop(ERROR_LABELS));
     stages.push(...this.#renames);
     // A value that is not a number passes a numeric filter, but with an error.
     if (this.#quantityFilters.length > 0) stages.push(...this.#quantityFilters, '| __error__=""');
-    stages.push(...this.#filters, ...this.#textStages);
+    stages.push(...this.#filters, ...this.#accessLogStages, ...this.#textStages);
     if (this.#temporaryLabels.size > 0) stages.push(printDrop([...this.#temporaryLabels]));
     return stages;
   }
@@ -216,15 +234,20 @@ class LabelStages {
     // An error would not tell which comparison failed, so the form of the value is tested instead.
     for (const name of ERROR_LABELS) this.#temporaryLabels.add(name);
     const validValues = quoteRegex(condition.validValues);
-    return condition.isNegated
-      ? `(${label}!~${validValues} or ${comparison})`
-      : `(${label}=~${validValues} and ${comparison})`;
+    const { isNegated, fallback } = condition;
+    const inText = this.#printTextFilter({ ...fallback!, isNegated });
+    return isNegated
+      ? `((${label}!~${validValues} or ${comparison}) and (${label}!="" or ${inText}))`
+      : `((${label}=~${validValues} and ${comparison}) or (${label}="" and ${inText}))`;
   }
 
   /** Requests the stages that produce the condition's label, and returns the label's name. */
   #useLabel({ kind, name }: LabelCondition): string {
     this.#needsLevel ||= kind === "level";
     this.#needsParsers ||= kind === "field";
+    if (isNonAsciiName(name)) return this.#namedFields.get(name) ?? this.#addNamedField(name);
+    for (const pattern of (kind === "field" && ACCESS_LOG_PATTERNS.get(name)) || [])
+      this.#accessLogStages.add(`| regexp ${quoteRegex(pattern)}`);
     if (!isKeyword(name)) return name;
     // A filter cannot name a keyword such as `offset`, but a template can copy it.
     const copy = `${name}_`;
@@ -232,6 +255,20 @@ class LabelStages {
     this.#temporaryLabels.add(copy);
     return copy;
   }
+
+  #addNamedField(name: string): string {
+    const label = `_field${this.#namedFields.size + 1}`;
+    const { stages, labels } = printNamedField(name, label);
+    this.#namedFields.set(name, label);
+    this.#namedFieldStages.push(...stages);
+    for (const temporary of labels) this.#temporaryLabels.add(temporary);
+    return label;
+  }
+}
+
+function readsAccessLog(condition: Condition): boolean {
+  if ("operands" in condition) return condition.operands.some(readsAccessLog);
+  return condition.kind === "field" && ACCESS_LOG_PATTERNS.has(condition.name);
 }
 
 function printDrop(labels: readonly string[]): string {

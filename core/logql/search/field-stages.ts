@@ -1,0 +1,49 @@
+/** Extracts the fields that `| json | logfmt` miss: those of access logs, and non-ASCII names. */
+import { quote } from "../../lib/go/quote.ts";
+import { escapeRegex } from "../../lib/text/escape-regex.ts";
+
+/**
+ * The patterns for each field of an access log. A quoted request line is common to nginx, Apache,
+ * Envoy, Traefik, HAProxy and AWS load balancers; the last two write the status before it. Every
+ * alternative has a literal by which the index rules out other lines.
+ */
+export const ACCESS_LOG_PATTERNS: ReadonlyMap<string, readonly string[]> = new Map([
+  [
+    "status",
+    [
+      String.raw`(?:HTTP/[\d.]+\\?"+|\[GIN\][^|]+\|\S*|Z app/\S+(?: \S+){5}|haproxy\[.*?\d/\+?\d+) (?P<status>\d{3})\b`,
+    ],
+  ],
+  [
+    "method",
+    [String.raw`"(?P<method>[A-Z]+) \S+ HTTP/`, String.raw`\[GIN\].*\|\S* (?P<method>[A-Z]+) `],
+  ],
+  [
+    "path",
+    [
+      String.raw`"[A-Z]+ (?:\w+://[^/ ]+)?(?P<path>[^ ?]+)\S* HTTP/`,
+      String.raw`\[GIN\][^"]+"(?P<path>[^"?]+)`,
+    ],
+  ],
+]);
+
+/** Parsers turn each such character into `_`, so names of equal length would be confused. */
+export function isNonAsciiName(name: string): boolean {
+  return /[^ -~]/.test(name);
+}
+
+/** Returns stages that copy the JSON or logfmt field `name` to `label`, and the labels they set. */
+export function printNamedField(name: string, label: string) {
+  const path = name
+    .split(".")
+    .map((key) => `[${JSON.stringify(key)}]`)
+    .join("");
+  const pair = String.raw`(?:^|\s)${escapeRegex(name)}=(?:"(?P<${label}q>[^"]*)|(?P<${label}b>\S*))`;
+  const labels = [label, `${label}q`, `${label}b`];
+  const stages = [
+    `| json ${label}=${quote(path)}`,
+    `| regexp ${quote(pair)}`,
+    `| label_format ${label}="{{or .${labels.join(" .")}}}"`,
+  ];
+  return { stages, labels };
+}
