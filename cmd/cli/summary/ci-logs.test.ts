@@ -309,8 +309,8 @@ test("Jenkins' final status is recognised after a timestamp prefix", () => {
 });
 
 test("a second failing step is listed under later failed steps", () => {
-  const log = `##[group]Run lint\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}\n##[group]Run build\ntoo many icons\n${GITHUB_STEP_FAILED}`;
-  assert.match(render(summarize(log)), /Later failed steps\n {2}- Run build: too many icons/);
+  const log = `##[group]Run lint\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}\n##[group]Run icons\ntoo many icons\n${GITHUB_STEP_FAILED}`;
+  assert.match(render(summarize(log)), /Later failed steps\n {2}- Run icons: too many icons/);
 });
 
 test("lists are shortened to fit the height, and the first 15 rows stay the same", () => {
@@ -332,4 +332,64 @@ test("lists are shortened to fit the height, and the first 15 rows stay the same
   assert.deepEqual(renderText(summary, { ...RENDER_OPTIONS, height: 20 }).slice(19), [
     "Use --top 5 to see: Errors; Warnings",
   ]);
+});
+
+test("a failed step counts as tolerated only if ordinary work follows it", () => {
+  const script = `##[group]Run flake8\nshell: bash\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}`;
+  const action = "##[group]Run acme/setup@v1\n##[error]no mirror";
+  for (const failure of [script, action]) {
+    const followedBy = (step: string) =>
+      summarize(`${failure}\n##[group]Run ${step}\n${GITHUB_JOB_ENDED}`);
+    assert.match(render(followedBy("npm test")), /^Passed.*a guess[\s\S]*did not stop the job/);
+    for (const step of [
+      "actions/upload-artifact@v4",
+      "cat build.log",
+      "make clean",
+      "acme/test-reporter@v1",
+      "./x.sh",
+    ])
+      assert.match(render(followedBy(step)), /^Failed/, step);
+    assert.equal(
+      getCauseText(followedBy(`make\ntoo many icons\n${GITHUB_STEP_FAILED}`)),
+      "too many icons",
+    );
+  }
+  const notice = `##[group]Run acme/setup@v1\n##[error]WARNING: old pip\n${GITHUB_JOB_ENDED}`;
+  assert.match(render(summarize(notice)), /^Passed(?!.*guess)/);
+});
+
+test("a cancelled job says so, unless it had already failed", () => {
+  for (const exit of [
+    "##[error]The operation was canceled.",
+    "ERROR: Job failed: canceled",
+    "Finished: ABORTED",
+  ]) {
+    const summary = summarize(`Downloaded tax\n${exit}`);
+    assert.match(render(summary), /^Cancelled/);
+    assert.equal(getCauseText(summary), exit);
+    assert.equal(getCauseText(summarize(`${LINT_ERROR}\n${exit}`)), LINT_ERROR);
+  }
+});
+
+test("the failed branch of parallel stages is blamed, although another succeeds after its error", () => {
+  const summary = summarize(
+    `[Pipeline] { (all)\n[Pipeline] parallel\n[Pipeline] { (a)\n[Pipeline] { (b)\n${LINT_ERROR}\nBUILD SUCCESSFUL\n[Pipeline] // stage\nFailed in branch a\ncopied\n[Pipeline] // stage\n[Pipeline] // parallel\nFinished: FAILURE`,
+  );
+  assert.deepEqual([summary.failingStep, getCauseText(summary)], ["a", LINT_ERROR]);
+});
+
+test("headings, relayed exit codes and advice are not marked as the cause", () => {
+  for (const log of [
+    "Failure:\ntoo many icons\ndone",
+    'too many icons\nERROR: "lint" exited with 1.',
+    "too many icons\nRun `icons --fix` to repair",
+  ])
+    assert.equal(getCauseText(summarize(`${log}\n${GITHUB_STEP_FAILED}`)), "too many icons");
+});
+
+test("a long path gives way to its message, and Vitest's tests are listed once", () => {
+  const log = `${LINT_ERROR}\n${"/sandbox".repeat(30)}/a.h:9:3: error: no tax_rate\n${GITHUB_STEP_FAILED}`;
+  assert.match(render(summarize(log)), /\| …\/sandbox\/sandbox\/a\.h:9:3: error: no tax_rate/);
+  const vitest = summarize("  × cart > adds 5ms\n FAIL  a.test.ts > cart > adds");
+  assert.equal(getJsonRecords(vitest, "failed_test").length, 1);
 });

@@ -8,6 +8,7 @@ import type { PatternCount } from "../../../core/analysis/patterns/comparison.ts
 import type { TextLine } from "../../../core/analysis/summary/excerpt.ts";
 import { findLocation, type SourceLocation } from "../../../core/analysis/summary/failed-tests.ts";
 import type { Finding, JobReport } from "../../../core/analysis/summary/job.ts";
+import type { Explanation } from "../../../core/analysis/summary/rank-causes.ts";
 import { type Summary, stepName } from "../../../core/analysis/summary/summarizer.ts";
 import { formatTime } from "../../../core/lib/go/time-layout.ts";
 import type { Zone } from "../../../core/lib/go/zone.ts";
@@ -44,6 +45,7 @@ const STATUS_TITLES = {
   failed: "Failed",
   errors: "Errors logged",
   clean: "No errors",
+  unknown: "Not understood",
   empty: "Nothing to summarise",
 };
 const CHANGE_TITLES = { new: "New against the baseline", more: "More frequent", gone: "Gone" };
@@ -51,6 +53,8 @@ const LEVEL_TITLES = { error: "Errors", warn: "Warnings" };
 /** The checkout on GitHub's runners. An annotation needs a path relative to it. */
 const WORKSPACE_PREFIX =
   /^(?:\.|(?:.*\/(?:runner\/work|_work|__w)|[A-Z]:\/a)\/[^/]+\/[^/]+|\/github\/workspace)\//;
+/** Matches a path that is followed by a line number, and captures its last three parts. */
+const LONG_PATH = /(?<!\S)(?:[^\s/\\]*[/\\]){4,}?[^\s/\\]+((?:[/\\][^\s/\\]+){3}[:(]\[?\d)/;
 const ANSI_BOLD = 1;
 const ANSI_RED = 31;
 const DAY_MS = 86_400_000;
@@ -214,6 +218,7 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       failedTest,
       verdict: summary.verdict.result,
       basis: summary.verdict.basis,
+      cancelled: summary.jobs[0]?.isCancelled || undefined,
     },
     ...toFindingRecords("cause", summary.cause),
     ...toFindingRecords("first_error", summary.firstError),
@@ -231,6 +236,17 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       "failed_test",
       "failed_tests",
       listFailedTests(summary).map(({ location, ...test }) => ({ ...test, ...location })),
+    ),
+    ...list(
+      "tolerated_failure",
+      "tolerated_failures",
+      summary.jobs.flatMap(({ source, toleratedFailures }) =>
+        toleratedFailures.map(({ labels, excerpt }) => ({
+          source,
+          step: stepName(labels),
+          ...toLineRecord(excerpt.line),
+        })),
+      ),
     ),
     ...(summary.jobs.length > 1 ? summary.jobs : []).map((job) => ({
       type: "log",
@@ -275,8 +291,10 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   const { firstMs = 0, lastMs = 0, changes, timeline, jobs } = summary;
   const timeLayout = lastMs - firstMs < DAY_MS ? "15:04:05" : "01-02 15:04";
   const formatMs = (ms: number) => formatTime(msToNs(ms), timeLayout, zone);
-  const truncate = (row: string) =>
-    row.length > width ? `${row.slice(0, width - 1).toWellFormed()}…` : row;
+  const truncate = (fullRow: string) => {
+    const row = fullRow.length > width ? fullRow.replace(LONG_PATH, "…$1") : fullRow;
+    return row.length > width ? `${row.slice(0, width - 1).toWellFormed()}…` : row;
+  };
 
   const sections: ReportSection[] = [
     { title: formatHeadline(summary, zone), rows: formatCause(summary, top, truncate) },
@@ -297,10 +315,11 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
     location === undefined ? name : `${name}  ${location.file}:${location.line}`,
   );
   addList("Failed tests", [...new Set(failedTests)], (test) => `  - ${test}`);
+  addList("Later failed steps", jobs[0]?.laterFailures ?? [], formatFailedStep);
   addList(
-    "Later failed steps",
-    jobs[0]?.laterFailures ?? [],
-    ({ labels, excerpt }) => `  - ${stepName(labels)}: ${excerpt.line.text.trim()}`,
+    "Failed steps that did not stop the job",
+    jobs.flatMap(({ toleratedFailures }) => toleratedFailures),
+    formatFailedStep,
   );
 
   if (changes?.length === 0)
@@ -334,14 +353,21 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
   return sections.map((section) => ({ ...section, rows: section.rows.map(escapeRow) }));
 }
 
+function formatFailedStep({ labels, excerpt }: Explanation): string {
+  return `  - ${stepName(labels)}: ${excerpt.line.text.trim()}`;
+}
+
 function formatHeadline(summary: Summary, zone: Zone): string {
   const { verdict, errors, warnings, lines, firstMs, lastMs = 0 } = summary;
-  const status = verdict.result === "passed" ? "Passed" : STATUS_TITLES[summary.status];
+  let status = verdict.result === "passed" ? "Passed" : STATUS_TITLES[summary.status];
+  if (summary.jobs[0]?.isCancelled) status = "Cancelled";
   let headline = `${status}: ${pluralize(errors, "error")}, ${pluralize(warnings, "warning")} in ${pluralize(lines, "line")}`;
   if (firstMs !== undefined && firstMs !== lastMs) {
     const start = formatTime(msToNs(firstMs), "2006-01-02T15:04:05Z07:00", zone);
     headline += `, ${formatDuration(lastMs - firstMs)} from ${start}`;
   }
+  if (verdict.result === "passed" && verdict.basis === "guess")
+    return `${headline} (a guess: the job went on after a failed step)`;
   // A verdict is a guess if the log has no closing line, such as `Job succeeded`. Say so only for
   // failures and CI jobs, because an ordinary service log neither passes nor fails.
   const isGuess =

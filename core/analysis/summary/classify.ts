@@ -163,7 +163,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
     "cause",
     anyOf(
       // Diagnostics that start with a source location, such as `a.go:3:7: …` or `a.ts(3,7): error`.
-      /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? (?! |in |\+0x)|:\d+:? [A-Z]+\d{3}|:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure))/,
+      /^(?:##\[error\]|\[ERROR\] |e: )?\S+\.[a-zA-Z]\w*(?::\d+:\d+:? (?! |in |\+0x)|:\d+:? [A-Z]+\d{3}|:\[\d+,\d+\] |(?::\d+|\(\d+(?:,\d+)?\)): (?:fatal |syntax )?(?:[Ee]rror|Failure\b))/,
       /^error\[\w+\]/,
       /^\s+\d+:\d+\s+(?:error|✖) /,
       /^\S+\.[a-z]+:[\d:(),-]+: error\b|^Warning, treated as error|^Can't locate \S+ in @INC/,
@@ -189,7 +189,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /\*\*\* FAILED \*\*\*|^_{3,} (?:ERROR|[Tt]est).* _{3,}$|^---- .+ stdout ----|^rspec \S+ # /,
       /^\s+Failed \S+ \[.*s\]$|^Test Case '.+' failed|^(?:Fail(?:ed|ing) tests|Tests in error):|\.{4}Failed$/,
       /(?:\.\.\. ?|::\S+ )(?:FAIL|ERROR)| FAILED$|<<< (?:FAILURE|ERROR)|\*\*\*Failed/,
-      /^(?:──|--) (?:\d+\. )?(?:Failure|Error)|^(?:Failure|Error) (?:→|->) |^• Failure|^\s*\[(?:FAIL|Fail)\] |^\[ +ERROR +\] .* @ \d/,
+      /^(?:──|--) (?:\d+\. )?(?:Failure|Error)|^(?:Failure|Error) (?:→|->) |^• (?:Failure|\[FAILED\])|^\s*\[(?:FAIL|Fail)\] |^\[ +ERROR +\] .* @ \d/,
       /^\s+\[-\] .* [\d.]+m?s\b/,
       /^ERROR: \w+ \([\w.]+\)$/,
     ),
@@ -202,6 +202,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
+      /^(?:docker: )?Error (?:response from daemon|from server)|^\s*ERR_[A-Z_]+ |^Type error: |heap out of memory/,
     ),
   ],
 ];
@@ -241,9 +242,36 @@ const OPEN_BRACE = 0x7b;
  * earlier.
  */
 export function isRecap(text: string): boolean {
-  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task/.test(
+  return /^(?:\* What went wrong|\[ERROR\] Failed to execute goal|> Task )|(?:Fail(?:ed|ing) tests|Tests in error):$|Execution failed for task|^ERROR: \S+BUILD(?:\.bazel)?:[\d:]+ .* failed/.test(
     text,
   );
+}
+
+/** Lines that only pass on that something else failed. */
+const RELAYED_FAILURE = anyOf(
+  /\b(?:exited|failed|finished|terminated|returned|completed) (?:with |a )?(?:non-zero )?(?:exit |error |return )?(?:code|status|value)?[ :('=]*(?:1?\d\d?|25\d)[)'.!]*$/,
+  /^(?:\W*[Ee]rror\W+)?exit (?:status|code):? \d+$/,
+  /^\W*(?:\w+ ){0,2}(?:[Bb]uild|[Tt]ests?|[Cc]ommand|[Jj]ob|[Ss]cript|[Cc]hecks?|run) (?:FAILED|[Ff]ailed)\W*$/,
+  /^\W*(?:FAILED|Failed)\W*(?:\d+ [Tt]ests?|to compile\.)?$|^Failed in branch |did NOT complete successfully/,
+);
+/** What tools print after the reason: advice, links, timings and the files that they wrote. */
+const AFTERWORD = anyOf(
+  /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
+  /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
+);
+const BARE_HEADING = /^\W*(?:\d+\) )?(?:Failure|Error|What went wrong|Caused by):$/i;
+
+export function isRelayedFailure(text: string): boolean {
+  return RELAYED_FAILURE.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
+}
+
+export function isAfterword(text: string): boolean {
+  return AFTERWORD.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
+}
+
+/** Returns true for a line such as `Failure:`, whose content is on the next line. */
+export function isBareHeading(text: string): boolean {
+  return BARE_HEADING.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
 }
 
 /**
@@ -289,6 +317,16 @@ export function classify(message: string, storedLevel: string): Classified {
     ? `The command "${text.slice(-MAX_RULE_INPUT_LENGTH)}`
     : text.slice(0, MAX_RULE_INPUT_LENGTH);
   return { role: roleByRules(head) ?? roleByWords(head, storedLevel), text };
+}
+
+/** Like `classify`, for a record whose level may be stated outside its message. */
+export function classifyRecord(message: string, level: string): Classified {
+  const guess = classify(message, level);
+  // A level that was only read from the words of the message adds nothing.
+  if (level === "" || level === statedLevel(message)) return guess;
+  const role = LEVEL_ROLES[level] ?? "other";
+  const isMoreSpecific = role === "error" && (guess.role === "cause" || guess.role === "exception");
+  return isMoreSpecific ? guess : { role, text: readableText(message) };
 }
 
 function findRole(rules: typeof RULES, text: string): Role | undefined {

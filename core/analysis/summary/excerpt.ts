@@ -55,6 +55,15 @@ export class Excerpt {
       if (text.trim() !== "") this.append({ text, position: line.position });
   }
 
+  /** Returns the same lines as an excerpt of the next line, if there is one. */
+  advance(): Excerpt {
+    const [next, ...rest] = this.after;
+    if (next === undefined) return this;
+    const excerpt = new Excerpt([...this.before, this.line], next, this.timeMs);
+    excerpt.after.push(...rest);
+    return excerpt;
+  }
+
   get isComplete(): boolean {
     return this.#plainLineCount >= MAX_PLAIN_LINES || this.after.length >= MAX_LINES_AFTER;
   }

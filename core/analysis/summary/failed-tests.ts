@@ -42,10 +42,12 @@ const FAILED_TEST_PATTERNS = [
   /^Failed (\S+) \[.*s\]$/, // .NET
   /^Test Case '(.+)' failed/, // XCTest
   /^rspec \S+ # (.+)/,
-  /^FAIL +(\S+ > .+)/, // Vitest
+  /^FAIL +(?:\S+ +)??(\S+ > .+)/, // Vitest
   /^(?:[✗✖✕×✘●]|\(fail\)|\d+\)) (?!\d+ (?:problem|test)|failing tests|.* did not run succ)(.+)/,
 ];
 const TRAILING_DURATION_OR_COLON = / [([][\d.]+ ?m?s[)\]]$|:$/;
+/** Vitest adds a duration without brackets to the tests that it marks with `×`. */
+const VITEST_DURATION = /^(× .*) \d+ms(?: \(retry x\d+\))?$/;
 /** Captures the file and line in `a.go:12`, `A.java:[12`, `a.cs(12` or `"a.py", line 12`. */
 const LOCATION =
   /(?:^|[\s([\]"']|file:\/\/)((?:[A-Z]:)?[\w./\\@+-]+\.[a-zA-Z]\w{0,6})(?::\[?|\(|", line | line )(\d{1,7})\b/;
@@ -73,7 +75,10 @@ export class FailedTests {
 
   #readName(text: string, previousLine: string): void {
     // Remove the indentation and a tag such as `[ERROR]`.
-    const head = text.slice(0, MAX_INPUT_LENGTH).replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "");
+    const head = text
+      .slice(0, MAX_INPUT_LENGTH)
+      .replace(/^\s*(?:\[[a-zA-Z]+\] +)?/, "")
+      .replace(VITEST_DURATION, "$1");
     const name = FAILED_TEST_PATTERNS.find((pattern) => pattern.test(head))
       ?.exec(head)?.[1]
       ?.replace(TRAILING_DURATION_OR_COLON, "");

@@ -9,8 +9,15 @@
  */
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
-import { copyLine, type Excerpt, type TextLine } from "./excerpt.ts";
-import { CauseRanker, type ClassifiedLine, ENDING_SCORE, type Explanation } from "./rank-causes.ts";
+import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
+import {
+  CauseRanker,
+  type ClassifiedLine,
+  ENDING_SCORE,
+  type Explanation,
+  INDIRECT_STRENGTH,
+  isCancellation,
+} from "./rank-causes.ts";
 
 export interface Verdict {
   readonly result: "failed" | "passed" | "unknown";
@@ -37,6 +44,10 @@ export interface JobReport extends Verdict {
    * CI job can be configured to tolerate a step's failure.
    */
   readonly laterFailures: readonly Explanation[];
+  /** The steps that failed, but after which the job went on with its ordinary work. */
+  readonly toleratedFailures: readonly Explanation[];
+  /** Whether the job failed only because it was cancelled. */
+  readonly isCancelled: boolean;
   readonly firstError: Finding | undefined;
   /** The first line whose wording alone suggests an error. */
   readonly firstSuspect: Finding | undefined;
@@ -51,6 +62,17 @@ const TOOL_CLOSING_LINES = 10;
 const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
 const CLEANUP_STEP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
+/**
+ * GitHub's logs show neither `continue-on-error` nor `if: always()`. A failure counts as tolerated
+ * if a step follows that builds, tests or deploys, and does not just report or clean up.
+ */
+const WORK_STEP =
+  /\b(?:build|compile|tests?|deploy|publish|release|pytest|tox|jest|vitest|rspec|ctest|c?make|mvnw?|gradlew?)(?![\w/-])/i;
+const SETUP_STEP = /\b(?:install|npm ci|actions\/setup-)/i;
+const REPORTING_STEP =
+  /report|result|summar|cov(?:er|$|\W)|junit|artifact|\blogs?\b|notif|slack|comment|status|stats|dump|debug|fail|clean|stop|down|destroy|lock|print|show|^Run (?:echo|cat|ls|rm|cp|mv|tar|zip|find|tail|if|for|#)\s/i;
+/** Some actions annotate everything that a tool writes to stderr. */
+const ERROR_ANNOTATION = /^##\[error\](?!\W*(?:$|notice|warn|deprecat|npm (?:warn|notice)))/i;
 /** Matches status lines of the whole job, which must not be blamed on the current step. */
 const JOB_EXIT =
   /Done\. Your build|^Your build has been|^(?:[\d:]{8} )?Finished: |^ERROR: Job failed/;
@@ -72,6 +94,9 @@ export class Job {
    */
   #step = { isScript: false, isSkipped: false, hasAnnotation: false };
   readonly #failedSteps: Explanation[] = [];
+  readonly #toleratedSteps: Explanation[] = [];
+  /** Set within Jenkins's `parallel`, whose branches share the log, until one of them fails. */
+  #parallel: { best?: Explanation | undefined } | undefined;
   /** The first GitHub Actions step that failed with `##[error]` but no exit code. */
   #failedActionStep: Explanation | undefined;
   /** The last named step that was neither skipped nor a cleanup step. */
@@ -81,6 +106,7 @@ export class Job {
   #firstSuspect: Finding | undefined;
   #lastException: TextLine | undefined;
   #exitLine: TextLine | undefined;
+  #lastExitLine: TextLine | undefined;
   /** The role of the CI system's final status line, unless errors have followed it. */
   #closingRole: "job-passed" | "job-ended" | undefined;
   #isListingSkipped = false;
@@ -100,6 +126,11 @@ export class Job {
 
   startStep(labels: Labels): void {
     this.#endStep();
+    const name = labelValue(labels, "step");
+    if (!CLEANUP_STEP.test(name) && !REPORTING_STEP.test(name)) {
+      if (WORK_STEP.test(name) || SETUP_STEP.test(name)) this.#tolerateActionFailure();
+      if (WORK_STEP.test(name)) this.#tolerateScriptFailures();
+    }
     this.#stepCauses = new CauseRanker(labels);
     this.#step = { isScript: false, isSkipped: false, hasAnnotation: false };
   }
@@ -111,7 +142,12 @@ export class Job {
     const isJson = text.charCodeAt(0) === OPEN_BRACE;
     if (!isJson) {
       this.#step.isScript ||= text.startsWith("shell: ");
-      this.#step.hasAnnotation ||= text.startsWith("##[error]");
+      this.#step.hasAnnotation ||= ERROR_ANNOTATION.test(text);
+      if (text === "[Pipeline] parallel") this.#parallel = {};
+      else if (text === "[Pipeline] // parallel") this.#parallel = undefined;
+      else if (text.startsWith("Failed in branch ")) this.#failBranch(line);
+      // The success of one branch says nothing about the errors of another.
+      if (role === "success" && this.#parallel !== undefined) return;
       if (LIST_HEADING.test(text))
         // Text in parentheses is ignored, because RSpec's `Pending:` heading mentions failures
         // there.
@@ -149,18 +185,68 @@ export class Job {
   finish(requiresClosingLine: boolean): JobReport {
     this.#endStep();
     const verdict = this.#decideVerdict(requiresClosingLine);
+    const failure =
+      verdict.result === "failed" ? this.#explainFailure(requiresClosingLine) : undefined;
+    // A diagnostic or a failed test is still the cause if the job was cancelled afterwards.
+    const cancellation =
+      (failure?.score ?? 0) <= INDIRECT_STRENGTH && verdict.result === "failed"
+        ? [failure?.exit, this.#failedSteps.length === 0 ? this.#lastExitLine : undefined].find(
+            isCancellation,
+          )
+        : undefined;
     return {
       ...verdict,
+      isCancelled: cancellation !== undefined,
+      toleratedFailures: this.#toleratedSteps,
       source: this.#source,
       job: labelValue(this.labels, "job"),
       errors: this.errors,
       explanation:
-        verdict.result === "failed" ? this.#explainFailure(requiresClosingLine) : undefined,
+        failure && cancellation
+          ? {
+              ...failure,
+              score: ENDING_SCORE,
+              excerpt: new Excerpt([], cancellation, failure.excerpt.timeMs),
+            }
+          : failure,
       laterFailures: verdict.result === "failed" ? this.#failedSteps.slice(1) : [],
       firstError: this.#firstError,
       firstSuspect: this.#firstSuspect,
       lastException: this.#lastException,
     };
+  }
+
+  #tolerateActionFailure(): void {
+    if (this.#failedActionStep !== undefined && this.#toleratedSteps.length < MAX_FAILED_STEPS)
+      this.#toleratedSteps.push(this.#failedActionStep);
+    this.#failedActionStep = undefined;
+  }
+
+  #tolerateScriptFailures(): void {
+    const isGithubScript = ({ exit }: Explanation) =>
+      exit?.text.includes("Process completed with exit code");
+    if (this.#failedSteps.length === 0 || !this.#failedSteps.every(isGithubScript)) return;
+    this.#toleratedSteps.push(...this.#failedSteps.splice(0));
+    this.#toleratedSteps.splice(MAX_FAILED_STEPS);
+    this.#exitLine = undefined;
+  }
+
+  /** The stage markers of parallel branches interleave, so only this line names the failed one. */
+  #failBranch(line: TextLine): void {
+    const best = this.#rankParallelStep();
+    this.#parallel = undefined;
+    if (best === undefined || this.#failedSteps.length >= MAX_FAILED_STEPS) return;
+    const exit = copyLine(line);
+    const labels: Labels = [["step", exit.text.slice("Failed in branch ".length)]];
+    this.#failedSteps.push({ ...best, labels, exit });
+  }
+
+  /** Returns the best evidence since `parallel` began, including that of the current step. */
+  #rankParallelStep(): Explanation | undefined {
+    if (this.#parallel === undefined) return undefined;
+    const current = this.#stepCauses.explain({ hasFailed: true });
+    if ((current?.score ?? 0) >= (this.#parallel.best?.score ?? 0)) this.#parallel.best = current;
+    return this.#parallel.best;
   }
 
   #updateVerdict(line: ClassifiedLine): void {
@@ -177,7 +263,9 @@ export class Job {
     this.#closingRole = undefined;
     this.#hasFailureEvidence = true;
     if (role === "verdict") this.#hasToolFailed = true;
-    if (role === "exit") this.#exitLine ??= copyLine(line);
+    if (role !== "exit") return;
+    this.#lastExitLine = copyLine(line);
+    this.#exitLine ??= this.#lastExitLine;
   }
 
   #decideVerdict(requiresClosingLine: boolean): Verdict {
@@ -185,7 +273,8 @@ export class Job {
     if (closing === "job-passed") return { result: "passed", basis: "ci" };
     if ((this.#exitLine ?? this.#failedActionStep) !== undefined)
       return { result: "failed", basis: "ci" };
-    if (closing === "job-ended") return { result: "passed", basis: "ci" };
+    if (closing === "job-ended")
+      return { result: "passed", basis: this.#toleratedSteps.length > 0 ? "guess" : "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
     if (this.#linesSinceSuccess <= TOOL_CLOSING_LINES) return { result: "passed", basis: "tool" };
     return {
@@ -203,7 +292,8 @@ export class Job {
         failedTests: this.#failedSteps.flatMap(({ failedTests }) => failedTests),
       };
     if (this.#failedActionStep !== undefined) return this.#failedActionStep;
-    if (this.#exitLine === undefined && !endsAtFailure) return this.#highestScoringStep;
+    if (this.#exitLine === undefined && !endsAtFailure)
+      return this.#toleratedSteps[0] ?? this.#highestScoringStep;
     // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
     // no cause, prefer a step with failed tests, because Jenkins can continue after those.
     this.#stepCauses.exit ??= this.#exitLine;
@@ -216,6 +306,7 @@ export class Job {
   }
 
   #endStep(): void {
+    this.#rankParallelStep();
     const stepCauses = this.#stepCauses;
     const { labels, exit, firstError, firstSuspect } = stepCauses;
     const source = this.#source;

@@ -8,7 +8,14 @@
  * no line scores high enough, the section's last informative line is reported.
  */
 import type { Labels } from "../../model/labels.ts";
-import { isBoilerplate, isRecap, type Role } from "./classify.ts";
+import {
+  isAfterword,
+  isBareHeading,
+  isBoilerplate,
+  isRecap,
+  isRelayedFailure,
+  type Role,
+} from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
 import { type FailedTest, FailedTests } from "./failed-tests.ts";
 
@@ -69,7 +76,7 @@ const TEST_EXCEPTION_STRENGTH = 96;
  * The strength of a build tool's final recap, and of an exception just before a failure. A passed
  * test demotes only candidates that are weaker than this.
  */
-const INDIRECT_STRENGTH = 80;
+export const INDIRECT_STRENGTH = 80;
 /** The strength of a candidate once a later test has passed or a tool has reported success. */
 const DEMOTED_STRENGTH = 40;
 const MIN_RELATED_SCORE = 20;
@@ -80,8 +87,15 @@ const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
 /** Lines that state a result and give no reason. */
 const RESULT_ROLES: readonly Role[] = ["verdict", "passed", "success"];
-/** If the CI system reports a timeout, that line is the cause. */
-const TIMEOUT = /no output|exceeded the maximum|timed out|(?:took|ran) longer/i;
+/** If the CI system reports a timeout or a lost runner, that line is the cause. */
+const TIMEOUT =
+  /^(?!.*The command ").*(?:no output|exceeded the maximum|timed out|(?:took|ran) longer|shutdown signal)/i;
+const CANCELLATION = /^(?!.*The command ").*(?:cancel|ABORTED|was interrupted)/;
+
+/** Whether the CI system's report says that somebody or something stopped the job on purpose. */
+export function isCancellation(exit: TextLine | undefined): boolean {
+  return exit !== undefined && CANCELLATION.test(exit.text) && !TIMEOUT.test(exit.text);
+}
 
 /** Call `add` with each line of the section, then `explain`. */
 export class CauseRanker {
@@ -154,11 +168,12 @@ export class CauseRanker {
       .flat()
       .map((candidate) => ({
         ...candidate,
-        score: this.#score(candidate, ending.at(-1)?.position),
+        score: this.#score(candidate, (ending.findLast(mayGiveReason) ?? ending.at(-1))?.position),
       }))
       .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
     const best = ranked[0];
     const last =
+      ending.findLast(mayGiveReason) ??
       ending.findLast(({ role, isInBaseline }) => !isInBaseline && !RESULT_ROLES.includes(role)) ??
       ending.at(-1) ??
       this.exit;
@@ -169,9 +184,10 @@ export class CauseRanker {
     const line = usesBestCandidate ? best.line : fallbackLine;
     if (line === undefined) return undefined;
 
+    const excerpt = (usesBestCandidate ? best.excerpt : undefined) ?? this.#recentExcerpt(line);
     return {
       labels: this.labels,
-      excerpt: (usesBestCandidate ? best.excerpt : undefined) ?? this.#recentExcerpt(line),
+      excerpt: isBareHeading(line.text) ? excerpt.advance() : excerpt,
       score: usesBestCandidate ? best.score : ENDING_SCORE,
       related: listEvidence(ranked).filter(({ text }) => text !== line.text),
       ending,
@@ -249,9 +265,13 @@ export class CauseRanker {
       this[first] = excerpt;
     }
     if (role === "failure" || role === "verdict") this.#promotePrecedingException(line);
+    if (role !== "verdict" && role !== "cause" && isRelayedFailure(line.text)) return;
     const isStrong = role === "cause" || role === "failure";
     const candidate = this.#findNearbyCandidate(role, isStrong ? NEAR_LINES : ADJACENT_LINES);
-    if (candidate !== undefined && candidate.isInBaseline === isInBaseline) {
+    // A build tool may name the failed action before it prints the compiler's diagnostic.
+    const followsRecap =
+      role === "cause" && candidate?.strength === INDIRECT_STRENGTH && !isRecap(line.text);
+    if (candidate !== undefined && candidate.isInBaseline === isInBaseline && !followsRecap) {
       candidate.last = line;
       return;
     }
@@ -303,6 +323,11 @@ export class CauseRanker {
     this.#incompleteExcerpts.push(excerpt);
     return excerpt;
   }
+}
+
+function mayGiveReason({ role, text, isInBaseline }: ClassifiedLine): boolean {
+  if (isInBaseline || RESULT_ROLES.includes(role) || isRelayedFailure(text)) return false;
+  return role in STRENGTHS || !isAfterword(text);
 }
 
 /** Returns the distinct lines of the ranked candidates, the most convincing first. */

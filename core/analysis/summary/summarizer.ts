@@ -17,7 +17,7 @@ import {
   PatternComparison,
   type PatternCount,
 } from "../patterns/comparison.ts";
-import { type Classified, classify, isRoutineJson, type Role } from "./classify.ts";
+import { type Classified, classify, classifyRecord, isRoutineJson, type Role } from "./classify.ts";
 import { copyText } from "./excerpt.ts";
 import { MAX_FAILED_TESTS } from "./failed-tests.ts";
 import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
@@ -29,6 +29,10 @@ export interface SummaryLine {
   /** The name of the file or stream that the line came from. */
   readonly source: string;
   readonly line: string;
+  /** What the program logged, if the line is a record of an export. */
+  readonly message?: string;
+  /** Set if the line is part of input that was not understood. */
+  readonly isUnknownFormat?: boolean;
   readonly number?: number;
   readonly timeMs: number | undefined;
   /** The log level stored with the line, if any. */
@@ -38,8 +42,9 @@ export interface SummaryLine {
 export interface Summary {
   /**
    * `failed` means that a job failed. `errors` means that errors were logged, but no job failed.
+   * `unknown` takes the place of `clean` if some input was not understood.
    */
-  readonly status: "failed" | "errors" | "clean" | "empty";
+  readonly status: "failed" | "errors" | "clean" | "empty" | "unknown";
   readonly verdict: Verdict;
   /** One for each file, stream or CI job; those that failed come first. */
   readonly jobs: readonly JobReport[];
@@ -128,13 +133,19 @@ export class Summarizer {
   #attachedJob: Job | undefined;
   #batches = 0;
   #hasBaseline = false;
+  #hasUnknownFormat = false;
 
   /** The whole baseline must be added before the first call to `add`. */
   addBaseline(lines: Iterable<SummaryLine>): void {
     const tracker = new StepTracker();
-    for (const { line, level = "" } of lines) {
+    for (const { line, message, level = "" } of lines) {
       this.#hasBaseline = true;
-      const { role, text } = classifyLine(line, tracker.read(line, unwrap(line).message), level);
+      const { role, text } = classifyLine(
+        line,
+        tracker.read(line, message ?? unwrap(line).message),
+        level,
+        message !== undefined,
+      );
       if (text === "") continue;
       this.#patterns.add("baseline", { line: patternText(text), level: ROLE_LEVELS[role] });
       if (isDiagnostic(role) && this.#baselineDiagnostics.size < MAX_BASELINE_DIAGNOSTICS)
@@ -147,7 +158,10 @@ export class Summarizer {
     let source: Source | undefined;
     let previous: Job | undefined;
     for (const line of lines) {
-      if (source?.name !== line.source) source = this.#getOrCreateSource(line.source);
+      if (source?.name !== line.source) {
+        source = this.#getOrCreateSource(line.source);
+        this.#hasUnknownFormat ||= line.isUnknownFormat === true;
+      }
       const job = this.#addRoutineLine(source, line) ?? this.#addLine(source, line);
       if (job !== previous) touched.add(job);
       previous = job;
@@ -211,7 +225,8 @@ export class Summarizer {
   #getStatus(worstJob: JobReport | undefined): Summary["status"] {
     if (this.#counts.lines === 0) return "empty";
     if (worstJob?.result === "failed") return "failed";
-    return this.#counts.errors > 0 ? "errors" : "clean";
+    if (this.#counts.errors > 0) return "errors";
+    return this.#hasUnknownFormat ? "unknown" : "clean";
   }
 
   #describeReachedLimits(explanation: Explanation | undefined): string[] {
@@ -232,11 +247,12 @@ export class Summarizer {
   }
 
   /** The fast path of `#addLine`. Returns undefined if it does not apply. */
-  #addRoutineLine(source: Source, { line, number, timeMs }: SummaryLine): Job | undefined {
+  #addRoutineLine(source: Source, { line, message, number, timeMs }: SummaryLine): Job | undefined {
     // It applies to routine JSON without a baseline, outside CI steps, after a line without prefix
     // labels.
     if (
       this.#hasBaseline ||
+      message !== undefined ||
       source.last?.key !== "" ||
       source.step !== undefined ||
       !isRoutineJson(line)
@@ -256,9 +272,12 @@ export class Summarizer {
     return job;
   }
 
-  #addLine(source: Source, { line, number, timeMs, level: stored = "" }: SummaryLine): Job {
+  #addLine(
+    source: Source,
+    { line, message, number, timeMs, level: stored = "" }: SummaryLine,
+  ): Job {
     const unwrapped = unwrap(line);
-    const visible = source.tracker.read(line, unwrapped.message);
+    const visible = source.tracker.read(line, message ?? unwrapped.message);
     const { isTravis, endedStepDurationMs } = source.tracker;
     // Travis CI reports only a duration, so the step is recorded as running from 0 to that
     // duration.
@@ -269,7 +288,7 @@ export class Summarizer {
     // Travis CI adds no timestamps, so any in its logs are only dates that a program printed.
     const stepTimeMs = isTravis ? undefined : timeMs;
     const job = this.#selectJob(source, unwrapped, stepTimeMs);
-    const { role, text } = classifyLine(line, visible, stored);
+    const { role, text } = classifyLine(line, visible, stored, message !== undefined);
     const level = role === "other" ? role : ROLE_LEVELS[role];
     this.#counts.lines++;
     if (level === "warn") this.#counts.warnings++;
@@ -398,10 +417,11 @@ function compareJobs(a: JobReport, b: JobReport): number {
 
 const JOB_RANKS = { failedInCi: 0, failed: 1, cancelled: 2, hasErrors: 3, passed: 4, unknown: 5 };
 
-function rankJob({ result, basis, errors, explanation }: JobReport): number {
+function rankJob({ result, basis, errors, explanation, isCancelled }: JobReport): number {
   if (result === "passed") return JOB_RANKS.passed;
   if (result === "unknown") return errors > 0 ? JOB_RANKS.hasErrors : JOB_RANKS.unknown;
-  if (/cancel|ABORTED/.test(explanation?.exit?.text ?? "")) return JOB_RANKS.cancelled;
+  if (isCancelled || /cancel|ABORTED/.test(explanation?.exit?.text ?? ""))
+    return JOB_RANKS.cancelled;
   return basis === "ci" ? JOB_RANKS.failedInCi : JOB_RANKS.failed;
 }
 
@@ -419,10 +439,15 @@ function compareTimes(aMs: number | undefined, bMs: number | undefined): number 
  * Like `classify`, but ignores the script source that GitHub Actions echoes in cyan, which may
  * contain error messages that were never printed.
  */
-function classifyLine(line: string, visible: string, storedLevel: string): Classified {
+function classifyLine(
+  line: string,
+  visible: string,
+  storedLevel: string,
+  isRecord: boolean,
+): Classified {
   return line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line)
     ? { role: "other", text: visible }
-    : classify(visible, storedLevel);
+    : (isRecord ? classifyRecord : classify)(visible, storedLevel);
 }
 
 export function stepName(labels: Labels): string | undefined {
