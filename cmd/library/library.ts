@@ -6,13 +6,17 @@
 
 import { systemClock } from "../../adapters/runtime/bun/clock.ts";
 import type { TimeContext } from "../../core/analysis/logfile/time-expression.ts";
+import { compileSearch } from "../../core/logql/search/translate.ts";
 import type { Labels } from "../../core/model/labels.ts";
+import { ALL_STREAMS } from "../../core/model/matcher.ts";
 import type { QueryResult } from "../../core/model/result.ts";
 import { createFileLabel } from "../query/files/file-label.ts";
 import { queryInputFiles } from "../query/files/file-query.ts";
 import { planFileSearch } from "../query/files/file-search.ts";
 import { openFiles as openPlainFiles } from "../query/files/input-files.ts";
+import { NO_GREP_OPTIONS, searchesAllStreams, searchToLogql } from "../query/grep-to-logql.ts";
 import { openRemoteSource, type RemoteLocation } from "../query/remote-source.ts";
+import { findSearchAfterQuery, translateForFiles } from "../query/search-syntax.ts";
 import {
   buildUnlimitedQuery,
   type QueryResponse,
@@ -36,7 +40,7 @@ export async function openBucket(
     config: toText(configFile),
     tenant: toText(tenant),
   });
-  return createLogs(runQuery, onWarning);
+  return createLogs((query) => runQuery(toRemoteQuery(query)), onWarning);
 }
 
 export function openServer(url: string, options: Api.ServerOptions = {}): Api.Logs {
@@ -52,14 +56,17 @@ export function openServer(url: string, options: Api.ServerOptions = {}): Api.Lo
       Object.entries(headers).map(([name, value]) => [name.trim(), String(value).trim()]),
     ),
   };
-  return createLogs(async (query) => (await openRemoteSource(location)).runQuery(query), onWarning);
+  return createLogs(
+    async (query) => (await openRemoteSource(location)).runQuery(toRemoteQuery(query)),
+    onWarning,
+  );
 }
 
 export function openFiles(
   patterns: string | readonly string[],
   options: Api.FileOptions = {},
 ): Api.Logs {
-  const { labels = {}, timeFormat, multiline, onWarning = warn } = options;
+  const { labels = {}, timeFormat, multiline, plain, onWarning = warn } = options;
   const names = [patterns].flat();
   // An empty list would read standard input, which belongs to the host application.
   if (names.length === 0) throw new Error("openFiles() needs at least one file, folder or glob");
@@ -68,16 +75,30 @@ export function openFiles(
     zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
     layout: timeFormat,
     isMultiline: multiline === true,
+    isPlain: plain === true,
     onReadError: onWarning,
     onNote: () => {},
   };
   const runQuery: QueryRunner = async (request) => {
-    const { readMode, adapt } = planFileSearch(request);
+    const search = findSearchAfterQuery(request.text);
+    const text = search === undefined ? request.text : translateForFiles(search);
+    const { readMode, adapt } = planFileSearch({ ...request, text });
     // Reopen the files for each query, because they may have grown or been rotated.
     const files = await openPlainFiles(names, { ...readOptions, ...readMode });
+    for (const { formatWarning } of files.inputs)
+      if (formatWarning !== undefined && !readMode.isTextSearch) onWarning(formatWarning);
     return await queryInputFiles(adapt(files), files, { ...readOptions, numbered: false });
   };
   return createLogs(runQuery, onWarning);
+}
+
+/** As in `lokits query`, words after a selector are a search, and other text is literal. */
+function toRemoteQuery(query: UserQuery): UserQuery {
+  const { text } = query;
+  const search = findSearchAfterQuery(text);
+  if (search !== undefined) return { ...query, text: compileSearch(search) };
+  if (!searchesAllStreams(text, NO_GREP_OPTIONS)) return query;
+  return { ...query, text: searchToLogql(text, ALL_STREAMS, NO_GREP_OPTIONS) };
 }
 
 function createLogs(runQuery: QueryRunner, onWarning: OnWarning = warn): Api.Logs {

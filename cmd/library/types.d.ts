@@ -101,6 +101,8 @@ export interface FileOptions extends CommonOptions {
   readonly timeFormat?: string;
   /** Joins stack traces to the preceding line. */
   readonly multiline?: boolean;
+  /** Reads exports, such as JSON arrays and CSV, as plain lines. */
+  readonly plain?: boolean;
 }
 
 export interface ServerOptions extends CommonOptions {

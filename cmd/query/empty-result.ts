@@ -9,9 +9,9 @@ import { portableSearch } from "../../core/lib/bytes/search.ts";
 import { formatTime } from "../../core/lib/go/time-layout.ts";
 import { printMatchers } from "../../core/lib/labels/matcher.ts";
 import { describeTextConditions } from "../../core/logql/search/text-conditions.ts";
-import { findDroppingStage } from "../../core/logql/stages/explain-empty.ts";
+import { runOnSample } from "../../core/logql/stages/run-on-sample.ts";
 import type { Expr, LogExpr } from "../../core/logql/syntax/ast.ts";
-import { parseQuery } from "../../core/logql/syntax/parse.ts";
+import { parseLogQuery, parseQuery } from "../../core/logql/syntax/parse.ts";
 import { collectLogExprs, longestLookback } from "../../core/logql/syntax/visit.ts";
 import type { OutputEntry } from "../terminal/output.ts";
 import { defaultToLastHour } from "../terminal/time-flags.ts";
@@ -62,7 +62,12 @@ interface DiagnosisContext {
 
 async function findReason(log: LogExpr, context: DiagnosisContext): Promise<string | undefined> {
   const lines = await fetchNewestLines(context, context.window, SAMPLE_LINES);
-  if (lines.length > 0) return describeDroppingStage(log, lines);
+  if (lines.length > 0)
+    return await withRestrictions(
+      await describeFilters(log, lines, context),
+      context,
+      context.window,
+    );
   const { selector = "the text", window, source } = context;
   const now = systemClock.now();
   const widestRange =
@@ -72,13 +77,42 @@ async function findReason(log: LogExpr, context: DiagnosisContext): Promise<stri
   const isBounded = window.start !== undefined || window.end !== undefined;
   const [newestOutsideRange] = isBounded ? await fetchNewestLines(context, widestRange, 1) : [];
   if (newestOutsideRange === undefined) {
-    const when = source.kind === "server" ? " in the last 30 days" : "";
-    return context.selector === undefined
-      ? "there are no lines"
-      : `no stream matches ${selector}${when}`;
+    if (context.selector === undefined) return "there are no lines";
+    const reason = `no stream matches ${selector}`;
+    const isOlder = (window.start ?? now) < now - SERVER_LOOKBACK_NS;
+    const range = isOlder ? window : widestRange;
+    const restricted = await withRestrictions(reason, context, range);
+    return restricted === reason && source.kind === "server"
+      ? `${reason} in the last 30 days`
+      : restricted;
   }
   const time = formatTime(newestOutsideRange.time, "2006-01-02T15:04:05Z07:00", localZone());
-  return `${selector} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
+  const reason = `${selector} has lines, but not in this time range: the newest is from ${time} (--since, --from, --to)`;
+  return await withRestrictions(reason, context, window);
+}
+
+/** Adds the limits and access policies that narrow a query of this range on a server. */
+async function withRestrictions(
+  reason: string | undefined,
+  { selector = "", userQuery, source }: DiagnosisContext,
+  range: Pick<UserQuery, "start" | "end">,
+): Promise<string | undefined> {
+  if (source.kind !== "server") return reason;
+  const query = {
+    ...userQuery,
+    ...range,
+    text: selector,
+    instantTime: undefined,
+    step: undefined,
+    limit: 1,
+  };
+  // Loki has no such route.
+  const response = await source.runQuery({ ...query, explain: "plan" }).catch(() => undefined);
+  if (response?.kind !== "explanation") return reason;
+  const { restrictions = [] } = response.explanation.json as { restrictions?: string[] };
+  return restrictions.length === 0
+    ? reason
+    : `${reason ?? "no line matches"}, but ${restrictions.join(", and ")}`;
 }
 
 /** Fetches up to `limit` of the newest lines that match `selector` in the given time range. */
@@ -107,21 +141,29 @@ export async function fetchNewestLines(
   return lines;
 }
 
-function describeDroppingStage(log: LogExpr, lines: readonly OutputEntry[]): string | undefined {
-  const dropped = findDroppingStage(log, lines, portableSearch);
-  if (dropped === undefined) return undefined;
-  const { stage, before: linesReachingStage, label } = dropped;
-  const sampleNote = lines.length === SAMPLE_LINES ? ` of the newest ${SAMPLE_LINES}` : "";
-  const outcome =
-    linesReachingStage === 1
-      ? "did not match the only remaining line"
-      : `matched none of the remaining ${linesReachingStage} lines`;
-  const text = `${stage} ${outcome}${sampleNote}`;
-  if (label === undefined) return text;
-  const values = label.values.map((value) => JSON.stringify(value)).join(", ");
-  return values === ""
-    ? `${text}; none has a label ${label.name}`
-    : `${text}; ${linesReachingStage === 1 ? "its" : "their"} ${label.name} is ${values}`;
+async function describeFilters(
+  log: LogExpr,
+  lines: readonly OutputEntry[],
+  context: DiagnosisContext,
+): Promise<string | undefined> {
+  const { describeDroppingStep } = await import("./dropping-step.ts");
+  const { source, userQuery, window } = context;
+  const isFiles = source.kind === "files";
+  const run = async (query: string) => {
+    if (!isFiles) return runOnSample(parseLogQuery(query), lines, portableSearch);
+    // Only the reader of the files knows their wrappers and columns.
+    const selector = context.selector === undefined ? query.replace(/^\S+/, '|= ""') : query;
+    return (await fetchNewestLines({ ...context, selector }, window, SAMPLE_LINES)).map(
+      ({ labels }) => labels,
+    );
+  };
+  const isPartial = lines.length === SAMPLE_LINES || source.isSample;
+  const note = isFiles ? " of a sample" : ` of the newest ${SAMPLE_LINES}`;
+  return await describeDroppingStep(log, userQuery.search, {
+    size: lines.length,
+    note: isPartial ? note : "",
+    run,
+  });
 }
 
 /** Returns the time range that the query read. */

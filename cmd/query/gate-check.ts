@@ -61,12 +61,20 @@ export async function findBlindSpot(
   for (const scan of scans) {
     const blindSpot = await checkScan(scan, userQuery, querySource);
     if (blindSpot?.kind === "filter")
-      return { kind: "filter", message: describeTextConditions(blindSpot.message, userQuery.text) };
+      return { kind: "filter", message: inTypedWords(blindSpot.message, userQuery) };
     if (blindSpot !== undefined) empty.push(blindSpot);
   }
   // Report only if every selector is empty. In a ratio of errors to requests, for example, it is
   // normal for the error selector to be empty.
   return empty.length === scans.length ? empty[0] : undefined;
+}
+
+/** The stages of a search were generated, so the message names the search in their place. */
+function inTypedWords(message: string, { text, search }: UserQuery): string {
+  if (search === undefined) return describeTextConditions(message, text);
+  return message.replace(/\| .*?(?= cannot match: )/s, () =>
+    search.logql.includes("|") ? "the query" : search.words,
+  );
 }
 
 /**
@@ -224,11 +232,21 @@ async function checkFilter(
       return left ?? (await checkFilter(filter.right, withLeft, probe, isFileSearch));
     }
     // A search for `name=value` also looks in the text, which must not excuse a misspelt name.
-    if (getLabelName(filter.right)?.startsWith(TEXT_MATCH_PREFIX)) return left;
+    if (getLabelName(filter.right)?.startsWith(TEXT_MATCH_PREFIX))
+      return left !== undefined && (await hasArray(getLabelName(filter.left), probe))
+        ? undefined
+        : left;
     // An `or` is reported only if neither side can match.
     return left && (await checkFilter(filter.right, earlierStages, probe, isFileSearch));
   }
   return await checkComparison(filter, earlierStages, probe, isFileSearch);
+}
+
+/** A search matches the members of a JSON array, which has no label. */
+async function hasArray(name: string | undefined, probe: Probe): Promise<boolean> {
+  if (name === undefined) return false;
+  const match = String.raw`"${name.replaceAll("_", ".+")}":\s*\[`;
+  return (await probe([{ kind: "line-filter", op: "|~", match, ip: false, or: [] }])).length > 0;
 }
 
 /** Like `checkFilter`, for a filter without `and` and `or`. */

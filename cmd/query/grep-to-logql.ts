@@ -3,8 +3,10 @@
  * LogQL, and converts the text and grep's flags (-i, -w, -v, -F, -E) to a LogQL line filter. It
  * also completes LogQL that lacks a selector, such as `| json`.
  */
+
 import { COLOUR_STARTS, ESCAPE_SEQUENCE } from "../../core/lib/log-format/unwrap.ts";
 import { compileRegex } from "../../core/lib/regex/regex.ts";
+import { NON_WORD } from "../../core/lib/text/word-characters.ts";
 import { ParseError } from "../../core/logql/syntax/errors.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import { collectLogExprs, collectSelectors } from "../../core/logql/syntax/visit.ts";
@@ -84,6 +86,18 @@ export function hasNoSelector(
   );
 }
 
+/**
+ * Matches input such as `app="shop"`. The user probably forgot the braces, so it should cause a
+ * syntax error instead of a text search.
+ */
+const BARE_MATCHER = /^\s*\w+\s*(=~?|![=~])\s*["`]/;
+
+/** Whether input for a server or bucket is text or a pipeline that applies to all streams. */
+export function searchesAllStreams(text: string, search: GrepOptions): boolean {
+  if (text.trim() === "" || !hasNoSelector(text, search)) return false;
+  return !BARE_MATCHER.test(text) || Object.values(search).some(Boolean);
+}
+
 /** An expression such as `1 + 1` has no selector but is a valid query. */
 function isQuery(text: string): boolean {
   // A query without a selector must contain a digit. Checking that first avoids initializing the
@@ -138,7 +152,9 @@ function buildLineFilter(text: string, search: GrepOptions): string {
 
 function buildRegex(text: string, { ignoresCase, wholeWords, isRegex }: GrepOptions): string {
   const body = isRegex ? grepRegex(text) : literalPattern(text);
-  return (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|\\W)${body}(?:\\W|$)` : body);
+  return (
+    (ignoresCase ? "(?i)" : "") + (wholeWords ? `(?:^|${NON_WORD})${body}(?:${NON_WORD}|$)` : body)
+  );
 }
 
 function grepRegex(text: string): string {
@@ -176,7 +192,7 @@ export function buildColourAwareFilters(text: string, search: GrepOptions): stri
   }
   // Allow colour codes between any two characters of the text.
   const body = [...text].map(literalPattern).join(`(?:${ESCAPE_SEQUENCE})*`);
-  const words = wholeWords ? `(?:^|\\W|${ESCAPE_SEQUENCE})${body}(?:\\W|$)` : body;
+  const words = wholeWords ? `(?:^|${NON_WORD}|${ESCAPE_SEQUENCE})${body}(?:${NON_WORD}|$)` : body;
   const exact = JSON.stringify(ignoresCase ? `(?i)${words}` : words);
   if (isInverted) return `!~ ${exact}`;
   if (ignoresCase || text === "") return `|~ ${exact}`;
@@ -204,7 +220,8 @@ export function getLooksLikeRegexWarning(text: string, search: GrepOptions): str
 }
 
 /** Matches `OR`, `AND`, a comparison with a number, or a level. */
-const SEARCH_SYNTAX = /\s(?:OR|AND)\s|\w ?[<>]=? ?\d|(?:^|[\s(])level[!<>]?=/;
+const SEARCH_SYNTAX =
+  /\s(?:OR|AND)\s|\w ?[<>]=? ?\d|(?:^|[\s(])level[!<>]?=|^-?(?:level|status):\w+$/;
 
 /** Returns a warning if the text is searched literally but looks like the search syntax. */
 export function getLooksLikeSearchWarning(text: string, search: GrepOptions): string | undefined {

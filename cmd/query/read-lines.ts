@@ -4,6 +4,12 @@
  */
 
 import { LineBounds, rowTexts } from "../../core/analysis/logfile/line-splitter.ts";
+import { joinEvents } from "../../core/analysis/logfile/multiline.ts";
+import {
+  isHeader,
+  type RecordFormat,
+  readRecord,
+} from "../../core/analysis/logfile/records/record.ts";
 import type { SummaryLine } from "../../core/analysis/summary/summarizer.ts";
 import { toLanes } from "../../core/lib/bytes/timestamp-lanes.ts";
 import { labelValue, printLabels } from "../../core/lib/labels/labels.ts";
@@ -45,18 +51,27 @@ export async function* readFileLines(
     try {
       for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
         bounds.split(text);
+        const lineCount = bounds.count;
+        const firstLines = reader.isMultiline
+          ? joinEvents(text, bounds, reader.timestamper)
+          : undefined;
         const times = new BigInt64Array(bounds.count);
         reader.timestamper.fill(text, bounds, times);
         const { hasFoundTimestamp } = reader.timestamper;
         const lines = toLines(file.name, rowTexts(text, bounds), times, {
           number,
+          firstLines,
           hasFoundTimestamp,
         });
-        number += bounds.count;
+        number += lineCount;
         progress?.add({ bytes: text.length, items: bounds.count, totalBytes: total });
-        yield hasFoundTimestamp && (start ?? end) !== undefined
-          ? lines.filter((_, row) => isInWindow(times[row]!))
-          : lines;
+        const selected =
+          hasFoundTimestamp && (start ?? end) !== undefined
+            ? lines.filter((_, row) => isInWindow(times[row]!))
+            : lines;
+        if (file.formatWarning !== undefined)
+          yield selected.map((line) => ({ ...line, isUnknownFormat: true }));
+        else yield reader.records === undefined ? selected : withRecords(selected, reader.records);
       }
       file.done(reader);
     } finally {
@@ -65,12 +80,27 @@ export async function* readFileLines(
   }
 }
 
+function withRecords(lines: readonly SummaryLine[], format: RecordFormat): SummaryLine[] {
+  return lines
+    .filter(({ line }) => !isHeader(line, format))
+    .map((line) => {
+      const record = readRecord(line.line, format);
+      return record === undefined
+        ? line
+        : { ...line, message: record.message, level: record.level };
+    });
+}
+
 /** Builds a batch's line objects. `number` is the last line number before the batch. */
 function toLines(
   source: string,
   lineAt: (row: number) => string,
   times: BigInt64Array,
-  { number, hasFoundTimestamp }: { number: number; hasFoundTimestamp: boolean },
+  {
+    number,
+    firstLines,
+    hasFoundTimestamp,
+  }: { number: number; firstLines: Uint32Array | undefined; hasFoundTimestamp: boolean },
 ): SummaryLine[] {
   const timeHalves = toLanes(times);
   const lines: SummaryLine[] = [];
@@ -79,7 +109,12 @@ function toLines(
     const timeMs = hasFoundTimestamp
       ? nanosecondHalvesToMs(timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0)
       : undefined;
-    lines.push({ source, line: lineAt(row), number: number + row + 1, timeMs });
+    lines.push({
+      source,
+      line: lineAt(row),
+      number: number + (firstLines?.[row] ?? row) + 1,
+      timeMs,
+    });
   }
   return lines;
 }

@@ -15,7 +15,7 @@ import { expandAngleSelectors } from "../terminal/angle-selectors.ts";
 import { UsageError } from "../terminal/flags.ts";
 import type { Window } from "../terminal/time-flags.ts";
 import { buildWindowParams, openRemoteSource, type RemoteLocation } from "./remote-source.ts";
-import type { RemoteSource } from "./user-query.ts";
+import { type RemoteSource, tryParseQuery } from "./user-query.ts";
 
 /** Splits the text into LogQL and a search. Throws UsageError if the search is invalid. */
 export function parseSearchInput(text: string): SearchInput {
@@ -27,6 +27,13 @@ export function parseSearchInput(text: string): SearchInput {
     throw error instanceof BadRequest ? new UsageError(error.message) : error;
   }
   return input;
+}
+
+/** Splits a log query that has a search after it, such as `{app="x"} boom`. */
+export function findSearchAfterQuery(text: string): SearchInput | undefined {
+  if (!text.startsWith("{") || tryParseQuery(text) !== undefined) return undefined;
+  const input = splitInput(text);
+  return input.words !== "" && text.startsWith(input.logql) ? input : undefined;
 }
 
 /** Translates a search of local files to LogQL. In the result, `{}` selects all files. */

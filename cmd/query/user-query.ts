@@ -3,6 +3,7 @@
  * is a server, a bucket or local files.
  */
 
+import type { SearchInput } from "../../core/logql/search/input.ts";
 import type { Expr } from "../../core/logql/syntax/ast.ts";
 import { parseQuery } from "../../core/logql/syntax/parse.ts";
 import type { QueryResult } from "../../core/model/result.ts";
@@ -14,6 +15,8 @@ import type { Window } from "../terminal/time-flags.ts";
 
 export interface UserQuery {
   readonly text: string;
+  /** The search that `text` was translated from, so that messages can use its words. */
+  readonly search?: SearchInput | undefined;
   /** Cancels the query. */
   readonly signal?: AbortSignal;
   /** Unix nanoseconds; undefined where the user set no bound. */
@@ -60,6 +63,8 @@ export interface QuerySource {
    */
   readonly kind: "files" | "bucket" | "server";
   readonly runQuery: QueryRunner;
+  /** True if queries may see only some of the lines. */
+  readonly isSample?: boolean;
 }
 
 /** A server or a bucket. Both also answer the metadata requests of Loki's HTTP API. */

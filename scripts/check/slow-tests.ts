@@ -41,6 +41,8 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/cli/ingest/ingest.test.ts",
   "cmd/cli/logcli/logcli.test.ts",
   "cmd/cli/mcp/mcp.test.ts",
+  "cmd/cli/query/exports.test.ts",
+  "cmd/query/pasted-text.test.ts",
   "cmd/cli/query/extensions.test.ts",
   "cmd/cli/query/gate.test.ts",
   "cmd/cli/query/log-formats.test.ts",

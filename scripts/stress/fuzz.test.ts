@@ -13,3 +13,10 @@ test("4,000 fuzzed inputs cause no crash or hang", { timeout: 300_000 }, async (
   assert.deepEqual([crashes, hangs, inputs], [[], [], 4_000], `seed ${seed}`);
   assert.ok(outcomes["answered"]! > 400, "too few inputs are valid queries");
 });
+
+test("1,000 damaged exports cause no crash or hang", { timeout: 300_000 }, async () => {
+  const seed = Math.floor(Date.now() / 86_400_000);
+  const { outcomes, crashes, hangs } = await fuzz({ target: "exports", seed, count: 1_000 });
+  assert.deepEqual([crashes, hangs], [[], []], `seed ${seed}`);
+  assert.ok(outcomes["read"]! > 500, "too few inputs are readable");
+});

@@ -1,17 +1,30 @@
 /**
  * Fuzzes the query language for crashes and hangs: `bun scripts/stress/fuzz.ts --count 1000000 --seed 1`.
+ * With `--target exports` it fuzzes the readers of exported logs.
  * The seed and index determine each input, so `--first 4711 --count 1` reproduces one.
  *
  * An input that takes over a second of CPU time counts as a hang; wall time is unreliable on a
  * shared machine. If an input never returns, its worker thread is terminated and the run continues
  * with the next.
  */
+
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
+import {
+  generateDamagedExport,
+  runExportFuzzCase,
+} from "../../core/analysis/logfile/records/testing/generated-exports.ts";
 import { runFuzzCase } from "../../core/query/engine/testing/fuzz.ts";
 import { generateFuzzText } from "../../core/query/engine/testing/fuzz-text.ts";
 
+const TARGETS = {
+  logql: { generate: generateFuzzText, run: runFuzzCase },
+  exports: { generate: generateDamagedExport, run: runExportFuzzCase },
+};
+type Target = keyof typeof TARGETS;
+
 export interface FuzzOptions {
+  readonly target?: Target;
   readonly seed: number;
   readonly count: number;
   readonly first?: number;
@@ -36,6 +49,7 @@ const BATCH = 500;
 
 /** The inputs for one worker, with indexes from `first` (inclusive) to `end` (exclusive). */
 interface Task {
+  readonly target: Target;
   readonly seed: number;
   readonly first: number;
   readonly end: number;
@@ -54,6 +68,7 @@ if (!isMainThread && isTask(workerData)) await runWorker(workerData);
 else if (import.meta.main) await main();
 
 export async function fuzz({
+  target = "logql",
   seed,
   count,
   first = 0,
@@ -63,12 +78,12 @@ export async function fuzz({
   const found = { crash: [] as string[], hang: [] as string[] };
   const end = first + count;
   const recordFailure = (kind: "crash" | "hang", index: number, detail: string) => {
-    const text = `${kind} at --seed ${seed} --first ${index} --count 1: ${detail}\n  ${JSON.stringify(generateFuzzText(seed, index))}`;
+    const text = `${kind} at --target ${target} --seed ${seed} --first ${index} --count 1: ${detail}\n  ${JSON.stringify(TARGETS[target].generate(seed, index))}`;
     found[kind].push(text);
     log(text);
   };
   for (let next = first; next < end; ) {
-    const stuckIndex = await superviseWorker({ seed, first: next, end }, (report) => {
+    const stuckIndex = await superviseWorker({ target, seed, first: next, end }, (report) => {
       if (report.kind === "outcomes") {
         for (const [kind, inputs] of Object.entries(report.outcomes)) {
           outcomes[kind] = (outcomes[kind] ?? 0) + inputs;
@@ -87,12 +102,12 @@ export async function fuzz({
  * undefined if it finished.
  */
 function superviseWorker(
-  { seed, first, end }: Omit<Task, "progress">,
+  { target, seed, first, end }: Omit<Task, "progress">,
   onReport: (report: WorkerMessage) => void,
 ): Promise<number | undefined> {
   const progress = new SharedArrayBuffer(4);
   const currentInput = new Int32Array(progress);
-  const task: Task = { seed, first, end, progress };
+  const task: Task = { target, seed, first, end, progress };
   return new Promise((resolve, reject) => {
     const thread = new Worker(new URL(import.meta.url), { workerData: task });
     let lastSeenInput = 0;
@@ -125,14 +140,14 @@ function superviseWorker(
   });
 }
 
-async function runWorker({ seed, first, end, progress }: Task): Promise<void> {
+async function runWorker({ target, seed, first, end, progress }: Task): Promise<void> {
   const currentInput = new Int32Array(progress);
   const send = (report: WorkerMessage) => parentPort!.postMessage(report);
   let outcomes: Record<string, number> = {};
   for (let index = first; index < end; index++) {
     Atomics.store(currentInput, 0, index - first);
     const startMs = cpuMs();
-    const { kind, error } = await runFuzzCase(seed, index);
+    const { kind, error } = await TARGETS[target].run(seed, index);
     const ms = cpuMs() - startMs;
     outcomes[kind] = (outcomes[kind] ?? 0) + 1;
     if (kind === "crashed") send({ kind: "crash", index, detail: describeError(error) });
@@ -164,6 +179,7 @@ function isTask(data: unknown): data is Task {
 async function main(): Promise<void> {
   const { values } = parseArgs({
     options: {
+      target: { type: "string", default: "logql" },
       count: { type: "string", default: "1000000" },
       seed: { type: "string", default: String(Date.now() % 1_000_000) },
       first: { type: "string", default: "0" },
@@ -173,7 +189,8 @@ async function main(): Promise<void> {
   const count = Number(values.count);
   const first = Number(values.first);
   console.log(`seed ${seed}`);
-  const options = { seed, count, first, log: console.log };
+  if (!(values.target in TARGETS)) throw new Error("--target must be logql or exports");
+  const options = { target: values.target as Target, seed, count, first, log: console.log };
   const { outcomes, crashes, hangs } = await fuzz(options);
   console.log(outcomes);
   console.log(

@@ -1,5 +1,8 @@
 /** The `lokits doctor` checks that need only the configuration and local files. */
+
 import type { Config } from "../../../core/config/config.ts";
+import { printPromDuration } from "../../../core/lib/go/duration.ts";
+import { msToNs } from "../../../core/model/time.ts";
 import { unauthenticatedPorts } from "../../server/auth/open-ports.ts";
 import type { CheckedSettings } from "../../server/config.ts";
 import { findStartProblems } from "../../server/verify-config.ts";
@@ -22,9 +25,28 @@ export function configProbe(settings: CheckedSettings): Probe {
         ...warnings.map((text) =>
           warning(text, "review this setting; the server starts with this warning"),
         ),
+        ...checkLookback(settings.loaded.config),
       ];
     },
   };
+}
+
+/** Warns if lines are stored for longer than queries may look back. */
+function checkLookback(config: Config) {
+  const lookbackMs = config.ms("limits_config.max_query_lookback");
+  const retentionMs = config.bool("compactor.retention_enabled")
+    ? config.ms("limits_config.retention_period")
+    : 0;
+  if (lookbackMs === 0 || lookbackMs >= retentionMs) return [];
+  const [lookback, retention] = [lookbackMs, retentionMs].map((ms) =>
+    printPromDuration(msToNs(ms)),
+  );
+  return [
+    warning(
+      `lines are kept for ${retention}, but queries see only the last ${lookback}`,
+      "raise or remove limits_config.max_query_lookback and chunk_store_config.max_look_back_period",
+    ),
+  ];
 }
 
 /** Warns about ports that other machines can reach without authentication. */

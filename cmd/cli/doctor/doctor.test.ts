@@ -212,6 +212,13 @@ async function doctorTests(minio: Required<S3Service>): Promise<void> {
       expected: /^error config: .*auth_enabld/s,
     },
     {
+      name: "a lookback below the retention period",
+      right: '"2m"}',
+      wrong:
+        '"2m","retention_period":"30d","max_query_lookback":"48h"},"compactor":{"retention_enabled":true}',
+      expected: /^warning config: lines are kept for 30d, but queries see only the last 2d/,
+    },
+    {
       name: "a wrong secret",
       right: aws.secret_access_key,
       wrong: "wrong",

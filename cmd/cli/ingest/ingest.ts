@@ -37,6 +37,7 @@ import { warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
   MULTILINE_ARG,
+  PLAIN_ARG,
   parseLabelFlag,
   TIME_FIELD_ARG,
   TIME_FORMAT_ARG,
@@ -84,6 +85,7 @@ const args: ArgsDef = {
   },
   "time-format": TIME_FORMAT_ARG,
   multiline: MULTILINE_ARG,
+  plain: PLAIN_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
@@ -127,15 +129,17 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   // This call only validates the flags before any input is read, so the modification time is a
   // placeholder.
   parseTimestampFlags(flags, { modifiedMs: 0 });
-  const isMultiline = flags.isEnabled("multiline");
   const { inputs, unreadableNamedCount } = await openFiles(flags.positionals, {
     labels: [],
     zone: resolveTimezone(flags).name,
     layout: flags.text("time-format"),
-    isMultiline,
+    isMultiline: flags.isEnabled("multiline"),
+    splitsIndented: true,
+    isPlain: fromJson || flags.isEnabled("plain"),
     onReadError: warn,
     onNote: warn,
   });
+  inputs.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(warn);
   warnAboutUnusedFlags(flags);
   // This keeps repeated lines from being dropped as duplicates.
   const distinct = new DistinctEntries({ comparesMetadata: fromJson });
@@ -166,7 +170,6 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
       });
       logReader = await input.open();
       const lineBatches = readLineBatches(logReader, {
-        isMultiline,
         signal,
         detectsLevel: flags.isEnabled("detect-level"),
       });
@@ -214,7 +217,8 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
   if (timeRange !== undefined && !flags.isEnabled("quiet")) printRangeOfOldLines(timeRange);
   console.error(`${signal.aborted ? "interrupted: " : ""}${pluralize(lines, "line")} ingested`);
   if (signal.aborted) return INTERRUPTED;
-  return unreadableNamedCount > 0 ? 1 : 0;
+  const lacksRecords = inputs.some(({ isSplit, isDamaged }) => isSplit && isDamaged);
+  return unreadableNamedCount > 0 || lacksRecords ? 1 : 0;
 }
 
 function warnAboutUnusedFlags(flags: Flags): void {

@@ -15,10 +15,10 @@ import { describeFileError, expandPaths } from "../../query/files/expand-paths.t
 import { findFileBlindSpot } from "../../query/files/file-gate-check.ts";
 import { queryInputFiles } from "../../query/files/file-query.ts";
 import { ALL_FILES, planFileSearch } from "../../query/files/file-search.ts";
+import { createFollowUpSource } from "../../query/files/follow-up.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
 import { type NamedLog, openResolvedFiles } from "../../query/files/input-files.ts";
 import { describeGuessedTimes, describeMissingTimes } from "../../query/files/timestamp-notes.ts";
-import { adaptToWrappedLogs } from "../../query/files/wrapped-query.ts";
 import { getLooksLikeRegexWarning, NO_GREP_OPTIONS } from "../../query/grep-to-logql.ts";
 import { readFileLines } from "../../query/read-lines.ts";
 import { parseSearchInput, translateForFiles } from "../../query/search-syntax.ts";
@@ -60,11 +60,14 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
       }));
       const files = await openResolvedFiles(trackedLogs, {
         ...readOptions,
+        splitsIndented: true,
         foundInFolders,
         onReadError: addWarning,
         onNote: addWarning,
       });
       const { inputs } = files;
+      for (const { formatWarning } of inputs)
+        if (formatWarning !== undefined) addWarning(formatWarning);
       return {
         translateSearch: async (text) => translateForFiles(parseSearchInput(text)),
         runQuery(query) {
@@ -96,12 +99,8 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
             return `no line matches ${request.text}; the files are ${inputs.map(({ name }) => name).join(", ")}`;
           if (blindSpot !== undefined && blindSpot.kind !== "empty") return blindSpot.message;
           const reason = await explainEmptyResult(
-            { ...query, text: adaptToWrappedLogs(query.text, inputs) },
-            {
-              runQuery: (other) =>
-                queryInputFiles(other, files, { zone, numbered: false, onNote: () => {} }),
-              kind: "files",
-            },
+            query,
+            createFollowUpSource(files, zone, { stopsEarly: false }),
           );
           return reason?.replace(ALL_FILES, "{}");
         },

@@ -2,6 +2,7 @@
  * Defines the tools that `lokits mcp` offers to AI assistants: labels, query, context and summary.
  * Results are limited in size and say so when they are truncated.
  */
+
 import { McpServer } from "@modelcontextprotocol/server";
 import { serveStdio } from "@modelcontextprotocol/server/stdio";
 import * as z from "zod";
@@ -10,6 +11,8 @@ import { stripColours } from "../../../core/lib/log-format/unwrap.ts";
 import { printNanos } from "../../../core/model/time.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { VERSION } from "../../platform/version.ts";
+import { findHiddenLines } from "../../query/hidden-lines.ts";
+import { parseSearchInput } from "../../query/search-syntax.ts";
 import type { UserQuery } from "../../query/user-query.ts";
 import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
@@ -162,6 +165,7 @@ function createServer(source: LogSource, zone: Zone): McpServer {
       const text = input.query ?? (await call.translateSearch(input.search!, window));
       const query = {
         ...buildUnlimitedQuery(expandAngleSelectors(text), window),
+        search: input.search === undefined ? undefined : parseSearchInput(input.search),
         step,
         direction: input.direction,
         // One extra line reveals whether the result is truncated.
@@ -173,6 +177,12 @@ function createServer(source: LogSource, zone: Zone): McpServer {
       // character limit also bounds the number of rows.
       for (const row of await queryRows(call, query, input.limit))
         if (rows.push(row) > MAX_RESULT_CHARS) break;
+      if (query.search !== undefined && rows.length < input.limit) {
+        const source = { kind: isFiles ? "files" : "server", runQuery: call.runQuery } as const;
+        // A hint must not fail a search that has succeeded.
+        const hidden = await findHiddenLines(query, source).catch(() => undefined);
+        if (hidden !== undefined) call.addNote(hidden.message);
+      }
       const reason = rows.length === 0 ? await call.explainEmpty(query) : undefined;
       // Replace the CLI's flag names with the tool's argument names.
       if (reason !== undefined)

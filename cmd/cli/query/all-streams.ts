@@ -6,19 +6,13 @@
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import {
   getLooksLikeRegexWarning,
-  hasNoSelector,
+  searchesAllStreams,
   searchToLogql,
 } from "../../query/grep-to-logql.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { GREP_FLAGS, parseGrepFlags } from "./query-flags.ts";
-
-/**
- * Matches input such as `app="shop"`. The user probably forgot the braces, so it should cause a
- * syntax error instead of a text search.
- */
-const BARE_MATCHER = /^\s*\w+\s*(=~?|![=~])\s*["`]/;
 
 /**
  * Returns the LogQL query and the flags that it did not consume. Returns undefined if the text must
@@ -29,13 +23,8 @@ export function toAllStreamsQuery(
   flags: Flags,
 ): { text: string; flags: Flags } | undefined {
   const search = parseGrepFlags(flags);
-  if (
-    flags.isEnabled("format") ||
-    text.trim() === "" ||
-    !hasNoSelector(expandAngleSelectors(text), search)
-  )
+  if (flags.isEnabled("format") || !searchesAllStreams(expandAngleSelectors(text), search))
     return undefined;
-  if (BARE_MATCHER.test(text) && !GREP_FLAGS.some(flags.isEnabled)) return undefined;
   const warning = getLooksLikeRegexWarning(text, search);
   if (warning !== undefined) warn(warning);
   return {

@@ -56,6 +56,11 @@ export const MULTILINE_ARG: ArgsDef[string] = {
   description: "Join stack traces to the preceding line",
 };
 
+export const PLAIN_ARG: ArgsDef[string] = {
+  type: "boolean",
+  description: "Read files as plain lines, even exports such as JSON arrays and CSV",
+};
+
 /** Flags for searching. Except for -s, the short names are grep's. */
 export const SEARCH_ARGS: ArgsDef = {
   search: {
@@ -95,6 +100,7 @@ export const SEARCH_ARGS: ArgsDef = {
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
   multiline: MULTILINE_ARG,
+  plain: PLAIN_ARG,
 };
 
 /** Flags for reading a bucket instead of a server. */

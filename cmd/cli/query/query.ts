@@ -11,6 +11,7 @@ import { defineCommand } from "citty";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { prettyExpr } from "../../../core/logql/syntax/pretty.ts";
+import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { explainEmptyResult } from "../../query/empty-result.ts";
 import {
   getLooksLikeRegexWarning,
@@ -46,7 +47,8 @@ import {
   parseGrepFlags,
   parseRemoteLocation,
 } from "./query-flags.ts";
-import { withSyntaxHint } from "./syntax-hints.ts";
+import { OFTEN_ESCAPED, reportHiddenLines, SOMETIMES_ESCAPED } from "./report-hidden-lines.ts";
+import { withQuotingHint, withSyntaxHint } from "./syntax-hints.ts";
 import { checkUnusedFlags } from "./unused-flags.ts";
 
 export const command = defineCommand({
@@ -96,7 +98,7 @@ async function query(rawArgs: readonly string[], { instant = false } = {}): Prom
     if (warning !== undefined && !flags.isEnabled("quiet")) warn(warning);
     return await runQuery(flags, input);
   } catch (error) {
-    throw withExitCode(flags, isSearch ? error : withSyntaxHint(error, text));
+    throw withExitCode(flags, isSearch ? withQuotingHint(error) : withSyntaxHint(error, text));
   }
 }
 
@@ -104,6 +106,7 @@ interface CommandInput {
   readonly text: string;
   readonly files: readonly string[];
   readonly instant: boolean;
+  readonly search?: UserQuery["search"];
 }
 
 /**
@@ -122,14 +125,15 @@ async function usesSearchSyntax(flags: Flags, { text, files }: CommandInput): Pr
   if (isPlainSearch(logql, search) && hasNoSelector(logql, search))
     return !hasExplicitSource(flags) && !searchesFiles(flags, logql, files);
   if (!logql.startsWith("{") || tryParseQuery(logql) !== undefined) return false;
-  const { splitInput } = await import("../../../core/logql/search/input.ts");
-  const split = splitInput(logql);
-  return split.words !== "" && logql.startsWith(split.logql);
+  return (await import("../../query/search-syntax.ts")).findSearchAfterQuery(logql) !== undefined;
 }
 
 async function runSearch(flags: Flags, input: CommandInput): Promise<number> {
   const syntax = await import("../../query/search-syntax.ts");
   const search = syntax.parseSearchInput(input.text);
+  const { getPrecedenceWarning } = await import("../../../core/logql/search/readings.ts");
+  const warning = getPrecedenceWarning(search.words);
+  if (warning !== undefined) warn(warning);
   const isFileSearch = searchesFiles(flags, input.text, input.files);
   const text = isFileSearch
     ? syntax.translateForFiles(search)
@@ -146,10 +150,18 @@ async function runSearch(flags: Flags, input: CommandInput): Promise<number> {
   // server.
   const files =
     isFileSearch && input.files.length === 0 && !flags.isEnabled("stdin") ? ["-"] : input.files;
-  return await runQuery(flags, { ...input, text, files });
+  return await runQuery(flags, {
+    ...input,
+    text,
+    files,
+    search: search.words === "" ? undefined : search,
+  });
 }
 
-async function runQuery(flags: Flags, { text, files, instant }: CommandInput): Promise<number> {
+async function runQuery(
+  flags: Flags,
+  { text, files, instant, search }: CommandInput,
+): Promise<number> {
   const logql = expandAngleSelectors(text);
   const isFileSearch = !flags.isEnabled("format") && searchesFiles(flags, logql, files);
   const allStreamsQuery = isFileSearch ? undefined : toAllStreamsQuery(text, flags);
@@ -178,7 +190,7 @@ async function runQuery(flags: Flags, { text, files, instant }: CommandInput): P
   }
   if (!isFileSearch && (flags.isEnabled("tail") || flags.isEnabled("follow")))
     return await (await import("../tail/tail.ts")).follow(flags, text);
-  const userQuery = buildUserQuery(flags, { text, instant, isFileSearch });
+  const userQuery = { ...buildUserQuery(flags, { text, instant, isFileSearch }), search };
   const downloadPlan = planParts(flags, userQuery);
   if (downloadPlan !== undefined) return await downloadParts(flags, userQuery, downloadPlan);
   if (isFileSearch)
@@ -195,16 +207,25 @@ async function queryServerOrBucket(flags: Flags, userQuery: UserQuery): Promise<
   const source = await openRemoteSource(location, { quiet: flags.isEnabled("quiet") });
   const found = await printer.print(await source.runQuery(userQuery));
   // The URLs of follow-up requests are not logged.
-  const querySource =
-    found === 0 && source.kind === "server" ? await openRemoteSource(location) : source;
+  const querySource = source.kind === "server" ? await openRemoteSource(location) : source;
   // With --fail-on-match an empty result is expected and needs no explanation.
   const wantsReason =
     !flags.isEnabled("quiet") && !flags.isEnabled("fail-on-match") && !userQuery.explain;
   if (found === 0 && wantsReason) {
     const reason = await explainEmptyResult(userQuery, querySource);
-    if (reason !== undefined) logToStderr(`Nothing found: ${reason}`);
+    if (reason !== undefined) logToStderr(`Nothing found: ${escapeForTerminal(reason)}`);
   }
   if (flags.isEnabled("stats")) printer.printStats();
+  const [typed = ""] = flags.positionals;
+  await reportHiddenLines(flags, userQuery, {
+    found,
+    // A query that reached its limit has stopped early, whereas the check may scan the whole range.
+    isCostly: found >= userQuery.limit,
+    mayBeEscaped:
+      isPlainSearch(typed, parseGrepFlags(flags)) &&
+      (OFTEN_ESCAPED.test(typed) || SOMETIMES_ESCAPED.test(typed)),
+    source: querySource,
+  });
   if (found === 0 && flags.isEnabled("fail-on-match") && !printer.hasWarnings) {
     const { findBlindSpot } = await import("../../query/gate-check.ts");
     const blindSpot = await findBlindSpot(userQuery, querySource).catch(({ message }: Error) => ({

@@ -6,11 +6,12 @@
 
 import { compileMatcher, matchesAll } from "../../../core/lib/labels/matcher.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
-import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import { collectLogExprs, collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { msToNs } from "../../../core/model/time.ts";
+import { sumBytes } from "../../../core/query/engine/files/file-reader.ts";
 import { onStop } from "../../platform/stop-signals.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
-import { explainEmptyResult } from "../../query/empty-result.ts";
 import { ALL_FILES, planFileSearch } from "../../query/files/file-search.ts";
 import type { FileQueryOptions } from "../../query/files/input-files.ts";
 import {
@@ -37,6 +38,7 @@ import {
   parseGrepFlags,
   parseLabelFlag,
 } from "./query-flags.ts";
+import { OFTEN_ESCAPED, reportHiddenLines, SOMETIMES_ESCAPED } from "./report-hidden-lines.ts";
 
 /**
  * Searches the files that match `patterns`, or standard input if there are none. Returns the exit
@@ -65,6 +67,7 @@ export async function searchFiles(
     layout: flags.text("time-format"),
     field: flags.text("timestamp-field"),
     isMultiline: flags.isEnabled("multiline"),
+    isPlain: flags.isEnabled("plain"),
     ...readMode,
     // Warnings about missing lines are printed even with --quiet.
     onReadError: warn,
@@ -92,9 +95,17 @@ export async function searchFiles(
   // plain search without a time range needs only the start.
   const recordedExtent =
     isPlainText && (userQuery.start ?? userQuery.end) === undefined ? "start" : "all";
+  const isOftenEscaped = isPlainText && OFTEN_ESCAPED.test(typedQuery.text);
+  const isSometimesEscaped = isPlainText && SOMETIMES_ESCAPED.test(typedQuery.text);
+  const extentForHints =
+    userQuery.search !== undefined || isOftenEscaped || isSometimesEscaped ? "start" : undefined;
   const recordsPipes =
-    flags.isEnabled("fail-on-match") && !readOptions.isMetricQuery ? recordedExtent : undefined;
+    flags.isEnabled("fail-on-match") && !readOptions.isMetricQuery
+      ? recordedExtent
+      : extentForHints;
   const files = await openFiles(patterns, { ...readOptions, recordsPipes });
+  const formatWarnings = listFormatWarnings(userQuery, files);
+  formatWarnings.forEach(warn);
   const printsCounts = flags.isEnabled("count") || flags.isEnabled("files-with-matches");
   const counter =
     printsCounts &&
@@ -116,6 +127,21 @@ export async function searchFiles(
     const regexWarning =
       found === 0 ? getLooksLikeRegexWarning(typedQuery.text, search) : undefined;
     if (regexWarning !== undefined) warn(regexWarning);
+    await reportHiddenLines(flags, userQuery, {
+      found,
+      isCostly: sumBytes(files.inputs) > CHEAP_SCAN_BYTES,
+      mayBeEscaped:
+        isOftenEscaped ||
+        (isSometimesEscaped && files.inputs.some(({ wrapping }) => wrapping.hasEscapedPunctuation)),
+      source: {
+        kind: "files",
+        // Most searches have no other reading, and a count of them need not load the engine.
+        runQuery: async (query) =>
+          (await import("../../query/files/follow-up.ts"))
+            .createFollowUpSource(files, zone)
+            .runQuery(query),
+      },
+    });
     if (found === 0 && flags.isEnabled("fail-on-match")) {
       const uncheckedReason = findUncheckedReason(adaptedQuery, files, flags);
       if (uncheckedReason !== undefined) throw new Error(uncheckedReason);
@@ -130,7 +156,7 @@ export async function searchFiles(
     }
     return getExitCode(flags, {
       found,
-      isComplete: isComplete && wasFullyRead(files),
+      isComplete: isComplete && wasFullyRead(files) && formatWarnings.length === 0,
       hasUnreadableFile: files.unreadableNamedCount > 0,
     });
   };
@@ -165,9 +191,11 @@ export async function searchFiles(
   const found = await printer.print(response);
   const wantsReason =
     !quiet && !flags.isEnabled("fail-on-match") && userQuery.explain === undefined;
-  // The explanation uses the original query, so it is skipped for LogQL that `adapt` rewrote.
-  if (found === 0 && wantsReason && (adaptedQuery.text === userQuery.text || isPlainText))
-    await logEmptyReason(userQuery, files, zone);
+  if (found === 0 && wantsReason) {
+    const { explainEmptyFiles } = await import("../../query/files/follow-up.ts");
+    const reason = await explainEmptyFiles(userQuery, files, zone);
+    if (reason !== undefined) logNote(`Nothing found: ${reason}`);
+  }
   if (flags.isEnabled("stats")) printer.printStats();
   return await finish(found, { isComplete: !printer.hasWarnings });
 }
@@ -185,6 +213,8 @@ const FLAGS_NEEDING_FULL_QUERY = [
   "time-format",
   "timestamp-field",
 ];
+
+const CHEAP_SCAN_BYTES = 8 << 20;
 
 /** Output modes that print times. */
 const MODES_WITH_TIMESTAMPS = ["default", "jsonl", "pretty", "csv"];
@@ -288,22 +318,15 @@ function wasFullyRead({ inputs, unreadableNamedCount, skipped }: InputFiles): bo
   return unreadableNamedCount + skipped === 0 && inputs.every(({ isDamaged }) => !isDamaged);
 }
 
-async function logEmptyReason(
-  userQuery: UserQuery,
-  files: InputFiles,
-  zone: string,
-): Promise<void> {
-  const { queryInputFiles, readTails } = await import("../../query/files/file-query.ts");
-  const tails = await readTails(files);
-  const options = { zone, numbered: false, onNote: () => {} };
-  const reason = await explainEmptyResult(userQuery, {
-    runQuery: (followUp) => queryInputFiles(followUp, tails, options),
-    kind: "files",
-  });
-  if (reason === undefined) return;
-  // Hide the implicit selector, which the user did not type.
-  const message = reason
-    .replace(/^no stream matches (\{source="logcli"\}|\{filename=~"\.\+"\})$/, "there are no lines")
-    .replace(/^(\{source="logcli"\}|\{filename=~"\.\+"\}) has lines/, "there are lines");
-  logToStderr(`Nothing found: ${message}`);
+/** Any text can be searched for text, but only a log has times, levels and fields. */
+function listFormatWarnings({ text, start, end }: UserQuery, { inputs }: InputFiles): string[] {
+  const readsOnlyText = () =>
+    (start ?? end) === undefined &&
+    !text.includes(DETECTED_LEVEL) &&
+    collectLogExprs(parseQuery(text)).every(({ stages }) =>
+      stages.every(({ kind }) => kind === "line-filter"),
+    );
+  return inputs.flatMap(({ formatWarning, isBinary }) =>
+    formatWarning !== undefined && (isBinary || !readsOnlyText()) ? formatWarning : [],
+  );
 }

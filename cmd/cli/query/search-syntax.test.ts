@@ -1,10 +1,12 @@
 /** End-to-end tests of the search syntax and of CSV output, on files, a bucket and a server. */
+
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { openServer } from "../../library/library.ts";
 import { inFolder, lokits, program, pushLines, startServer } from "../../testing/process.ts";
 
 /**
@@ -61,6 +63,7 @@ test("query and tail take a search for the default server without a flag", () =>
 test("a gate notices a misspelt field in a search", async () => {
   const gate = ["query", "--fail-on-match", "--fail-on-empty", "-s"];
   assert.equal((await lokits([...gate, "user=bob"], { stdin: "user=ann\n" })).code, 0);
+  assert.equal((await lokits([...gate, "took>5"], { stdin: "user=ann\n" })).code, 3);
   assert.equal((await lokits([...gate, "usr=bob"], { stdin: "user=ann\n" })).code, 3);
 });
 
@@ -81,4 +84,79 @@ test("--output csv prints lines and samples, and disarms formulas", async () => 
   const query = "sum by (user) (count_over_time({} | logfmt [1m]))";
   const samples = await lokits(["query", query, "-", "-ocsv"], { stdin });
   assert.equal(samples.stdout, "time,user,value\n2024-05-14T09:31:00.000Z,'=1+1,1\n");
+});
+
+test("text that hides its own line gets a hint, and stops a strict gate", async () => {
+  const stdin = 'exited with code -1\n{"msg":"\\uacb0\\uc81c","tags":["eu"]}\n';
+  const gate = ["query", "--fail-on-match", "--fail-on-empty"];
+  for (const args of [["-s", "code -1"], ["결제"]]) {
+    const { stderr } = await lokits(["query", ...args], { stdin });
+    assert.match(stderr, new RegExp(`^warning: .*This search .*: "${args.at(-1)}"$`, "m"));
+    assert.equal((await lokits([...gate, ...args], { stdin })).code, 3);
+  }
+  for (const clean of ["signal -9", "tags=vip", "db:5432"])
+    assert.deepEqual(await lokits([...gate, "-s", clean], { stdin }), {
+      code: 0,
+      stdout: "",
+      stderr: "",
+    });
+});
+
+test("an empty result is explained in the typed words, also for mixed and long logs", async () => {
+  const stdin = '{"status":200}\n2024-05-14T09:30:07Z started\n';
+  assert.match(
+    (await lokits(["query", "| json | stauts=500"], { stdin })).stderr,
+    /none has a label stauts/,
+  );
+  assert.match(
+    (await lokits(["query", "-s", "stauts=500"], { stdin })).stderr,
+    /Nothing found: stauts=500 matched none .* did you mean status\?\n$/,
+  );
+  await inFolder(async (cwd) => {
+    writeFileSync(join(cwd, "a.log"), stdin + "2024-06-01T09:30:07Z later\n".repeat(5000));
+    const { stderr } = await lokits(["query", "-s", "boom", "a.log", "--to=2024-05-20"], { cwd });
+    assert.match(stderr, /Nothing found: boom matched none/);
+  });
+});
+
+test("an empty result names the lookback limit and the access policy", () =>
+  inFolder(async (cwd) => {
+    const server = await startServer(["-querier.max-query-lookback=48h"], { cwd });
+    try {
+      const daysAgo = (days: number) => BigInt(Date.now() - 1000 - days * 86_400_000) * 1_000_000n;
+      await pushLines(server.url, { app: "old" }, [[daysAgo(5), "boom"]]);
+      await pushLines(server.url, { app: "new" }, [
+        [daysAgo(0), "Boom"],
+        [daysAgo(0), "fine"],
+      ]);
+      const explain = async (...args: string[]) =>
+        (await lokits(["query", "--addr", server.url, ...args])).stderr;
+      for (const range of [["--since=168h"], ["--from=-144h", "--to=-96h"]])
+        assert.match(
+          await explain('{app="old"}', ...range),
+          /matches \{app="old"\}, but max_query_lookback .* older than 2d/,
+        );
+      const header = `X-Prom-Label-Policy: fake:${encodeURIComponent('{app="old"}')}`;
+      assert.match(
+        await explain('{app="new"}', "--header", header),
+        /your access is limited to \{app="old"\}/,
+      );
+      assert.doesNotMatch(await explain('{app="new"} zzz'), /lookback|access/);
+      assert.match(await explain("<app=new>"), /a value needs double quotes: "new"/);
+      for (const query of ['{app="new"} boom', "Boom"]) {
+        const lines: string[] = [];
+        for await (const { line } of openServer(server.url).lines(query)) lines.push(line);
+        assert.deepEqual(lines, ["Boom"]);
+      }
+    } finally {
+      await server.stop();
+    }
+  }));
+
+test("-w knows letters outside ASCII", async () => {
+  const stdin = "überschritten\n„berschritten“\n";
+  assert.equal(
+    (await lokits(["query", "-w", "berschritten"], { stdin })).stdout,
+    "„berschritten“\n",
+  );
 });

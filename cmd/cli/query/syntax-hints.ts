@@ -15,7 +15,7 @@ export function withSyntaxHint(error: unknown, ...queries: readonly string[]): u
   if (!(error instanceof Error) || !error.message.includes("parse error")) return error;
   const { message } = error;
   const found = queries
-    .map((query) => ({ query, advice: getQueryAdvice(query, message) }))
+    .map((query) => ({ query, advice: findUnquotedValue(query) ?? getQueryAdvice(query, message) }))
     .find(({ advice }) => advice !== undefined);
   if (found?.advice === undefined) return error;
   const { query, advice } = found;
@@ -29,5 +29,26 @@ export function withSyntaxHint(error: unknown, ...queries: readonly string[]): u
   const index = lines.findIndex((text) => text.includes("parse error"));
   lines.splice(index + 1, 0, ...[line, ...annotationLines].map((text) => INDENT + text));
   error.message = lines.join("\n");
+  return error;
+}
+
+/** `<app="x">` is the command line's own form of a selector, whose quotes a shell may remove. */
+function findUnquotedValue(query: string): ReturnType<typeof getQueryAdvice> {
+  const match = /(?<=(?:^|[(,])\s*<(?:[^<>]*,)?\s*\w+\s*(?:=~?|![=~])\s*)[^\s"`~,>][^,>]*/.exec(
+    query.slice(0, 500),
+  );
+  if (match === null) return undefined;
+  const value = JSON.stringify(match[0].replace(/^'|'$/g, ""));
+  return {
+    start: match.index,
+    end: match.index + match[0].length,
+    fix: `a value needs double quotes: ${value}`,
+  };
+}
+
+/** A search that fails to parse as LogQL is usually pasted text with braces or bars in it. */
+export function withQuotingHint(error: unknown): unknown {
+  if (error instanceof Error && /parse error|error parsing/.test(error.message))
+    error.message = `${error.message.trimEnd()}; put literal text in double quotes`;
   return error;
 }

@@ -43,7 +43,7 @@ export function checkUnusedFlags(
         "extended-regexp",
         ...COUNT_FLAGS,
       ],
-      warned: ["line-number", "time-format", "timestamp-field", "multiline", "label"],
+      warned: ["line-number", "time-format", "timestamp-field", "multiline", "plain", "label"],
     },
     {
       applies: source === "files",

@@ -39,6 +39,7 @@ import {
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import {
   hasBucketFlag,
+  PLAIN_ARG,
   parseRemoteLocation,
   STORE_ARGS,
   TIME_FIELD_ARG,
@@ -106,6 +107,7 @@ const args: ArgsDef = {
   ...CLIENT_ARGS,
   "time-format": TIME_FORMAT_ARG,
   "timestamp-field": TIME_FIELD_ARG,
+  plain: PLAIN_ARG,
   timezone: GLOBAL_ARGS["timezone"]!,
   quiet: { type: "boolean", alias: "q", description: "Do not show progress" },
 };
@@ -156,6 +158,8 @@ async function run(flags: Flags): Promise<number> {
       zone: zone.name,
       layout: flags.text("time-format"),
       field: flags.text("timestamp-field"),
+      isPlain: flags.isEnabled("plain"),
+      splitsIndented: true,
       bufferBytes: READ_SIZE_BYTES,
       onReadError: addNote,
       onNote: warn,
@@ -189,6 +193,9 @@ async function run(flags: Flags): Promise<number> {
   describeGuessedTimes(inputFiles, zone.name, {
     isZoneGiven: flags.wasPassed("timezone") || !hasWindow,
   }).forEach(warn);
+  inputFiles.flatMap(({ formatWarning }) => formatWarning ?? []).forEach(addNote);
+  const lacksRecords = inputFiles.some(({ isSplit, isDamaged }) => isSplit && isDamaged);
+  const status = summary.status === "clean" && lacksRecords ? "unknown" : summary.status;
   const omittedNotes = notes.splice(MAX_NOTES);
   if (omittedNotes.length > 0) notes.push(`and ${omittedNotes.length} more, on stderr`);
   const width = Math.max(80, process.stdout.columns ?? PIPED_WIDTH);
@@ -196,7 +203,7 @@ async function run(flags: Flags): Promise<number> {
   const height = flags.wasPassed("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
   await print(
     render(
-      { ...summary, notes: [...summary.notes, ...notes] },
+      { ...summary, status, notes: [...summary.notes, ...notes] },
       { top, zone, width, height, colour: wantsColour() },
     ),
   );
@@ -216,7 +223,7 @@ function parseQueryArgument(flags: Flags): string | undefined {
         "specify either a query or files; to filter files, pipe lokits query -o raw into summary",
       );
     if (!flags.wasPassed("baseline"))
-      for (const name of ["time-format", "timestamp-field"].filter(flags.wasPassed))
+      for (const name of ["time-format", "timestamp-field", "plain"].filter(flags.wasPassed))
         warn(`--${name} has no effect on a query`);
     return expandAngleSelectors(first);
   }

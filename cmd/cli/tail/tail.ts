@@ -3,6 +3,7 @@
  * lines.
  */
 
+import { existsSync, statSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import { NS_PER_SECOND } from "../../../core/model/time.ts";
 import { Client, withParams } from "../../client/client.ts";
@@ -19,7 +20,7 @@ import { fetchLines } from "../../query/server/server.ts";
 import { buildUnlimitedQuery } from "../../query/user-query.ts";
 import { expandAngleSelectors } from "../../terminal/angle-selectors.ts";
 import { type Flags, parseFlags, rejectExtraArgs, UsageError } from "../../terminal/flags.ts";
-import { logToStderr } from "../../terminal/stderr-log.ts";
+import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { parseTimeRangeFlags } from "../../terminal/time-flags.ts";
 import {
   LINE_FORMAT_ARGS,
@@ -91,6 +92,9 @@ async function tail(rawArgs: readonly string[]): Promise<number> {
   });
   const [query] = flags.positionals;
   if (query === undefined) throw new UsageError("a query is required");
+  const file = flags.positionals.find((text) => existsSync(text) && statSync(text).isFile());
+  if (file !== undefined)
+    warn(`tail searches a server; to follow the file, run: lokits query --follow '' ${file}`);
   rejectExtraArgs(flags, args);
   const window = parseTimeRangeFlags(flags, runtime.clock.now());
   const logql = await translateForRemote(parseSearchInput(query), parseRemoteLocation(flags), {

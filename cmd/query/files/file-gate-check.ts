@@ -14,9 +14,9 @@ import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
 import { fetchNewestLines } from "../empty-result.ts";
 import { type BlindSpot, findBlindSpot } from "../gate-check.ts";
 import type { QuerySource, UserQuery } from "../user-query.ts";
-import { queryInputFiles } from "./file-query.ts";
+import { createFollowUpSource } from "./follow-up.ts";
 import type { InputFiles } from "./input-files.ts";
-import { adaptToWrappedLogs, STRIP_COLOURS_TEMPLATE } from "./wrapped-query.ts";
+import { STRIP_COLOURS_TEMPLATE } from "./wrapped-query.ts";
 
 /**
  * Returns the first blind spot found, or undefined. `userQuery` must not have been rewritten by
@@ -29,17 +29,7 @@ export async function findFileBlindSpot(
   { zone, isTextSearch }: { zone: string; isTextSearch: boolean },
 ): Promise<BlindSpot | undefined> {
   const { inputs, hidden = [] } = files;
-  const querySource: QuerySource = {
-    kind: "files",
-    // Follow-up queries run forward: they need only some matching lines, and can then stop early.
-    runQuery: (query) => {
-      // LogQL has no empty selector, so `{}` is replaced by a matcher that every input satisfies.
-      const [labelName] = inputs[0]!.stream.labels[0]!;
-      const text = adaptToWrappedLogs(query.text.replace(/^\{\}/, `{${labelName}=~".+"}`), inputs);
-      const forwardQuery: UserQuery = { ...query, text, direction: "forward", isLast: false };
-      return queryInputFiles(forwardQuery, files, { zone, numbered: false, onNote: () => {} });
-    },
-  };
+  const querySource = createFollowUpSource(files, zone);
   if (inputs.some(({ isEmpty }) => !isEmpty)) {
     const blindSpot = await findBlindSpot(userQuery, querySource);
     if (blindSpot !== undefined) return blindSpot;

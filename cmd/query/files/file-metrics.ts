@@ -8,13 +8,17 @@ import { nsToSeconds } from "../../../core/lib/go/civil-time.ts";
 import { printGoDuration } from "../../../core/lib/go/duration.ts";
 import { loadZone, UTC, type Zone } from "../../../core/lib/go/zone.ts";
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
-import { collectRanges, collectSelectors } from "../../../core/logql/syntax/visit.ts";
+import {
+  collectLogExprs,
+  collectRanges,
+  collectSelectors,
+} from "../../../core/logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../../core/model/errors.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import type { TextResult } from "../../../core/query/engine/exchange/tasks.ts";
 import { selectFiles } from "../../../core/query/engine/files/file-reader.ts";
-import { createFileScanner } from "../../../core/query/engine/files/file-scanner.ts";
+import { createFileScanner, readsRecords } from "../../../core/query/engine/files/file-scanner.ts";
 import { createFileSource } from "../../../core/query/engine/files/file-source.ts";
 import { Querier } from "../../../core/query/engine/querier.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -136,16 +140,22 @@ export async function explainFileQuery(
 ): Promise<QueryResponse> {
   const request = await buildRequest(expr, userQuery, files, options);
   const analyze = userQuery.explain === "analyze";
-  const explanation = await createFileQuerier(files).explain([SINGLE_TENANT], request, {
-    analyze,
-    signal: userQuery.signal ?? NEVER_ABORTED,
-  });
+  const hasRecordLabel = collectLogExprs(expr).some(readsRecords);
+  const explanation = await createFileQuerier(files, undefined, { hasRecordLabel }).explain(
+    [SINGLE_TENANT],
+    request,
+    {
+      analyze,
+      signal: userQuery.signal ?? NEVER_ABORTED,
+    },
+  );
   return { kind: "explanation", explanation, diagnostics: { warnings: [], stats: () => [] } };
 }
 
 function createFileQuerier(
   { inputs }: InputFiles,
   onResult: (result: TextResult) => void = () => {},
+  { hasRecordLabel = false } = {},
 ): Querier {
   const { workers } = runtime;
   const { maxQueryMemoryBytes: maxMemoryBytes } = COMMAND_LIMITS.forTenant(SINGLE_TENANT);
@@ -153,7 +163,13 @@ function createFileQuerier(
     sources: [createFileSource(inputs)],
     limits: COMMAND_LIMITS,
     ...runtime,
-    scanner: createFileScanner(inputs, { workers, maxMemoryBytes, onResult, isMeasured: true }),
+    scanner: createFileScanner(inputs, {
+      workers,
+      maxMemoryBytes,
+      onResult,
+      isMeasured: true,
+      hasRecordLabel,
+    }),
   });
 }
 

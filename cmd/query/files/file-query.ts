@@ -17,7 +17,6 @@ import { COMMAND_LIMITS } from "../../stores/command-limits.ts";
 import type { OutputEntry } from "../../terminal/output.ts";
 import type { QueryResponse, UserQuery } from "../user-query.ts";
 import { ALL_TIME, createDiagnostics } from "../user-query.ts";
-import type { InputFile } from "./input-file.ts";
 import { type FileQueryOptions, type InputFiles, selectWorker } from "./input-files.ts";
 
 /**
@@ -121,11 +120,4 @@ async function* toOutputEntries(
     yield batch.map(({ stream: _, labels, ...entry }) => ({ ...entry, labels: labels.labels }));
   }
   onEnd();
-}
-
-/** Returns the tail of each file, as a sample for explaining an empty result. */
-export async function readTails(files: InputFiles): Promise<InputFiles> {
-  const inputs: InputFile[] = [];
-  for (const input of files.inputs) inputs.push((await input.tail()) ?? input);
-  return { ...files, inputs };
 }

@@ -2,6 +2,8 @@
  * Turns what a user typed, plain text or LogQL with or without a selector, into the query that runs
  * on files. It does not load the query engine, which a count seldom needs.
  */
+import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
 import {
   buildColourAwareFilters,
   isPlainSearch,
@@ -20,7 +22,7 @@ export interface FileSearch {
   readonly isPlainText: boolean;
   /** How files are read for this query. */
   readonly readMode: Required<
-    Pick<InputFilesOptions, "joinsJson" | "isTextSearch" | "isMetricQuery">
+    Pick<InputFilesOptions, "joinsJson" | "keepsAllText" | "isTextSearch" | "isMetricQuery">
   >;
   /** Rewrites the query so that line prefixes and colour codes in the files do not hide matches. */
   adapt(files: InputFiles, options?: { mayHaveColours: boolean }): UserQuery;
@@ -37,6 +39,9 @@ export function planFileSearch(
     isPlainText,
     readMode: {
       joinsJson: !isPlainText && parsesJson(userQuery.text),
+      keepsAllText: isPlainText
+        ? typedQuery.text !== "" && !search.isInverted
+        : requiresText(userQuery.text),
       isTextSearch: isPlainText,
       isMetricQuery: isMetric(userQuery.text),
     },
@@ -47,4 +52,12 @@ export function planFileSearch(
         : userQuery;
     },
   };
+}
+
+function requiresText(query: string): boolean {
+  return collectLogExprs(parseQuery(query)).every(({ stages }) =>
+    stages.some(
+      (stage) => stage.kind === "line-filter" && stage.op.startsWith("|") && stage.match !== "",
+    ),
+  );
 }

@@ -15,6 +15,7 @@ import {
   type ReaderOptions,
   readBatches,
 } from "../../../core/analysis/logfile/log-reader.ts";
+import type { RecordFormat } from "../../../core/analysis/logfile/records/record.ts";
 import {
   sampleTimeSpans,
   scanTimeSpan,
@@ -50,6 +51,14 @@ export class InputFile implements FileStream {
   readonly isMultiline: boolean;
   /** The prefixes or JSON envelope that a CI system or container runtime added to the lines. */
   readonly wrapping: Wrapping;
+  /** The format of the first records, if the file is an export. */
+  readonly records: RecordFormat | undefined;
+  /** Whether the lines are the records of a JSON document, and not the file's own lines. */
+  readonly isSplit: boolean;
+  /** Set if the lines are not events, so that their times, levels and fields mean nothing. */
+  readonly formatWarning: string | undefined;
+  /** Whether `tail` has only some of the lines. */
+  isTailPartial = false;
   /**
    * The timestamp parser of each reader opened so far. Each records which timestamps were missing
    * or guessed.
@@ -78,6 +87,11 @@ export class InputFile implements FileStream {
     this.isPipe = file.size === undefined;
     this.wrapping = sampleWrapping(reader.head ?? new Uint8Array(0));
     this.timestampers = [reader.timestamper];
+    this.records = reader.records;
+    this.isSplit = reader.isSplit;
+    this.formatWarning =
+      reader.unknownFormat &&
+      `${file.name} was not understood: it is ${reader.unknownFormat} (--plain accepts it as lines of text)`;
     this.isBinary = reader.isBinary;
     this.hasInvalidUtf8 = reader.hasInvalidUtf8;
   }
@@ -119,7 +133,10 @@ export class InputFile implements FileStream {
     const openReader = this.#reader;
     this.#reader = undefined;
     if (openReader !== undefined) return openReader;
-    const reader = await LogReader.open(this.#file, this.#options.readerOptions);
+    const reader = await LogReader.open(this.#file, {
+      ...this.#options.readerOptions,
+      records: this.records,
+    });
     this.timestampers.push(reader.timestamper);
     return reader;
   }
@@ -134,12 +151,15 @@ export class InputFile implements FileStream {
    * the timestamp parser's state.
    */
   done(reader: LogReader): void {
+    // The recording of a pipe may end within a record, which is no damage.
+    if (this.#file.size === undefined && reader.timestamper !== this.timestampers[0]) return;
     for (const fault of reader.listWarnings()) {
       if (!this.#reportedErrors.has(fault)) this.#options.onReadError(fault);
       this.#reportedErrors.add(fault);
       this.isDamaged = true;
     }
     this.#lastBytes = reader.tail;
+    this.isTailPartial = reader.isTailPartial;
     this.#timestamperState = reader.timestamper.state;
   }
 
@@ -149,7 +169,10 @@ export class InputFile implements FileStream {
    */
   async tail(): Promise<InputFile | undefined> {
     if (this.#lastBytes === undefined) return undefined;
-    return await InputFile.open(createMemoryFile(this.#file, this.#lastBytes), this.#options);
+    const records = this.#timestamperState?.labels?.records;
+    const readerOptions = { ...this.#options.readerOptions, records };
+    const options = { ...this.#options, readerOptions, onReadError: () => {}, onNote: () => {} };
+    return await InputFile.open(createMemoryFile(this.#file, this.#lastBytes), options);
   }
 
   /**
@@ -182,7 +205,9 @@ export class InputFile implements FileStream {
    * Returns the time spans of a few samples of the file, or an empty list if it cannot be sampled.
    */
   async sampleSpans(): Promise<TimeSpan[]> {
-    return this.isMultiline ? [] : await sampleTimeSpans(this.#file, this.timestampers[0]!.state);
+    return this.isMultiline || this.isSplit
+      ? []
+      : await sampleTimeSpans(this.#file, this.timestampers[0]!.state);
   }
 
   /** Returns the time span of the file's lines. */

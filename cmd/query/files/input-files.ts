@@ -4,6 +4,7 @@
  */
 
 import { openLogFiles, openStandardInput, recordPipe } from "../../../adapters/disk/log-file.ts";
+import type { SplitOptions } from "../../../core/analysis/logfile/records/open-records.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import type { Label } from "../../../core/model/labels.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
@@ -11,7 +12,7 @@ import type { SelectWorker } from "../../../core/query/engine/files/parallel-sel
 import { describeFileError, expandPaths } from "./expand-paths.ts";
 import { InputFile } from "./input-file.ts";
 
-export interface InputFilesOptions {
+export interface InputFilesOptions extends SplitOptions {
   /** Labels in addition to `filename`. */
   readonly labels: readonly Label[];
   /** The time zone assumed for timestamps that do not specify one. */
@@ -22,6 +23,8 @@ export interface InputFilesOptions {
   readonly field?: string | undefined;
   /** Whether to join stack traces to the preceding line. */
   readonly isMultiline?: boolean;
+  /** Whether to read exports line by line, like any other text. */
+  readonly isPlain?: boolean;
   /** Whether to join the lines of each indented JSON object. */
   readonly joinsJson?: boolean;
   /** How much of a pipe is kept, so that it can be read again. */
@@ -160,7 +163,10 @@ export async function openResolvedFiles(
     field,
     bufferBytes,
     isMultiline,
-    joinsJson: options.joinsJson,
+    joinsJson: options.joinsJson && !options.isPlain,
+    isPlain: options.isPlain,
+    splitsIndented: options.splitsIndented === true && !isMultiline,
+    keepsAllText: options.keepsAllText === true,
   };
   const inputs: InputFile[] = [];
   const binaries: string[] = [];

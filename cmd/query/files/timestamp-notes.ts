@@ -3,17 +3,27 @@
  * guessed, such as a date without a year. Each pass over a file has its own timestamp parser
  * (`LineTimestamper`), which records these facts.
  */
+
 import type { TimeGuess } from "../../../core/analysis/logfile/time-of-day-parser.ts";
+import { getFieldName } from "../../../core/analysis/logfile/time-position.ts";
 import type { InputFile } from "./input-file.ts";
 
-const GUESS_MESSAGES: Readonly<Record<TimeGuess, (zone: string) => string>> = {
+const GUESS_MESSAGES: Readonly<
+  Record<TimeGuess, (zone: string, inputs: readonly InputFile[]) => string>
+> = {
   zone: (zone) => `times without a zone were read as ${zone} (see --timezone)`,
   abbreviation: (zone) =>
     `a zone abbreviation is ambiguous, so times were read as ${zone} (see --timezone)`,
   year: () => "dates have no year, so it was taken from the modification time",
+  order: () => "dates without a year jump back or skip over 200 days, so some years may be wrong",
   date: () => "times have no date, so days were counted back from the modification time",
-  position: () =>
-    "the format is unknown, so the date that most lines have was used (see --time-format and --timestamp-field)",
+  position: (_, inputs) => {
+    const names = inputs.flatMap(
+      ({ timestampers }) => getFieldName(timestampers[0]!.state.detectedFormat.position) ?? [],
+    );
+    const fields = names.length === 0 ? "" : `, in ${[...new Set(names)].join(" or ")}`;
+    return `the format is unknown, so the date that most lines have was used${fields} (see --time-format and --timestamp-field)`;
+  },
   "day-order": () => "dates such as 01/04 were read month first (see --time-format)",
   "repeated-hour": (zone) =>
     `times in the hour that ${zone} repeats were placed by the order of the lines`,
@@ -61,7 +71,7 @@ export function describeGuessedTimes(
     .flatMap((guess) =>
       withFileNames(
         inputs.filter(({ timestampers }) => timestampers.some(({ guesses }) => guesses.has(guess))),
-        GUESS_MESSAGES[guess](zone),
+        GUESS_MESSAGES[guess](zone, inputs),
       ),
     );
 }

@@ -4,8 +4,10 @@
  * rewritten query strips the wrapping temporarily, runs the user's stage, and restores the original
  * line.
  */
-import { LINE_LABELS } from "../../../core/analysis/logfile/line-labels.ts";
+
+import { LINE_LABELS, RECORD_LABEL } from "../../../core/analysis/logfile/line-labels.ts";
 import { DOCKER_START, ESCAPE_SEQUENCE, JSON_PREFIX } from "../../../core/lib/log-format/unwrap.ts";
+import { TRAITS } from "../../../core/logql/stages/traits.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import type { Stage } from "../../../core/logql/syntax/ast-stages.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
@@ -50,7 +52,8 @@ export function parsesJson(query: string): boolean {
 
 /**
  * Applies two rewrites. Matchers on labels that come from line prefixes, such as `{step="build"}`,
- * become label filters. A `| json` stage is made to parse the message inside the wrapping.
+ * become label filters. A `| json` stage is made to parse the message inside the wrapping, or the
+ * fields of an exported record.
  */
 export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]): string {
   const [firstInput] = inputs;
@@ -73,7 +76,15 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
     const isDocker =
       inputs.some(({ wrapping }) => wrapping.isDocker) &&
       log.stages.filter(({ kind }) => kind === "json").length === 1;
-    const jsonStage = (isWrapped || isDocker) && parser?.kind === "json" ? parser : undefined;
+    // Likewise if it formats a field of an envelope and parses the result.
+    const formatIndex = log.stages.findIndex(({ kind }) => kind === "line-format");
+    const unpacks =
+      formatIndex >= 0 && log.stages.slice(formatIndex).some(({ kind }) => TRAITS[kind].isParser);
+    const hasRecords = inputs.some(
+      ({ records }) => records !== undefined && !(unpacks && records.kind === "envelope"),
+    );
+    const jsonStage =
+      (isWrapped || isDocker || hasRecords) && parser?.kind === "json" ? parser : undefined;
     if (lineMatchers.length === 0 && jsonStage === undefined) continue;
     const matchers = log.matchers.filter((matcher) => !isLineLabel(matcher));
     // Moving matchers out could leave the selector empty, so add one on a label of the input.
@@ -82,10 +93,19 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
       ...lineMatchers.map(
         (matcher): Stage => ({ kind: "label-filter", filter: { kind: "string", matcher } }),
       ),
-      ...log.stages.flatMap((stage) =>
-        stage === jsonStage ? applyToUnwrappedLine(stage, isDocker) : stage,
-      ),
+      ...log.stages.flatMap((stage) => {
+        if (stage === jsonStage) return applyToUnwrappedLine(stage, { isDocker, hasRecords });
+        // A search extracts some fields by name, in a second `| json`.
+        const isByName = jsonStage !== undefined && formatIndex < 0 && stage.kind === "json";
+        return hasRecords && isByName
+          ? applyToUnwrappedLine(stage, { isDocker, hasRecords })
+          : stage;
+      }),
     ];
+    if (hasRecords && jsonStage !== undefined) {
+      const afterParsers = stages.findLastIndex(({ kind }) => kind === "json") + 1;
+      stages.splice(afterParsers, 0, { kind: "drop", names: [{ name: RECORD_LABEL }] });
+    }
     Object.assign(log, { matchers, stages });
     isChanged = true;
   }
@@ -104,12 +124,15 @@ function dockerTemplate(fallbackTemplate: string): string {
   ].join("");
 }
 
-function applyToUnwrappedLine(stage: Stage, isDocker: boolean): readonly Stage[] {
-  const template = stripTemplate([ESCAPE_SEQUENCE, JSON_PREFIX]);
-  const stages = buildStagesOnFormattedLine(
-    printStage(stage),
-    isDocker ? dockerTemplate(template) : template,
-  );
+function applyToUnwrappedLine(
+  stage: Stage,
+  { isDocker, hasRecords }: { isDocker: boolean; hasRecords: boolean },
+): readonly Stage[] {
+  let template = stripTemplate([ESCAPE_SEQUENCE, JSON_PREFIX]);
+  if (isDocker) template = dockerTemplate(template);
+  if (hasRecords)
+    template = `{{if .${RECORD_LABEL}}}{{.${RECORD_LABEL}}}{{else}}${template}{{end}}`;
+  const stages = buildStagesOnFormattedLine(printStage(stage), template);
   // The placeholder selector only makes the stages parsable.
   return (parseQuery(`{a="b"} ${stages}`) as LogExpr).stages;
 }

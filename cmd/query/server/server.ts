@@ -122,6 +122,7 @@ async function explainQuery(
   const params = isLogQuery ? buildLogQueryParams(userQuery) : metricParams(userQuery);
   if (isLogQuery && Number.isFinite(userQuery.limit)) params.set("limit", String(userQuery.limit));
   if (userQuery.explain === "analyze") params.set("analyze", "true");
+  params.set("policy", "true");
   params.set("format", "json");
   const body = await client.get("/loki/api/v1/explain", params);
   const { text, ...json } = (body as { data: { text: string } }).data;

@@ -4,10 +4,15 @@
  */
 
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
-import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
+import { LineBounds, rowTexts } from "../../../core/analysis/logfile/line-splitter.ts";
 import type { LogReader } from "../../../core/analysis/logfile/log-reader.ts";
 import { joinEvents } from "../../../core/analysis/logfile/multiline.ts";
 import { readLineField } from "../../../core/analysis/logfile/read-field.ts";
+import {
+  isHeader,
+  type RecordFormat,
+  readRecordField,
+} from "../../../core/analysis/logfile/records/record.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { UTC } from "../../../core/lib/go/zone.ts";
@@ -19,6 +24,7 @@ import type { Labels } from "../../../core/model/labels.ts";
 import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
+import { withRecordFields } from "./record-metadata.ts";
 import type { TimestampParser } from "./timestamps.ts";
 
 /** Log entries that are ready to be stored, grouped by stream. */
@@ -35,6 +41,7 @@ interface TimedLines {
   readonly hasOwnTime: Uint8Array;
   /** Labels from each line's wrapper, such as job, step or container. */
   readonly metadata: readonly Labels[];
+  readonly records?: RecordFormat | undefined;
 }
 
 export interface LineReaderOptions {
@@ -77,6 +84,7 @@ export class LineReader {
   readonly #duplicates = new DuplicateSeparator();
   #previousTime: bigint;
   #isFirst = true;
+  #records: RecordFormat | undefined;
   /** The number of lines whose timestamp could not be parsed. */
   untimedCount = 0;
   firstUntimedLine = "";
@@ -90,7 +98,8 @@ export class LineReader {
     this.#previousTime = msToNs(Math.floor(options.modifiedMs));
   }
 
-  read({ lines, times, hasOwnTime, metadata }: TimedLines): Batch {
+  read({ lines, times, hasOwnTime, metadata, records }: TimedLines): Batch {
+    this.#records = records;
     const streams = new Map<string, { labels: Labels; entries: Entry[] }>();
     for (const [row, line] of lines.entries()) {
       if (line === "" && this.#options.fromJson) continue;
@@ -136,9 +145,11 @@ export class LineReader {
         : this.#placeUntimedLine(line, previousTime);
     }
     // The field may be in the line itself, or in the message inside a wrapper such as a container
-    // log.
+    // log, or in a column.
     const text =
-      readLineField(line, timeField.field) ?? readLineField(unwrap(line).message, timeField.field);
+      readLineField(line, timeField.field) ??
+      readLineField(unwrap(line).message, timeField.field) ??
+      readRecordField(line, this.#records, timeField.field);
     const parsedTime = text === undefined ? undefined : timeField.read(text);
     if (parsedTime !== undefined) {
       this.hasSeenTimestamp = true;
@@ -255,11 +266,7 @@ export interface LineBatch extends TimedLines {
 /** Yields complete lines until the log ends or the signal aborts. */
 export async function* readLineBatches(
   reader: LogReader,
-  {
-    isMultiline,
-    detectsLevel,
-    signal,
-  }: { isMultiline: boolean; detectsLevel: boolean; signal: AbortSignal },
+  { detectsLevel, signal }: { detectsLevel: boolean; signal: AbortSignal },
 ): AsyncGenerator<LineBatch> {
   const bounds = new LineBounds();
   const stopped = new Promise<undefined>((resolve) => {
@@ -269,7 +276,13 @@ export async function* readLineBatches(
     const text = await Promise.race([reader.next(), stopped]);
     if (text === undefined) return;
     bounds.split(text);
-    if (isMultiline) joinEvents(text, bounds, reader.timestamper);
+    if (reader.isMultiline) joinEvents(text, bounds, reader.timestamper);
+    const { records } = reader;
+    if (records !== undefined) {
+      const lineAt = rowTexts(text, bounds);
+      const rows = new Uint32Array(bounds.count).map((_, row) => row);
+      bounds.keep(rows.filter((row) => !isHeader(lineAt(row), records)));
+    }
     const { count, starts, ends } = bounds;
     const times = new BigInt64Array(count);
     const hasOwnTime = new Uint8Array(count);
@@ -278,11 +291,12 @@ export async function* readLineBatches(
       fromUtf8(text, starts[row]!, ends[row]!),
     );
     const metadata: Labels[] = [];
-    reader.timestamper.labels.read(text, bounds, ({ labels, message }) => {
+    reader.timestamper.labels.read(text, bounds, ({ labels, message }, _, record) => {
+      if (record !== undefined) return void metadata.push(withRecordFields(labels, record));
       const level = detectsLevel ? messageLevel(message) : "";
       metadata.push(level === "" ? labels : [...labels, [DETECTED_LEVEL, level]]);
     });
-    yield { lines, times, hasOwnTime, metadata, bytes: text.length };
+    yield { lines, times, hasOwnTime, metadata, records, bytes: text.length };
   }
 }
 

@@ -9,6 +9,8 @@ import { BadRequest } from "../../model/errors.ts";
 import { DateParser, type DateParserOptions } from "./date-parser.ts";
 import type { DetectedTimeFormat } from "./detect-timestamp.ts";
 import { readLineField } from "./read-field.ts";
+import { readTimeCell } from "./records/columns.ts";
+import { type RecordFormat, readRecordField } from "./records/record.ts";
 import type { TimeCycle } from "./time-cycle.ts";
 import { findInJson, findInLogfmt, type TryParseTimestamp } from "./time-fields.ts";
 import { createTimeParser, FORMAT_NAMES, type TimePrefixParser } from "./time-format.ts";
@@ -49,6 +51,7 @@ export class ConfiguredTimestampFinder {
   /** Always 0: this class does not resolve the hour that repeats when daylight saving time ends. */
   readonly repeatSeconds = 0;
   readonly guesses: Set<TimeGuess>;
+  #records: RecordFormat | undefined;
   readonly #field: string | undefined;
   readonly #parseTimePrefix: TimePrefixParser;
 
@@ -72,6 +75,10 @@ export class ConfiguredTimestampFinder {
     this.#parseTimePrefix = read;
   }
 
+  useRecordFormat(format: RecordFormat): void {
+    this.#records = format;
+  }
+
   /** Does nothing: there is no format to detect, because the user specified it. */
   learn(): void {}
 
@@ -83,9 +90,16 @@ export class ConfiguredTimestampFinder {
     if (this.#field !== undefined) {
       const line = fromUtf8(text, start, end);
       const value =
-        readLineField(line, this.#field) ?? readLineField(unwrap(line).message, this.#field);
+        readLineField(line, this.#field) ??
+        readLineField(unwrap(line).message, this.#field) ??
+        readRecordField(line, this.#records, this.#field);
       return value !== undefined && this.#parse(value);
     }
+    if (
+      this.#records?.kind === "columns" &&
+      this.#parse(readTimeCell(text, start, end, this.#records))
+    )
+      return true;
     const parseAt = this.#parseAt;
     if (parseAt(text, start, end) || parseAt(text, findDateStart(text, start, end), end))
       return true;

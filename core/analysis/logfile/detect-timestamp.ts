@@ -15,10 +15,9 @@ import { unwrap } from "../../lib/log-format/unwrap.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions, type DateShape } from "./date-parser.ts";
 import type { Rows } from "./line-splitter.ts";
+import { type ColumnFormat, detectColumns, readTimeCell } from "./records/columns.ts";
+import { type RecordFormat, readRecord } from "./records/record.ts";
 import {
-  type CsvColumn,
-  findCsvCell,
-  findCsvTimeColumn,
   findInJson,
   findInLogfmt,
   isIndentedJson,
@@ -57,7 +56,7 @@ export interface DetectedTimeFormat {
   readonly majorityFormat:
     | { readonly location: TimeLocation; readonly shape: DateShape; readonly firstSeconds: number }
     | undefined;
-  readonly csv: CsvColumn | undefined;
+  readonly csv: ColumnFormat | undefined;
   readonly isDayFirst: boolean | undefined;
   readonly position?: TimePosition | undefined;
   /** Whether the log consists of pretty-printed JSON objects that span several lines. */
@@ -72,10 +71,11 @@ const UNDETECTED = { majorityFormat: undefined, csv: undefined, isDayFirst: unde
 /** Call `learn` with the first lines of a log, then `find` with each line. */
 export class TimestampDetector {
   readonly #date: DateParser;
+  #records: RecordFormat | undefined;
   #majorityFormat: DetectedTimeFormat["majorityFormat"];
   /** Where `#findAnywhere` last found a timestamp. */
   #location: TimeLocation = "start";
-  #csv: CsvColumn | undefined;
+  #csv: ColumnFormat | undefined;
   #position: TimePosition | undefined;
   #isIndentedJson: boolean;
   #isFirstSample = true;
@@ -123,14 +123,19 @@ export class TimestampDetector {
     return this.#date.repeatSeconds;
   }
 
-  get guesses(): ReadonlySet<TimeGuess> {
+  get guesses(): Set<TimeGuess> {
     return this.#date.guesses;
+  }
+
+  useRecordFormat(format: RecordFormat): void {
+    this.#records = format;
+    if (format.kind === "columns") this.#csv = format;
   }
 
   /** Detects the format from the first lines, whose offsets in `text` are `starts` and `ends`. */
   learn(text: Uint8Array, starts: ArrayLike<number>, ends: ArrayLike<number>): void {
     if (starts.length === 0) return;
-    this.#csv = findCsvTimeColumn(text, starts[0]!, ends[0]!);
+    this.#csv ??= detectColumns(text);
     const isFirstSample = this.#isFirstSample;
     this.#isFirstSample = false;
     if (isFirstSample) this.#isIndentedJson = isIndentedJson(text);
@@ -236,7 +241,15 @@ export class TimestampDetector {
       if (match !== null && this.#readText(form.time?.(match) ?? match[1]!)) return true;
     }
     // Without a prefix or colour codes to remove, the message offers nothing new to search.
-    if (message.length === line.length) return false;
+    if (message.length !== line.length && this.#findInMessage(message)) return true;
+    const record = this.#records && readRecord(line, this.#records);
+    return (
+      record !== undefined &&
+      [record.message, ...record.fields].some((text) => this.#findInMessage(text))
+    );
+  }
+
+  #findInMessage(message: string): boolean {
     const text = utf8(message);
     // A bare number at the start of the message is not accepted as a Unix time.
     return MESSAGE_LOCATIONS.some(
@@ -274,9 +287,7 @@ export class TimestampDetector {
       case "table":
         return this.#findByFormatTable(fromUtf8(text, start, end));
       case "csv":
-        return (
-          this.#csv !== undefined && this.#readRange(text, findCsvCell(text, start, end, this.#csv))
-        );
+        return this.#csv !== undefined && this.#readText(readTimeCell(text, start, end, this.#csv));
     }
   }
 
@@ -293,10 +304,6 @@ export class TimestampDetector {
       return this.#date.read(text, offset + 1, end);
     }
     return false;
-  }
-
-  #readRange(text: Uint8Array, value: readonly [start: number, end: number] | undefined): boolean {
-    return value !== undefined && this.#readValue(text, ...value);
   }
 }
 

@@ -125,7 +125,7 @@ class NewlineNormalizer implements ByteStream {
 }
 
 /** Replays bytes that were already read from a stream, then continues with that stream. */
-class PrefixedStream implements ByteStream {
+export class PrefixedStream implements ByteStream {
   readonly #stream: ByteStream;
   #head: Uint8Array;
 

@@ -262,8 +262,8 @@ test("a timestamp's position is inferred, and dates in messages are ignored", ()
 test("a missing year or date is inferred backwards from the last line", async () => {
   const readDates = async (lines: string[], layout?: string) => {
     const bytes = utf8(`${lines.join("\n")}\n`);
-    const open = async () => {
-      let offset = 0;
+    const open = async (start = 0) => {
+      let offset = start;
       const readBytes = (into: Uint8Array) => {
         const part = bytes.subarray(offset, offset + into.length);
         into.set(part);
@@ -277,6 +277,7 @@ test("a missing year or date is inferred backwards from the last line", async ()
       modifiedMs: Date.parse("2025-03-01T11:00Z"),
       size: bytes.length,
       open,
+      openAt: open,
     };
     const reader = await LogReader.open(file, { zone: "UTC", layout, bufferBytes: 40 });
     const dates: string[] = [];
@@ -295,6 +296,15 @@ test("a missing year or date is inferred backwards from the last line", async ()
     await syslog("Feb  1", "Jun  1", "Nov  1", "Feb  2"),
     "24-02-01 24-06-01 24-11-01 25-02-02",
   );
+  // A host may be switched off for most of a year.
+  assert.equal(
+    await syslog("Jan  1", "Apr  1", "Dec  1", "Feb  2"),
+    "24-01-01 24-04-01 24-12-01 25-02-02",
+  );
+  // A burst at the start of a large file says nothing about its length.
+  const days = ["Feb  1", "Jun  1", "Nov  1", "Feb  2"];
+  const large = days.flatMap((day) => Array(600).fill(`${day} 10:00:00 ${"x".repeat(500)}`));
+  assert.match(await readDates(large), /^24-02-01 .* 25-02-02$/);
   // Rotated files that were concatenated newest first.
   assert.equal(await syslog("Feb 20", "Jan  2", "Dec  1"), "25-02-20 25-01-02 24-12-01");
   // Times without a date. The line at 23:59:59 is slightly out of order, and belongs to the day

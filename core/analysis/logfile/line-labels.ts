@@ -20,10 +20,15 @@ import { DETECTED_LEVEL, LEVELS } from "../../model/levels.ts";
 import { MetadataBuilder } from "../../model/metadata-builder.ts";
 import { createJsonLevelReader, scanJsonLevels } from "./json-level.ts";
 import { type Rows, rowTexts } from "./line-splitter.ts";
+import { type LogRecord, mergeFields, type RecordFormat, readRecord } from "./records/record.ts";
+
+/** A label with all fields of a record as one JSON object. It is set only for queries that read it. */
+export const RECORD_LABEL = "record_fields_";
 
 /** The names of all labels that can be derived from a line. */
 export const LINE_LABELS: readonly string[] = [
   DETECTED_LEVEL,
+  RECORD_LABEL,
   ...new Set(WRAPPERS.flatMap(({ groups }) => groups.filter((name) => name !== "time"))),
 ];
 
@@ -36,6 +41,7 @@ export interface LabelState {
   readonly hasSteps: boolean;
   /** The steps that are open at the start of the current buffer, innermost last. */
   readonly steps: readonly string[];
+  readonly records?: RecordFormat | undefined;
 }
 
 /**
@@ -65,11 +71,11 @@ export class LineLabels {
    * Checks whether the log has CI step markers. Call it with each buffer before reading its rows.
    */
   probe(text: Uint8Array): void {
-    const { probedBytes, hasSteps, steps } = this.state;
+    const { probedBytes, hasSteps } = this.state;
     if (hasSteps || probedBytes >= PROBE_BYTES) return;
     const head = fromUtf8(text, 0, Math.min(text.length, PROBE_BYTES - probedBytes));
     this.state = {
-      steps,
+      ...this.state,
       probedBytes: probedBytes + text.length,
       hasSteps: STEP_HINTS.some((hint) => head.includes(hint)),
     };
@@ -82,7 +88,12 @@ export class LineLabels {
   }
 
   /** Calls `visit` with each row's message and labels. The rows must be in buffer order. */
-  read(text: Uint8Array, rows: Rows, visit: (line: Unwrapped, row: number) => void): void {
+  read(
+    text: Uint8Array,
+    rows: Rows,
+    visit: (line: Unwrapped, row: number, record?: LogRecord) => void,
+  ): void {
+    const { records } = this.state;
     const lineAt = rowTexts(text, rows);
     let { steps } = this.state;
     let scannedTo = 0;
@@ -96,22 +107,30 @@ export class LineLabels {
         steps = stepsAfter(steps, line);
         scannedTo = rows.ends[row]!;
       }
-      visit(withStep(unwrap(line), steps), row);
+      visit(withStep(unwrap(line), steps), row, records && readRecord(line, records));
     }
   }
 
   /** Returns the labels of all rows as a structured metadata column. */
-  column(text: Uint8Array, rows: Rows): MetadataColumn {
+  column(text: Uint8Array, rows: Rows, { hasRecordLabel = false } = {}): MetadataColumn {
     const column = new MetadataBuilder();
-    const addRow = ({ message, labels }: Unwrapped) => {
-      const level = messageLevel(message);
+    const addRow = ({ message, labels }: Unwrapped, _row?: number, record?: LogRecord) => {
+      const level = record?.level ?? messageLevel(message);
+      if (hasRecordLabel && record !== undefined)
+        column.add(RECORD_LABEL, mergeFields(message, record));
       if (level !== "") column.add(DETECTED_LEVEL, level);
       for (const [name, value] of labels) column.add(name, value);
       column.endRow();
     };
     const { starts, ends, count } = rows;
     const readLevel = createJsonLevelReader(text);
-    if (this.state.hasSteps || count === 0 || readLevel(starts[0]!, ends[0]!) === undefined) {
+    const { hasSteps, records } = this.state;
+    if (
+      hasSteps ||
+      records !== undefined ||
+      count === 0 ||
+      readLevel(starts[0]!, ends[0]!) === undefined
+    ) {
       this.read(text, rows, addRow);
       return column.build();
     }
@@ -183,6 +202,8 @@ export function stepsAfter(open: readonly string[], lines: string): readonly str
 export interface Wrapping {
   readonly isDocker: boolean;
   readonly hasPrefixes: boolean;
+  /** Whether a JSON encoder escaped punctuation that it need not have. */
+  readonly hasEscapedPunctuation: boolean;
   readonly labels: ReadonlySet<string>;
 }
 
@@ -198,5 +219,6 @@ export function sampleWrapping(head: Uint8Array): Wrapping {
     lines.some(({ time }) => time !== undefined) ||
     sample.split("\n").some((line) => line.includes("{") && PREFIXED.test(stripColours(line)));
   if (ANY_STEP_HINT.test(sample)) labels.add("step");
-  return { isDocker: sample.startsWith(DOCKER_START), hasPrefixes, labels };
+  const hasEscapedPunctuation = /\\(?:\/|u00[2-7])/.test(sample);
+  return { isDocker: sample.startsWith(DOCKER_START), hasPrefixes, hasEscapedPunctuation, labels };
 }

@@ -8,6 +8,7 @@
  */
 
 import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
 import { DAY_SECONDS } from "./calendar.ts";
@@ -15,8 +16,8 @@ import { ConfiguredTimestampFinder } from "./configured-timestamp.ts";
 import { type DetectedTimeFormat, TimestampDetector } from "./detect-timestamp.ts";
 import { type LabelState, LineLabels } from "./line-labels.ts";
 import { LineBounds, type Rows } from "./line-splitter.ts";
+import { isHeader, type RecordFormat } from "./records/record.ts";
 import { addCycles, countCycles, type TimeCycle } from "./time-cycle.ts";
-import { findCsvTimeColumn } from "./time-fields.ts";
 import type { TimeGuess } from "./time-of-day-parser.ts";
 
 export interface TimestampOptions {
@@ -58,10 +59,11 @@ export interface UnixTime {
  */
 const JITTER_SECONDS = 60;
 /**
- * If inferring years would put two consecutive lines further apart than this, the log is assumed to
- * be out of order.
+ * If inferring years would put two consecutive lines further apart than this, the log was either
+ * silent for that long or jumps back, as rotated files do that were concatenated newest first.
  */
 const MAX_GAP_SECONDS = 200 * DAY_SECONDS;
+const MAX_LONG_GAPS = 3;
 const SPACE = 0x20;
 const CLOSE_BRACE = 0x7d;
 const NEWLINE = 10;
@@ -106,6 +108,19 @@ export class LineTimestamper {
         : new ConfiguredTimestampFinder(options, parserOptions);
     this.#hasFoundTimestamp = hasFoundTimestamp;
     this.#previousTime = previousTime;
+    if (labels?.records !== undefined) this.#finder.useRecordFormat(labels.records);
+  }
+
+  /** Reads the times and labels of the following lines as those of records in this format. */
+  useRecordFormat(records: RecordFormat): void {
+    this.labels.state = { ...this.labels.state, records };
+    this.#finder.useRecordFormat(records);
+  }
+
+  /** Set if the log is CSV, in which quotes decide where an event ends. */
+  get csvDelimiter(): string | undefined {
+    const { records } = this.labels.state;
+    return records?.kind === "columns" && records.isCsv ? records.delimiter : undefined;
   }
 
   /** Creates the initial state. Lines get the reference time until a timestamp is found. */
@@ -163,7 +178,7 @@ export class LineTimestamper {
   /**
    * For timestamps without a year or date, scans the log to count how often the year or day rolls
    * over. The first timestamp is moved back by that count, so that the last one is near the
-   * reference time. Does nothing if the log is out of order.
+   * reference time. Does nothing if the log seems to be out of order.
    */
   async inferStartDate(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
     const { cycle } = this;
@@ -173,16 +188,27 @@ export class LineTimestamper {
     const { seconds: firstSeconds, nanos } = this.#previousTime;
     let previousSeconds = firstSeconds;
     let rollovers = 0;
+    let longGaps = 0;
+    let steadyRollovers = 0;
     for await (const text of batches) {
       bounds.split(text);
       for (let row = 0; row < bounds.count; row++) {
         if (!finder.find(text, bounds.starts[row]!, bounds.ends[row]!) || !finder.cycle) continue;
+        const earlierRollovers = rollovers;
         rollovers = countCycles(cycle, finder.seconds, previousSeconds);
         const seconds = addCycles(cycle, finder.seconds, rollovers, this.#zone);
-        if (seconds - previousSeconds > MAX_GAP_SECONDS) return;
+        if (rollovers !== earlierRollovers) {
+          if (seconds - previousSeconds > MAX_GAP_SECONDS) longGaps++;
+          else steadyRollovers++;
+        }
+        if (longGaps > MAX_LONG_GAPS) break;
         previousSeconds = seconds;
       }
+      if (longGaps > MAX_LONG_GAPS) break;
     }
+    // A long gap is taken for silence only if other lines show that the log exceeds a year.
+    if (longGaps > 0) finder.guesses.add("order");
+    if (longGaps > Math.min(steadyRollovers, MAX_LONG_GAPS)) return;
     this.#infersDatesFromOrder = rollovers !== 0 || cycle === "day";
     this.#previousTime = { seconds: addCycles(cycle, firstSeconds, -rollovers, this.#zone), nanos };
   }
@@ -279,12 +305,10 @@ export class LineTimestamper {
     return cursor.time;
   }
 
-  /** A CSV header is not expected to have a timestamp. */
+  /** A header is not expected to have a timestamp. */
   #isHeader(text: Uint8Array, start: number, end: number): boolean {
-    return (
-      this.#finder.detectedFormat.csv !== undefined &&
-      findCsvTimeColumn(text, start, end) !== undefined
-    );
+    const format = this.labels.state.records ?? this.#finder.detectedFormat.csv;
+    return format !== undefined && isHeader(fromUtf8(text, start, end), format);
   }
 
   #inheritTimestamp(text: Uint8Array, start: number, scannedTo: number, column: TimeColumn): void {

@@ -1,8 +1,13 @@
 /**
  * Reads a log file in batches of whole lines. Opening it reads the first batch to detect the
- * encoding and timestamp format. In multiline mode, the last event of a batch (a line and its
+ * encoding, the format of its records if it is an export, and the timestamp format.
+ *
+ * In multiline mode, the last event of a batch (a line and its
  * continuation lines) is held back for the next batch, so that stack traces stay together.
  */
+
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { BadRequest } from "../../model/errors.ts";
 import type { LogFile } from "../../ports/log-file.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { asUtf8, type TextStream } from "./encoding.ts";
@@ -12,7 +17,13 @@ import {
   type TimestamperState,
   type TimestampOptions,
 } from "./line-timestamper.ts";
+import { measureRecords } from "./records/cells.ts";
+import { parseFieldsDirective } from "./records/columns.ts";
+import { MAX_RECORD_BYTES } from "./records/json-splitter.ts";
+import { openRecords, type RecordStream, type SplitOptions } from "./records/open-records.ts";
+import { detectRecordFormat, type RecordFormat } from "./records/record.ts";
 import { isIndentedJson } from "./time-fields.ts";
+import { sampleTimeSpans } from "./time-span.ts";
 
 /** The number of lines used to detect the timestamp format. */
 const LEARN_LINES = 500;
@@ -27,14 +38,19 @@ const SCAN_BYTES = 1 << 20;
 /** The assumed ratio for estimating the uncompressed size of a compressed file. */
 const COMPRESSION_RATIO = 10;
 const NEWLINE = 10;
+const HASH = 0x23;
 
-export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds"> {
+export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds">, SplitOptions {
   /** The initial size of the read buffer, and so the usual size of a batch. */
   readonly bufferBytes: number;
   /** Keeps continuation lines in the same batch as their first line. */
   readonly isMultiline?: boolean;
   /** Turns `isMultiline` on for a log of indented JSON objects. */
   readonly joinsJson?: boolean | undefined;
+  /** Reads an export line by line, like any other text. */
+  readonly isPlain?: boolean | undefined;
+  /** The format of a part of a log that lacks the header. */
+  readonly records?: RecordFormat | undefined;
   /** The timestamp state from an earlier read of the same log. */
   readonly timestamperState?: TimestamperState | undefined;
 }
@@ -46,7 +62,10 @@ export class LogReader {
    */
   readonly timestamper: LineTimestamper;
   readonly #stream: TextStream;
+  readonly #recordStream: RecordStream;
   readonly #splitter: LineSplitter;
+  /** What the file is, if its lines are not events and no records were found in it. */
+  unknownFormat: string | undefined;
   /** Whether the first bytes contain NUL. */
   isBinary = false;
   /** Whether the first lines are neither UTF-8 nor UTF-16. */
@@ -54,12 +73,17 @@ export class LogReader {
   #firstBatch: Uint8Array | undefined;
   #batch: Uint8Array | undefined;
   isMultiline: boolean;
+  /** Set if the current batch is known to have no lines to join, despite `isMultiline`. */
+  hasOnlySingleLines = false;
   readonly #tail = new Uint8Array(TAIL_BYTES);
   #tailSize = 0;
+  /** Whether lines were read before those of `tail`. */
+  isTailPartial = false;
 
   private constructor(
     file: LogFile,
     stream: TextStream,
+    recordStream: RecordStream,
     { zone, layout, field, bufferBytes, isMultiline = false, timestamperState }: ReaderOptions,
   ) {
     this.isMultiline = isMultiline;
@@ -70,14 +94,20 @@ export class LogReader {
         ? LineTimestamper.create({ zone, layout, field, referenceSeconds })
         : new LineTimestamper(timestamperState);
     this.#stream = stream;
-    this.#splitter = new LineSplitter(stream, bufferBytes, file.size);
+    this.#recordStream = recordStream;
+    this.unknownFormat = recordStream.unknownFormat;
+    this.#splitter = new LineSplitter(recordStream.lines, bufferBytes, file.size);
   }
 
   /** Opens the file and inspects its first lines. Rejects if it cannot be read. */
   static async open(file: LogFile, options: ReaderOptions): Promise<LogReader> {
     const opened = await file.open();
     try {
-      const reader = new LogReader(file, await asUtf8(opened), options);
+      const text = await asUtf8(opened);
+      const records = options.isPlain
+        ? { lines: text }
+        : await openRecords(text, file.name, options);
+      const reader = new LogReader(file, text, records, options);
       await reader.#inspectFirstBatch(options);
       return reader;
     } catch (error) {
@@ -86,19 +116,40 @@ export class LogReader {
     }
   }
 
-  async #inspectFirstBatch({ joinsJson }: ReaderOptions): Promise<void> {
+  async #inspectFirstBatch({ joinsJson, isPlain, records }: ReaderOptions): Promise<void> {
     const batch = await this.#splitter.next();
     this.#firstBatch = batch;
     if (batch === undefined) return;
+    if (!isPlain) this.#detectRecords(batch, records);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, LEARN_LINES);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PREAMBLE_LINES);
     if (joinsJson && isIndentedJson(batch)) this.isMultiline = true;
-    if (this.#mayRollOver(batch)) {
+    if (!this.isSplit && (await this.#mayRollOver(batch))) {
       const isPipe = this.file.size === undefined;
       await this.timestamper.inferStartDate(isPipe ? [batch] : readBatches(this.file));
     }
     this.isBinary = batch.subarray(0, BINARY_CHECK_BYTES).includes(0);
     this.hasInvalidUtf8 = !this.isBinary && !isUtf8(batch);
+    if (this.isBinary && !isPlain && !this.timestamper.hasFoundTimestamp)
+      this.unknownFormat = "binary data";
+  }
+
+  #detectRecords(head: Uint8Array, known = this.records): void {
+    const format = known ?? (this.isSplit ? { kind: "envelope" } : detectRecordFormat(head));
+    if (format === undefined) return;
+    this.timestamper.useRecordFormat(format);
+    // Any quoted cell may span lines, even if none of the first does.
+    if (this.timestamper.csvDelimiter !== undefined) this.isMultiline = true;
+  }
+
+  /** The format of the current batch's records, if the file is an export. */
+  get records(): RecordFormat | undefined {
+    return this.timestamper.labels.state.records;
+  }
+
+  /** Whether the lines are the records of a JSON document, and not the file's own lines. */
+  get isSplit(): boolean {
+    return this.#recordStream.splitter !== undefined;
   }
 
   /** The first batch, until it has been consumed. */
@@ -147,6 +198,8 @@ export class LogReader {
     const warnings: string[] = [];
     if (fault !== undefined)
       warnings.push(`${name} is truncated or damaged (${fault}): it was read up to that point`);
+    const problem = this.#recordStream.splitter?.problem;
+    if (problem !== undefined) warnings.push(`${name}: ${problem} (--plain reads it as lines)`);
     if (this.#stream.isMixed)
       warnings.push(`${name} mixes UTF-16 with another encoding: some of its lines are unreadable`);
     if (forcedSplits > 0)
@@ -159,17 +212,28 @@ export class LogReader {
   }
 
   #processBatch(
-    batch: Uint8Array | undefined,
+    lines: Uint8Array | undefined,
   ): Uint8Array | undefined | Promise<Uint8Array | undefined> {
+    const batch = lines && this.#endAtNewColumns(lines);
     // A log may start with a long section without timestamps.
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PROBE_LINES);
     if (batch !== undefined) this.timestamper.labels.probe(batch);
     this.#batch = batch;
-    if (!this.isMultiline || batch === undefined || this.#splitter.isEof) return batch;
+    this.hasOnlySingleLines = false;
+    if (!this.isMultiline || batch === undefined || batch !== lines || this.#splitter.isEof)
+      return batch;
     // The last event may continue in the next batch, so it is pushed back. If it fills the whole
     // batch, more is read, up to the size limit of an event.
-    const lastEventStart = findLastEventStart(batch, this.timestamper);
-    if (lastEventStart === 0 && batch.length >= MAX_EVENT_BYTES) return batch;
+    const { csvDelimiter } = this.timestamper;
+    const csv = csvDelimiter === undefined ? undefined : measureRecords(batch, csvDelimiter);
+    this.hasOnlySingleLines = csv?.areSingleLines ?? false;
+    const lastEventStart = csv?.end ?? findLastEventStart(batch, this.timestamper);
+    if (lastEventStart === 0 && csvDelimiter === undefined && batch.length >= MAX_EVENT_BYTES)
+      return batch;
+    if (lastEventStart === 0 && batch.length > MAX_RECORD_BYTES)
+      throw new BadRequest(
+        `a quoted cell of ${this.file.name} is not closed within ${MAX_RECORD_BYTES >> 20} MiB; --plain reads the file as lines`,
+      );
     this.#splitter.unread(batch.length - lastEventStart);
     if (lastEventStart === 0) {
       this.#batch = undefined;
@@ -179,17 +243,40 @@ export class LogReader {
     return this.#batch;
   }
 
+  /** A W3C log may declare other columns at any line. A batch ends there, so that it has one format. */
+  #endAtNewColumns(batch: Uint8Array): Uint8Array {
+    let current = this.records;
+    if (current?.kind !== "columns" || !current.hasDirectives) return batch;
+    for (let start = batch.indexOf(HASH); start >= 0; start = batch.indexOf(HASH, start + 1)) {
+      if (start > 0 && batch[start - 1] !== NEWLINE) continue;
+      const end = Math.max(start, batch.indexOf(NEWLINE, start));
+      const declared = parseFieldsDirective(fromUtf8(batch, start, end));
+      if (declared === undefined || declared.names.join() === current.names.join()) continue;
+      if (start > 0) {
+        this.#splitter.unread(batch.length - start);
+        return batch.subarray(0, start);
+      }
+      current = declared;
+      this.timestamper.useRecordFormat(declared);
+    }
+    return batch;
+  }
+
   /**
    * Whether timestamps without a year or date may roll over within this log, which takes an extra
-   * pass to resolve. For a large log without years, the pass is made only if the rate of its first
-   * lines suggests that it covers over 60 days.
+   * pass to resolve. For a large log without years, the pass is made only if samples, or the rate
+   * of its first lines, suggest that it covers over 60 days.
    */
-  #mayRollOver(head: Uint8Array): boolean {
+  async #mayRollOver(head: Uint8Array): Promise<boolean> {
     const { cycle, state, previousTime } = this.timestamper;
     if (cycle !== "year") return cycle === "day";
     // A file that cannot be opened at an offset is assumed to be compressed.
     const sizeBytes = (this.file.size ?? 0) * (this.file.openAt ? 1 : COMPRESSION_RATIO);
     if (sizeBytes <= SCAN_BYTES) return true;
+    const spans = await sampleTimeSpans(this.file, state, { acceptsGuesses: true });
+    const isFar = (time: bigint) =>
+      Math.abs(Number(time) / 1e9 - previousTime.seconds) > 60 * DAY_SECONDS;
+    if (spans.some(({ last }) => isFar(last))) return true;
     const ahead = new LineTimestamper(state);
     ahead.advancePast(head);
     const headSeconds = Math.abs(ahead.previousTime.seconds - previousTime.seconds);
@@ -198,9 +285,12 @@ export class LogReader {
 
   #keepTail(batch: Uint8Array): void {
     const from = Math.max(0, batch.length - TAIL_BYTES);
-    const start = from === 0 ? 0 : batch.indexOf(NEWLINE, from) + 1;
-    this.#tail.set(batch.subarray(start));
-    this.#tailSize = batch.length - start;
+    const start = from === 0 ? 0 : batch.indexOf(NEWLINE, from) + 1 || batch.length;
+    const isAppended = this.#tailSize + batch.length <= TAIL_BYTES;
+    this.isTailPartial ||= !isAppended;
+    if (!isAppended) this.#tailSize = 0;
+    this.#tail.set(batch.subarray(start), this.#tailSize);
+    this.#tailSize += batch.length - start;
   }
 
   #detectFormat(batch: Uint8Array | undefined, lines: number): void {

@@ -2,6 +2,7 @@
 
 import type { LineBounds } from "./line-splitter.ts";
 import type { LineTimestamper } from "./line-timestamper.ts";
+import { findRecordEnd } from "./records/cells.ts";
 
 /**
  * Rewrites `bounds` to one row per event, where an event is a line together with its continuation
@@ -14,14 +15,20 @@ export function joinEvents(
 ): Uint32Array {
   const { starts, ends, count } = bounds;
   const firstLineNumbers = new Uint32Array(count);
+  const { csvDelimiter } = timestamper;
+  let csvRecordEnd = -1;
   let rows = 0;
   for (let line = 0; line < count; line++) {
-    const isContinuation = rows > 0 && !timestamper.startsEvent(text, starts[line]!, ends[line]!);
+    const isContinuation =
+      csvDelimiter !== undefined
+        ? starts[line]! < csvRecordEnd
+        : rows > 0 && !timestamper.startsEvent(text, starts[line]!, ends[line]!);
     if (isContinuation) {
       // Trailing blank lines are not part of the event.
       if (ends[line]! > starts[line]!) ends[rows - 1] = ends[line]!;
       continue;
     }
+    if (csvDelimiter !== undefined) csvRecordEnd = findRecordEnd(text, starts[line]!, csvDelimiter);
     starts[rows] = starts[line]!;
     ends[rows] = ends[line]!;
     firstLineNumbers[rows++] = line;

@@ -6,7 +6,7 @@ export interface StructuredLine {
 
 export type Field = readonly [name: string, value: string];
 
-const MESSAGE_FIELDS = [
+export const MESSAGE_FIELDS = [
   "msg",
   "message",
   "MESSAGE",
@@ -40,15 +40,27 @@ const CONTAINS_LONG_NUMBER = /[:,[] ?-?\d{16}/;
 const LONG_NUMBER = /^-?\d{16}/;
 const STRING_OR_NUMBER = /"(?:\\.|[^"\\])*"|-?\d[\d.eE+-]*/g;
 
-function jsonFields(line: string): Field[] | undefined {
+/** Returns the fields of a JSON object, with nested names joined by dots. */
+export function jsonFields(line: string): Field[] | undefined {
   try {
-    const object = JSON.parse(line);
-    if (!CONTAINS_LONG_NUMBER.test(line)) return flatten(object, "", []);
+    const object = parseJson(line) as Record<string, unknown> | undefined;
+    return object && flatten(object, "", []);
+  } catch {
+    // A value is nested too deeply to print.
+    return undefined;
+  }
+}
+
+/** Returns undefined for invalid JSON. Numbers of 16 or more digits become strings. */
+export function parseJson(line: string): unknown {
+  try {
+    const value = JSON.parse(line);
+    if (!CONTAINS_LONG_NUMBER.test(line)) return value;
     // Quote long numbers and parse again, because a 64-bit ID would lose digits as a double.
     const quoted = line.replace(STRING_OR_NUMBER, (token) =>
       LONG_NUMBER.test(token) ? `"${token}"` : token,
     );
-    return flatten(JSON.parse(quoted), "", []);
+    return JSON.parse(quoted);
   } catch {
     return undefined;
   }
@@ -73,7 +85,7 @@ function flatten(
 /** A logfmt pair. The groups are the name, a quoted value and an unquoted value. */
 const PAIR = /([\w.@/-]+)=(?:"((?:\\.|[^"\\])*)"|([^\s"]*))(?:\s+|$)/y;
 
-function logfmtFields(line: string): Field[] | undefined {
+export function logfmtFields(line: string): Field[] | undefined {
   const fields: Field[] = [];
   for (PAIR.lastIndex = 0; PAIR.lastIndex < line.length; ) {
     const match = PAIR.exec(line);

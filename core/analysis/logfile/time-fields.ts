@@ -1,4 +1,4 @@
-/** Locates the bytes of the timestamp field in a JSON, logfmt or CSV line. */
+/** Locates the bytes of the timestamp field in a JSON or logfmt line. */
 
 /** The names of timestamp fields, in lower case. */
 export const TIME_FIELDS: ReadonlySet<string> = new Set([
@@ -20,6 +20,8 @@ export const TIME_FIELDS: ReadonlySet<string> = new Set([
   "time_iso8601",
   "timemillis",
   "timeunixnano",
+  "timegenerated",
+  "requestreceivedtimestamp",
 ]);
 const NAMES_BY_LENGTH: string[][] = [];
 for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name);
@@ -30,13 +32,9 @@ for (const name of TIME_FIELDS) (NAMES_BY_LENGTH[name.length] ??= []).push(name)
  */
 export type TryParseTimestamp = (text: Uint8Array, start: number, end: number) => boolean;
 
-type Range = readonly [start: number, end: number];
-
-const TAB = 0x09;
 const QUOTE = 0x22;
 const COMMA = 0x2c;
 const COLON = 0x3a;
-const SEMICOLON = 0x3b;
 const EQUALS = 0x3d;
 const BACKSLASH = 0x5c;
 const SPACE = 0x20;
@@ -112,49 +110,6 @@ export function findInLogfmt(
     offset = skipSpace(text, offset, end);
   }
   return false;
-}
-
-export interface CsvColumn {
-  readonly column: number;
-  /** The delimiter byte: a comma, semicolon or tab. */
-  readonly delimiter: number;
-}
-
-/** Finds the timestamp column in a CSV header. Returns undefined if there is none. */
-export function findCsvTimeColumn(
-  text: Uint8Array,
-  start: number,
-  end: number,
-): CsvColumn | undefined {
-  for (const delimiter of [COMMA, SEMICOLON, TAB]) {
-    const candidate = { column: 0, delimiter };
-    for (; ; candidate.column++) {
-      const range = findCsvCell(text, start, end, candidate);
-      if (range === undefined) break;
-      const isOnlyColumn = candidate.column === 0 && range[1] >= end - 1;
-      if (!isOnlyColumn && isTimeName(text, ...range)) return candidate;
-    }
-  }
-  return undefined;
-}
-
-/** Returns the range of a cell, without its quotes. */
-export function findCsvCell(
-  text: Uint8Array,
-  start: number,
-  end: number,
-  { column, delimiter }: CsvColumn,
-): Range | undefined {
-  let offset = start;
-  for (let index = 0; offset <= end; index++) {
-    const isQuoted = text[offset] === QUOTE && offset < end;
-    const from = offset;
-    if (isQuoted) offset = findClosingQuote(text, offset, end) + 1;
-    while (offset < end && text[offset] !== delimiter) offset++;
-    if (index === column) return isQuoted ? [from + 1, offset - 1] : [from, offset];
-    offset++;
-  }
-  return undefined;
 }
 
 /**

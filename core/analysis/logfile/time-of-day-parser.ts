@@ -19,6 +19,8 @@ export type TimeGuess =
   | "year"
   | "date"
   | "position"
+  /** Dates without a year jump by most of a year, which may be forwards or backwards. */
+  | "order"
   | "day-order"
   | "repeated-hour";
 

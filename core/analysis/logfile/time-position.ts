@@ -6,7 +6,7 @@ import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions } from "./date-parser.ts";
-import type { TryParseTimestamp } from "./time-fields.ts";
+import { findInJson, type TryParseTimestamp } from "./time-fields.ts";
 
 /**
  * Where a timestamp starts. A string is the fixed ASCII text just before it, such as a field name.
@@ -52,7 +52,23 @@ export function learnTimePosition(
   const ranked = Array.from(votes, ([position, times]) => ({ position, times }))
     .filter(({ times }) => times.length > unindented.length / 2 && isRoughlyOrdered(times))
     .sort((a, b) => b.times.length - a.times.length);
-  return ranked[0]?.position;
+  // A nested date more often belongs to something that the event is about.
+  const isTopLevel = ({ position }: { position: TimePosition }) =>
+    unindented.some((line) =>
+      findInJson(
+        line,
+        0,
+        line.length,
+        () => true,
+        (text, start, end) => fromUtf8(text, start, end) === getFieldName(position),
+      ),
+    );
+  return (ranked.find(isTopLevel) ?? ranked[0])?.position;
+}
+
+/** Returns the name of the JSON or logfmt field at a position, if it is in one. */
+export function getFieldName(position: TimePosition | undefined): string | undefined {
+  return typeof position === "string" ? /([\w@.$-]+)(?:" ?:|=)/.exec(position)?.[1] : undefined;
 }
 
 /** Passes the text at a position to `accept`. */

@@ -6,7 +6,6 @@ import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import type { LogFile } from "../../ports/log-file.ts";
 import { LineBounds, LineSplitter } from "./line-splitter.ts";
 import { LineTimestamper, type TimestamperState } from "./line-timestamper.ts";
-import type { LogReader } from "./log-reader.ts";
 
 export interface TimeSpan {
   /** The earliest timestamp, in Unix nanoseconds. */
@@ -19,7 +18,9 @@ export interface TimeSpan {
  * Returns the exact time span by reading the whole log. `reader` must be newly opened. If the log
  * has no timestamps, both bounds are the file's modification time.
  */
-export async function scanTimeSpan(reader: LogReader): Promise<TimeSpan> {
+export async function scanTimeSpan(
+  reader: { readonly timestamper: LineTimestamper } & Pick<LineSplitter, "next">,
+): Promise<TimeSpan> {
   const { seconds, nanos } = reader.timestamper.previousTime;
   let first = BigInt(seconds) * 1_000_000_000n + BigInt(nanos);
   let last = first;
@@ -47,7 +48,11 @@ const SAMPLE_BYTES = 1 << 14;
  * Returns none if the file is small or not seekable, or if a sample has missing or ambiguous
  * timestamps.
  */
-export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: TimestamperState) {
+export async function sampleTimeSpans(
+  { size = 0, openAt }: LogFile,
+  state: TimestamperState,
+  { acceptsGuesses = false } = {},
+) {
   const spans: TimeSpan[] = [];
   if (openAt === undefined || size < 4 * SAMPLES * SAMPLE_BYTES) return spans;
   const bounds = new LineBounds();
@@ -62,7 +67,7 @@ export async function sampleTimeSpans({ size = 0, openAt }: LogFile, state: Time
       const timestamper = new LineTimestamper(state);
       timestamper.fill(text, bounds, times);
       // Missing or ambiguous timestamps can be resolved only by a full scan.
-      if (bounds.count === 0 || !timestamper.isCertain) return [];
+      if (bounds.count === 0 || !(timestamper.isCertain || acceptsGuesses)) return [];
       const [first, last] = findMinMax(times);
       spans.push({ first: first!, last: last! });
     } finally {

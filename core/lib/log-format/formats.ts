@@ -403,6 +403,14 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
     sample: ['{"@t":"x","@m":"error"}', "info"],
   },
   {
+    name: "AWS CloudTrail, a call that failed",
+    isJson: true,
+    hint: '"eventVersion"',
+    pattern: /"errorCode": ?"(\w)/,
+    level: () => "error",
+    sample: ['{"eventVersion":"1.08","errorCode":"AccessDenied"}', "error"],
+  },
+  {
     name: "BusyBox, OpenWrt",
     pattern: new RegExp(
       String.raw`^[A-Z][a-z]{2} [\w :]{11,20} (?:\S{1,64} )?${FACILITY}\.(${SYSLOG_NAMES.join("|")})(?:ing)? `,

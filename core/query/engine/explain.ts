@@ -5,6 +5,7 @@
 
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { printBinarySize } from "../../lib/go/byte-size.ts";
+import { printPromDuration } from "../../lib/go/duration.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printStage } from "../../logql/syntax/print.ts";
 import { maxBigInt, minBigInt } from "../../model/bigints.ts";
@@ -12,6 +13,7 @@ import type { StreamBlock, StreamId } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { addStats, newScanStats, type ScanStats } from "../../model/stats.ts";
+import { msToNs } from "../../model/time.ts";
 import type { Explanation, IndexStats } from "../../ports/query-service.ts";
 import { rowsWithin } from "../../storage/chunk/merge.ts";
 import { runPlan } from "./execute.ts";
@@ -52,9 +54,18 @@ export async function explainQuery(
   const notes = estimates.map((stats) => [printEstimate(stats)]);
   const differences = await lokiDifferences(expr, new Pacer(clock, signal));
   const footnotes = differences.map((difference) => `differs from Loki: ${difference}`);
+  const lookback = msToNs(params.limits.maxQueryLookbackMs);
+  const isRangeCut = lookback > 0n && params.start <= clock.now() - lookback;
+  const restrictions = isRangeCut
+    ? [
+        `max_query_lookback (or max_look_back_period) hides lines older than ${printPromDuration(lookback)}`,
+      ]
+    : [];
+  footnotes.push(...restrictions);
   const json = {
     plan: planToJson(plan),
     estimates,
+    ...(isRangeCut && { restrictions }),
     ...(differences.length > 0 && { lokiDifferences: differences }),
   };
   if (!analyze) return { text: [planToText(plan, notes), ...footnotes].join("\n"), json };

@@ -3,8 +3,11 @@
  * measurements.
  */
 
+import { printMatchers } from "../../lib/labels/matcher.ts";
+import type { Explanation } from "../../ports/query-service.ts";
 import { textResponse } from "../http/errors.ts";
 import type { Form } from "../http/form.ts";
+import { getLabelPolicy } from "../http/label-policy.ts";
 import { parseInstantRequest, parseRangeRequest } from "../http/params.ts";
 import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -26,6 +29,10 @@ const ANALYZE = parameter(
     defaultValue: "false",
   },
 );
+const POLICY = parameter("policy", "`true`: name the selectors that the caller is limited to.", {
+  type: "boolean",
+  defaultValue: "false",
+});
 const FORMAT = parameter("format", "Output format: JSON or readable text.", {
   defaultValue: "text",
 });
@@ -38,9 +45,11 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
     const request =
       form.get("time") === "" ? parseRangeRequest(form, now) : parseInstantRequest(form, now);
     const analyze = form.get("analyze") === "true";
-    const { text, json } = await readRequest.execute((signal) =>
+    const explanation = await readRequest.execute((signal) =>
       readRequest.service.explain(tenants, request, { analyze, signal }),
     );
+    const { text, json } =
+      form.get("policy") === "true" ? withPolicy(explanation, call.request) : explanation;
     if (!wantsJson(call.request, form)) return textResponse(200, `${text}\n`);
     const body = JSON.stringify({ status: "success", data: { text, ...json } });
     return jsonResponse(`${body}\n`, JSON_TYPE.upperCaseCharset);
@@ -52,10 +61,19 @@ export function explainRoutes(deps: ReadRouteDeps): Route[] {
       ...READ_GROUP,
       isExtension: true,
       summary: "Explains a query: an instant query if `time` is set, otherwise a range query.",
-      parameters: [...RANGE, TIME, ANALYZE, FORMAT],
+      parameters: [...RANGE, TIME, ANALYZE, POLICY, FORMAT],
       responses: { 200: textResponseDoc("The plan and its estimates."), ...QUERY_ERROR_DOCS },
     }),
   ];
+}
+
+/** Tells restricted readers their own selectors, which may explain an empty result. */
+function withPolicy({ text, json }: Explanation, request: Request): Explanation {
+  const selectors = [...(getLabelPolicy(request)?.values() ?? [])].flat();
+  if (selectors.length === 0) return { text, json };
+  const note = `your access is limited to ${selectors.map((selector) => printMatchers(selector)).join(" or ")}`;
+  const { restrictions = [] } = json as { restrictions?: string[] };
+  return { text: `${text}\n${note}`, json: { ...json, restrictions: [...restrictions, note] } };
 }
 
 function wantsJson({ headers }: Request, form: Form): boolean {

@@ -11,7 +11,7 @@ import type { QueryParams } from "../plan/params.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { FileStream } from "./file-reader.ts";
-import { createFileScanner, type LineOptions } from "./file-scanner.ts";
+import { createFileScanner, type LineOptions, readsRecords } from "./file-scanner.ts";
 
 interface FileQuery extends LineOptions {
   readonly expr: LogExpr;
@@ -39,7 +39,7 @@ export function queryFiles(files: readonly FileStream[], query: FileQuery, conte
   const plan = logPlan(expr, isTail ? { ...params, direction: "backward" } : params);
   const run = new LogQuery(plan, params.limits, {
     ...context,
-    scanner: createFileScanner(files, query),
+    scanner: createFileScanner(files, { ...query, hasRecordLabel: readsRecords(expr) }),
   });
   const batches = around === undefined ? run.lines() : run.withContext(around);
   return { batches: isTail ? reverseLines(batches) : batches, hasMore: () => run.hasMore };

@@ -53,7 +53,11 @@ export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart>
   const reader = await file.open();
   try {
     for (let text = await reader.next(); text !== undefined; text = await reader.next())
-      yield { text, timestamper: reader.timestamper, isMultiline: file.isMultiline === true };
+      yield {
+        text,
+        timestamper: reader.timestamper,
+        isMultiline: file.isMultiline === true && !reader.hasOnlySingleLines,
+      };
     file.done(reader);
   } finally {
     reader.close();
@@ -64,13 +68,19 @@ export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart>
  * Builds a block from the lines in `bounds`, in file order. In multiline mode a row can span
  * several lines, and `firstLines` holds the index of each row's first line.
  */
-export function parseBlock(input: FilePart, bounds: LineBounds, hasLineLabels = true) {
+export function parseBlock(
+  input: FilePart,
+  bounds: LineBounds,
+  { hasLineLabels = true, hasRecordLabel = false } = {},
+) {
   const { text, timestamper, isMultiline } = input;
   const firstLines = isMultiline ? joinEvents(text, bounds, timestamper) : undefined;
   const { starts, ends, count: rows } = bounds;
   const times = new BigInt64Array(rows);
   timestamper.fill(text, bounds, times);
-  const labels = hasLineLabels && { metadata: timestamper.labels.column(text, bounds) };
+  const labels = hasLineLabels && {
+    metadata: timestamper.labels.column(text, bounds, { hasRecordLabel }),
+  };
   const block: Block = { rows, times, text, starts, ends, ...labels };
   return { block, firstLines };
 }

@@ -5,10 +5,11 @@
  * large.
  */
 
-import { LINE_LABELS } from "../../../analysis/logfile/line-labels.ts";
+import { LINE_LABELS, RECORD_LABEL } from "../../../analysis/logfile/line-labels.ts";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { templateTexts } from "../../../logql/stages/template.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
@@ -39,6 +40,8 @@ export interface LineOptions {
    * uses them.
    */
   readonly skipsLineLabels?: boolean;
+  /** See `readsRecords`. */
+  readonly hasRecordLabel?: boolean;
   /** Returns a slower form of the query, which replaces it on the parts that have colour codes. */
   readonly getColourAwareQuery?: (() => LogExpr) | undefined;
   readonly selectWorker?: SelectWorker;
@@ -92,6 +95,11 @@ export function createFileScanner(
   };
 }
 
+/** Whether the query parses the fields of records, which the scan must then supply in a label. */
+export function readsRecords({ stages }: LogExpr): boolean {
+  return stages.flatMap(templateTexts).some((template) => template.includes(RECORD_LABEL));
+}
+
 /** How one part of a file is filtered. */
 interface PartFilter {
   /** Undefined if lines that do not match are needed too. */
@@ -126,7 +134,7 @@ function createFilterChooser(
 async function* readBlocks(
   file: FileStream,
   chooseFilter: (text: Uint8Array) => PartFilter,
-  { numbered, isMeasured, skipsLineLabels }: LineOptions,
+  { numbered, isMeasured, skipsLineLabels, hasRecordLabel = false }: LineOptions,
   { stats, clock, signal }: ScanContext,
 ): AsyncGenerator<SequenceBlock> {
   const needsAllLines = numbered || isMeasured;
@@ -138,7 +146,7 @@ async function* readBlocks(
   for await (const input of readFileParts(file)) {
     await pacer.step();
     const filter = chooseFilter(input.text);
-    const selector = file.isMultiline || partsToSkip-- > 0 ? undefined : filter.selector;
+    const selector = input.isMultiline || partsToSkip-- > 0 ? undefined : filter.selector;
     if (needsAllLines || selector === undefined) bounds.split(input.text);
     else await selector.select(input.text, bounds, file.stream);
     stats.headBytes += input.text.length;
@@ -152,7 +160,10 @@ async function* readBlocks(
     if (selector !== undefined && fillsMostOf(input.text, bounds))
       partsToSkip = PARTS_WITHOUT_SELECTION;
     if (bounds.count === 0) continue;
-    const { block, firstLines } = parseBlock(input, bounds, !skipsLineLabels);
+    const { block, firstLines } = parseBlock(input, bounds, {
+      hasLineLabels: !skipsLineLabels,
+      hasRecordLabel,
+    });
     const lineIndexByRow = firstLines ?? keptLineIndexes;
     const lineNumber = (row: number) => firstNumber + (lineIndexByRow?.[row] ?? row);
     yield {
@@ -221,10 +232,16 @@ export async function runTextTask(task: TextTask, context: ScanContext): Promise
   const needsLineLabels = plan.consumers.some(({ usage }) =>
     LINE_LABELS.some((name) => hasName(usage.required, name)),
   );
+  const hasRecordLabel = plan.consumers.some(({ aggregation }) =>
+    readsRecords(aggregation.range.log),
+  );
   const timestamper = new LineTimestamper(task.clock);
   const bounds = new LineBounds();
   bounds.split(text);
-  const { block } = parseBlock({ text, timestamper, isMultiline }, bounds, needsLineLabels);
+  const { block } = parseBlock({ text, timestamper, isMultiline }, bounds, {
+    hasLineLabels: needsLineLabels || hasRecordLabel,
+    hasRecordLabel,
+  });
   const stats = { ...newScanStats(), headLines: block.rows, headBytes: text.length };
   const sorted = sortedByTime(block);
   const blocks = [{ stream, block: sorted }];

@@ -2,12 +2,14 @@
  * Tests LineSelector, which filters the raw text of log files before the query's full pipeline
  * runs.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LineBounds } from "../../../analysis/logfile/line-splitter.ts";
 import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
+import { compileSearch } from "../../../logql/search/translate.ts";
 import { compilePipeline } from "../../../logql/stages/pipeline.ts";
 import { streamOf } from "../../../logql/stages/testing/blocks.ts";
 import {
@@ -33,14 +35,23 @@ test("LineSelector keeps every line that the full pipeline matches, and its exac
     return parseBlock({ text, timestamper, isMultiline: false }, bounds).block;
   });
   let counted = 0;
-  for (const query of JSON_PIPELINES) {
+  const searches = [
+    "status=500",
+    "status:500",
+    "status>=500",
+    "level:error OR status=200",
+    "app:x",
+    "-status=500",
+    "detected_level=error",
+  ].map((words) => compileSearch({ logql: "", words }));
+  for (const query of [...JSON_PIPELINES, ...searches]) {
     const log = parseLogQuery(`{app="x"} ${query}`);
     const pipeline = compilePipeline(log, { search }).forStream(stream);
     const selector = new LineSelector(planLogScan(log), search);
     for (const block of blocks) {
       const { rows } = pipeline.run(block, { first: 0, end: block.rows });
       const bounds = new LineBounds();
-      selector.findCandidates(block.text, bounds);
+      selector.findCandidates(block.text, bounds, stream);
       selector.narrow(block.text, bounds, stream);
       const kept = new Set(bounds.starts.subarray(0, bounds.count));
       for (const row of rows) assert.ok(kept.has(block.starts[row]!), `${query}, row ${row}`);

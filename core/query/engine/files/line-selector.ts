@@ -19,10 +19,12 @@ import type { LokiStage } from "../../../logql/stages/reorder.ts";
 import { StageRunner } from "../../../logql/stages/stage-runner.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Block, StreamId } from "../../../model/block.ts";
+import type { Labels } from "../../../model/labels.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import { hasName, labelUsage, readsError, usedFields } from "../plan/label-usage.ts";
 import type { LogConsumer } from "../plan/physical.ts";
 import { splitLineFilters } from "../plan/rewrite.ts";
+import { compileLabelNeedles } from "./label-needles.ts";
 import { compilePrefilter, hasManyCandidates, type Prefilter } from "./prefilter.ts";
 
 /** A kernel search that finds too many candidates is turned off for this many buffers. */
@@ -42,10 +44,13 @@ export class LineSelector {
   readonly #prefilter: Prefilter | undefined;
   /** Runs the leading stages that need only the text, and extracts only the fields that they test. */
   readonly #runner: StageRunner;
+  /** Returns the needles of the label filters, which depend on a stream's label names. */
+  readonly #compileLabelNeedles: (labels: Labels) => NeedleSearch | undefined;
+  readonly #labelNeedles = new Map<string, NeedleSearch | undefined>();
   #baseLabels: BaseLabels | undefined;
   #buffersLeftWithoutKernel = 0;
 
-  constructor({ log, searches }: LogConsumer, search: ByteSearch) {
+  constructor({ log, searches, labelPredicates }: LogConsumer, search: ByteSearch) {
     // Validates all stages first, so that an error names its stage.
     compilePipeline(log, { search });
     const allStages = splitTail(log.stages).stages;
@@ -61,22 +66,35 @@ export class LineSelector {
     this.#needles = findRarestNeedles(stages, search);
     this.#needlesDecide = stages.length === 1 && this.#needles?.isExact === true;
     this.#prefilter = compilePrefilter(searches, search);
+    // The field prefilters are faster for a single parser.
+    const hasRegexp = allStages.some(({ kind }) => kind === "regexp");
+    this.#compileLabelNeedles = (labels) =>
+      hasRegexp && this.#prefilter === undefined
+        ? compileLabelNeedles(labelPredicates, labels, search)
+        : undefined;
   }
 
   /**
    * Replaces `bounds` with the lines that may pass the line filters. Returns true if `narrow` would
    * keep all of them.
    */
-  findCandidates(text: Uint8Array, bounds: LineBounds): boolean {
-    if (this.#searchWithKernel(text, bounds)) return this.#needlesDecide;
+  findCandidates(text: Uint8Array, bounds: LineBounds, { labels }: StreamId): boolean {
+    const key = labels.map(([name]) => name).join();
+    if (!this.#labelNeedles.has(key))
+      this.#labelNeedles.set(key, this.#compileLabelNeedles(labels));
+    if (this.#searchWithKernel(text, bounds, this.#needles ?? this.#labelNeedles.get(key)))
+      return this.#needlesDecide;
     if (this.#prefilter === undefined) bounds.split(text);
     else this.#prefilter(text, bounds);
     return false;
   }
 
   /** Returns false if the kernel does not apply. */
-  #searchWithKernel(text: Uint8Array, bounds: LineBounds): boolean {
-    const needles = this.#needles;
+  #searchWithKernel(
+    text: Uint8Array,
+    bounds: LineBounds,
+    needles: NeedleSearch | undefined,
+  ): boolean {
     if (this.#buffersLeftWithoutKernel-- > 0 || !needles?.appliesTo(text)) return false;
     bounds.count = 0;
     if (!searchLines(needles.encoded, text, (lines) => bounds.addAll(lines))) return false;
@@ -98,7 +116,7 @@ export class LineSelector {
 
   /** Replaces `bounds` with the lines that pass the leading filters. */
   select(text: Uint8Array, bounds: LineBounds, stream: StreamId): void {
-    const areCertain = this.findCandidates(text, bounds);
+    const areCertain = this.findCandidates(text, bounds, stream);
     if (!areCertain && bounds.count > 0) this.narrow(text, bounds, stream);
   }
 
@@ -134,7 +152,7 @@ function findRarestNeedles(
 function needsOnlyText(stage: LokiStage): boolean {
   const { isFilter, values } = TRAITS[stage.kind];
   // `values` is set only for the parsers that leave the line unchanged.
-  if (!isFilter) return values !== undefined;
+  if (!isFilter && stage.kind !== "drop") return values !== undefined;
   const tested = testedLabels([stage]);
   return !LINE_LABELS.some((name) => hasName(tested, name));
 }
