@@ -163,3 +163,14 @@ uiTest(
   },
   { usesNewTab: true },
 );
+
+uiTest(
+  "a search in another tool's syntax offers the one that finds the lines",
+  async ({ page, user, open }) => {
+    await open("certificate|zzzz");
+    await user.waitForText("alternatives are joined with OR");
+    await user.activate(/^Search for \(certificate/);
+    await page.locator(".line").first().waitFor();
+    assert.equal(await page.locator("#query").inputValue(), "(certificate OR zzzz)");
+  },
+);

@@ -2,7 +2,12 @@
 
 import { describeTextConditions } from "../../../core/logql/search/text-conditions.ts";
 import { setQuery, setRange } from "../state/actions.ts";
-import { diagnoseEmptyResult, type EmptyReason, MINUTE_NS } from "../state/empty-result.ts";
+import {
+  diagnoseEmptyResult,
+  type EmptyReason,
+  fetchRestrictions,
+  MINUTE_NS,
+} from "../state/empty-result.ts";
 import { withoutStages } from "../state/query-edit.ts";
 import { activeSearch, searchPhase } from "../state/search.ts";
 import { fetchServerMetrics } from "../state/server-metrics.ts";
@@ -32,12 +37,30 @@ export function EmptyState() {
 
 /** Diagnoses why a query matched nothing, and shows the reason. */
 export function NoLines({ query, bounds }: { query: string; bounds: TimeBounds }) {
-  const reason = useAsync((signal) => diagnoseEmptyResult({ ...bounds, query }, signal), [bounds]);
+  const { reason, restrictions = [] } =
+    useAsync(
+      async (signal) => {
+        const request = { ...bounds, query };
+        const reason = await diagnoseEmptyResult(request, signal);
+        const coversMonth = reason?.kind === "no-logs" || reason?.kind === "no-streams";
+        return { reason, restrictions: await fetchRestrictions(request, { coversMonth, signal }) };
+      },
+      [bounds],
+    ).value ?? {};
   const rejected = useAsync(fetchServerMetrics, [bounds]).value?.rejected ?? [];
   return (
     <section class="card empty" aria-live="polite">
-      {reason.value ? <Reason reason={reason.value} query={query} /> : <h2>No lines</h2>}
-      {reason.value?.kind !== "filtered" &&
+      {reason ? (
+        <Reason reason={reason} query={query} isRestricted={restrictions.length > 0} />
+      ) : (
+        <h2>No lines</h2>
+      )}
+      {restrictions.map((text) => (
+        <p class="warning" key={text}>
+          Note that {text}.
+        </p>
+      ))}
+      {reason?.kind !== "filtered" &&
         rejected.map(({ lines, reason, setting }, index) => (
           <p class="warning" key={index}>
             The server rejected {pluralize(lines, "line")}: {reason}. <code>{setting}</code>
@@ -47,16 +70,25 @@ export function NoLines({ query, bounds }: { query: string; bounds: TimeBounds }
   );
 }
 
-function Reason({ reason, query }: { reason: EmptyReason; query: string }) {
+function Reason({
+  reason,
+  query,
+  isRestricted,
+}: {
+  reason: EmptyReason;
+  query: string;
+  isRestricted: boolean;
+}) {
   switch (reason.kind) {
     case "no-logs":
-      return <FirstUse />;
+      return isRestricted ? <h2>No visible lines</h2> : <FirstUse />;
     case "no-streams":
       return (
         <>
-          <h2>No stream has these labels</h2>
+          <h2>No {isRestricted && "visible "}stream has these labels</h2>
           <p class="muted">
-            <code>{abbreviate(reason.selector)}</code> matches nothing in the last 30 days.
+            <code>{abbreviate(reason.selector)}</code> matches nothing{" "}
+            {isRestricted ? "that you can query" : "in the last 30 days"}.
           </p>
           <Button className="main" onClick={() => setQuery("")}>
             Show all streams

@@ -14,6 +14,7 @@ import { LiveBar } from "./live-bar.tsx";
 import { MetricResult } from "./metric-result.tsx";
 import { NumericPanel } from "./numeric-panel.tsx";
 import { ResultBar } from "./result-bar.tsx";
+import { SearchHint } from "./search-hint.tsx";
 import { TextFilters } from "./text-filters.tsx";
 import { VolumeChart } from "./volume-chart.tsx";
 
@@ -26,6 +27,7 @@ export function SearchResults() {
   return (
     <>
       {selectedText.value && <TextFilters text={selectedText.value} className="card selection" />}
+      <SearchHint />
       <ResultHeader />
       {isEmpty.value ? (
         <EmptyState />

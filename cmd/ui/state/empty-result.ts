@@ -48,8 +48,33 @@ export async function diagnoseEmptyResult(
   return (await hasStreams(signal)) ? { kind: "no-streams", selector } : { kind: "no-logs" };
 }
 
+/**
+ * Returns the limits and access policies that narrow a query, as clauses. With `coversMonth`, they
+ * are those of the last 30 days, about which the diagnosis makes a claim too.
+ */
+export async function fetchRestrictions(
+  { query, start, end }: LogQuery,
+  { coversMonth, signal }: { coversMonth: boolean; signal: AbortSignal },
+): Promise<readonly string[]> {
+  const now = nowNs();
+  const bounds =
+    coversMonth && start > now - LOOKBACK_NS
+      ? { start: now - LOOKBACK_NS, end: now }
+      : { start, end };
+  const parameters = {
+    ...bounds,
+    query: extractSelector(query) ?? query,
+    policy: true,
+    format: "json",
+    limit: 1,
+  };
+  const { data } = await postJson<ExplainResponse>("loki/api/v1/explain", parameters, { signal });
+  return data.restrictions ?? [];
+}
+
 interface ExplainResponse {
   readonly data: {
+    readonly restrictions?: readonly string[];
     readonly analysis?: {
       readonly scans: readonly {
         readonly lines: number;
@@ -80,7 +105,7 @@ async function fetchStageCounts(
   return stages.filter(({ lines }, index) => lines !== stages[index - 1]?.lines);
 }
 
-async function fetchNewestTimestamp(
+export async function fetchNewestTimestamp(
   selector: string,
   { start, end }: TimeBounds,
   signal: AbortSignal,

@@ -66,3 +66,11 @@ test("ranges follow the local clock across a daylight saving change", () => {
   ] as const)
     assert.equal(formatRange(parseRange(typed, berlin)!, berlin), shown);
 });
+
+test("a link may give its range in seconds, milliseconds or RFC 3339", () => {
+  for (const from of ["1715679007", "1715679007000", "2024-05-14T11:30:07+02:00"])
+    assert.deepEqual(parseFragment(`#from=${from}&to=now`).range, {
+      from: "1715679007000000000",
+      to: "now",
+    });
+});

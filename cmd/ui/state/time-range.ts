@@ -161,6 +161,12 @@ export function resolveRange({ from, to }: TimeRange, now: bigint): TimeBounds {
   return { start: resolveBound(from, now), end: resolveBound(to, now) };
 }
 
+/** Converts a link's bound in RFC 3339, or in Unix seconds, milliseconds or microseconds. */
+export function normalizeBound(text: string): string {
+  const digits = /^\d{4}-\d\d-\d\dT/.test(text) ? String(Date.parse(text)) : text;
+  return /^\d{10}(?:\d{3}){0,2}$/.test(digits) ? digits.padEnd(19, "0") : text;
+}
+
 export function isValidRange({ from, to }: TimeRange, now = nowNs()): boolean {
   if (![from, to].every((bound) => /^(\d{1,19}$|now)/.test(bound))) return false;
   try {

@@ -3,7 +3,7 @@
  * `#q={app="shop"}&from=now-1h&to=now`. A fragment is part of a copied link, but proxies never see
  * it.
  */
-import { isValidRange, LAST_HOUR, type TimeRange } from "./time-range.ts";
+import { isValidRange, LAST_HOUR, normalizeBound, type TimeRange } from "./time-range.ts";
 
 export const SCREENS = ["overview", "search", "alerts", "storage", "deletes", "server"] as const;
 export type Screen = (typeof SCREENS)[number];
@@ -43,7 +43,7 @@ export function parseFragment(hash: string): View {
   const params = new URLSearchParams(hash.replace(/^#/, "").replaceAll("+", "%2B"));
   const text = (name: string) => params.get(name) ?? "";
   const labelName = (name: string) => (/^\w+$/.test(text(name)) ? text(name) : "");
-  const range = { from: text("from"), to: text("to") };
+  const range = { from: normalizeBound(text("from")), to: normalizeBound(text("to") || "now") };
   const screen = SCREENS.find((item) => item === text("screen"));
   return {
     screen: screen ?? defaultScreen(text("q")),
