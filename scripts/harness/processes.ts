@@ -42,7 +42,7 @@ export class Child {
   }
 
   get isRunning(): boolean {
-    return running.has(this.#process);
+    return this.#process.exitCode === null && this.#process.signalCode === null;
   }
 
   async ready(url: string, pauseMs = 25): Promise<void> {
