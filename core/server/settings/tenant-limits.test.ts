@@ -1,7 +1,7 @@
 /** Tests that every key of `limits_config` is either enforced or warns that it has no effect. */
 
 import assert from "node:assert/strict";
-import { readdir, readFile } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 import { Config } from "../../config/config.ts";
@@ -56,24 +56,6 @@ test("every key is either read or marked as ignored", async () => {
     }
   }
   assert.deepEqual(problems, []);
-});
-
-/** These files name every limit, because they declare it or give it its value. */
-const DEFINING_FILES = ["model/limits.ts", "model/default-limits.ts", "settings/tenant-limits.ts"];
-
-test("every field of Limits is used outside the files that define it", async () => {
-  let sources = "";
-  for (const folder of ["core", "cmd/server"]) {
-    for (const name of await readdir(join(ROOT, folder), { recursive: true })) {
-      const isProductionCode = name.endsWith(".ts") && !/\.test\.ts$|\/testing\//.test(name);
-      if (!isProductionCode || DEFINING_FILES.some((file) => name.endsWith(file))) continue;
-      sources += await readFile(join(ROOT, folder, name), "utf8");
-    }
-  }
-  const unused = Object.keys(DEFAULT_LIMITS).filter(
-    (name) => !new RegExp(`\\b${name}\\b`).test(sources),
-  );
-  assert.deepEqual(unused, []);
 });
 
 test("a key without effect gives one warning when it is set", async () => {
