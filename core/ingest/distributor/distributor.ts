@@ -141,17 +141,18 @@ export class Distributor {
     return { rejectedRecords: rejectedLines, message: rejection.message };
   }
 
-  /** Processes a small push at once, and a large one after the large pushes before it. */
+  /** Processes a small push at once, and a large one after its tenant's earlier large pushes. */
   async #processInOrder(push: Push): Promise<ProcessedPush> {
     const pacer = new Pacer(this.#options.clock, undefined, "ingest");
     // A large body queues while compressed, so it keeps its position and holds less memory.
     const smallBody = await this.#decompressIfSmall(push);
     if (smallBody !== undefined) return await this.#process(push, smallBody, pacer);
-    return await this.#largePushLock.run(async () => {
+    const processLarge = async () => {
       await pacer.yield();
       const body = await this.#decompress(push, this.#options.maxDecompressedBytes);
       return await this.#process(push, body, pacer);
-    });
+    };
+    return await this.#largePushLock.run(processLarge, undefined, push.tenant);
   }
 
   /** Returns undefined for a large push, including a small body that expands into one. */

@@ -19,8 +19,8 @@ function setUp() {
     memory,
     meter: NOOP_METER,
   });
-  const receive = (bodyBytes: number) => {
-    const permit = limiter.acquire(clock);
+  const receive = (bodyBytes: number, tenant?: string) => {
+    const permit = limiter.acquire(clock, tenant);
     permit.reserveBody(bodyBytes);
     return permit;
   };
@@ -63,4 +63,17 @@ test("a single push proceeds whatever queries hold, unless it could never fit", 
   await permit.reserveDecoded(20 * MB);
   // Reservations add up, and 70 MB exceeds the whole budget.
   await assert.rejects(permit.reserveDecoded(50 * MB), { status: 413, message: /memory limit/ });
+});
+
+test("a tenant that fills the memory does not lock out the small pushes of others", async () => {
+  const { budget, receive } = setUp();
+  const flood = Array.from({ length: 33 }, () => receive(MB, "big"));
+  await flood[1]!.reserveDecoded(31 * MB);
+  assert.throws(() => receive(1, "big"), RETRYABLE);
+  const small = receive(MB, "small");
+  await small.reserveDecoded(MB);
+  const large = receive(0, "large");
+  assert.throws(() => large.reserveBody(4 * MB), RETRYABLE);
+  for (const permit of [...flood, small, large]) permit.release();
+  assert.deepEqual(budget.heldByTasks(), {});
 });

@@ -23,6 +23,11 @@ const GUARANTEED_BODIES_FRACTION = 1 / 4;
  * large push would wait in vain for the bodies that are queued behind it.
  */
 const MAX_WAIT_FRACTION = 1 / 3;
+/**
+ * The pushes of tenants that have no other in flight may together take this fraction at once, even
+ * if the memory is full. One tenant's flood thus does not lock the others out.
+ */
+const FIRST_PUSHES_FRACTION = 1 / 16;
 /** How long after its arrival a push may wait for memory. */
 const MAX_WAIT_MS = 5000;
 const RETRY_AFTER_SECONDS = 1;
@@ -41,19 +46,22 @@ export interface InflightPushLimiterOptions {
 export class InflightPushLimiter {
   readonly #options: InflightPushLimiterOptions;
   readonly #memory: MemoryHolder;
+  readonly #firstPushes: MemoryReservation;
+  readonly #pushCountByTenant = new Map<string, number>();
   #pushCount = 0;
   #totalBodyBytes = 0;
 
   constructor(options: InflightPushLimiterOptions) {
     this.#options = options;
     this.#memory = options.memory ?? new MemoryBudget().holder("pushes");
+    this.#firstPushes = this.#memory.createReservation();
   }
 
   /**
    * Throws LimitExceeded (503) if too many pushes are in flight. The caller must release the
    * permit.
    */
-  acquire(clock: Clock): PushPermit {
+  acquire(clock: Clock, tenant = ""): PushPermit {
     const { maxPushes } = this.#options;
     if (this.#pushCount >= maxPushes) {
       throw this.#recordRejection(
@@ -61,24 +69,28 @@ export class InflightPushLimiter {
         `too many pushes in flight: ${this.#pushCount}, limit ${maxPushes} (distributor.max_inflight_pushes)`,
       );
     }
-    if (this.#totalBodyBytes > MAX_BODIES_FRACTION * this.#memory.limitBytes)
+    const isFirst = !this.#pushCountByTenant.has(tenant);
+    const isExempt = (bytes: number) =>
+      isFirst &&
+      this.#firstPushes.usedBytes + bytes <= FIRST_PUSHES_FRACTION * this.#memory.limitBytes;
+    if (!isExempt(0) && this.#totalBodyBytes > MAX_BODIES_FRACTION * this.#memory.limitBytes)
       throw this.#recordMemoryRejection();
-    this.#pushCount++;
-    this.#updateGauges();
-    const body = this.#memory.createReservation();
-    const decoded = this.#memory.createReservation();
+    this.#countPushes(tenant, 1);
+    const memory = isFirst ? this.#firstPushes.child() : this.#memory.createReservation();
+    const body = memory.child();
+    const decoded = memory.child();
     let isReleased = false;
     const deadlineMs = clock.ticksMs() + MAX_WAIT_MS;
     return {
       reserveBody: (bytes) => {
         // A body may go on arriving after its request has timed out.
         if (isReleased) throw new Unavailable("the push has ended");
-        this.#reserveBody(body, bytes);
+        this.#reserveBody(body, bytes, isExempt(bytes));
       },
       reserveDecoded: async (bytes) => {
         this.#rejectIfTooLarge(decoded.usedBytes + bytes);
         // Only the first reservation waits, so that two pushes never wait for each other.
-        if (decoded.usedBytes > 0) decoded.forceReserve(bytes);
+        if (decoded.usedBytes > 0 || isExempt(bytes)) decoded.forceReserve(bytes);
         else {
           const remainingMs = Math.max(0, deadlineMs - clock.ticksMs());
           await this.#waitForMemory(decoded, bytes, { clock, ms: remainingMs });
@@ -86,11 +98,9 @@ export class InflightPushLimiter {
       },
       release: () => {
         isReleased = true;
-        this.#pushCount--;
         this.#totalBodyBytes -= body.usedBytes;
-        body.close();
-        decoded.close();
-        this.#updateGauges();
+        memory.close();
+        this.#countPushes(tenant, -1);
       },
     };
   }
@@ -114,7 +124,7 @@ export class InflightPushLimiter {
     });
   }
 
-  #reserveBody(body: MemoryReservation, bytes: number): void {
+  #reserveBody(body: MemoryReservation, bytes: number, isExempt: boolean): void {
     const { maxBytes } = this.#options;
     if (this.#totalBodyBytes + bytes > maxBytes) {
       throw this.#recordRejection(
@@ -125,7 +135,7 @@ export class InflightPushLimiter {
     // Decoded pushes may fill the memory for a moment. Bodies must still be able to queue behind them.
     const fitsQueue =
       this.#totalBodyBytes + bytes <= GUARANTEED_BODIES_FRACTION * this.#memory.limitBytes;
-    if (this.#pushCount > 1 && !fitsQueue && bytes > this.#memory.availableBytes)
+    if (this.#pushCount > 1 && !isExempt && !fitsQueue && bytes > this.#memory.availableBytes)
       throw this.#recordMemoryRejection();
     body.forceReserve(bytes);
     this.#totalBodyBytes += bytes;
@@ -144,7 +154,11 @@ export class InflightPushLimiter {
     return new LimitExceeded(limit, text, { status: 503, retryAfter: RETRY_AFTER_SECONDS });
   }
 
-  #updateGauges(): void {
+  #countPushes(tenant: string, added: number): void {
+    this.#pushCount += added;
+    const count = (this.#pushCountByTenant.get(tenant) ?? 0) + added;
+    if (count === 0) this.#pushCountByTenant.delete(tenant);
+    else this.#pushCountByTenant.set(tenant, count);
     const { meter } = this.#options;
     meter.gauge("lokits_inflight_pushes", this.#pushCount);
     meter.gauge("lokits_inflight_push_bytes", this.#totalBodyBytes);

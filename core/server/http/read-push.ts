@@ -15,10 +15,10 @@ export interface PushBodyDeps<Settings = HttpSettings> {
 /** Reads the body and passes it to `store`. The push is in flight until `store` finishes. */
 export async function withPushBody<T>(
   request: Request,
-  { limiter, clock, settings }: PushBodyDeps<unknown>,
+  { limiter, clock, settings, tenant }: PushBodyDeps<unknown> & { readonly tenant?: string },
   store: (body: PushBody) => Promise<T>,
 ): Promise<T> {
-  const permit = limiter.acquire(clock);
+  const permit = limiter.acquire(clock, tenant);
   try {
     const bytes = await readBodyWithTimeout(request, settings.maxPushBytes, {
       clock,

@@ -28,7 +28,7 @@ export function otlpRoutes(
   async function push({ request }: RouteCall): Promise<Response> {
     try {
       const tenant = resolveTenant(request.headers.get(TENANT_HEADER), pushDeps.settings);
-      const partial = await withPushBody(request, pushDeps, (body) =>
+      const partial = await withPushBody(request, { ...pushDeps, tenant }, (body) =>
         distributor.pushOtlp(tenant, body),
       );
       return partial === undefined

@@ -44,7 +44,7 @@ export function pushRoutes(
   async function push({ request }: RouteCall): Promise<Response> {
     const tenant = resolveTenant(request.headers.get(TENANT_HEADER), settings);
     const id = request.headers.get(IDEMPOTENCY_HEADER);
-    await withPushBody(request, pushDeps, (body) =>
+    await withPushBody(request, { ...pushDeps, tenant }, (body) =>
       deduplicator.once({ tenant, id, bytes: body.bytes }, () => distributor.push(tenant, body)),
     );
     return new Response(null, { status: 204 });
