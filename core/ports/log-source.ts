@@ -27,10 +27,8 @@ export interface Select {
   /** The query's statistics, which each source adds to. */
   readonly stats?: ScanStats;
   readonly signal?: AbortSignal;
-  /** Reserves memory until the scan ends, as for the list of spans. Throws if the query has no more. */
-  readonly reserve?: (bytes: number) => void;
-  /** Releases reserved memory before the scan ends. */
-  readonly release?: (bytes: number) => void;
+  /** A query's reservation for the result, closed when it is done with it. `reserve` may throw. */
+  readonly memory?: { reserve(bytes: number): void; release(bytes: number): void };
   /** For volumes: a chunk that is partly out of range counts in whole KiB, as in Loki. */
   readonly wholeKb?: boolean;
   /** Only chunks in uploaded index files; ingesters count the rest. */

@@ -68,7 +68,8 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     if (bounds.maxTime < query.from || bounds.minTime >= query.through) return undefined;
     // Only spilled chunks are charged to the query. The memory limit for lines already bounds the
     // number of in-memory chunks.
-    if (builder.isSpilled) query.reserve?.(SPILLED_HANDLE_BYTES * (1 + builder.blocks.length));
+    if (builder.isSpilled)
+      query.memory?.reserve(SPILLED_HANDLE_BYTES * (1 + builder.blocks.length));
     return new ChunkSpan(chunk, bounds, query, codecs);
   }
 

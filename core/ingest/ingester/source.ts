@@ -39,6 +39,8 @@ import {
 const STREAMS_PER_VALUE = 4;
 /** The number of streams that are listed between chances to yield to the event loop. */
 const STREAMS_PER_STEP = 256;
+/** The memory of a listed stream with its span, and with its direct run in the index scan. */
+const SCANNED_STREAM_BYTES = 200;
 
 export class IngesterSource implements LogSource {
   readonly #ingester: Ingester;
@@ -67,7 +69,9 @@ export class IngesterSource implements LogSource {
       await pacer.step();
       const batch = streams.slice(first, first + STREAMS_PER_STEP);
       await matches?.search(batch, pacer);
+      const countBefore = found.length;
       addSpans(found, batch, { select, codecs, matches, runListing });
+      select.memory?.reserve(SCANNED_STREAM_BYTES * (found.length - countBefore));
     }
     const hasLinesInRange = found.length > 0 || matches?.hasSearched;
     if (hasLinesInRange) this.#ingester.liveIndex?.noteQuery(instance);

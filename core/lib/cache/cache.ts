@@ -6,7 +6,12 @@
 
 import { LRUCache } from "lru-cache";
 import type { Meter } from "../../ports/meter.ts";
-import type { HolderName, MemoryBudget, MemoryReservation } from "../concurrency/memory-budget.ts";
+import {
+  type HolderName,
+  type MemoryBudget,
+  type MemoryReservation,
+  unlimitedMemory,
+} from "../concurrency/memory-budget.ts";
 import { unlessAborted } from "../concurrency/unless-aborted.ts";
 
 export interface RegionOptions {
@@ -75,6 +80,11 @@ export class MemoryCache {
     const cache = new MemoryCache();
     if (this.#processBudget !== undefined) cache.reserveFrom(this.#processBudget, name);
     return cache;
+  }
+
+  /** Creates a reservation in the same process, for a value that is being loaded. */
+  createReservation(name: HolderName): MemoryReservation {
+    return this.#processBudget?.holder(name).createReservation() ?? unlimitedMemory();
   }
 
   /** Creates an empty region with its own keys. Regions with the same name share their metrics. */

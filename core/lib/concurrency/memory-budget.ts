@@ -27,6 +27,8 @@ const HOLDERS = [
   "frontend",
   "segment_builds",
   "compactor",
+  "index_downloads",
+  "grpc",
   "index_listings",
   "label_cache",
   "threads",
@@ -34,7 +36,7 @@ const HOLDERS = [
 ] as const;
 
 /** The holders whose work ends by itself, usually within seconds. */
-const BACKGROUND_HOLDERS = ["segment_builds", "compactor"] as const;
+const BACKGROUND_HOLDERS = ["segment_builds", "compactor", "index_downloads", "grpc"] as const;
 /** The holders that hold nothing while the process is idle. */
 const TASK_HOLDERS = ["pushes", "queries", "frontend", ...BACKGROUND_HOLDERS] as const;
 

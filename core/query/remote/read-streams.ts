@@ -104,8 +104,8 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   return windows ?? (await createSlicedSpans(read, bytes, fetchLater));
 }
 
-function reserveLines(lines: LinesByStream, { reserve }: Select): LinesByStream {
-  for (const { block } of lines.values()) reserve?.(block.text.length);
+function reserveLines(lines: LinesByStream, { memory }: Select): LinesByStream {
+  for (const { block } of lines.values()) memory?.reserve(block.text.length);
   return lines;
 }
 
@@ -179,7 +179,7 @@ async function createSlicedSpans(
   });
   const spans = new Map(streams.map((stream) => [stream, [] as Span[]]));
   for (const [sliceIndex, slice] of slices.entries()) {
-    select.reserve?.(REMOTE_SPAN_BYTES * slice.streams.length);
+    select.memory?.reserve(REMOTE_SPAN_BYTES * slice.streams.length);
     const bytes = Math.ceil(slice.bytes / slice.streams.length);
     const spanFields = {
       minTime: slice.from,
@@ -200,7 +200,7 @@ async function createSlicedSpans(
         const key = printLabels(stream.labels);
         const block = fetched.get(key)?.block;
         fetched.delete(key);
-        if (isFirstOpen) select.release?.(block?.text.length ?? 0);
+        if (isFirstOpen) select.memory?.release(block?.text.length ?? 0);
         return block === undefined ? [] : [toBlockHandle(block)];
       };
       spans.get(stream)!.push({ kind: "remote", ...spanFields, open });

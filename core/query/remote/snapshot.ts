@@ -173,14 +173,14 @@ class Snapshot implements RemoteReader {
    * Opens the snapshot and returns its streams. Keepalives are not checked, because the quorum
    * hedges slow calls. `signal` cancels only this step.
    */
-  async open(opening: Request["opening"], signal: AbortSignal, { reserve }: Select) {
+  async open(opening: Request["opening"], signal: AbortSignal, { memory }: Select) {
     const cancel = () => this.#closing.abort(signal.reason);
     signal.addEventListener("abort", cancel);
     const streams: ListedStream[] = [];
     try {
       await this.#exchange({ opening }, (response) => {
         for (const { labels, spans } of response.streams) {
-          for (const { digests } of spans) reserve?.(REMOTE_SPAN_BYTES + digests.length);
+          for (const { digests } of spans) memory?.reserve(REMOTE_SPAN_BYTES + digests.length);
           streams.push({ labels, spans, snapshot: this, index: streams.length });
         }
       });

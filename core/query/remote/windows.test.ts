@@ -87,8 +87,10 @@ test("lines from Loki's ingesters count toward the query's memory until their st
   const [first, ...others] = await ingesters.source.streams(
     {
       ...SELECT_NEWEST,
-      reserve: (bytes) => (reservedBytes += bytes),
-      release: (bytes) => (reservedBytes -= bytes),
+      memory: {
+        reserve: (bytes) => (reservedBytes += bytes),
+        release: (bytes) => (reservedBytes -= bytes),
+      },
     },
     BACKWARD,
   );

@@ -1,11 +1,13 @@
 /** Queries that the index answers without reading a line: labels, series, statistics and volumes. */
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import { assignOwner } from "../../../lib/concurrency/scheduler.ts";
 import { distinctStreams } from "../../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import type { Select } from "../../../ports/log-source.ts";
 import type { QueryService, SeriesRequest } from "../../../ports/query-service.ts";
 import { resolveShards } from "../../../storage/store/index/shard.ts";
 import { applyRangeLimits } from "../limits/admission.ts";
@@ -18,6 +20,9 @@ export type MetadataQueries = Pick<
   QueryService,
   "labelNames" | "labelValues" | "series" | "indexStats" | "volume"
 >;
+
+/** A series takes this much in the lists that lead to the result. Its labels are shared. */
+const SERIES_SLOT_BYTES = 32;
 
 type MetadataRequest = Omit<SeriesRequest, "groups"> & { readonly matchers?: readonly Matcher[] };
 
@@ -54,37 +59,51 @@ export function createMetadataQueries(
       signal,
       stats,
     };
+    assignOwner(signal, tenants);
+    /** Runs a lookup that reserves its lists as it builds them. It may be restarted. */
+    const lookUp = <T>(work: (select: Select) => Promise<T>) =>
+      deps.memory?.runLookup((memory) => work({ ...select, memory }), signal) ?? work(select);
     const readVolumes = async ({ start, end, wholeKb = false }: VolumeRange) => {
       await pacer.step();
-      return await source.volume({ ...select, from: start, through: end + 1n, wholeKb });
+      return await lookUp((select) =>
+        source.volume({ ...select, from: start, through: end + 1n, wholeKb }),
+      );
     };
     /** Reports any warnings about unreadable objects, and returns the result unchanged. */
     const reportWarnings = <T>(result: T) => {
       for (const text of stats.warnings) request.warn?.(text);
       return result;
     };
-    return { source, limits, window, select, readVolumes, reportWarnings };
+    return { source, limits, window, stats, lookUp, readVolumes, reportWarnings };
   }
 
   return {
     async labelNames(tenants, request, signal) {
       const query = prepare(tenants, request, signal);
-      return query ? query.reportWarnings(await query.source.labelNames(query.select)) : [];
+      if (query === undefined) return [];
+      return query.reportWarnings(await query.lookUp((select) => query.source.labelNames(select)));
     },
 
     async labelValues(tenants, name, request, signal) {
       const query = prepare(tenants, request, signal);
-      return query ? query.reportWarnings(await query.source.labelValues(query.select, name)) : [];
+      if (query === undefined) return [];
+      const values = await query.lookUp((select) => query.source.labelValues(select, name));
+      return query.reportWarnings(values);
     },
 
     async series(tenants, request, signal) {
       const query = prepare(tenants, request, signal);
       if (query === undefined) return [];
-      const lists: StreamId[][] = [];
-      // Without selectors, one empty list of matchers selects every stream.
-      for (const matchers of request.groups.length > 0 ? request.groups : [[]]) {
-        lists.push(await query.source.series({ ...query.select, matchers }));
-      }
+      const lists = await query.lookUp(async (select) => {
+        const found: StreamId[][] = [];
+        // Without selectors, one empty list of matchers selects every stream.
+        for (const matchers of request.groups.length > 0 ? request.groups : [[]]) {
+          const streams = await query.source.series({ ...select, matchers });
+          select.memory?.reserve(SERIES_SLOT_BYTES * streams.length);
+          found.push(streams);
+        }
+        return found;
+      });
       // Fast path: the result of a single selector has no duplicates.
       const streams = lists.length === 1 ? lists[0]! : distinctStreams(lists);
       return query.reportWarnings(streams.map(({ labels }) => labels));
@@ -108,7 +127,7 @@ export function createMetadataQueries(
         return runWithStats(clock, async () => ({ kind: "vector", samples: [] }));
       const run = () =>
         computeVolume({ ...request, ...query.window }, query.limits, query.readVolumes);
-      return await runWithStats(clock, run, query.select.stats);
+      return await runWithStats(clock, run, query.stats);
     },
   };
 }

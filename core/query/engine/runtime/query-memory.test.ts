@@ -239,3 +239,19 @@ for (const [heavyMb, ownMb, withinMs] of [
     assert.deepEqual(budget.heldByTasks(), {});
   });
 }
+
+test("a short lookup needs neither a slot nor free memory, but a long one waits for memory", async () => {
+  const { clock, pool, memory } = setUp({ maxRunning: 1 });
+  void memory.run(() => clock.sleep(500), neverAborted);
+  const responses = pool.createReservation();
+  responses.reserve(64 * MB);
+  void clock.sleep(100).then(() => responses.close());
+  const endsMs = [1000, MB].map((bytes) =>
+    memory.runLookup(async (reservation) => {
+      reservation.reserve(bytes);
+      return clock.ticksMs();
+    }, neverAborted),
+  );
+  await clock.advance(500);
+  assert.deepEqual(await Promise.all(endsMs), [0, 100]);
+});

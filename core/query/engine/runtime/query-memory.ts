@@ -117,6 +117,16 @@ export class QueryMemory {
     return this.#admit(admission, signal, () => this.#runAdmitted(work, signal, admission));
   }
 
+  /** Like `run`, for an index lookup. It is brief, so it does not queue behind running queries. */
+  runLookup<T>(work: Work<T>, signal: AbortSignal): Promise<T> {
+    const start: Work<T> = (reservation) => {
+      // This takes the reservation's first step, so that short lists are served from a full pool too.
+      reservation.forceReserve(1);
+      return work(reservation);
+    };
+    return this.#runAdmitted(start, signal, this.#admission);
+  }
+
   async #admit<T>(admission: Semaphore, signal: AbortSignal, run: () => Promise<T>): Promise<T> {
     const hasFewQueued = admission.count(ownerOf(signal)).waiting < GUARANTEED_QUEUED_QUERIES;
     if (admission.waiting >= (hasFewQueued ? 2 : 1) * MAX_QUEUED_QUERIES)

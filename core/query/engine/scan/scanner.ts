@@ -121,18 +121,9 @@ export class SourceScanner implements Scanner {
     { stats, signal, memory }: ScanContext & { readonly signal: AbortSignal },
   ): Promise<StreamSpans[][]> {
     // The list lives until the scan ends, which aborts its signal.
-    let reservedBytes = 0;
-    signal.addEventListener("abort", () => memory.release(reservedBytes), { once: true });
-    const reserve = (bytes: number) => {
-      signal.throwIfAborted();
-      memory.reserve(bytes);
-      reservedBytes += bytes;
-    };
-    const release = (bytes: number) => {
-      if (!signal.aborted) memory.release(bytes);
-      reservedBytes -= bytes;
-    };
-    const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, reserve, release };
+    const listMemory = memory.child();
+    signal.addEventListener("abort", () => listMemory.close(), { once: true });
+    const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, memory: listMemory };
     const found = [];
     for (const source of this.#sources) found.push(await source.streams(tenantSelect, hints));
     return found;

@@ -16,7 +16,7 @@ import {
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { ByteWriter } from "../../../lib/bytes/writer.ts";
 import { xxhash64 } from "../../../lib/bytes/xxhash64.ts";
-import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import type { Expr, RangeAggregation } from "../../../logql/syntax/ast.ts";
@@ -59,7 +59,7 @@ interface Sample extends LabelledRow {
 export async function* serveLogQuery(
   request: MessageOf<typeof QUERY_REQUEST>,
   call: ServerCallContext,
-  deps: IngesterQueryDeps,
+  deps: IngesterQueryDeps & { readonly memory: MemoryReservation },
 ) {
   const expr = parseLogQuery(request.selector);
   const { start = 0n, end = 0n } = request;
@@ -96,7 +96,7 @@ export async function* serveLogQuery(
 export async function* serveSampleQuery(
   request: MessageOf<typeof SAMPLE_QUERY_REQUEST>,
   call: ServerCallContext,
-  deps: IngesterQueryDeps,
+  deps: IngesterQueryDeps & { readonly memory: MemoryReservation },
 ) {
   const aggregation = extractRangeAggregation(parseQuery(request.selector));
   const { start: from = 0n, end: through = 0n } = request;
@@ -182,7 +182,7 @@ function parseTailFilter(query: string, context: PipelineContext) {
 function createQueryContext(
   request: ScopedRequest,
   call: ServerCallContext,
-  deps: IngesterQueryDeps,
+  deps: IngesterQueryDeps & { readonly memory: MemoryReservation },
 ) {
   const { source: inMemory, store } = deps;
   // Only Loki's queriers rely on ingesters for recently stored lines.
@@ -195,7 +195,6 @@ function createQueryContext(
     ...deps,
     scanner,
     stats: newScanStats(),
-    memory: unlimitedMemory(),
     signal: call.signal,
   };
 }

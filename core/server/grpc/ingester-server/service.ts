@@ -4,6 +4,7 @@ import { handleBidiStream, handleServerStream, handleUnary } from "../../../clus
 import { getCallTenant, LOKITS_QUERIER_KEY, MERGING } from "../../../cluster/rpc/call-metadata.ts";
 import { INGESTER_TENANTS, QUERIER, SNAPSHOT, STREAM_DATA } from "../../../cluster/rpc/methods.ts";
 import type { Ingester } from "../../../ingest/ingester/ingester.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { StreamRateSource } from "../../../ports/stream-rates.ts";
 import { serveLogQuery, serveSampleQuery, serveTail } from "./loki-queries.ts";
@@ -24,16 +25,24 @@ export function serveIngester(
 ): RpcHandlers {
   const { tailers } = ingester;
   const subscribe = tailers.follow.bind(tailers);
+  async function* withMemory<T>(serve: (memory: MemoryReservation) => AsyncIterable<T>) {
+    const memory = ingester.budget.holder("queries").createReservation();
+    try {
+      yield* serve(memory);
+    } finally {
+      memory.close();
+    }
+  }
   return {
     ...servePusher(ingester, { memory: ingester.budget.holder("pushes") }),
     ...handleServerStream(QUERIER.query, (request, call) => {
       const querierSortsRows = call.metadata[LOKITS_QUERIER_KEY] === MERGING;
       return querierSortsRows
         ? serveRows(request, call, { ...deps, release: snapshots?.release })
-        : serveLogQuery(request, call, deps);
+        : withMemory((memory) => serveLogQuery(request, call, { ...deps, memory }));
     }),
     ...handleServerStream(QUERIER.samples, (request, call) =>
-      serveSampleQuery(request, call, deps),
+      withMemory((memory) => serveSampleQuery(request, call, { ...deps, memory })),
     ),
     ...(snapshots &&
       handleBidiStream(SNAPSHOT, (requests, call) =>

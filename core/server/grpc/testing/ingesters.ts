@@ -14,7 +14,7 @@ import { DEFAULT_INGESTER, type IngesterSettings } from "../../../ingest/ingeste
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
-import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
+import { MemoryBudget, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { DAY_MS, type Schema } from "../../../model/schema.ts";
@@ -189,7 +189,9 @@ export class TestIngesters {
       ...serveIngester(ingester, deps, asLoki ? undefined : snapshots),
       ...(options.flushedToBolt && handleUnary(QUERIER.stats, async () => ({}))),
       ...(asLoki &&
-        handleServerStream(QUERIER.query, (request, call) => serveLogQuery(request, call, deps))),
+        handleServerStream(QUERIER.query, (request, call) =>
+          serveLogQuery(request, call, { ...deps, memory: unlimitedMemory() }),
+        )),
     });
     return { name, ingester, stored };
   }

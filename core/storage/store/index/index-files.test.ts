@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
+import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../../lib/labels/labels.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
@@ -159,4 +160,15 @@ test("a file that is uploaded and replaced during a listing does not vanish from
     await compact("new");
   };
   assert.ok((await files.list("d", "new")).includes("i/d/upload.tsdb.gz"));
+});
+
+test("downloads are reserved, and take turns while the budget is full", async () => {
+  const budget = new MemoryBudget(1 << 20);
+  const cache = new MemoryCache();
+  cache.reserveFrom(budget);
+  const { open } = await setUp(1 << 30, cache);
+  budget.holder("chunks").createReservation().reserve(budget.capacityBytes);
+  await Promise.all(FILES.map(open));
+  assert.equal(budget.waitCount, FILES.length - 1);
+  assert.deepEqual(budget.heldByTasks(), {});
 });

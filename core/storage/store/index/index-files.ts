@@ -6,6 +6,7 @@
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import type { SchemaVersion } from "../../../model/schema.ts";
 import { type Codecs, ENCODINGS } from "../../../ports/codecs.ts";
 import type { Logger } from "../../../ports/logger.ts";
@@ -51,12 +52,14 @@ export interface IndexFilesOptions extends IndexCacheSettings, ListingsOptions {
 export class IndexFiles {
   readonly #options: IndexFilesOptions;
   readonly #listings: Listings;
+  readonly #memory: MemoryCache;
   readonly #readers: CacheRegion<OpenIndex>;
 
   constructor(options: IndexFilesOptions) {
     this.#options = options;
     this.#listings = new Listings(options);
     const { memory = new MemoryCache(), readersBytes: maxBytes = DEFAULT_READERS_BYTES } = options;
+    this.#memory = memory;
     this.#readers = memory.region("index", { maxBytes, keepsOversized: true });
   }
 
@@ -198,15 +201,29 @@ export class IndexFiles {
   }
 
   /** Fetches a file from the bucket and puts it into the disk cache. */
-  async download(key: string): Promise<IndexReader | undefined> {
+  download(key: string): Promise<IndexReader | undefined> {
+    return this.#memory
+      .createReservation("index_downloads")
+      .use((memory) => this.#download(key, memory));
+  }
+
+  async #download(key: string, memory: MemoryReservation): Promise<IndexReader | undefined> {
     const { objects, codecs, cache, clock, prefix, logger } = this.#options;
     const startMs = clock.ticksMs();
     const { table, tenant } = parseIndexKey(prefix, key) ?? {};
-    const found = await fetchStoredIndex({ key, tenant }, { objects, codecs });
+    // Queries share a download, so it must not fail. Without room, files are unpacked one at a time.
+    const beforeDecompress = async (bytes: number) => {
+      const { holder } = memory;
+      const isReady = () => bytes <= holder.availableBytes || holder.usedBytes === 0;
+      const onReady = () => memory.forceReserve(bytes);
+      await holder.waitQueue.wait({ isReady, onReady, lane: holder.name }, { clock, ms: Infinity });
+    };
+    const found = await fetchStoredIndex({ key, tenant }, { objects, codecs, beforeDecompress });
     if (found === undefined) {
       this.#listings.markDeleted(key, `${prefix}${table}/`);
       return undefined;
     }
+    memory.resize(found.stored.length + found.bytes.length);
     logger?.log(cache === undefined ? "debug" : "info", "downloaded file", {
       "table-name": table,
       file: key,

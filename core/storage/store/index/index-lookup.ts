@@ -35,9 +35,9 @@ const MAX_LISTING_ATTEMPTS = 4;
  * index is uploaded, so new files must be seen promptly.
  */
 const UPLOADED_ONLY_LISTING_MS = 5000;
-/** The memory that a query needs for each series of each file, and for each chunk with its span. */
-const LISTED_SERIES_BYTES = 200;
-const LISTED_CHUNK_BYTES = 200;
+/** The memory for each series of each file, and for each chunk. A scan adds a span to each chunk. */
+const SCANNED_ITEM_BYTES = 200;
+const LISTED_ITEM_BYTES = 64;
 const NO_SIZES_WARNING =
   "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 
@@ -51,10 +51,10 @@ export interface IndexesOptions {
 }
 
 /**
- * What a lookup needs. This affects only boltdb-shipper files, which record no sizes and index
+ * What a lookup needs. Files of boltdb-shipper record no sizes and index
  * labels by whole days.
  */
-type Purpose = "chunks" | "sizes" | "labels";
+type Purpose = "chunks" | "streams" | "sizes" | "labels";
 
 /**
  * Searches one file and appends any series that it finds to `found`. It returns true if it has
@@ -102,7 +102,7 @@ export class Indexes {
   }
 
   async streams(select: Select): Promise<StreamId[]> {
-    const streams = (await this.#find(select, "chunks")).map(({ stream }) => stream);
+    const streams = (await this.#find(select, "streams")).map(({ stream }) => stream);
     return distinctStreams([streams], numbersByFingerprint);
   }
 
@@ -121,8 +121,10 @@ export class Indexes {
     if (name === TENANT_LABEL) return [];
     const lists: string[][] = [];
     const found = await this.#find(select, "labels", (file, query, series) => {
-      if (file.isWithin(query)) lists.push(file.reader.labelValues(name, file.matchers(query)));
-      else file.find(query, series);
+      if (!file.isWithin(query)) return file.find(query, series);
+      const values = file.reader.labelValues(name, file.matchers(query));
+      select.memory?.reserve(LISTED_ITEM_BYTES * values.length);
+      lists.push(values);
     });
     const values = new Set(found.map(({ stream }) => labelValue(stream.labels, name)));
     return mergeSortedStrings([...lists, sortByBytes([...values])]).filter((value) => value !== "");
@@ -147,14 +149,15 @@ export class Indexes {
     // The keys of the files that had matching series.
     const used = new Set<string>();
     const listed = await this.#visitFiles(select, (file, key) => {
-      const isBolt = purpose !== "chunks" && isBoltKey(key);
+      const isBolt = (purpose === "sizes" || purpose === "labels") && isBoltKey(key);
       if (isBolt && purpose === "sizes") return addWarning(select.stats, NO_SIZES_WARNING);
       const query = isBolt ? { ...exactQuery, ...wholeDays(exactQuery) } : exactQuery;
       const countBefore = found.length;
       const hasFoundOthers = overlaps(file.reader, query) && visit(file, query, found) === true;
       if (hasFoundOthers || found.length > countBefore) used.add(key);
       reportSample(select, found[countBefore], query);
-      select.reserve?.(estimateListBytes(found, countBefore));
+      select.signal?.throwIfAborted();
+      select.memory?.reserve(estimateListBytes(found, countBefore, purpose));
     });
     for (const table of await findIncomplete({ listed, used })) {
       const reason = "files were removed and no replacement is listed yet";
@@ -276,11 +279,14 @@ function formatLagWarning({ ageMs, cause }: Lag): string {
   return `the index was last refreshed ${age} ago: ${cause.message}`;
 }
 
-function estimateListBytes(found: readonly IndexedSeries[], first: number): number {
-  let bytes = 0;
-  for (let index = first; index < found.length; index++)
-    bytes += LISTED_SERIES_BYTES + LISTED_CHUNK_BYTES * found[index]!.chunks.length;
-  return bytes;
+function estimateListBytes(
+  found: readonly IndexedSeries[],
+  first: number,
+  purpose: Purpose,
+): number {
+  let items = 0;
+  for (let index = first; index < found.length; index++) items += 1 + found[index]!.chunks.length;
+  return items * (purpose === "chunks" ? SCANNED_ITEM_BYTES : LISTED_ITEM_BYTES);
 }
 
 function wholeDays({ fromMs, throughMs }: Window): Window {
