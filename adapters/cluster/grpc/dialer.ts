@@ -14,6 +14,7 @@ import {
   type Interceptor,
   Metadata,
 } from "@grpc/grpc-js";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 import {
   type CallOptions,
@@ -21,7 +22,7 @@ import {
   type RpcDialer,
   type RpcPeer,
 } from "../../../core/ports/rpc.ts";
-import { readMessages, toBuffer, toBytes } from "./messages.ts";
+import { readMessages, reserveOutgoing, toBuffer, toBytes, writeMessage } from "./messages.ts";
 import { toRpcFailure } from "./status.ts";
 
 export interface DialerOptions {
@@ -29,6 +30,8 @@ export interface DialerOptions {
   readonly maxSendBytes: number;
   readonly compression?: "gzip" | "none";
   readonly tls?: ClientTls | undefined;
+  /** Is charged for requests until they are sent. Pushes are reserved by the distributor instead. */
+  readonly memory?: MemoryHolder | undefined;
   /** Metadata that is added to every call. */
   readonly headers?: () => Readonly<Record<string, string>>;
 }
@@ -87,6 +90,7 @@ function addHeaders(headers: () => Readonly<Record<string, string>>): Intercepto
 /** Opens gRPC connections to peers. All connections share the same limits and TLS settings. */
 export class GrpcDialer implements RpcDialer {
   readonly #options: ChannelOptions;
+  readonly #memory: MemoryHolder | undefined;
   readonly #tls: ClientTls | undefined;
 
   constructor({
@@ -95,7 +99,9 @@ export class GrpcDialer implements RpcDialer {
     compression = "none",
     tls,
     headers,
+    memory,
   }: DialerOptions) {
+    this.#memory = memory;
     this.#tls = tls;
     this.#options = {
       "grpc.max_receive_message_length": maxReceiveBytes,
@@ -125,7 +131,10 @@ export class GrpcDialer implements RpcDialer {
 
   connect(address: string): RpcPeer {
     if (this.#tls === undefined) {
-      return new GrpcPeer(new Client(address, credentials.createInsecure(), this.#options));
+      return new GrpcPeer(
+        new Client(address, credentials.createInsecure(), this.#options),
+        this.#memory,
+      );
     }
     // The name to verify defaults to the address without its port and IPv6 brackets.
     const name = this.#tls.serverName || address.replace(/:\d+$/, "").replaceAll(/[[\]]/g, "");
@@ -135,7 +144,10 @@ export class GrpcDialer implements RpcDialer {
       // instead. The certificate is still verified against the real address.
       "grpc.ssl_target_name_override": isIP(name) === 0 ? name : "address",
     };
-    return new GrpcPeer(new Client(address, createTlsCredentials(this.#tls, name), options));
+    return new GrpcPeer(
+      new Client(address, createTlsCredentials(this.#tls, name), options),
+      this.#memory,
+    );
   }
 }
 
@@ -151,10 +163,12 @@ function createTlsCredentials(tls: ClientTls, name: string): ChannelCredentials 
 
 class GrpcPeer implements RpcPeer {
   readonly #client: Client;
+  readonly #memory: MemoryHolder | undefined;
   readonly #calls = new Set<{ cancel(): void }>();
   #isClosed = false;
 
-  constructor(client: Client) {
+  constructor(client: Client, memory: MemoryHolder | undefined) {
+    this.#memory = memory;
     this.#client = client;
   }
 
@@ -170,12 +184,14 @@ class GrpcPeer implements RpcPeer {
         toMetadata(options),
         toCallOptions(options),
         (error, response) => {
+          reservation?.close();
           this.#calls.delete(call);
           signal?.removeEventListener("abort", cancel);
           if (error === null) resolve(response!);
           else reject(signal?.aborted ? signal.reason : this.#translateError(error));
         },
       );
+      const reservation = reserveOutgoing(request, this.#memory);
       const cancel = () => call.cancel();
       signal?.addEventListener("abort", cancel);
       this.#calls.add(call);
@@ -200,7 +216,7 @@ class GrpcPeer implements RpcPeer {
     signal?.addEventListener("abort", cancel);
     this.#calls.add(call);
     let failed: { readonly error: unknown } | undefined;
-    void send(call, requests).catch((error) => {
+    void send(call, requests, this.#memory).catch((error) => {
       failed = { error };
       call.cancel();
     });
@@ -234,6 +250,7 @@ class GrpcPeer implements RpcPeer {
 async function send(
   call: ClientDuplexStream<Uint8Array, Uint8Array>,
   requests: AsyncIterable<Uint8Array>,
+  memory: MemoryHolder | undefined,
 ): Promise<void> {
   const ended = new AbortController();
   for (const event of ["status", "error", "close"]) call.once(event, () => ended.abort(event));
@@ -244,8 +261,7 @@ async function send(
       // Undefined means that the call ended before the next request was ready.
       if (next === undefined) return;
       if (next.done) break;
-      const written = new Promise((resolve) => call.write(next.value, resolve));
-      await unlessAborted(ended.signal, written);
+      await writeMessage(call, next.value, memory, ended.signal);
     }
     call.end();
   } finally {

@@ -1,5 +1,7 @@
 /** Helpers with which the gRPC client and server exchange raw message bytes with grpc-js. */
-import type { Readable } from "node:stream";
+import type { Readable, Writable } from "node:stream";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
+import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 
 export function toBuffer(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -19,4 +21,26 @@ export function toBytes(buffer: Buffer): Uint8Array {
  */
 export async function* readMessages(stream: Readable): AsyncGenerator<Uint8Array> {
   for await (const message of stream.iterator({ destroyOnReturn: false })) yield message;
+}
+
+/**
+ * Reserves memory for an outgoing message and for the framed copy that grpc-js makes of it. Both
+ * stay in memory while the peer does not read. The caller closes the result once it is sent.
+ */
+export function reserveOutgoing(message: Uint8Array, memory: MemoryHolder | undefined) {
+  const reservation = memory?.createReservation();
+  reservation?.forceReserve(2 * message.length);
+  return reservation;
+}
+
+/** Resolves when the message has been written, or the signal aborts. */
+export async function writeMessage(
+  stream: Writable,
+  message: Uint8Array,
+  memory: MemoryHolder | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const reservation = reserveOutgoing(message, memory);
+  const written = new Promise((resolve) => stream.write(message, resolve));
+  await unlessAborted(signal, written).finally(() => reservation?.close());
 }

@@ -1,6 +1,7 @@
 /** Runs the shared RPC contract tests on gRPC over real sockets, with and without compression. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
 import { rpcContract } from "../../../core/ports/rpc.contract.ts";
 import type { RpcListener } from "../../../core/ports/rpc.ts";
 import { GrpcDialer } from "./dialer.ts";
@@ -12,13 +13,15 @@ const SIZE_LIMITS = { maxReceiveBytes: 100 << 20, maxSendBytes: 100 << 20 };
 for (const compression of ["none", "gzip"] as const) {
   rpcContract(`grpc, compression ${compression}`, async () => {
     const listeners: RpcListener[] = [];
-    const dialer = new GrpcDialer({ ...SIZE_LIMITS, compression });
+    const memory = new MemoryBudget().holder("grpc");
+    const dialer = new GrpcDialer({ ...SIZE_LIMITS, memory, compression });
     return {
       connect: (address) => dialer.connect(address),
       listen: async (handlers) => {
         const listener = await listenGrpc(handlers, {
           hostname: "127.0.0.1",
           port: 0,
+          memory,
           ...SIZE_LIMITS,
         });
         listeners.push(listener);
@@ -27,6 +30,7 @@ for (const compression of ["none", "gzip"] as const) {
       advanceTime: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
       close: async () => {
         for (const listener of listeners) await listener.stop(0);
+        await waitUntil(() => memory.usedBytes === 0);
       },
     };
   });
@@ -34,4 +38,41 @@ for (const compression of ["none", "gzip"] as const) {
 
 test("a slice of a message does not hold on to the message", () => {
   assert.equal(toBytes(Buffer.alloc(1 << 20)).slice(0, 10).buffer.byteLength, 10);
+});
+
+async function waitUntil(condition: () => boolean): Promise<void> {
+  for (let poll = 0; poll < 2000 && !condition(); poll++)
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  assert.ok(condition(), `${condition}`);
+}
+
+test("responses are reserved until the peer has read them or has left", async () => {
+  const memory = new MemoryBudget().holder("grpc");
+  const message = new Uint8Array(256 << 10);
+  async function* repeat(count: number) {
+    for (let sent = 0; sent < count; sent++) yield message;
+  }
+  const handlers = {
+    "/a.B/One": { unary: async () => message },
+    "/a.B/Many": { stream: () => repeat(1000) },
+  };
+  const listener = await listenGrpc(handlers, {
+    hostname: "127.0.0.1",
+    port: 0,
+    memory,
+    ...SIZE_LIMITS,
+  });
+  const peer = new GrpcDialer({ ...SIZE_LIMITS, memory }).connect(listener.address);
+  try {
+    await peer.unary("/a.B/One", message);
+    await waitUntil(() => memory.usedBytes === 0);
+    for await (const _ of peer.stream("/a.B/Many", repeat(0))) {
+      await waitUntil(() => memory.usedBytes >= 2 * message.length);
+      break;
+    }
+    await waitUntil(() => memory.usedBytes === 0);
+  } finally {
+    peer.close();
+    await listener.stop(0);
+  }
 });

@@ -11,6 +11,7 @@ import {
   type ServerInterceptor,
   status,
 } from "@grpc/grpc-js";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 import type {
   RpcHandler,
@@ -19,7 +20,7 @@ import type {
   ServerCallContext,
 } from "../../../core/ports/rpc.ts";
 import { KEEPALIVE_MS, KEEPALIVE_TIMEOUT_MS } from "./dialer.ts";
-import { readMessages, toBuffer, toBytes } from "./messages.ts";
+import { readMessages, reserveOutgoing, toBuffer, toBytes, writeMessage } from "./messages.ts";
 import { createSnappyInterceptor } from "./snappy.ts";
 import { type Status, toStatus } from "./status.ts";
 
@@ -32,6 +33,8 @@ export interface ListenOptions {
   readonly maxConcurrentStreams?: number;
   readonly tls?: ServerTls | undefined;
   readonly authenticate?: Authenticate;
+  /** Is charged for responses until they are sent. */
+  readonly memory?: MemoryHolder;
 }
 
 /**
@@ -73,7 +76,8 @@ export async function listenGrpc(
       "grpc.max_concurrent_streams": options.maxConcurrentStreams,
     }),
   });
-  for (const [path, handler] of Object.entries(handlers)) register(server, path, handler);
+  for (const [path, handler] of Object.entries(handlers))
+    register(server, path, handler, options.memory);
   const { hostname } = options;
   const host = hostname.includes(":") ? `[${hostname}]` : hostname;
   const port = await new Promise<number>((resolve, reject) => {
@@ -118,7 +122,12 @@ function createCredentials(tls: ServerTls | undefined): ServerCredentials {
   );
 }
 
-function register(server: Server, path: string, handler: RpcHandler): void {
+function register(
+  server: Server,
+  path: string,
+  handler: RpcHandler,
+  memory: MemoryHolder | undefined,
+): void {
   const requestCodec = { path, requestSerialize: toBuffer, requestDeserialize: toBytes };
   const responseCodec = { responseSerialize: toBuffer, responseDeserialize: toBytes };
   const isStream = "stream" in handler;
@@ -127,16 +136,23 @@ function register(server: Server, path: string, handler: RpcHandler): void {
   // `call` is arbitrary.
   server.addService(
     { call: { ...requestCodec, ...responseCodec, ...kind } },
-    { call: isStream ? wrapStream(handler.stream) : wrapUnary(handler.unary) },
+    { call: isStream ? wrapStream(handler.stream, memory) : wrapUnary(handler.unary, memory) },
   );
 }
 
 function wrapUnary(
   handle: Extract<RpcHandler, { unary: unknown }>["unary"],
+  memory: MemoryHolder | undefined,
 ): handleUnaryCall<Uint8Array, Uint8Array> {
   return (call, done) => {
     handle(call.request, createCallContext(call)).then(
-      (message) => done(null, message),
+      (message) => {
+        if (call.cancelled) return;
+        const reservation = reserveOutgoing(message, memory);
+        // grpc-js emits this event whenever a call ends, also after a success.
+        call.once("cancelled", () => reservation?.close());
+        done(null, message);
+      },
       (error) => done(toStatus(error)),
     );
   };
@@ -144,10 +160,11 @@ function wrapUnary(
 
 function wrapStream(
   handle: Extract<RpcHandler, { stream: unknown }>["stream"],
+  memory: MemoryHolder | undefined,
 ): handleBidiStreamingCall<Uint8Array, Uint8Array> {
   return (call) => {
     const context = createCallContext(call);
-    void writeResponses(call, handle(readMessages(call), context), context.signal).then(
+    void writeResponses(call, handle(readMessages(call), context), memory, context.signal).then(
       () => call.end(),
       // grpc-js ends the call with the status that it is given as an error.
       (error) => call.emit("error", toStatus(error) satisfies Status),
@@ -159,6 +176,7 @@ function wrapStream(
 async function writeResponses(
   call: ServerDuplexStream<Uint8Array, Uint8Array>,
   responses: AsyncIterable<Uint8Array>,
+  memory: MemoryHolder | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   const iterator = responses[Symbol.asyncIterator]();
@@ -166,7 +184,8 @@ async function writeResponses(
     for (;;) {
       const next = await unlessAborted(signal, iterator.next());
       if (next === undefined || next.done) return;
-      if (call.write(next.value)) continue;
+      void writeMessage(call, next.value, memory, signal);
+      if (!call.writableNeedDrain) continue;
       await unlessAborted(signal, new Promise((resolve) => call.once("drain", resolve)));
     }
   } finally {

@@ -8,6 +8,7 @@
 
 import { recordRingMetrics } from "../../../core/cluster/ring/metrics.ts";
 import type { Role } from "../../../core/config/targets.ts";
+import type { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
@@ -43,6 +44,7 @@ export interface Cluster extends ClusterAccess {
 }
 
 interface ClusterDeps {
+  readonly memory: MemoryBudget;
   readonly logger: Logger;
   readonly meter: Metrics;
   readonly roles: readonly Role[];
@@ -112,7 +114,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
       hasSharedRings || !roles.includes("distributor")
-        ? await serveGrpc(config, handlers, deps)
+        ? await serveGrpc(config, handlers, deps, deps.memory.holder("grpc"))
         : undefined,
     close: async () => {
       shutdown.abort();

@@ -10,6 +10,7 @@ import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
 import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
@@ -35,6 +36,7 @@ export async function serveGrpc(
   config: Config,
   handlers: RpcHandlers,
   telemetry: Telemetry,
+  memory: MemoryHolder,
 ): Promise<RpcListener> {
   const serverSetting = (key: string) => config.number(`server.${key}`);
   const { listenGrpc } = await import("../../../adapters/cluster/grpc/server.ts");
@@ -50,6 +52,7 @@ export async function serveGrpc(
       maxConcurrentStreams: serverSetting("grpc_server_max_concurrent_streams"),
       tls,
       authenticate,
+      memory,
     }),
   );
 }
@@ -102,7 +105,11 @@ export async function readGrpcServerTls(config: Config) {
  * Creates a dialer from the configuration block at the given path, such as
  * `ingester_client.grpc_client_config`.
  */
-export async function createGrpcDialer(config: Config, clientBlock: string): Promise<RpcDialer> {
+export async function createGrpcDialer(
+  config: Config,
+  clientBlock: string,
+  memory?: MemoryHolder,
+): Promise<RpcDialer> {
   const text = (key: string) => config.text(`${clientBlock}.${key}`);
   // Imported lazily, so that a standalone process does not load gRPC.
   const { GrpcDialer } = await import("../../../adapters/cluster/grpc/dialer.ts");
@@ -112,6 +119,7 @@ export async function createGrpcDialer(config: Config, clientBlock: string): Pro
     compression: text("grpc_compression") === "gzip" ? "gzip" : "none",
     tls: await readGrpcClientTls(config, clientBlock),
     headers: (await getClusterAuth(config)).headers,
+    memory,
   });
 }
 
@@ -144,8 +152,9 @@ export async function openPeerPool(
   clientBlock: string,
   signal: AbortSignal,
   checkIntervalMs = 0,
+  memory?: MemoryHolder,
 ): Promise<PeerPool> {
-  const dialer = await createGrpcDialer(config, clientBlock);
+  const dialer = await createGrpcDialer(config, clientBlock, memory);
   const pool = new PeerPool({ dialer, clock: runtime.clock, ...POOL_CHECKS, checkIntervalMs });
   void pool.run(signal);
   return pool;

@@ -93,7 +93,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   const cluster = defineModule({
     name: "ring",
     needs: [],
-    open: (signal) => openCluster(settings, { ...telemetry, roles, signal }),
+    open: (signal) => openCluster(settings, { ...telemetry, memory: shared.memory, roles, signal }),
     close: (instance) => instance.close(),
   });
   const deletes = defineModule({

@@ -74,12 +74,13 @@ function readCpuMs(): number {
 }
 
 export function querierWorkerModule(
-  { settings, cluster, deletes, telemetry }: ModuleContext,
+  { settings, cluster, deletes, telemetry, shared }: ModuleContext,
   server: InstanceModule<Server>,
 ): Module {
   return createWorkerModule(settings.loaded.config, {
     cluster: () => cluster.instance,
     server: () => server.instance,
+    memory: shared.memory.holder("grpc"),
     deletes: () => deletes.instance,
     logger: telemetry.logger,
   });

@@ -7,6 +7,7 @@
 
 import { hostname } from "node:os";
 import type { Config } from "../../../core/config/config.ts";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { LimitsProvider } from "../../../core/model/limits.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
@@ -160,6 +161,7 @@ export function createWorkerModule(
     readonly cluster: () => Cluster;
     readonly server: () => { readonly handleQueued: Fetch };
     readonly deletes: () => Deletes;
+    readonly memory: MemoryHolder;
     readonly logger: Logger;
   },
 ): Module {
@@ -171,7 +173,7 @@ export function createWorkerModule(
       const handler = adaptForLokiFrontends(deps.server().handleQueued);
       const { generation } = deps.deletes();
       const fetch = generation === undefined ? handler : withGeneration(handler, generation);
-      const workerDeps = { logger: deps.logger, signal, fetch };
+      const workerDeps = { logger: deps.logger, memory: deps.memory, signal, fetch };
       workerDone = (await startWorker(config, deps.cluster(), workerDeps))?.done;
     },
     stop: (waitMs) => waitAtMost({ clock: runtime.clock, ms: waitMs }, workerDone),
@@ -182,7 +184,12 @@ export function createWorkerModule(
 async function startWorker(
   config: Config,
   cluster: Cluster,
-  { logger, signal, fetch }: QueueDeps & { readonly fetch: Fetch },
+  {
+    logger,
+    signal,
+    fetch,
+    memory,
+  }: QueueDeps & { readonly memory: MemoryHolder; readonly fetch: Fetch },
 ): Promise<{ readonly done: Promise<void> } | undefined> {
   const queue = readQuerierQueueConfig(config);
   if (queue.kind === "http" || queue.addresses === "") return undefined;
@@ -206,8 +213,8 @@ async function startWorker(
       lookupMs: config.ms("frontend_worker.dns_lookup_duration"),
       concurrency: config.number("querier.max_concurrent"),
       id: config.text("frontend_worker.id") || hostname(),
-      queues: await openPeerPool(config, client, shutdown.signal),
-      frontends: await openPeerPool(config, client, shutdown.signal, FRONTEND_CHECK_MS),
+      queues: await openPeerPool(config, client, shutdown.signal, undefined, memory),
+      frontends: await openPeerPool(config, client, shutdown.signal, FRONTEND_CHECK_MS, memory),
       maxSendBytes: config.number(`${client}.max_send_msg_size`),
     },
     signal,
