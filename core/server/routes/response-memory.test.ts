@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { settle } from "../../sim/clock.ts";
 
 const query = '{app="x"}';
@@ -56,4 +57,37 @@ test("a context request is not charged for the lines of other streams that it sk
   await server.push({ app: "x", pod: "busy" }, otherLines);
   const { text } = await server.getText("context", { query, time: `${START}` });
   assert.match(text, /"first".*"second"/);
+});
+
+test("lists of streams and values are reserved while they are built", async () => {
+  const server = await new InMemoryServer({ limits: { maxGlobalStreamsPerUser: 0 } }).start();
+  const streams = Array.from({ length: 4500 }, (_, pod) => ({
+    stream: { app: "x", pod: `${pod}` },
+    values: [[`${START}`, "a"]],
+  }));
+  const headers = { "Content-Type": "application/json" };
+  await server.request("/loki/api/v1/push", {
+    method: "POST",
+    headers,
+    body: JSON.stringify({ streams }),
+  });
+  const queries = server.memory.holder("queries");
+  const measurePeak = async (run: () => Promise<unknown>) => {
+    let peakBytes = 0;
+    server.memory.onGrowth = () => (peakBytes = Math.max(peakBytes, queries.usedBytes));
+    await run();
+    return peakBytes;
+  };
+  const count = { query: `sum(count_over_time(${query}[1m]))`, time: `${START}` };
+  assert.ok((await measurePeak(() => server.get("query", count))) >= 200 * streams.length);
+  await server.flush();
+  const range = { start: START - 10n ** 9n, end: START + 10n ** 9n, groups: [], matchers: [] };
+  const { signal } = new AbortController();
+  const { querier } = server;
+  for (const list of [
+    () => querier.series([SINGLE_TENANT], range, signal),
+    () => querier.labelValues([SINGLE_TENANT], "pod", range, signal),
+  ])
+    assert.ok((await measurePeak(list)) >= 64 * streams.length);
+  assert.deepEqual(server.memory.heldByTasks(), {});
 });
