@@ -5,6 +5,7 @@
 import type { ArgsDef, CommandDef, ParsedArgs } from "citty";
 import { COMMANDS, describeCommands, SUBCOMMAND_NAMES } from "./cli/commands.ts";
 import { ExitError } from "./platform/exit-error.ts";
+import { applyFastPathVariable } from "./platform/fast-path-variable.ts";
 import { programState } from "./platform/program-state.ts";
 import { escapeConsoleErrors } from "./platform/terminal-escape.ts";
 import { threadStartBytes } from "./platform/thread-start-threshold.ts";
@@ -48,6 +49,7 @@ async function run(args: string[]): Promise<number> {
     // Validate LOKITS_THREAD_START_BYTES now. Command modules read it on import, where an invalid
     // value would print a stack trace.
     threadStartBytes();
+    applyFastPathVariable();
   } catch (error) {
     console.error(`lokits: ${(error as Error).message}`);
     return 2;

@@ -4,9 +4,12 @@
  */
 import { collectGarbage } from "../adapters/runtime/bun/gc.ts";
 import { serveTasks } from "../adapters/runtime/bun/thread-pool.ts";
+import { takeFastPathUses } from "../core/model/fast-paths.ts";
 import { runTask } from "../core/query/engine/exchange/run-task.ts";
-import type { QueryTask, TaskResult } from "../core/query/engine/exchange/tasks.ts";
+import type { QueryTask } from "../core/query/engine/exchange/tasks.ts";
+import { applyFastPathVariable } from "./platform/fast-path-variable.ts";
 import { runtime } from "./platform/runtime.ts";
+import type { ThreadResult } from "./platform/workers.ts";
 
 /**
  * Garbage collection is forced after scanning this much file text. CLI commands run without the
@@ -23,9 +26,11 @@ let shouldCollect = false;
 
 const taskDeps = { ...runtime, collect: () => void (shouldCollect = true) };
 
-serveTasks(async (task: QueryTask, signal): Promise<TaskResult> => {
+applyFastPathVariable();
+serveTasks(async (task: QueryTask, signal): Promise<ThreadResult> => {
   try {
-    return await runTask(task, taskDeps, signal);
+    const result = await runTask(task, taskDeps, signal);
+    return { ...result, fastPathUses: takeFastPathUses() };
   } finally {
     if (task.kind === "text") bytesSinceGc += task.lineBytes;
     if (shouldCollect || bytesSinceGc >= GC_INTERVAL_BYTES) {

@@ -4,6 +4,7 @@
  */
 
 import { ThreadPool } from "../../adapters/runtime/bun/thread-pool.ts";
+import { addFastPathUses, FAST_PATHS, type FastPathUses } from "../../core/model/fast-paths.ts";
 import type { TaskDeps } from "../../core/query/engine/exchange/run-task.ts";
 import { runTask } from "../../core/query/engine/exchange/run-task.ts";
 import { toSharedTask } from "../../core/query/engine/exchange/shared-task.ts";
@@ -11,8 +12,7 @@ import type { QueryTask, TaskResult, TaskWorkers } from "../../core/query/engine
 import { threadStartBytes } from "./thread-start-threshold.ts";
 import { canStartThreads, maxPoolThreads, threadProgram } from "./thread-support.ts";
 
-/** Scanning fewer bytes than this is faster than sending them to a thread. */
-const MAX_INLINE_BYTES = 1 << 20;
+export type ThreadResult = TaskResult & { readonly fastPathUses: FastPathUses };
 
 /**
  * Returns the buffers to transfer to the thread without copying. A task that scans file text owns
@@ -34,7 +34,7 @@ const NEVER_ABORTED = new AbortController().signal;
 export function queryWorkers(deps: TaskDeps): TaskWorkers {
   const runInline = (task: QueryTask, signal = NEVER_ABORTED) => runTask(task, deps, signal);
   const threads = canStartThreads()
-    ? new ThreadPool<QueryTask, TaskResult>({
+    ? new ThreadPool<QueryTask, ThreadResult>({
         program: threadProgram("thread"),
         maxThreads: maxPoolThreads(),
         getTransferList: transferList,
@@ -43,7 +43,12 @@ export function queryWorkers(deps: TaskDeps): TaskWorkers {
       })
     : undefined;
   if (threads === undefined || threads.maxThreads === 1) return { maxThreads: 1, run: runInline };
-  return startOnDemand(runInline, threads, threadStartBytes());
+  const run: TaskWorkers["run"] = async (task, signal) => {
+    const { fastPathUses, ...result } = await threads.run(task, signal);
+    addFastPathUses({ ...fastPathUses, workerThreads: 1 });
+    return result;
+  };
+  return startOnDemand(runInline, { maxThreads: threads.maxThreads, run }, threadStartBytes());
 }
 
 /**
@@ -64,7 +69,11 @@ export function startOnDemand(
   return {
     maxThreads: threads.maxThreads,
     run: (task, signal = NEVER_ABORTED) => {
-      if (task.lineBytes < MAX_INLINE_BYTES) return runInline(task, signal);
+      if (
+        task.lineBytes < FAST_PATHS.workerThreads.thresholds.minTaskBytes ||
+        !FAST_PATHS.workerThreads.isEnabled
+      )
+        return runInline(task, signal);
       bytesByQuery.set(signal, (bytesByQuery.get(signal) ?? 0) + task.lineBytes);
       const queries = [...new Set([signal, ...runningInline])];
       const bytes = queries.reduce((sum, query) => sum + bytesByQuery.get(query)!, 0);

@@ -18,6 +18,7 @@ const PREFIX = "LOKITS_";
 const NON_CONFIG_VARIABLES: ReadonlySet<string> = new Set([
   "LOKITS_DEBUG",
   "LOKITS_BINARY",
+  "LOKITS_FAST_PATHS",
   "LOKITS_LAUNCHER",
   "LOKITS_THREAD_START_BYTES",
 ]);

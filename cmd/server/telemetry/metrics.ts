@@ -14,6 +14,7 @@ import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { BUILD } from "../../platform/version.ts";
 import { getMemoryCache } from "../storage/caches.ts";
+import { takeFastPathUses } from "../../../core/model/fast-paths.ts";
 
 export function openMetrics(config: Config): Metrics {
   const metrics = new Metrics(FAMILIES);
@@ -40,6 +41,10 @@ export function openMetrics(config: Config): Metrics {
   metrics.gauge("loki_tcp_connections_limit", limit, protocol);
   metrics.onPrint(reportProcessMetrics);
   metrics.onPrint((meter) => getMemoryCache(config).report(meter));
+  metrics.onPrint((meter) => {
+    for (const [path, uses] of Object.entries(takeFastPathUses()))
+      meter.count("lokits_query_fast_paths_total", uses, { path });
+  });
   return metrics;
 }
 

@@ -11,6 +11,7 @@
 import { type RowKernel, scanSelectedRows, UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Block } from "../../model/block.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { matchesAt } from "./find-bytes.ts";
 import { compare, getThreshold } from "./label-filter.ts";
@@ -21,8 +22,6 @@ import type { LokiStage } from "./reorder.ts";
 import type { BlockPredicate } from "./selection.ts";
 import { TRAITS } from "./traits.ts";
 
-/** Limits the number of prefilters, because each costs a pass over the remaining rows. */
-const MAX_PREFILTERS = 3;
 /**
  * The eligible label names. A leading underscore is excluded, because such a name may come from a
  * stage or from a key that starts with a digit.
@@ -44,7 +43,7 @@ export function createFieldPrefilters(stages: readonly LokiStage[]): FieldPrefil
     if (!TRAITS[stage.kind].isNeutral) break;
     if (stage.kind === "label-filter") prefilters.push(...compilePrefilters(kernel, stage.filter));
   }
-  return prefilters.slice(0, MAX_PREFILTERS);
+  return prefilters.slice(0, FAST_PATHS.fieldPrefilter.thresholds.maxFields);
 }
 
 function chooseKernel(parser: LokiStage | undefined): RowKernel | undefined {

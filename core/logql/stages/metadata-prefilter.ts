@@ -4,6 +4,7 @@
  * skipped without building their labels.
  */
 import type { Block } from "../../model/block.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { LabelFilter, Stage } from "../syntax/ast-stages.ts";
 import type { BaseLabels } from "./base-labels.ts";
@@ -62,7 +63,8 @@ export class MetadataPrefilter implements BlockPredicate {
 
   /** Removes rows from the selection, unless the stream's labels (`base`) have one of the names. */
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
-    if (!this.#ids.some((id) => base.has(id))) selection.narrow(block, this, true);
+    if (!this.#ids.some((id) => base.has(id)) && FAST_PATHS.metadataPrefilter.take())
+      selection.narrow(block, this, true);
   }
 
   /**

@@ -20,6 +20,7 @@ import {
   unionNeedles,
 } from "../../lib/regex/required-needles.ts";
 import type { Block } from "../../model/block.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LineFilterStage } from "../syntax/ast-stages.ts";
 import { isSparse, type LinePredicate } from "./line-predicates.ts";
@@ -28,8 +29,6 @@ import { isSparse, type LinePredicate } from "./line-predicates.ts";
 const MAX_FILTER_CHARS = 1024;
 /** Inexact needles that are more frequent than two literal characters leave too many candidates. */
 const MIN_INEXACT_RARITY = 14;
-/** Up to this many plain literals are found faster by the runtime, with one pass for each. */
-const MAX_NATIVE_LITERALS = 3;
 
 export class NeedleSearch {
   /** The argument for a search kernel. */
@@ -48,7 +47,8 @@ export class NeedleSearch {
     this.rarity = estimateRarity(required);
     // A needle lists the allowed bytes for each position. A plain literal has exactly one at each.
     this.prefersNativeSearch =
-      needles.length <= MAX_NATIVE_LITERALS && needles.flat().every(({ length }) => length === 1);
+      needles.length <= FAST_PATHS.needleKernel.thresholds.maxNativeLiterals &&
+      needles.flat().every(({ length }) => length === 1);
     this.#exceptions = required.exceptions.map(utf8);
     this.#search = search;
   }
@@ -131,6 +131,6 @@ export class KernelPredicate implements LinePredicate {
     const needles = this.#needles;
     if (needles === null || needles.prefersNativeSearch || isSparse(block, rows)) return undefined;
     const text = block.text.subarray(block.starts[rows[0]!], block.ends[rows.at(-1)!]);
-    return needles.appliesTo(text) ? needles : undefined;
+    return needles.appliesTo(text) && FAST_PATHS.needleKernel.take() ? needles : undefined;
   }
 }

@@ -11,6 +11,7 @@
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Grouping, LogExpr } from "../syntax/ast.ts";
 import type { ExtensionStage, Stage } from "../syntax/ast-stages.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -107,7 +108,7 @@ class StreamPipeline {
     const selection = this.#runner.select(block, rows, this.#state.base);
     if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
     const isUniform = this.#runner.labelsOnly && block.metadata === undefined;
-    return isUniform
+    return isUniform && FAST_PATHS.uniformLines.take()
       ? this.#runOnce(block, selection, options)
       : this.#runEach(block, selection, options);
   }

@@ -8,6 +8,8 @@ import { utf8 } from "../../lib/bytes/text.ts";
 import { createStoredNameMatcher } from "../../lib/labels/metadata-name.ts";
 import { type Simplified, simplifyRegex } from "../../lib/regex/simplify.ts";
 import type { Block } from "../../model/block.ts";
+import type { FastPathName } from "../../model/fast-paths.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import type { BaseLabels } from "./base-labels.ts";
@@ -30,6 +32,7 @@ const MAX_PASS_RATIO = 0.7;
  */
 export class Prefilter {
   readonly #matchesName: (symbol: string) => boolean;
+  readonly #path: FastPathName;
   readonly #id: number;
   readonly #predicate: BlockPredicate;
   #symbols: readonly string[] | undefined;
@@ -37,8 +40,9 @@ export class Prefilter {
   #rowsTested = 0;
   #rowsPassed = 0;
 
-  constructor(name: string, id: number, predicate: BlockPredicate) {
+  constructor(path: FastPathName, name: string, id: number, predicate: BlockPredicate) {
     this.#matchesName = createStoredNameMatcher(new Set([name, bareName(name)]));
+    this.#path = path;
     this.#id = id;
     this.#predicate = predicate;
   }
@@ -49,6 +53,7 @@ export class Prefilter {
    */
   narrow(block: Block, selection: Selection, base: BaseLabels): void {
     if (this.#isDisabled || base.has(this.#id) || this.#mayComeFromMetadata(block)) return;
+    if (!FAST_PATHS[this.#path].take()) return;
     this.#rowsTested += selection.count;
     const keepMatches = true;
     selection.narrow(block, this.#predicate, keepMatches);
@@ -90,11 +95,14 @@ export function createPrefilters(
     if (stage.kind !== "label-filter") continue;
     for (const { name, literals } of findRequiredLiterals(stage.filter)) {
       const predicate = createLinePredicate(literals, search, mayBeEscaped);
-      if (predicate !== undefined) prefilters.push(new Prefilter(name, names.id(name), predicate));
+      if (predicate !== undefined)
+        prefilters.push(new Prefilter("valuePrefilter", name, names.id(name), predicate));
     }
   }
   for (const predicate of createFieldPrefilters(stages))
-    prefilters.push(new Prefilter(predicate.name, names.id(predicate.name), predicate));
+    prefilters.push(
+      new Prefilter("fieldPrefilter", predicate.name, names.id(predicate.name), predicate),
+    );
   return prefilters;
 }
 

@@ -5,6 +5,7 @@
 import { getGroupNames, parseRegex } from "../../lib/regex/parse.ts";
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import { SequenceMatcher } from "../../lib/regex/sequence-matcher.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { RAW_VERBATIM } from "./added-labels.ts";
 import { decodeText, ValueCache } from "./decode-text.ts";
 import { extendLineKey } from "./line-grouper.ts";
@@ -27,7 +28,8 @@ export class RegexpStage implements RowStage {
   constructor(pattern: string, hints: ParserHints, names: NameTable) {
     const node = parseRegex(pattern);
     this.#pattern = pattern;
-    this.#sequence = SequenceMatcher.tryCreate(node);
+    const sequence = SequenceMatcher.tryCreate(node);
+    this.#sequence = sequence && FAST_PATHS.regexpSequence.take() ? sequence : undefined;
     if (this.#sequence === undefined) this.#regex = compileRegex(pattern);
     this.#captures = getGroupNames(node).flatMap((name, group) =>
       name !== "" && wantsName(hints, name) ? { group, id: names.id(name) } : [],

@@ -6,6 +6,7 @@
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Grouping, RangeAggregation, RangeOp, VectorAggregation } from "../syntax/ast.ts";
 import { countsBytes } from "../syntax/ast.ts";
 import { DETAILS, ERROR, PRESERVE } from "./error-labels.ts";
@@ -117,7 +118,7 @@ export class Extractor {
     this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.isInWindow ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
-    if (options.metadataNames !== undefined) {
+    if (options.metadataNames !== undefined && FAST_PATHS.sharedStreamState.take()) {
       // A wanted name matters even if the result lacks it, since it decides when a parser stops.
       const used = [
         ...options.metadataNames,
@@ -218,7 +219,8 @@ export class StreamExtractor {
       this.#runner.labelsOnly && !this.#metadataRelevance.isRelevant(block.metadata);
     // A source that is not a string is an `unwrap`, which has no fast path.
     if (typeof value !== "string") return this.#runPerRow(block, selection, value);
-    if (isUniform) return this.#runPerBlock(block, selection, value);
+    if (isUniform && FAST_PATHS.uniformSamples.take())
+      return this.#runPerBlock(block, selection, value);
     return this.#runPerGroup(block, selection, value) ?? this.#runPerRow(block, selection, value);
   }
 

@@ -6,6 +6,7 @@
  */
 import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { BaseLabels } from "./base-labels.ts";
@@ -131,6 +132,8 @@ export class StageRunner {
    */
   groupRows(block: Block, selection: Selection, reader: MetadataReader): RowGroups | undefined {
     if (!this.labelsOnly && this.#lineGrouper === undefined) return undefined;
+    if (!(this.labelsOnly ? FAST_PATHS.metadataGroups : FAST_PATHS.captureGroups).take())
+      return undefined;
     const rows = selection.view();
     const byMetadata = block.metadata && reader.group(block.metadata, rows, this.row.labels);
     if (this.#lineGrouper === undefined) return byMetadata;

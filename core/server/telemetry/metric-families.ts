@@ -360,6 +360,11 @@ const STORAGE: readonly FamilyDefinition[] = [
   ["lokits_live_segments", "gauge", "In-memory index segments of recent lines."],
   ["lokits_live_segment_lines", "gauge", "Lines that in-memory index segments cover."],
   ["lokits_live_segment_merges_total", "counter", "Merges of in-memory index segments."],
+  [
+    "lokits_query_fast_paths_total",
+    "counter",
+    "Uses of a fast path of the query engine. The paths may differ between releases.",
+  ],
   ["lokits_segment_lookups_total", "counter", "Chunks that queries looked up in index segments."],
   ["lokits_segment_pending_chunks", "gauge", "Stored chunks that wait for their index segment."],
   ["lokits_segment_written_bytes_total", "counter", "Bytes of index segments written."],

@@ -48,8 +48,9 @@ interface JsonLine {
  */
 const MAX_VALUES = 10_000;
 
-export function httpGet(url: string): ApiGet {
-  return (path, params) => fetch(`${url}/loki/api/v1/${path}?${new URLSearchParams(params)}`);
+export function httpGet(url: string, headers: StringMap = {}): ApiGet {
+  return (path, params) =>
+    fetch(`${url}/loki/api/v1/${path}?${new URLSearchParams(params)}`, { headers });
 }
 
 export async function queryCounts(get: ApiGet, request: CountParams): Promise<CountResult> {

@@ -76,8 +76,9 @@ export function queryReference(url: string, request: TestRequest): Promise<Query
 export async function queryServer(
   url: string,
   { categorize, ...request }: TestRequest,
+  headers: StringMap = {},
 ): Promise<QueryOutcome> {
-  if (request.route) return await queryCounts(httpGet(url), request);
+  if (request.route) return await queryCounts(httpGet(url, headers), request);
   const params = new URLSearchParams(
     Object.entries(request).map(([name, value]): [string, string] => [name, `${value}`]),
   );
@@ -85,6 +86,7 @@ export async function queryServer(
     `${url}/loki/api/v1/${request.time ? "query" : "query_range"}?${params}`,
     {
       headers: {
+        ...headers,
         "Accept-Encoding": "identity",
         ...(categorize && { "X-Loki-Response-Encoding-Flags": "categorize-labels" }),
       },

@@ -5,11 +5,12 @@
  */
 
 import { generateData } from "./data.ts";
+import { getRequiredPaths } from "./fast-paths.ts";
 import { type GeneratedQuery, generateQuery, probeRequests } from "./queries.ts";
 import { printQuery, simplifications } from "./query-tree.ts";
 import { findDifference, type QueryOutcome, queryReference, type TestRequest } from "./results.ts";
 import { type OptimizationCounts, type QueryTarget, SETUPS, startReference } from "./setups.ts";
-import { Testbed } from "./testbed.ts";
+import { readMetric, Testbed } from "./testbed.ts";
 
 export interface RunOptions {
   readonly seed: number;
@@ -128,16 +129,23 @@ async function compareAll(
       `query ${index} differs in ${names}\n${shrunk.request.query}\n${shrunk.difference}\n${formatReproCommand(options, setup.name, shrunk.request)}`,
     );
   };
-  const probes = await Promise.all(
-    (options.lines === undefined ? probeRequests(data) : []).map(async (request) => ({
-      request,
-      expected: await queryReference(reference, request),
-    })),
-  );
-  for (const problem of await Promise.all(
-    setups.map((setup) => verifyPathsAreUsed(setup, probes, options)),
-  ))
-    if (problem !== undefined) fail(problem);
+  if (options.lines === undefined) {
+    const createProbes = (requests: readonly TestRequest[]) =>
+      Promise.all(
+        requests.map(async (request) => ({
+          request,
+          expected: await queryReference(reference, request),
+        })),
+      );
+    const common = await createProbes(probeRequests(data));
+    for (const { request, expected } of common)
+      if (expected.rows.length === 0) fail(`the reference has no result for ${request.query}`);
+    const verifying = setups.map(async (setup) => {
+      const own = await createProbes(getRequiredPaths(setup.name).requests);
+      return await verifyPathsAreUsed(setup, [...common, ...own], options);
+    });
+    for (const problem of await Promise.all(verifying)) if (problem !== undefined) fail(problem);
+  }
   let next = 0;
   const runWorker = async () => {
     while (next < count && report.failures.length < maxFailures) {
@@ -146,11 +154,21 @@ async function compareAll(
     }
   };
   await Promise.all(Array.from({ length: CONCURRENT_QUERIES }, runWorker));
-  for (const { name, target, optimizations, compared, ms } of setups) {
-    const pathUsage = (await target.pathUsage?.(optimizations)) ?? {};
-    report.setups.push({ name, compared, ms, pathUsage });
+  for (const setup of setups) {
+    const { name, compared, ms } = setup;
+    report.setups.push({ name, compared, ms, pathUsage: await readPathUsage(setup) });
   }
   return report;
+}
+
+async function readPathUsage({ name, target, optimizations }: RunningSetup) {
+  const usage = { ...(await target.pathUsage?.(optimizations)) };
+  for (const path of getRequiredPaths(name).paths)
+    usage[path] = await readMetric(
+      target.url!,
+      `lokits_query_fast_paths_total\\{path="${path}"\\}`,
+    );
+  return usage;
 }
 
 /**
@@ -162,15 +180,13 @@ async function verifyPathsAreUsed(
   probes: readonly { request: TestRequest; expected: QueryOutcome }[],
   options: RunOptions,
 ): Promise<string | undefined> {
-  if (probes.length === 0) return undefined;
   for (let attempt = 1; ; attempt++) {
     for (const { request, expected } of probes) {
-      if (expected.rows.length === 0) return `the reference has no result for ${request.query}`;
       const difference = await compareWithReference(setup, request, expected);
       if (difference !== undefined)
         return `a probe differs in ${setup.name}\n${difference}\n${formatReproCommand(options, setup.name, request)}`;
     }
-    const pathUsage = (await setup.target.pathUsage?.(setup.optimizations)) ?? {};
+    const pathUsage = await readPathUsage(setup);
     if (!Object.values(pathUsage).includes(0)) return undefined;
     if (attempt === PROBE_ATTEMPTS)
       return `${setup.name} does not take the paths that it tests: ${JSON.stringify(pathUsage)}`;

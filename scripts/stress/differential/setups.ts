@@ -8,7 +8,6 @@
  */
 
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
@@ -23,8 +22,10 @@ import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-reque
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
 import { applyDeletions, SECOND, SPAN_SECONDS, START, type Stream, timeSlice } from "./data.ts";
+import { drawFastPaths, NO_FAST_PATHS } from "./fast-paths.ts";
 import { type ComparedOutcome, queryLibrary, queryServer, type TestRequest } from "./results.ts";
 import { SlidingWindowTarget } from "./sliding.ts";
+import { startTenants } from "./tenants.ts";
 import { flush, NO_INDEX, push, readMetric, type Server, type Testbed } from "./testbed.ts";
 
 /** Counts of the queries whose statistics showed that an optimisation was used. */
@@ -39,6 +40,8 @@ export interface OptimizationCounts {
 
 /** A running setup that can be queried. */
 export interface QueryTarget {
+  /** The server that counts the fast paths of the queries. */
+  readonly url?: string;
   /**
    * Returns one result per execution, each of which must match the reference. The list is empty if
    * the setup does not support the request.
@@ -58,7 +61,7 @@ const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ prun
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
   /** Stored lines, all indexed. */
   async indexed(testbed) {
-    return { query: queryOnce(await testbed.createOnce(indexedServer)), pathUsage: indexUsage };
+    return { ...queryOnce(await testbed.createOnce(indexedServer)), pathUsage: indexUsage };
   },
 
   /** Stored lines without an index, scanned by worker threads. */
@@ -66,8 +69,9 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     const server = await testbed.serve(
       copyBucket(testbed, await testbed.createOnce(plainBucket)),
       NO_INDEX,
+      { fastPaths: "workerThreads.minTaskBytes=0,filterTasks.localFraction=0" },
     );
-    return { query: queryOnce(server), pathUsage: async () => countWorkerThreads(server) };
+    return queryOnce(server);
   },
 
   /**
@@ -101,7 +105,38 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await flush(server.url);
     await push(server.url, timeSlice(testbed.data.streams, 0.68, 1));
     await testbed.requestDeletions(server.url);
-    return { query: queryOnce(server), pathUsage: indexUsage };
+    return { ...queryOnce(server), pathUsage: indexUsage };
+  },
+
+  /** Lines stored with and without an index and in memory, with the seed's choice of fast paths. */
+  async thresholds(testbed) {
+    const { streams } = testbed.data;
+    const bucket = testbed.createFolder();
+    await storeUnindexed(testbed, bucket, timeSlice(streams, 0, 0.3));
+    const fastPaths = drawFastPaths(new Random(testbed.seed));
+    const { url } = await testbed.serve(bucket, KEEPS_CHUNKS, { fastPaths });
+    await push(url, timeSlice(streams, 0.3, 0.65));
+    await flush(url);
+    await push(url, timeSlice(streams, 0.63, 1));
+    await waitForCut(url);
+    return queryOnce({ url });
+  },
+
+  /** Two tenants, read alone and together, under label policies. */
+  tenants: startTenants,
+
+  /** Lines that a WAL replay has spilled to the local disk, because the store takes no chunks. */
+  async spilled(testbed) {
+    const bucket = testbed.createFolder();
+    // A file in place of the tenant's folder makes every upload of a chunk fail.
+    writeFileSync(join(bucket, SINGLE_TENANT), "");
+    const url = await replay(testbed, bucket, { replay_memory_ceiling: "1MB" });
+    return {
+      ...queryOnce({ url }),
+      pathUsage: async () => ({
+        "bytes spilled": await readMetric(url, "lokits_ingester_spilled_bytes"),
+      }),
+    };
   },
 
   /** Lines in memory, in segments that were cut before and after late and repeated lines came. */
@@ -113,7 +148,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await waitForCut(url);
     await push(url, timeSlice(streams, 0.68, 0.82));
     await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
+    return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Lines in memory, in segments that were merged from several cuts. */
@@ -127,7 +162,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     }
     await testbed.requestDeletions(url);
     return {
-      query: queryOnce({ url }),
+      ...queryOnce({ url }),
       pathUsage: async (optimizations) => ({
         ...(await memoryIndexUsage(url)(optimizations)),
         merges: await readMetric(url, "lokits_live_segment_merges_total"),
@@ -147,20 +182,13 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await flush(url);
     await push(url, timeSlice(testbed.data.streams, 0.34, 1));
     await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
+    return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Lines in memory, in segments that were rebuilt after a WAL replay. */
   async "memory-replayed"(testbed) {
-    const bucket = testbed.createFolder();
-    const wal = { enabled: true, dir: testbed.createFolder(), flush_on_shutdown: false };
-    const settings = { ingester: { ...KEEPS_CHUNKS.ingester, wal } };
-    const writer = await testbed.serve(bucket, settings);
-    await push(writer.url, testbed.data.streams);
-    await writer.stop();
-    const { url } = await testbed.serve(bucket, settings);
-    await testbed.requestDeletions(url);
-    return { query: queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
+    const url = await replay(testbed, testbed.createFolder());
+    return { ...queryOnce({ url }), pathUsage: memoryIndexUsage(url) };
   },
 
   /** Three replicas that aggregate from their in-memory segments. Nothing is stored. */
@@ -170,7 +198,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await eventually(() => push(cluster.url("write-0"), testbed.data.streams));
     const url = cluster.url("querier");
     return {
-      query: queryOnce({ url }),
+      ...queryOnce({ url }),
       // The probes are so small that the querier fetches their lines instead of pushing down.
       async pathUsage() {
         const { rows, stats } = await countLines(url, "bulk");
@@ -202,7 +230,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     // Check only pruning. With duplicated small chunks, the metric probe reads too many bytes to
     // prove that it used the index.
     return {
-      query: queryOnce(await testbed.serve(bucket)),
+      ...queryOnce(await testbed.serve(bucket)),
       pathUsage: async ({ pruned }) => ({ pruned }),
     };
   },
@@ -215,7 +243,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     });
     await buildIndex(testbed, bucket);
     await storeUnindexed(testbed, bucket, timeSlice(testbed.data.streams, 0.6, 1));
-    return { query: queryOnce(await testbed.serve(bucket)), pathUsage: indexUsage };
+    return { ...queryOnce(await testbed.serve(bucket)), pathUsage: indexUsage };
   },
 
   /** The segments of three flushes, merged by the compactor. */
@@ -227,7 +255,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await testbed.requestDeletions(server.url);
     const segmentsRemoved = Math.max(0, countSegments(bucket) - countSegments(merged));
     return {
-      query: queryOnce(server),
+      ...queryOnce(server),
       pathUsage: async (optimizations) => ({
         ...(await indexUsage(optimizations)),
         "merged segments": segmentsRemoved,
@@ -248,7 +276,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     // survived.
     rmSync(join(bucketCopy, DELETES_PREFIX), { recursive: true });
     return {
-      query: queryOnce(await testbed.serve(bucketCopy)),
+      ...queryOnce(await testbed.serve(bucketCopy)),
       pathUsage: async (optimizations) => ({
         ...(await indexUsage(optimizations)),
         processed: Number(isDone),
@@ -278,7 +306,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
       );
     }
     return {
-      query: queryOnce(await testbed.serve(bucket)),
+      ...queryOnce(await testbed.serve(bucket)),
       pathUsage: async () => ({ "damaged files": files.length }),
     };
   },
@@ -294,7 +322,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     await flush(writer);
     await push(writer, timeSlice(testbed.data.streams, 0.3, 1));
     return {
-      query: queryOnce({ url }),
+      ...queryOnce({ url }),
       pathUsage: async () => ({
         "chunks in memory": await readMetric(cluster.url("write-1"), "loki_ingester_memory_chunks"),
       }),
@@ -386,9 +414,9 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
 };
 
 /**
- * Starts the reference server, which does a plain scan: it has no index or replicas, and is pinned
- * to one core to avoid worker threads. Deleted lines are never pushed to it, so it does not depend
- * on the deletion code. `checkout` selects another version of lokits.
+ * Starts the reference server, which does a plain scan: it has no index, replicas or fast paths, and
+ * is pinned to one core. Deleted lines are never pushed to it, so it does not depend on the deletion
+ * code. `checkout` selects another version of lokits.
  */
 export async function startReference(testbed: Testbed, checkout?: string): Promise<Server> {
   const command =
@@ -401,17 +429,17 @@ export async function startReference(testbed: Testbed, checkout?: string): Promi
     ...NO_INDEX,
     ingester: { chunk_encoding: "none", chunk_target_size: 64 << 20 },
   };
-  const server = await testbed.serve(
-    testbed.createFolder(),
-    settings,
-    core === undefined ? command : ["taskset", "-c", core, ...command],
-  );
+  const server = await testbed.serve(testbed.createFolder(), settings, {
+    commandLine: core === undefined ? command : ["taskset", "-c", core, ...command],
+    // Another version has other paths.
+    fastPaths: checkout === undefined ? NO_FAST_PATHS : undefined,
+  });
   await push(server.url, applyDeletions(testbed.data));
   return server;
 }
 
-function queryOnce({ url }: { readonly url: string }): QueryTarget["query"] {
-  return async (request) => [await queryServer(url, request)];
+function queryOnce({ url }: { readonly url: string }): QueryTarget {
+  return { url, query: async (request) => [await queryServer(url, request)] };
 }
 
 /**
@@ -429,6 +457,27 @@ async function storeUnindexed(
   await push(writer.url, streams);
   if (isNew) await testbed.requestDeletions(writer.url);
   await writer.stop();
+}
+
+/** Starts a server that replays the dataset from a WAL, and returns its URL. */
+async function replay(
+  testbed: Testbed,
+  bucket: string,
+  walSettings: Settings = {},
+): Promise<string> {
+  const wal = {
+    enabled: true,
+    dir: testbed.createFolder(),
+    flush_on_shutdown: false,
+    ...walSettings,
+  };
+  const settings = { ingester: { ...KEEPS_CHUNKS.ingester, wal } };
+  const writer = await testbed.serve(bucket, settings);
+  await push(writer.url, testbed.data.streams);
+  await writer.stop();
+  const { url } = await testbed.serve(bucket, settings);
+  await testbed.requestDeletions(url);
+  return url;
 }
 
 let countQueriesSent = 0;
@@ -530,22 +579,4 @@ async function addDueDeletions({ data }: Testbed, bucket: string): Promise<Bucke
 
 async function indexedServer(testbed: Testbed): Promise<Server> {
   return await testbed.serve(copyBucket(testbed, await testbed.createOnce(indexedBucket)));
-}
-
-/**
- * Counts the server's worker threads, which exist only if they were given a task. Returns no count
- * without /proc or on a single core.
- */
-function countWorkerThreads({ pid }: Server): Record<string, number> {
-  const tasks = `/proc/${pid}/task`;
-  if (!existsSync(tasks) || availableParallelism() === 1) return {};
-  const isWorker = (task: string) => {
-    try {
-      return readFileSync(join(tasks, task, "comm"), "utf8").startsWith("Worker");
-    } catch {
-      // The thread has ended since the listing.
-      return false;
-    }
-  };
-  return { "worker threads": readdirSync(tasks).filter(isWorker).length };
 }

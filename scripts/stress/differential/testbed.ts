@@ -16,7 +16,14 @@ import { eventually } from "../../../cmd/testing/external-programs.ts";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
 import { program } from "../../../cmd/testing/process.ts";
 import { ProtoWriter } from "../../../core/lib/bytes/proto.ts";
-import { type Dataset, type Entry, INVALID_BYTES, SECOND, type Stream } from "./data.ts";
+import {
+  type Dataset,
+  type Entry,
+  INVALID_BYTES,
+  SECOND,
+  type Stream,
+  type StringMap,
+} from "./data.ts";
 
 export interface Server {
   readonly url: string;
@@ -24,6 +31,12 @@ export interface Server {
   readonly configFile: string;
   /** Shuts the server down gracefully, which flushes its chunks. */
   stop(): Promise<void>;
+}
+
+interface ServeOptions {
+  readonly commandLine?: readonly string[];
+  /** The value of LOKITS_FAST_PATHS. */
+  readonly fastPaths?: string | undefined;
 }
 
 /** Small blocks and chunks, no flush unless asked for, and no limit that a generated query could reach. */
@@ -96,8 +109,9 @@ export class Testbed {
   async serve(
     bucket: string,
     settings: Settings = {},
-    [command, ...args] = program(),
+    { commandLine = program(), fastPaths }: ServeOptions = {},
   ): Promise<Server> {
+    const [command, ...args] = commandLine;
     const cwd = this.createFolder();
     const period = {
       from: "2020-01-01",
@@ -130,7 +144,11 @@ export class Testbed {
       cwd,
       stdio: ["ignore", "ignore", "pipe"],
       // The datasets are too small to start worker threads by themselves.
-      env: { ...process.env, LOKITS_THREAD_START_BYTES: "0" },
+      env: {
+        ...process.env,
+        LOKITS_THREAD_START_BYTES: "0",
+        ...(fastPaths && { LOKITS_FAST_PATHS: fastPaths }),
+      },
     });
     this.#children.push(child);
     let log = "";
@@ -177,7 +195,7 @@ export class Testbed {
    * Submits the dataset's delete requests. They stay pending for the default cancellation period of
    * one day.
    */
-  async requestDeletions(url: string): Promise<void> {
+  async requestDeletions(url: string, headers: StringMap = {}): Promise<void> {
     for (const { pod, contains, start, end } of this.data.deletions) {
       const query = `{pod="${pod}"}${contains && ` |= "${contains}"`}`;
       const params = new URLSearchParams({
@@ -185,7 +203,7 @@ export class Testbed {
         start: `${start / SECOND}`,
         end: `${end / SECOND}`,
       });
-      await post(`${url}/loki/api/v1/delete?${params}`);
+      await post(`${url}/loki/api/v1/delete?${params}`, { headers });
     }
   }
 
@@ -226,7 +244,11 @@ export async function flush(url: string): Promise<void> {
 const ENTRIES_PER_PUSH = 150;
 
 /** Pushes the streams as protobuf, which unlike JSON can carry invalid UTF-8. */
-export async function push(url: string, streams: readonly Stream[]): Promise<void> {
+export async function push(
+  url: string,
+  streams: readonly Stream[],
+  headers: StringMap = {},
+): Promise<void> {
   for (
     let first = 0;
     streams.some(({ entries }) => first < entries.length);
@@ -241,7 +263,7 @@ export async function push(url: string, streams: readonly Stream[]): Promise<voi
       request.message(1, stream);
     }
     await post(`${url}/loki/api/v1/push`, {
-      headers: { "Content-Type": "application/x-protobuf" },
+      headers: { ...headers, "Content-Type": "application/x-protobuf" },
       body: compress(request.take()),
     });
   }

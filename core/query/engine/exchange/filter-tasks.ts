@@ -2,6 +2,8 @@
  * Offloads the filtering of a log query to worker threads. Spans (time ranges of one stream, such
  * as chunks) are batched into tasks, and the ordered merge receives only the rows that matched.
  */
+
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { addStats } from "../../../model/stats.ts";
 import {
   deriveMemorySpan,
@@ -24,11 +26,6 @@ import {
 
 type Filter = Pick<FilterTask, "log" | "literals" | "from" | "through">;
 
-/**
- * The first spans, up to this fraction of the task size, are read on the calling thread, because
- * they often contain enough lines to reach the query's limit.
- */
-const LOCAL_FRACTION = 1 / 2;
 /**
  * The size of a filter task as a fraction of the usual task size. Filter tasks are smaller so that
  * several fit in the prefetch window.
@@ -69,12 +66,15 @@ export class FilterTaskBatcher {
    * is.
    */
   wrapSpans(inputs: readonly StreamSpan[]): Span[] {
+    if (!FAST_PATHS.filterTasks.isEnabled) return inputs.map(({ span }) => span);
     let batch: Batch = { inputs: [], lineBytes: 0 };
     return inputs.map(({ stream, span }) => {
       // A task would decode all blocks of the span, whereas the merge stops at the query's limit.
       if (span.kind === "memory" && span.isSparse) return span;
       const lineBytes = estimateLineBytes(span);
-      const isAmongFirstSpans = this.#localBytes < LOCAL_FRACTION * this.#taskBytes;
+      // The first spans often contain enough lines to reach the query's limit.
+      const isAmongFirstSpans =
+        this.#localBytes < FAST_PATHS.filterTasks.thresholds.localFraction * this.#taskBytes;
       if (span.kind === "remote" || span.data === undefined || isAmongFirstSpans) {
         this.#localBytes += lineBytes;
         return span;
@@ -115,6 +115,7 @@ export class FilterTaskBatcher {
     const streams = await Promise.all(inputs.map(fetchSpan));
     const task: FilterTask = { kind: "filter", ...this.#filter, streams, lineBytes };
     const result = (await this.#workers.run(task, signal)) as FilterResult;
+    FAST_PATHS.filterTasks.uses++;
     addStats(stats, result.stats);
     this.#scannedRows += result.rows;
     this.#matchedRows += result.matchedRows;

@@ -8,6 +8,7 @@
  *     aggregated by  querier|     ingester
  */
 import { ReaderLost } from "../../../model/errors.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type { RemoteReader, Span, StreamWindow } from "../../../ports/log-source.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
@@ -59,6 +60,7 @@ export class Pushdown {
   /** Starts the partial aggregation of the claimed windows on all readers concurrently. */
   start({ scan, leaves, steps }: MetricFragment): Promise<PartialResult>[] {
     return Array.from(this.#windows, async ([reader, windows]) => {
+      FAST_PATHS.pushdown.uses++;
       const fragment = encodeMessage({ scan, leaves, steps });
       return decodeResult(await reader.collect(fragment, windows), leaves.length);
     });

@@ -5,6 +5,7 @@
  * ../operators/columns/top-values.ts).
  */
 import type { Grouping } from "../../../logql/syntax/ast.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { labelUsage } from "./label-usage.ts";
 import type { Node } from "./nodes.ts";
 import type { MetricScan, Ranking } from "./physical.ts";
@@ -16,7 +17,7 @@ import { ONE_GROUP } from "./scans.ts";
  */
 export function withRanking(scan: MetricScan, root: Node): MetricScan {
   const ranking = findRanking(root, scan);
-  if (ranking === undefined) return scan;
+  if (ranking === undefined || !FAST_PATHS.topValues.isEnabled) return scan;
   const consumer = scan.consumers[0]!;
   // The stages need not run once per value of the label, unless they read its exact value.
   const { verbatim } = labelUsage(consumer.aggregation.range.log.stages, ONE_GROUP);

@@ -16,6 +16,7 @@ import type { Semaphore } from "../../../lib/concurrency/semaphore.ts";
 import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
   createTaskFetcher,
@@ -209,7 +210,8 @@ async function dropReplicas(
         // Only indexed chunks and some remote spans have digests.
         spans.filter((orderedSpan) => orderedSpan.chunk ?? remoteDigests(orderedSpan)),
       );
-      if (replicas.length > 0) batch.push(next);
+      if (replicas.length === 0 || !FAST_PATHS.replicaDigests.take()) continue;
+      batch.push(next);
       for (const span of replicas) candidates.push(span);
     }
     const digests = new Map(await Promise.all(candidates.map(readDigests)));

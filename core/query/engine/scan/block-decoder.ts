@@ -6,6 +6,7 @@
 import { release } from "../../../lib/bytes/release.ts";
 import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Block } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import type { BlockCodecs } from "../../../storage/chunk/decode.ts";
@@ -14,8 +15,6 @@ import { prefilterRows, type RowBytes } from "../../../storage/chunk/prefilter.t
 import type { LiteralSet } from "../plan/predicate.ts";
 
 const NO_ROWS: RowBytes = { text: new Uint8Array(0), rows: 0 };
-/** A literal that occurs in more than this fraction of the rows is not used as a prefilter. */
-const MAX_PREFILTER_FRACTION = 1 / 8;
 
 /**
  * Wraps the codecs for one task. A line can match the query only if it contains at least one
@@ -55,8 +54,11 @@ export class BlockDecoder {
         return text;
       },
       prefilter: (allRows, tail) => {
+        if (!FAST_PATHS.blockPrefilter.isEnabled) return allRows;
         const candidates = this.#filterRows(allRows, tail);
-        if (candidates !== allRows) this.release(allRows);
+        if (candidates === allRows) return allRows;
+        FAST_PATHS.blockPrefilter.uses++;
+        this.release(allRows);
         return candidates;
       },
     };
@@ -68,7 +70,7 @@ export class BlockDecoder {
   }
 
   #filterRows(allRows: RowBytes, tail: RowTail): RowBytes {
-    const maxRows = MAX_PREFILTER_FRACTION * allRows.rows + 1;
+    const maxRows = FAST_PATHS.blockPrefilter.thresholds.maxRowFraction * allRows.rows + 1;
     let best: RowBytes = allRows;
     let prefilters: Uint8Array[] = [];
     // Try every candidate literal on the first block, and keep only the most selective for later

@@ -5,6 +5,7 @@
  */
 import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
 import type { StreamId } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import type {
   MemoryIndex,
@@ -17,8 +18,11 @@ import type { SourceSpan } from "./scan-order.ts";
 import { listSpans } from "./scan-order.ts";
 
 export function getDirectRunLimits(usesCache: boolean): ReadHints["directRuns"] {
-  // Results from direct runs are not cached, which pays only for very many tiny chunks.
-  return usesCache ? { minStreams: 1024, maxChunkRows: 64 } : { minStreams: 0, maxChunkRows: 1024 };
+  if (!FAST_PATHS.directRuns.isEnabled) return undefined;
+  const { maxRows, cachedMaxRows, cachedMinStreams } = FAST_PATHS.directRuns.thresholds;
+  return usesCache
+    ? { minStreams: cachedMinStreams, maxChunkRows: cachedMaxRows }
+    : { minStreams: 0, maxChunkRows: maxRows };
 }
 
 /**
@@ -49,6 +53,7 @@ export function splitOffDirectRuns(sources: readonly (readonly StreamSpans[])[])
     return rest;
   };
   const others = listSpans(sources.map(takeCandidates));
+  if (candidates.length > 0) FAST_PATHS.directRuns.uses++;
   return resolveOverlaps(candidates, others);
 }
 

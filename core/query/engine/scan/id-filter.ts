@@ -4,6 +4,8 @@
  * searches get no filter: they match in most row groups, and a query with a limit should not
  * search its whole time range first.
  */
+
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { IndexAccess } from "../../../ports/chunk-index.ts";
 import type { GroupFilter } from "../../../ports/log-source.ts";
 import type { Consumer } from "../plan/physical.ts";
@@ -13,7 +15,6 @@ import { matchRows } from "./match-rows.ts";
 
 /** An ID has a digit in a long run of letters and digits, as hashes and UUIDs do. */
 const LONG_TOKENS = /[a-z\d]{12,}/gi;
-const MAX_SEARCHES = 8;
 
 /** Builds the filter for a pipeline. Returns undefined unless every match must contain an ID. */
 export function createIdFilter(consumer: Consumer, access: IndexAccess): GroupFilter | undefined {
@@ -23,7 +24,12 @@ export function createIdFilter(consumer: Consumer, access: IndexAccess): GroupFi
   ];
   const idConditions = conditions.filter(({ predicate }) => requiresId(predicate));
   const searches = countSearches(and(idConditions.map(({ predicate }) => predicate)));
-  if (searches === 0 || searches > MAX_SEARCHES) return undefined;
+  if (
+    searches === 0 ||
+    searches > FAST_PATHS.idFilter.thresholds.maxSearches ||
+    !FAST_PATHS.idFilter.take()
+  )
+    return undefined;
   return (streamLabelNames) => {
     const required = combineForStream(idConditions, (name) => streamLabelNames.has(name));
     return async (group) => {

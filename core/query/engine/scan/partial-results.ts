@@ -16,6 +16,7 @@ import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
 import type { RowGroup } from "../../../ports/chunk-index.ts";
 import type { MemoryIndex } from "../../../ports/log-source.ts";
@@ -43,9 +44,6 @@ const ENTRY_PERIOD_NS = 3600n * NS_PER_SECOND;
 /** Bounds the error of subtracting two timestamps that were converted to doubles. */
 const ROUNDING_NS = 4096;
 const STREAMS_PER_STEP = 1024;
-/** Digesting a stream with fewer bytes of lines than this costs about as much as scanning it. */
-const TINY_STREAM_BYTES = 2048;
-const MANY_STREAMS = 4096;
 const STREAMS_PER_SAMPLE = 32;
 
 interface CachedScan {
@@ -88,7 +86,7 @@ export async function aggregateWithCache(
   const { panes } = leaves[0]!;
   if (cache === undefined || context.bypassesCache || !isCacheable(plan, leafIndexes, panes))
     return await scan(streams);
-  if (areManyAndTiny(streams)) return await scan(streams);
+  if (!FAST_PATHS.paneReuse.isEnabled || areManyAndTiny(streams)) return await scan(streams);
 
   const pacer = new Pacer(context.clock, context.signal);
   const key = createKey(plan, cache.scope);
@@ -98,6 +96,7 @@ export async function aggregateWithCache(
   if (cached === undefined || unchanged === undefined) {
     await scan(streams);
   } else {
+    FAST_PATHS.paneReuse.uses++;
     for (const [index, leaf] of leaves.entries())
       await leaf.merge(shiftPanes(cached.states[index]!, unchanged), pacer);
     await scan(excludeTimeRange(streams, cached.inputs.getTimeRange(unchanged), plan.scan));
@@ -131,11 +130,14 @@ function isCacheable(plan: MetricScan, leafIndexes: readonly number[], panes: Pa
 
 /** Estimates from a sample of the streams whether caching would cost more than it saves. */
 function areManyAndTiny(streams: readonly SpansInOrder[]): boolean {
-  if (streams.length < MANY_STREAMS) return false;
+  if (streams.length < FAST_PATHS.paneReuse.thresholds.manyStreams) return false;
   let sampledBytes = 0;
   for (let index = 0; index < streams.length; index += STREAMS_PER_SAMPLE)
     for (const { span } of streams[index]!.spans) sampledBytes += estimateLineBytes(span);
-  return sampledBytes * STREAMS_PER_SAMPLE < TINY_STREAM_BYTES * streams.length;
+  return (
+    sampledBytes * STREAMS_PER_SAMPLE <
+    FAST_PATHS.paneReuse.thresholds.tinyStreamBytes * streams.length
+  );
 }
 
 /** Scans have the same key if they differ only in their time range, by whole steps. */

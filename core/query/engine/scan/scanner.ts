@@ -8,6 +8,7 @@ import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { StreamBlock } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
 import { FilterTaskBatcher } from "../exchange/filter-tasks.ts";
@@ -101,7 +102,7 @@ export class SourceScanner implements Scanner {
       literals: plan.literals,
       byStream: true,
       locatesChunks: !needsText,
-      allowsPushdown,
+      allowsPushdown: allowsPushdown && FAST_PATHS.pushdown.isEnabled,
       directRuns:
         allowsPushdown && !needsText ? getDirectRunLimits(cache !== undefined) : undefined,
     };

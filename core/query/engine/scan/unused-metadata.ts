@@ -8,12 +8,10 @@ import { findSpellingInvariant } from "../../../lib/labels/metadata-name.ts";
 import { ERROR } from "../../../logql/stages/error-labels.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { SymbolsTest } from "../../../ports/log-source.ts";
 import type { MetricConsumer } from "../plan/physical.ts";
-
-/** Each name costs a search of the chunk's symbols. */
-const MAX_NAMES = 16;
 
 /**
  * Returns a function that tests whether the query may need a chunk's metadata. It takes the chunk's
@@ -24,6 +22,7 @@ export function createMetadataNeedTest(
   consumers: readonly MetricConsumer[],
   search: ByteSearch,
 ): SymbolsTest | undefined {
+  if (!FAST_PATHS.unusedMetadata.isEnabled) return undefined;
   const names = [ERROR];
   for (const { metadataNames, aggregation } of consumers) {
     const { log, unwrap } = aggregation.range;
@@ -34,7 +33,7 @@ export function createMetadataNeedTest(
   }
   // A name may be stored unnormalized, so search for a part that all its spellings contain.
   const texts = new Set(names.map(findSpellingInvariant));
-  if (texts.has("") || texts.size > MAX_NAMES) return undefined;
+  if (texts.has("") || texts.size > FAST_PATHS.unusedMetadata.thresholds.maxNames) return undefined;
   const needles = [...texts].map(utf8);
   // The blocks of a chunk share their symbols, which are searched only once.
   let lastBytes: Uint8Array | undefined;
@@ -43,6 +42,7 @@ export function createMetadataNeedTest(
     if (bytes !== lastBytes)
       hasName = needles.some((needle) => search.indexOf(bytes, needle, 0) >= 0);
     lastBytes = bytes;
+    if (!hasName) FAST_PATHS.unusedMetadata.uses++;
     return hasName;
   };
 }

@@ -14,6 +14,7 @@ import { growArray } from "../../../../lib/bytes/copy.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import type { LabelSet } from "../../../../logql/stages/label-set.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { msToNs, NS_PER_MS, nsToMs } from "../../../../model/time.ts";
 import { type Codes, readCode, type Timestamps } from "../../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
@@ -32,9 +33,6 @@ export interface SampleBatch extends CountedBatch {
   readonly lengths: Codes | undefined;
 }
 
-/** The size of a pipeline's tables. Further series add each sample to their accumulator. */
-const MAX_TABLE_CELLS = 1 << 17;
-
 /** Placeholders for the slot of a tuple that yields no sample, or that has not been seen yet. */
 const NO_SAMPLE = -1;
 const UNASSIGNED = -2;
@@ -50,7 +48,12 @@ export class ColumnAggregator {
       const leaf = leaves[index]!;
       // Sums of unwrapped values stay out of the table, which would change how they are rounded.
       const usesTable = isCount ? leaf.isAdditive : leaf.extremeSign !== 0;
-      return new LeafWriter(leaf, usesTable ? MAX_TABLE_CELLS / leaves.length : 0);
+      return new LeafWriter(
+        leaf,
+        usesTable && FAST_PATHS.flatTable.isEnabled
+          ? FAST_PATHS.flatTable.thresholds.maxCells / leaves.length
+          : 0,
+      );
     });
     this.#topValues = consumer.ranking && new TopValueCounter(leaves[0]!, consumer.ranking);
   }
@@ -125,7 +128,12 @@ class LeafWriter {
     if (!slots.includes(UNASSIGNED)) return 0;
     // With few tuples, a much simpler loop can count the rows before their series are looked up.
     const countsLines = isCount && lengths === undefined;
-    if (countsLines && slots.length * edges.length <= rows.length)
+    if (
+      countsLines &&
+      FAST_PATHS.tupleCounts.thresholds.minRowsPerCell * slots.length * edges.length <=
+        rows.length &&
+      FAST_PATHS.tupleCounts.take()
+    )
       return this.#addCounts(outcomes, countByTupleAndPane(batch, edges), slots);
     let samples = 0;
     for (let position = 0; position < rows.length; position++) {
@@ -178,6 +186,7 @@ class LeafWriter {
   /** Adds the values in the table to the accumulators. */
   flush(): void {
     const table = this.#table;
+    if (table.length > 0) FAST_PATHS.flatTable.uses++;
     const paneCount = this.#edgesMs.length;
     for (let cell = 0; cell < table.length; cell++) {
       if (table[cell] === 0) continue;

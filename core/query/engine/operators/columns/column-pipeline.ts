@@ -24,6 +24,7 @@ import { PLACEHOLDER_VALUE, StreamClasses } from "../../../../logql/stages/strea
 import { UnwrapValue } from "../../../../logql/stages/unwrap.ts";
 import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
 import {
   ABSENT,
@@ -93,13 +94,10 @@ const REASON_REGEXP = "regexp reads the line";
 
 /** Each presence test doubles the evaluations of a tuple. */
 const MAX_PRESENCE_TESTS = 4;
-/** Past this many columns, parsing the text is cheaper. */
-const MAX_COLUMNS = 48;
 /** The number of stage evaluations between clock checks. */
 const STEPS_PER_CHECK = 1024;
-/** Size limits for the keys of the outcome cache: per key, and in total. */
+/** The size limit of a key of the outcome cache. */
 const MAX_CACHE_KEY_BYTES = 256;
-const MAX_CACHE_BYTES = 2 << 20;
 /** Replaces the size of a cache key that cannot be written. */
 const UNCACHEABLE = -1;
 const NO_TEXT = new Uint8Array(0);
@@ -307,6 +305,7 @@ export class ColumnPipeline implements FieldReader {
   }
 
   async #loadColumns(batch: ColumnBatch): Promise<Columns | string> {
+    if (!FAST_PATHS.columns.take()) return "columns are switched off";
     const [metadata, parsed] = await Promise.all([
       this.#loadMetadata(batch),
       this.#loadFields(batch),
@@ -322,7 +321,8 @@ export class ColumnPipeline implements FieldReader {
       required === "all"
         ? await group.metadataNames(this.#context)
         : [...new Set([...required, ERROR, DETAILS])];
-    if (names === undefined || names.length > MAX_COLUMNS) return undefined;
+    if (names === undefined || names.length > FAST_PATHS.columns.thresholds.maxColumns)
+      return undefined;
     const found = await Promise.all(names.map((name) => group.metadata(name, this.#context, rows)));
     const columns = [];
     for (const [index, name] of names.entries()) {
@@ -361,7 +361,7 @@ export class ColumnPipeline implements FieldReader {
       }
       shapes.push({ ...makeDimension({ codes }, used, keys), plans, signatures });
     }
-    if (labelsByColumn.size > MAX_COLUMNS) return undefined;
+    if (labelsByColumn.size > FAST_PATHS.columns.thresholds.maxColumns) return undefined;
     const requested = [...labelsByColumn];
     const found = await Promise.all(
       requested.map(([column]) => group.field(column, this.#context, rows)),
@@ -380,9 +380,12 @@ export class ColumnPipeline implements FieldReader {
    */
   #getOutcome(columns: Columns, row: number, state: number): Outcome {
     // A sample that refers to a column of one row group cannot be cached.
-    const size = this.#trackedId >= 0 ? UNCACHEABLE : this.#writeCacheKey(columns, row, state);
+    const size =
+      this.#trackedId >= 0 || !FAST_PATHS.outcomeCache.isEnabled
+        ? UNCACHEABLE
+        : this.#writeCacheKey(columns, row, state);
     if (size === UNCACHEABLE) return this.#evaluate(columns, row, this.#states[state]!);
-    if (this.#cacheKeys.bytes.length > MAX_CACHE_BYTES) {
+    if (this.#cacheKeys.bytes.length > FAST_PATHS.outcomeCache.thresholds.maxBytes) {
       this.#cacheKeys = new Interner();
       this.#outcomes = [];
     }
@@ -392,6 +395,7 @@ export class ColumnPipeline implements FieldReader {
     // IDs are consecutive, so an ID past the end is a cache miss.
     if (id >= this.#outcomes.length)
       this.#outcomes[id] = this.#evaluate(columns, row, this.#states[state]!);
+    else FAST_PATHS.outcomeCache.uses++;
     return this.#outcomes[id];
   }
 

@@ -9,6 +9,7 @@ import { utf8 } from "../../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { labelValue, printLabels } from "../../../../lib/labels/labels.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import type { Labels } from "../../../../model/labels.ts";
 import { type Column, codeAt } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
@@ -69,6 +70,7 @@ export class TopValueCounter {
   async finish(pacer: Pacer): Promise<void> {
     const valueCount = this.#values.count;
     if (valueCount === 0) return;
+    FAST_PATHS.topValues.uses++;
     // A value that was also found in text has only part of its count here, so it cannot be ranked.
     for (const labels of this.#leaf.listLabels()) {
       const bytes = utf8(labelValue(labels, this.#ranking.label));

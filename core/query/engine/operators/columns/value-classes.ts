@@ -20,6 +20,7 @@ import { getThreshold } from "../../../../logql/stages/label-filter.ts";
 import { QUANTITIES, type Quantity } from "../../../../logql/stages/quantity.ts";
 import { unwrapQuantity } from "../../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../../logql/syntax/ast.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { type Column, FIRST_VALUE } from "../../../../ports/chunk-index.ts";
 import {
   type Comparison,
@@ -44,9 +45,6 @@ export interface LabelRequirements {
   readonly usage: LabelUsage;
   readonly unwrap: Unwrap | undefined;
 }
-
-/** With more comparisons, values are not grouped, because each costs a pass over the values. */
-const MAX_COMPARISONS = 8;
 
 /** With this many rows per value, classifying unused values is cheaper than finding them. */
 const MANY_ROWS_PER_VALUE = 16;
@@ -78,7 +76,12 @@ export function classifyColumn(
 
   const classifier = new ValueClassifier(column, rows);
   let numbers: Float64Array | undefined;
-  if (needsExactText || comparisons.length > MAX_COMPARISONS || comparisons.some(matchesPattern)) {
+  if (
+    needsExactText ||
+    comparisons.length > FAST_PATHS.valueClasses.thresholds.maxComparisons ||
+    comparisons.some(matchesPattern) ||
+    !FAST_PATHS.valueClasses.take()
+  ) {
     classifier.separateAllValues();
   } else {
     classifier.compareValues(comparisons);

@@ -1,0 +1,130 @@
+/**
+ * The query engine's fast paths: alternatives to a plain path that give the same result with less
+ * work. Each has a switch, a counter, and the thresholds that choose it. The differential test
+ * varies them and fails if a path is never taken, and scripts/bench/fast-paths.ts measures what
+ * each one gains. A path must gain 10% on some workload to stay.
+ *
+ * The state belongs to the thread, because it never affects a result and is read deep in the stages.
+ */
+
+class FastPath<Threshold extends string> {
+  isEnabled = true;
+  /** How often the path was taken since the last `takeFastPathUses`. */
+  uses = 0;
+  readonly defaults: Readonly<Record<Threshold, number>>;
+  thresholds: Readonly<Record<Threshold, number>>;
+
+  constructor(defaults: Record<Threshold, number>) {
+    this.defaults = defaults;
+    this.thresholds = defaults;
+  }
+
+  /** Counts a use and returns true, unless the path is off. Call it after all other conditions. */
+  take(): boolean {
+    if (this.isEnabled) this.uses++;
+    return this.isEnabled;
+  }
+}
+
+export const FAST_PATHS = {
+  /** A search for an ID rules out row groups before any chunk is listed. */
+  idFilter: new FastPath({ maxSearches: 8 }),
+  /**
+   * Small in-memory chunks go straight to the index scan. Their results are not cached, so a query
+   * that could use the cache takes this path only for very many tiny chunks.
+   */
+  directRuns: new FastPath({ maxRows: 1024, cachedMaxRows: 64, cachedMinStreams: 1024 }),
+  /**
+   * A repeated query reuses unchanged panes, except over many tiny streams, where digesting costs as
+   * much as scanning.
+   */
+  paneReuse: new FastPath({ manyStreams: 4096, tinyStreamBytes: 2048 }),
+  /** Replicas' copies are dropped by their digests, unread. */
+  replicaDigests: new FastPath({}),
+  /** Remote ingesters aggregate their own lines. */
+  pushdown: new FastPath({}),
+  /** Tasks run on other threads. Scanning a smaller task is faster than sending it. */
+  workerThreads: new FastPath({ minTaskBytes: 1 << 20 }),
+  /** A log query filters in tasks, after reading this fraction of a task's size by itself. */
+  filterTasks: new FastPath({ localFraction: 1 / 2 }),
+
+  /** Stages run on the index's columns. With more columns, parsing the text is cheaper. */
+  columns: new FastPath({ maxColumns: 48 }),
+  /** Values that compare alike are evaluated once. Each comparison takes 2 of a key's 32 bits. */
+  valueClasses: new FastPath({ maxComparisons: 8 }),
+  /** Values that an earlier row group had are not evaluated again. */
+  outcomeCache: new FastPath({ maxBytes: 2 << 20 }),
+  /** Counts and extremes go into one table. Further series use their accumulators. */
+  flatTable: new FastPath({ maxCells: 1 << 17 }),
+  /** Rows are counted before their series are looked up. */
+  tupleCounts: new FastPath({ minRowsPerCell: 1 }),
+  /** An instant `topk` counts dictionary codes, and builds only the series that may rank. */
+  topValues: new FastPath({}),
+
+  /** Metadata is not decoded if a chunk has none of the names in use. Each costs a search. */
+  unusedMetadata: new FastPath({ maxNames: 16 }),
+  /** Rows that lack a rare required literal are dropped before their block is parsed. */
+  blockPrefilter: new FastPath({ maxRowFraction: 1 / 8 }),
+  /** Line filters run on the search kernel. The runtime finds a few plain literals faster. */
+  needleKernel: new FastPath({ maxNativeLiterals: 3 }),
+  /** Lines that lack a label filter's value are dropped before they are parsed. */
+  valuePrefilter: new FastPath({}),
+  /** A kernel tests a field before the line is parsed. Each field costs a pass over the rows. */
+  fieldPrefilter: new FastPath({ maxFields: 3 }),
+  /** Rows whose metadata lacks a filter's value are dropped before their labels are built. */
+  metadataPrefilter: new FastPath({}),
+  /** Streams that agree on the labels in use share the state of a text pipeline. */
+  sharedStreamState: new FastPath({}),
+  /** A log query whose stages read only stream labels runs them once for a block. */
+  uniformLines: new FastPath({}),
+  /** A count whose stages read only stream labels runs them once for a block. */
+  uniformSamples: new FastPath({}),
+  /** A count runs its stages once for each metadata value in a block. */
+  metadataGroups: new FastPath({}),
+  /** A count runs its stages once for each capture of `regexp` or `pattern` in a block. */
+  captureGroups: new FastPath({}),
+  /** A `regexp` that is a sequence of characters and classes is matched on bytes. */
+  regexpSequence: new FastPath({}),
+};
+
+export type FastPathName = keyof typeof FAST_PATHS;
+export type FastPathUses = Partial<Record<FastPathName, number>>;
+export const FAST_PATH_NAMES = Object.keys(FAST_PATHS) as FastPathName[];
+
+/**
+ * Restores the defaults, and applies a list such as `pushdown=off,columns.maxColumns=2`. A threshold
+ * can only be lowered, because its default may also bound memory. Throws for any other item.
+ */
+export function configureFastPaths(list: string): void {
+  const paths = new Map<string, FastPath<string>>(Object.entries(FAST_PATHS));
+  for (const path of paths.values()) {
+    path.isEnabled = true;
+    path.thresholds = path.defaults;
+  }
+  for (const item of list === "" ? [] : list.split(",")) {
+    const [, name = "", threshold, value] = /^(\w+)(?:=off|\.(\w+)=([\d.]+))$/.exec(item) ?? [];
+    const path = paths.get(name);
+    if (path === undefined || (threshold && !(Number(value) <= path.defaults[threshold]!))) {
+      throw new Error(
+        `got ${JSON.stringify(item)}, want PATH=off, or PATH.THRESHOLD=N up to its default`,
+      );
+    }
+    if (threshold === undefined) path.isEnabled = false;
+    else path.thresholds = { ...path.thresholds, [threshold]: Number(value) };
+  }
+}
+
+/** Returns the counters of the paths that were taken, and resets them. */
+export function takeFastPathUses(): FastPathUses {
+  const taken: FastPathUses = {};
+  for (const name of FAST_PATH_NAMES) {
+    if (FAST_PATHS[name].uses > 0) taken[name] = FAST_PATHS[name].uses;
+    FAST_PATHS[name].uses = 0;
+  }
+  return taken;
+}
+
+/** Adds the uses of another thread to the counters. */
+export function addFastPathUses(uses: FastPathUses): void {
+  for (const name of FAST_PATH_NAMES) FAST_PATHS[name].uses += uses[name] ?? 0;
+}

@@ -1,0 +1,153 @@
+/** The ways in which fast-paths.ts stores its lines. Each is a querier in the calling process. */
+import { runtime } from "../../cmd/platform/runtime.ts";
+import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
+import { Ingester } from "../../core/ingest/ingester/ingester.ts";
+import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
+import { IngesterSource } from "../../core/ingest/ingester/source.ts";
+import { MemoryCache } from "../../core/lib/cache/cache.ts";
+import { snappyDecodeBlock } from "../../core/lib/compress/snappy.ts";
+import { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
+import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
+import { SINGLE_TENANT } from "../../core/model/tenant.ts";
+import { NS_PER_SECOND } from "../../core/model/time.ts";
+import type { LogSource } from "../../core/ports/log-source.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import { NOOP_METER } from "../../core/ports/meter.ts";
+import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
+import { Querier, type QuerierDeps } from "../../core/query/engine/querier.ts";
+import { createPartialResultRegion } from "../../core/query/engine/scan/partial-results.ts";
+import { SCHEMA_V13, TestIngesters } from "../../core/server/grpc/testing/ingesters.ts";
+import { SimClock } from "../../core/sim/clock.ts";
+import { MemoryObjectStore } from "../../core/sim/store.ts";
+import { Bucket } from "../../core/storage/store/bucket.ts";
+import { startInlineBuild } from "../../core/storage/store/segments/build.ts";
+import { encodePushes } from "./fleet/pushes.ts";
+import { type Entry, START_SECONDS } from "./fleet/workload.ts";
+
+interface Layout {
+  create(): Promise<Querier>;
+  /** The queries to run, if not all. */
+  readonly families?: readonly string[];
+}
+
+const WIDE_STREAMS = 20_000;
+/** Each flush writes a segment. */
+const FLUSHES = 6;
+const NOW = BigInt(START_SECONDS + 86_400) * NS_PER_SECOND;
+const LIMITS = {
+  ...DEFAULT_LIMITS,
+  allowStructuredMetadata: true,
+  perStreamRateLimit: 0,
+  maxGlobalStreamsPerUser: 0,
+};
+const { codecs } = runtime;
+const deps = {
+  codecs,
+  search: runtime.search,
+  clock: new SimClock(NOW, 0),
+  logger: NOOP_LOGGER,
+  meter: NOOP_METER,
+  schema: SCHEMA_V13,
+  limits: { forTenant: () => LIMITS },
+  settings: { ...DEFAULT_INGESTER, chunkEncoding: "snappy" },
+} as const;
+
+export function createLayouts(entries: readonly Entry[]): Record<string, Layout> {
+  const wide = entries.slice(-2 * WIDE_STREAMS).map((entry, index) => ({
+    ...entry,
+    seconds: START_SECONDS + 86_000,
+    labels: `{cluster="prod", namespace="n${index % 5}", pod="p${index % WIDE_STREAMS}"}`,
+  }));
+  // As in log files, there are few streams and no metadata.
+  const bare = entries.map((entry) => ({
+    ...entry,
+    labels: entry.labels.replace(/ pod="[^"]*",/, ""),
+    metadata: {},
+  }));
+  const indexed = once(() => store(entries, { hasSegments: true }));
+  const bareText = once(() => store(bare, { hasSegments: false }));
+  const partialResults = createPartialResultRegion(new MemoryCache());
+  return {
+    wide: layout(() => holdInMemory(wide, true), ["plain_count", "absent_id"]),
+    indexed: layout(indexed),
+    refresh: layout(indexed, ["pattern_count"], { partialResults }),
+    bare: layout(bareText),
+    text: layout(() => store(entries, { hasSegments: false })),
+    "wide-text": layout(() => holdInMemory(wide, false), ["plain_count"]),
+    threads: layout(bareText, ["any_case_lines", "json_path_max", "word_count"], {
+      workers: runtime.workers,
+    }),
+    replicas: layout(() => store(bare, { hasSegments: true, copies: 2 }), ["day_count"]),
+    cluster: layout(() => replicate(bare), ["day_count"]),
+  };
+}
+
+function layout(
+  open: () => Promise<LogSource>,
+  families?: string[],
+  options: Partial<QuerierDeps> = {},
+): Layout {
+  const workers = inlineExchange(deps);
+  const create = async () => new Querier({ ...deps, workers, ...options, sources: [await open()] });
+  return { create, ...(families && { families }) };
+}
+
+function once<T>(create: () => T): () => T {
+  let value: T | undefined;
+  return () => (value ??= create());
+}
+
+async function holdInMemory(entries: readonly Entry[], isIndexed: boolean): Promise<LogSource> {
+  const indexMemory = new MemoryBudget().holder("live_segments");
+  const ingester = new Ingester({ ...deps, indexMemory });
+  await push([ingester], entries);
+  await deps.clock.advance(61_000);
+  if (isIndexed) await ingester.liveIndex!.update();
+  return new IngesterSource(ingester);
+}
+
+async function store(
+  entries: readonly Entry[],
+  { hasSegments, copies = 1 }: { hasSegments: boolean; copies?: number },
+): Promise<LogSource> {
+  const bucket = new Bucket({
+    ...deps,
+    objects: new MemoryObjectStore(),
+    form: "plain",
+    indexPrefix: "index/",
+    uploader: "bench",
+    ...(hasSegments && { segments: { startBuild: () => startInlineBuild(codecs) } }),
+  });
+  for (let copy = 0; copy < copies; copy++) {
+    const ingester = new Ingester(deps);
+    // Copies have different chunk boundaries.
+    const size = Math.ceil(entries.length / (FLUSHES - copy));
+    for (let first = 0; first < entries.length; first += size) {
+      await push([ingester], entries.slice(first, first + size));
+      await ingester.createFlusher(bucket).sweep({ force: true });
+    }
+  }
+  await bucket.uploadIndex();
+  return bucket.source;
+}
+
+async function replicate(entries: readonly Entry[]): Promise<LogSource> {
+  const { members, source } = new TestIngesters(3, { now: NOW, codecs, settings: deps.settings });
+  await push(
+    members.map(({ ingester }) => ingester),
+    entries,
+  );
+  return source;
+}
+
+async function push(ingesters: readonly Ingester[], entries: readonly Entry[]): Promise<void> {
+  for (const body of encodePushes(entries)) {
+    const streams = decodeProto(snappyDecodeBlock(body, Infinity)).map((stream) => ({
+      ...stream,
+      labels: [...stream.labelText.matchAll(/(\w+)="(.*?)"/g)].map(
+        ([, name, value]) => [name!, value!] as const,
+      ),
+    }));
+    for (const ingester of ingesters) await ingester.push(SINGLE_TENANT, streams);
+  }
+}

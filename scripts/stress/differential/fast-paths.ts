@@ -1,0 +1,79 @@
+/** Varies the engine's fast paths for the differential test, and says how each one is reached. */
+import { availableParallelism } from "node:os";
+import { FAST_PATH_NAMES, FAST_PATHS, type FastPathName } from "../../../core/model/fast-paths.ts";
+import type { Random } from "../../../core/sim/random.ts";
+import { SECOND, SPAN_SECONDS, START } from "./data.ts";
+import type { TestRequest } from "./results.ts";
+
+export const NO_FAST_PATHS = FAST_PATH_NAMES.map((name) => `${name}=off`).join();
+
+/** Switches off some paths, and lowers thresholds so that the small dataset lies on both sides. */
+export function drawFastPaths(random: Random): string {
+  return FAST_PATH_NAMES.flatMap((name) => {
+    if (random.chance(0.15)) return [`${name}=off`];
+    return Object.entries<number>(FAST_PATHS[name].defaults).map(([threshold, limit]) => {
+      const exponent = random.pick([0, 0.25, 0.5, 0.75, 1]);
+      const value = limit > 1 ? Math.floor(limit ** exponent) : limit * exponent;
+      return `${name}.${threshold}=${value}`;
+    });
+  }).join();
+}
+
+const end = `${START + BigInt(SPAN_SECONDS) * SECOND}`;
+const instant = (query: string): TestRequest => ({ query, time: end });
+const graph = (query: string): TestRequest => ({ query, start: `${START}`, end, step: 1800 });
+const lines = (query: string): TestRequest => ({
+  query,
+  start: `${START}`,
+  end,
+  limit: 1000,
+  direction: "forward",
+});
+
+const COUNT = graph('sum(count_over_time({app=~"json|logfmt"} [30m]))');
+const BULK_COUNT = instant('sum(count_over_time({app="bulk"} [3h]))');
+const CAPTURES = instant(
+  'sum by (user) (count_over_time({app="access"} | regexp `- (?P<user>u\\d+) ` [3h]))',
+);
+const RARE_VALUE = lines('{app="json"} | json | user="u13" | ms > 4000');
+
+/** For each path, a setup that must take it, and a request that does so for any seed. */
+const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
+  idFilter: ["indexed", lines('{app="json"} |= "0123456789abcdef"')],
+  directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
+  paneReuse: ["indexed", COUNT],
+  replicaDigests: ["replicas", COUNT],
+  pushdown: ["cluster", BULK_COUNT],
+  workerThreads: ["threads", BULK_COUNT],
+  filterTasks: ["threads", RARE_VALUE],
+  columns: ["indexed", COUNT],
+  valueClasses: ["indexed", RARE_VALUE],
+  outcomeCache: ["indexed", COUNT],
+  flatTable: ["indexed", COUNT],
+  tupleCounts: ["indexed", COUNT],
+  topValues: [
+    "indexed",
+    instant('topk(3, sum by (user) (count_over_time({pod="json-0"} | json [3h])))'),
+  ],
+  unusedMetadata: ["threads", COUNT],
+  blockPrefilter: ["threads", instant('sum(count_over_time({app="json"} |= "u13" [3h]))')],
+  needleKernel: ["threads", lines('{app="json"} |~ "(?i)panic disk"')],
+  valuePrefilter: ["threads", RARE_VALUE],
+  fieldPrefilter: ["threads", RARE_VALUE],
+  metadataPrefilter: ["threads", lines('{app="small"} | zone="z1"')],
+  sharedStreamState: ["threads", COUNT],
+  uniformLines: ["threads", lines('{app="small"}')],
+  uniformSamples: ["threads", COUNT],
+  metadataGroups: ["threads", instant('sum by (zone) (count_over_time({app="odd-json"} [3h]))')],
+  captureGroups: ["threads", CAPTURES],
+  regexpSequence: ["threads", CAPTURES],
+};
+
+/** Returns the paths that a setup must take, and the requests that take them. */
+export function getRequiredPaths(setup: string) {
+  const paths = FAST_PATH_NAMES.filter(
+    // A server starts no threads on a single core.
+    (path) => PROBES[path][0] === setup && (path !== "workerThreads" || availableParallelism() > 1),
+  );
+  return { paths, requests: [...new Set(paths.map((path) => PROBES[path][1]))] };
+}
