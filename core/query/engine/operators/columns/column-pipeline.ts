@@ -252,7 +252,11 @@ export class ColumnPipeline implements FieldReader {
    */
   readonly #substitute: Substitute = (stage, { hints, names }) => {
     const followsParser = this.#isReachable && this.#parsers.length > 0;
-    if (stage.kind === "regexp" && followsParser && this.#regexps.length < MAX_COLUMNS)
+    if (
+      stage.kind === "regexp" &&
+      followsParser &&
+      this.#regexps.length < FAST_PATHS.columns.thresholds.maxColumns
+    )
       return this.#addRegexp(new ColumnRegexp(stage.pattern, names, this.#labelRequirements));
     if (!this.#isReachable || needsText(stage)) {
       const reason = describeTextNeed(stage);
