@@ -73,8 +73,9 @@ export async function startApp(settings: AppSettings): Promise<App> {
     runShutdown: async (stop) => {
       const canRelyOnWal = ingester === undefined || (await ingester.isCoveredByWal());
       const totalMs = settings.gracefulStopMs;
+      const flushMs = settings.loaded.config.ms("ingester.shutdown_flush_timeout");
       await withShutdownTimeout(
-        { totalMs, canRelyOnWal, calls: context.storeCalls, clock: runtime.clock },
+        { totalMs, canRelyOnWal, flushMs, calls: context.storeCalls, clock: runtime.clock },
         stop,
       );
     },

@@ -205,6 +205,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "cmd/server/modules/ingester.ts": { ingester: "shutdown_marker_path" },
   "core/server/roles/ingester.ts": {
     "ingester.lifecycler": "min_ready_duration readiness_check_ring_health",
+    ingester: "shutdown_flush_timeout",
   },
   "cmd/server/cluster/gossip-tls.ts": {
     memberlist:
@@ -213,7 +214,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "core/server/settings/ring-settings.ts": {
     ingester: "autoforget_unhealthy",
     "ingester.lifecycler":
-      "address availability_zone heartbeat_period interface_names join_after num_tokens observe_period port ring.excluded_zones ring.heartbeat_timeout ring.kvstore.prefix ring.kvstore.store ring.replication_factor ring.zone_awareness_enabled tokens_file_path unregister_on_shutdown",
+      "address availability_zone heartbeat_period interface_names join_after membership num_tokens observe_period port ring.excluded_zones ring.heartbeat_timeout ring.kvstore.prefix ring.kvstore.store ring.replication_factor ring.zone_awareness_enabled tokens_file_path unregister_on_shutdown",
     ...sameKeysInBlocks(
       ["distributor.ring", "ruler.ring"],
       "",

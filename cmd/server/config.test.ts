@@ -293,7 +293,7 @@ test("querierSources() honours query_store_only and query_ingester_only", () => 
     querierSources(new Config([new Map(set.map((key) => [`querier.${key}`, true]))]), {
       ingester: ingester!,
       store: store!,
-      storeWithRecentChunks: storeWithRecentChunks!,
+      both: [ingester!, storeWithRecentChunks!],
     });
   assert.deepEqual(sourcesWith(), [ingester, storeWithRecentChunks]);
   assert.equal(sourcesWith("query_store_only")[0], store);

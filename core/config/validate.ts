@@ -122,6 +122,9 @@ function ingesterProblems(config: Config): string[] {
       problems.push("invalid checkpoint duration: 0s");
     }
   }
+  const membership = config.text("ingester.lifecycler.membership");
+  if (!["auto", "single", "cluster"].includes(membership))
+    problems.push(`lifecycler.membership is ${quote(membership)}, want auto, single or cluster`);
   const sync = config.text("ingester.wal.sync");
   if (!["commit", "interval", "never"].includes(sync)) {
     problems.push(`wal.sync is ${quote(sync)}, want commit, interval or never`);

@@ -161,7 +161,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/ruler/recorded-behaviour.test.ts",
   "core/ruler/recorded-files.test.ts",
   "core/ruler/takeover.test.ts",
-  "core/server/grpc/cluster.test.ts",
+  "core/server/roles/cluster.test.ts",
   "core/server/grpc/ingester-server/rows.test.ts",
   "core/server/routes/count-routes.test.ts",
   "core/server/routes/push-bodies.test.ts",

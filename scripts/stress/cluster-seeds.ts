@@ -2,12 +2,15 @@
  * Runs the cluster fault simulation once per seed and prints the failures. `--mistakes` checks that
  * it detects deliberately injected bugs.
  *
- * bun scripts/stress/cluster-seeds.ts --from 1 --count 2000
+ * bun scripts/stress/cluster-seeds.ts --from 1 --count 2000 [--scenario "rolling restart"]
  * bun scripts/stress/cluster-seeds.ts --mistakes
  */
+
 import { parseArgs } from "node:util";
-import { runCluster } from "../../core/server/grpc/testing/cluster-run.ts";
-import { INJECTED_BUGS, type InjectedBug } from "../../core/server/grpc/testing/injected-bugs.ts";
+import { runCluster } from "../../core/server/roles/testing/cluster-run.ts";
+import { listUnusedFeatures } from "../../core/server/roles/testing/feature-usage.ts";
+import type { InjectedBug } from "../../core/server/roles/testing/injected-bugs.ts";
+import { INJECTED_BUGS } from "../../core/server/roles/testing/injected-bugs.ts";
 
 const MAX_SEEDS_PER_BUG = 400;
 
@@ -15,21 +18,19 @@ const { values } = parseArgs({
   options: {
     from: { type: "string", default: "1" },
     count: { type: "string", default: "2000" },
-    seconds: { type: "string", default: "20" },
+    scenario: { type: "string" },
     mistakes: { type: "boolean", default: false },
   },
 });
 const from = Number(values.from);
 const count = Number(values.count);
 if (values.mistakes) process.exit((await detectsAllBugs()) ? 0 : 1);
-const totals = { acknowledged: 0, refused: 0, queries: 0, queriesFailed: 0, faults: 0 };
+const totals: Record<string, number> = {};
 let failed = 0;
 for (let seed = from; seed < from + count; seed++) {
   try {
-    const report = await runCluster(seed, { seconds: Number(values.seconds) });
-    for (const name of ["acknowledged", "refused", "queries", "queriesFailed"] as const)
-      totals[name] += report[name];
-    totals.faults += report.faults.length;
+    const { counts } = await runCluster(seed, { scenario: values.scenario });
+    for (const [name, value] of Object.entries(counts)) totals[name] = (totals[name] ?? 0) + value;
   } catch (error) {
     failed++;
     console.error(error instanceof Error ? error.message : String(error));
@@ -37,28 +38,28 @@ for (let seed = from; seed < from + count; seed++) {
   if (seed % 100 === 0) console.error(`seeds ${from} to ${seed}: ${failed} failed`);
 }
 console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
-process.exit(failed > 0 ? 1 : 0);
+const unused = values.scenario === undefined ? listUnusedFeatures(totals, count) : [];
+if (unused.length > 0) console.error(`no seed used these features: ${unused.join(", ")}`);
+process.exit(failed > 0 || unused.length > 0 ? 1 : 0);
 
 /** Prints the first seed that detects each injected bug, and returns whether all were detected. */
 async function detectsAllBugs(): Promise<boolean> {
   let allDetected = true;
-  for (const bug of INJECTED_BUGS) {
-    const detectingSeed = await findDetectingSeed(bug);
-    allDetected &&= detectingSeed !== undefined;
-    console.log(
-      `${bug}: ${detectingSeed === undefined ? "NOT FOUND" : `found by seed ${detectingSeed}`}`,
-    );
+  for (const bug of Object.keys(INJECTED_BUGS) as InjectedBug[]) {
+    const failure = await findFailure(bug);
+    allDetected &&= failure !== undefined;
+    console.log(`${bug}: ${failure ?? "NOT FOUND"}`);
   }
   return allDetected;
 }
 
-async function findDetectingSeed(bug: InjectedBug): Promise<number | undefined> {
+async function findFailure(bug: InjectedBug): Promise<string | undefined> {
   for (let seed = from; seed < from + Math.min(count, MAX_SEEDS_PER_BUG); seed++) {
-    const isFound = await runCluster(seed, { bug }).then(
-      () => false,
-      () => true,
-    );
-    if (isFound) return seed;
+    const failure = await runCluster(seed, { bug }).catch((error: Error) => error);
+    if (!(failure instanceof Error)) continue;
+    // This throws if the seed fails without the bug too.
+    await runCluster(seed, { scenario: INJECTED_BUGS[bug].scenario });
+    return failure.message.split("\n")[0];
   }
   return undefined;
 }

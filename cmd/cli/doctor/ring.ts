@@ -19,7 +19,7 @@ import {
 import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../../server/auth/cluster-auth.ts";
 import { readGossipTls } from "../../server/cluster/gossip-tls.ts";
-import { hasOnlyRunAlone } from "../../server/cluster/peer-history.ts";
+import { servesAlone } from "../../server/cluster/peer-marker.ts";
 import { openConsulOrEtcd } from "../../server/cluster/ring-stores.ts";
 import { includesPeer, resolveSeeds } from "../../server/cluster/seeds.ts";
 import { diagnoseError, failure, ok, type Probe, type ProbeResult, warning } from "./probe.ts";
@@ -135,7 +135,7 @@ function checkIngesters(config: Config, members: RingMembers): ProbeResult[] {
   const quorum = Math.floor(replicationFactor / 2) + 1;
   const isSingleProcess = members.size === 1 && config.text("target") === "all";
   // A process that has never had a peer serves without a quorum.
-  if (healthy === 1 && quorum > 1 && isSingleProcess && hasOnlyRunAlone(config))
+  if (healthy === 1 && quorum > 1 && isSingleProcess && servesAlone(config))
     return [
       warning(
         `${text}; it serves alone and keeps one copy of each line`,

@@ -14,6 +14,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RingName } from "../../../core/ports/ring.ts";
 import type { RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import type { Route } from "../../../core/server/http/route.ts";
+import { PeerHistory } from "../../../core/server/roles/peer-history.ts";
 import type { ClusterAccess, Rings } from "../../../core/server/roles/rings.ts";
 import {
   createIngesterPool,
@@ -31,7 +32,7 @@ import type { AppSettings } from "../config.ts";
 import type { Gossip } from "./gossip.ts";
 import { createGrpcDialer, serveGrpc } from "./grpc.ts";
 import { resolveIdentity } from "./member-address.ts";
-import { PeerHistory } from "./peer-history.ts";
+import { openPeerMarker } from "./peer-marker.ts";
 import type { RingStores } from "./ring-stores.ts";
 import { openTokensFile } from "./tokens-file.ts";
 
@@ -66,7 +67,9 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
     if (warning) logger.log("warn", `this process has peers, so ${warning}`);
   };
   const history =
-    hasSharedRings && roles.includes("ingester") ? new PeerHistory(config, logger) : undefined;
+    hasSharedRings && roles.includes("ingester")
+      ? new PeerHistory(config, openPeerMarker(config, logger), logger)
+      : undefined;
   const mayStartAlone = isSelfContained(roles) && history?.hadPeers === false;
   let stores: RingStores | undefined;
   if (hasSharedRings) {
@@ -82,11 +85,6 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
       identify: (self) => resolveIdentity(self, config.number("server.grpc_listen_port")),
       openTokensFile: (path) => openTokensFile(path, logger),
     },
-  );
-  history?.watch(
-    rings.ring("ingester"),
-    rings.lifecycler("ingester").id,
-    rings.config("ingester").lookup.replicationFactor,
   );
   if (stores !== undefined && closesPortsWhileAlone(config)) {
     watchForPeers(rings, peersFound);

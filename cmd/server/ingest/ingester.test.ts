@@ -1,6 +1,6 @@
 /**
- * Tests that an ingester that has only run alone flushes when it meets its first peer. Until then
- * its lines have one replica, so a query that reads a quorum of ingesters could miss them.
+ * Tests when an ingester serves alone, and that it flushes when it meets a peer. Until then its
+ * lines have one replica, so a query that reads a quorum of ingesters could miss them.
  */
 import assert from "node:assert/strict";
 import { readdir } from "node:fs/promises";
@@ -44,4 +44,36 @@ test("an ingester that meets its first peer while starting flushes the replayed 
 
   await cluster.start("write-0");
   await until("the line is flushed", () => hasFlushed(cluster.folder));
+});
+
+const withMembership = (membership: string) => ({ ingester: { lifecycler: { membership } } });
+const isAccepted = (url: string) =>
+  pushOneLine(url).then(
+    () => true,
+    () => false,
+  );
+
+test("with membership single, an ingester serves alone although it has had a peer", async () => {
+  await using cluster = await inProcessCluster(MEMBERS, SETTINGS);
+  const url = await cluster.start("write-0", withMembership("single"));
+  await pushOneLine(url);
+  await cluster.start("write-1");
+  await until("the line is flushed", () => hasFlushed(cluster.folder));
+  await cluster.stop("write-1");
+  await until("pushes are accepted again", () => isAccepted(url));
+
+  await cluster.stop("write-0");
+  await pushOneLine(await cluster.start("write-0", withMembership("single")));
+});
+
+test("with membership cluster, a new ingester neither serves nor is ready alone", async () => {
+  await using cluster = await inProcessCluster(MEMBERS, SETTINGS);
+  const url = await cluster.start("write-0", withMembership("cluster"));
+  const fetchReadiness = async () => (await fetch(`${url}/ready`)).text();
+  assert.equal(await isAccepted(url), false);
+  assert.match(await fetchReadiness(), /quorum/);
+
+  await cluster.start("write-1", withMembership("cluster"));
+  await until("there is a quorum", async () => !/quorum/.test(await fetchReadiness()));
+  await until("pushes are accepted", () => isAccepted(url));
 });

@@ -142,7 +142,8 @@ export function grpcModule(
         ...ingester?.createHandlers(),
         ...(hasRole("query-frontend") && frontend.instance?.handlers),
         ...(serves("query-scheduler") && scheduler.instance.handlers()),
-        ...(serves("index-gateway") && serveIndex(buckets.source, settings.schema)),
+        ...(serves("index-gateway") &&
+          serveIndex(buckets.source, () => buckets.expireListings(), settings.schema)),
         ...(hasRole("compactor") &&
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
         ...patterns?.createHandlers(),

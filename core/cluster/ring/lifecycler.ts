@@ -74,6 +74,10 @@ export class Lifecycler implements RingMembership {
     return this.#deps.self.id;
   }
 
+  get identity(): RingIdentity {
+    return this.#deps.self;
+  }
+
   get instance(): RingInstance | undefined {
     const { store, key, self } = this.#deps;
     return store.read(key).get(self.id);

@@ -119,6 +119,12 @@ export class StoredRing implements Ring {
     return new StoredRing(this.#deps, (all) => selectShard(this.#filter(all), shard));
   }
 
+  withoutLeaving(): Ring {
+    return new StoredRing(this.#deps, (all) =>
+      this.#filter(all).filter(({ state }) => state !== "LEAVING"),
+    );
+  }
+
   watch(changed: () => void): () => void {
     const { store, key } = this.#deps;
     let before = store.read(key);

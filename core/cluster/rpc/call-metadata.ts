@@ -48,3 +48,6 @@ export const MERGING = "merging";
 export function isLokitsQuerier({ metadata }: ServerCallContext): boolean {
   return LOKITS_QUERIER_KEY in metadata;
 }
+
+/** The metadata key whose value changes whenever a querier needs new listings of the index. */
+export const LISTING_GENERATION_KEY = "x-lokits-listing-generation";

@@ -3,7 +3,9 @@
  * type]`. Times are Unix nanoseconds, except for `from` and `through` pairs, which are
  * milliseconds. Older peers omit the fields that Loki 3.x added.
  */
+
 import { mapOf, message, repeated } from "./message.ts";
+import { REPLICA_STATUS } from "./replica.ts";
 import { bool, bytes, double, int, int64, nanoseconds, string, uint, uint64 } from "./scalars.ts";
 import { INDEX_QUERY_STATS, INGESTER_STATS } from "./stats.ts";
 
@@ -154,9 +156,14 @@ export const CHUNK_IDS_REQUEST = message({
   matchers: [1, string],
   start: [2, nanoseconds],
   end: [3, nanoseconds],
+  /** A lokits extension that other ingesters ignore. */
+  wantsStatus: [1000, bool],
 });
 
-export const CHUNK_IDS_RESPONSE = message({ chunkIDs: [1, repeated(string)] });
+export const CHUNK_IDS_RESPONSE = message({
+  chunkIDs: [1, repeated(string)],
+  status: [1000, REPLICA_STATUS],
+});
 
 export const INDEX_STATS_REQUEST = message({
   from: [1, int],

@@ -1,4 +1,5 @@
 /** The gRPC methods between Loki's roles, with their paths and message types. */
+
 import {
   CACHE_GEN_NUMBERS_RESPONSE,
   DELETE_REQUESTS_REQUEST,
@@ -10,6 +11,13 @@ import * as index from "./index-gateway.ts";
 import * as logs from "./logproto.ts";
 import { type MessageCodec, message } from "./message.ts";
 import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
+import {
+  JOIN_REQUEST,
+  JOIN_RESPONSE,
+  REPLICA_STATUS,
+  RETIRE_REQUEST,
+  STORE_LINES_REQUEST,
+} from "./replica.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
 import * as queue from "./scheduler.ts";
@@ -179,3 +187,10 @@ export const INGESTER_PATTERNS = method(
 
 /** Lists the tenants that an ingester has received lines for. Loki's ingesters do not implement it. */
 export const INGESTER_TENANTS = method("/lokits.Ingester/Tenants", EMPTY, logs.LABEL_RESPONSE);
+
+/** Calls between ingesters. Loki's and those before 0.5.0 do not implement them. */
+export const REPLICA = {
+  join: method("/lokits.Ingester/Join", JOIN_REQUEST, JOIN_RESPONSE),
+  retire: method("/lokits.Ingester/Retire", RETIRE_REQUEST, EMPTY),
+  storeLines: method("/lokits.Ingester/StoreLines", STORE_LINES_REQUEST, REPLICA_STATUS),
+};

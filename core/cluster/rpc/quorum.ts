@@ -44,6 +44,8 @@ export class Quorum {
    * once.
    */
   preferred = new Set<string>();
+  /** The IDs of the members that were part of the quorum of every call so far. */
+  steady: ReadonlySet<string> | undefined;
   readonly #members: () => Members;
   readonly #network: Network;
   readonly #options: CallOptions;
@@ -64,6 +66,11 @@ export class Quorum {
    * the same on every member, and is thrown at once.
    */
   async call<T>(call: PeerCall<T>): Promise<T[]> {
+    return [...(await this.callByMember(call)).values()];
+  }
+
+  /** Like `call`, but returns the responses by member ID. */
+  async callByMember<T>(call: PeerCall<T>): Promise<Map<string, T>> {
     const { peers, clock } = this.#network;
     const { instances, maxErrors, maxFailingZones } = this.#members();
     if (instances.length === 0) throw new Unavailable("empty ring");
@@ -112,6 +119,14 @@ export class Quorum {
     );
     if (quorum === undefined) throw signal.reason;
     this.preferred = new Set(quorum.map(([id]) => id));
-    return quorum.map(([, response]) => response);
+    this.steady = new Set([...this.preferred].filter((id) => this.steady?.has(id) ?? true));
+    return new Map(quorum);
+  }
+
+  /** Returns a quorum that prefers the same members, and has made no call yet. */
+  fork(): Quorum {
+    const quorum = new Quorum(this.#members, this.#network, this.#options);
+    quorum.preferred = this.preferred;
+    return quorum;
   }
 }

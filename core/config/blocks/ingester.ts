@@ -98,6 +98,13 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.unregister-on-shutdown",
     description: "Removes the ingester from the ring when it stops",
   }),
+  setting("lifecycler.membership", "string", {
+    default: "auto",
+    flag: "ingester.membership",
+    description:
+      "When the ingester serves alone, without a quorum: until it has had a peer (`auto`), whenever no other is alive (`single`), or never (`cluster`). With `cluster`, it first becomes ready with a quorum, and removes dead members from the ring once their lines are stored",
+    lokitsOnly: true,
+  }),
   setting("lifecycler.readiness_check_ring_health", "bool", {
     default: "true",
     flag: "ingester.readiness-check-ring-health",
@@ -177,6 +184,13 @@ export const INGESTER: readonly KeyDefinition[] = [
     flag: "ingester.accept-late-lines",
     description:
       "Accepts lines that are more than half of `max_chunk_age` behind the newest line of their stream, and stores them in separate chunks. On in the default server",
+    lokitsOnly: true,
+  }),
+  setting("shutdown_flush_timeout", "duration", {
+    default: "0s",
+    flag: "ingester.shutdown-flush-timeout",
+    description:
+      "How long a flush at shutdown keeps trying while the store fails. Set it a little below the supervisor's grace period; 0 tries once",
     lokitsOnly: true,
   }),
   setting("autoforget_unhealthy", "bool", {

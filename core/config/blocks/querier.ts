@@ -21,7 +21,7 @@ export const QUERIER: readonly KeyDefinition[] = [
     default: "3h",
     flag: "querier.query-ingesters-within",
     description:
-      "In a cluster, queries that end longer ago than this skip the ingesters; 0 always includes them",
+      "In a cluster, queries that end longer ago than this skip Loki's ingesters; 0 always includes them. Those of lokits are always asked, since they may hold late lines",
   }),
   setting("query_timeout", "duration", {
     default: "0s",

@@ -17,6 +17,8 @@ import type { Ring, RingInstance } from "../../ports/ring.ts";
 
 export interface RingPusherDeps {
   readonly ring: Ring;
+  /** The ring without its LEAVING members, for a push that fails because of them. */
+  readonly remainingRing?: Ring;
   /**
    * Returns the client for an ingester. The client must copy the rows it needs before its first
    * await, because a push may be acknowledged while one replica's write is still in flight.
@@ -54,7 +56,24 @@ export class RingPusher implements Pusher {
   }
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
-    const replicas = this.#groupByReplica(tenant, streams);
+    const { ring, remainingRing } = this.#deps;
+    const before = ring.instances();
+    try {
+      await this.#replicate(ring, tenant, streams);
+    } catch (error) {
+      if (!(error instanceof Unavailable) || remainingRing === undefined) throw error;
+      // Two replicas of a stream may be leaving together. Queries read all ingesters, so others
+      // can take their place.
+      const staying = new Set(remainingRing.instances().map(({ id }) => id));
+      if (before.every(({ id }) => staying.has(id))) throw error;
+      await this.#replicate(remainingRing, tenant, streams).catch((retryError) => {
+        throw retryError instanceof Unavailable ? error : retryError;
+      });
+    }
+  }
+
+  async #replicate(ring: Ring, tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
+    const replicas = this.#groupByReplica(ring, tenant, streams);
     const outcome = new PushOutcome(streams.length);
     const inFlight = new Map<ReplicaWrite, Promise<unknown>>();
     for (const replica of replicas.values()) {
@@ -106,13 +125,14 @@ export class RingPusher implements Pusher {
   }
 
   #groupByReplica(
+    ring: Ring,
     tenant: Tenant,
     streams: readonly PushStream[],
   ): ReadonlyMap<string, ReplicaWrite> {
     const replicas = new Map<string, ReplicaWrite>();
     for (const stream of streams) {
       const token = streamToken(tenant, stream.labelText);
-      const { instances, maxErrors } = this.#deps.ring.replicas(token, "write");
+      const { instances, maxErrors } = ring.replicas(token, "write");
       const quorum: StreamQuorum = {
         acksNeeded: instances.length - maxErrors,
         errorsLeft: maxErrors,

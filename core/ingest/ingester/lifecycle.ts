@@ -22,10 +22,20 @@ export type IngesterPhase =
   | { readonly name: "new" | "running" | "stopping" | "stopped" }
   | { readonly name: "replaying"; readonly done: number; readonly total: number };
 
+interface StopOptions {
+  readonly flush: boolean;
+  /** For how long a failed flush is tried again. */
+  readonly retryMs?: number;
+}
+
+const FLUSH_RETRY_MS = 2000;
+
 export class IngesterLifecycle {
   readonly flusher: Flusher;
   /** Resolves when the WAL replay is complete. */
   readonly replayed: Promise<void>;
+  /** Whether the replay skipped records that may have been acknowledged. */
+  wasWalDamaged = false;
   #setReplayed!: () => void;
   readonly #ingester: Ingester;
   readonly #deps: IngesterDeps;
@@ -134,19 +144,19 @@ export class IngesterLifecycle {
    * Stops accepting pushes and shuts down. With `flush`, all chunks are stored first. It may be
    * called more than once.
    */
-  stop(options: { flush: boolean }): Promise<void> {
+  stop(options: StopOptions): Promise<void> {
     this.#stopped ??= this.#shutDown(options);
     return this.#stopped;
   }
 
-  async #shutDown({ flush }: { flush: boolean }): Promise<void> {
+  async #shutDown({ flush, retryMs = 0 }: StopOptions): Promise<void> {
     this.#phase = { name: "stopping" };
     this.#ingester.rejectPushes("Ingester is shutting down");
     this.#stop.abort();
     await this.#loops;
     try {
       if (flush || this.#wal === undefined) {
-        await this.flusher.sweep({ force: true });
+        await this.#flushWithRetries(retryMs);
         await this.#checkpoint();
       } else if (await this.flusher.uploadIndex()) {
         await this.#checkpointAfterIndex();
@@ -157,6 +167,19 @@ export class IngesterLifecycle {
       await this.#checkpointing;
       await this.#wal?.close();
       this.#phase = { name: "stopped" };
+    }
+  }
+
+  async #flushWithRetries(retryMs: number): Promise<void> {
+    const { clock } = this.#deps;
+    const deadlineMs = clock.ticksMs() + retryMs;
+    for (;;) {
+      try {
+        return await this.flusher.sweep({ force: true });
+      } catch (error) {
+        if (clock.ticksMs() + FLUSH_RETRY_MS > deadlineMs) throw error;
+        await clock.sleep(FLUSH_RETRY_MS);
+      }
     }
   }
 
@@ -192,6 +215,7 @@ export class IngesterLifecycle {
       },
     });
     const { corrupt, torn, holes, segments, records, bytes } = report;
+    this.wasWalDamaged = corrupt > 0 || holes > 0;
     const { entries, duplicateGroups, orphanedGroups } = recovery.counts;
     const tookMs = clock.ticksMs() - startMs;
     recordReplayMetrics(meter, this.#ingester.instances(), {

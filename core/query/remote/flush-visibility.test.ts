@@ -1,4 +1,5 @@
 /** Tests that a querier sees each line exactly once at every stage of a flush. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Flusher } from "../../ingest/ingester/flush.ts";
@@ -8,16 +9,15 @@ import { createLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Select } from "../../ports/log-source.ts";
 import { NOOP_LOGGER } from "../../ports/logger.ts";
 import { SCHEMA_V13, TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
-import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { Querier } from "../engine/querier.ts";
 import { toPushedStream } from "../engine/scan/memory-scanner.ts";
+import { createClusterSource } from "./cluster-source.ts";
 
 const START = 1_700_000_000_000_000_000n;
 const SECOND = 1_000_000_000n;
@@ -56,10 +56,8 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
     for (const { ingester } of cluster.members) await ingester.push(SINGLE_TENANT, streams);
   };
   const buckets = isSingleProcess ? ingesterBuckets[0]! : openBuckets("querier", clock);
-  const names = (select: Select) => source.chunkNames(select);
-  const store = withIngesterChunks({ buckets, index: buckets.source, names });
   const querier = new Querier({
-    sources: [source, store],
+    sources: [createClusterSource(source, { buckets, index: buckets.source })],
     limits: { forTenant: () => limits },
     clock,
     search: portableSearch,

@@ -1,6 +1,7 @@
 /**
  * Compares reading through index gateways with reading the index directly, also when gateways fail.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { recordedCorpus } from "../../../fixtures/grpc/calls.ts";
@@ -8,9 +9,10 @@ import { handleUnary } from "../../cluster/rpc/call.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import type { Matcher } from "../../model/matcher.ts";
+import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import { storedChunks } from "../../ports/log-source.ts";
@@ -58,7 +60,8 @@ async function setup({ asLoki = false } = {}) {
   await ingester.createFlusher(stored!).sweep({ force: true });
   const names = ["gateway-0", "gateway-1"];
   for (const name of names) {
-    const handlers = serveIndex(openBuckets(name, clock).source);
+    const gatewayBuckets = openBuckets(name, clock);
+    const handlers = serveIndex(gatewayBuckets.source, () => gatewayBuckets.expireListings());
     net.listen(name, asLoki ? withoutExtension(handlers) : handlers);
   }
   const buckets = openBuckets("querier", clock);
@@ -69,7 +72,22 @@ async function setup({ asLoki = false } = {}) {
     checkTimeoutMs: 0,
   });
   const deps = { gateways: () => names, peers, buckets, clock, logger: NOOP_LOGGER };
-  return { net, names, clock, links, local: buckets.source, remote: new IndexGatewaysSource(deps) };
+  const storeStream = async (app: string) => {
+    const entries = [{ time: START, line: "new", metadata: [] }];
+    await ingester.push(SINGLE_TENANT, [toPushedStream(createLabels({ app }), entries)]);
+    await ingester.createFlusher(stored!).sweep({ force: true });
+  };
+  return {
+    objects,
+    buckets,
+    storeStream,
+    net,
+    names,
+    clock,
+    links,
+    local: buckets.source,
+    remote: new IndexGatewaysSource(deps),
+  };
 }
 
 /**
@@ -186,4 +204,25 @@ test("an undecodable response fails over to the next gateway, and finally to the
   // Only the broken gateway remains.
   names.pop();
   assert.deepEqual(await queryAll(remote, APP_MATCHERS), await queryAll(local, APP_MATCHERS));
+});
+
+const SELECT_ALL = { tenant: SINGLE_TENANT, matchers: NO_MATCHERS, from: START, through: END };
+
+test("a gateway refreshes its listings when those of the querier expire", async () => {
+  const { remote, buckets, storeStream } = await setup();
+  const isListed = async () => (await remote.labelValues(SELECT_ALL, "app")).includes("new");
+  await isListed();
+  await storeStream("new");
+  assert.equal(await isListed(), false, "the listing is cached");
+  buckets.expireListings();
+  assert.equal(await isListed(), true);
+});
+
+test("an index file that a gateway cannot read causes a warning", async () => {
+  const { remote, objects } = await setup();
+  for (const { key } of await Array.fromAsync(objects.list("index/")))
+    await objects.put(key, new Uint8Array(9));
+  const stats = newScanStats();
+  await remote.streams({ ...SELECT_ALL, stats });
+  assert.match(stats.warnings.join(), /index index\//);
 });

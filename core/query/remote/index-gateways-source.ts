@@ -3,7 +3,7 @@
  * return chunk references, and this process reads the chunks from object storage.
  */
 
-import { asTenant } from "../../cluster/rpc/call-metadata.ts";
+import { asTenant, LISTING_GENERATION_KEY } from "../../cluster/rpc/call-metadata.ts";
 import { INDEX_GATEWAY } from "../../cluster/rpc/methods.ts";
 import type { Network, PeerCall } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
@@ -43,6 +43,8 @@ const metricName = "logs";
 
 export class IndexGatewaysSource implements LogSource {
   readonly #options: IndexGatewaysOptions;
+  /** Distinguishes the listing generations of this process from those of others. */
+  readonly #startTime: bigint;
   readonly #streamCache = new StreamCache();
   /**
    * When to try the gateways again. It stays set during an outage, so that the outage is logged
@@ -57,6 +59,7 @@ export class IndexGatewaysSource implements LogSource {
 
   constructor(options: IndexGatewaysOptions) {
     this.#options = options;
+    this.#startTime = options.clock.now();
   }
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
@@ -162,7 +165,14 @@ export class IndexGatewaysSource implements LogSource {
       if (instances.length === 0) throw new Unavailable("no peer is available");
       // All gateways but one may fail, so a single response is a quorum.
       const members = { instances, maxErrors: instances.length - 1 };
-      const quorum = new Quorum(() => members, this.#options, asTenant(tenant, { signal }));
+      const metadata = {
+        [LISTING_GENERATION_KEY]: `${this.#startTime}-${this.#options.buckets.listingGeneration}`,
+      };
+      const quorum = new Quorum(
+        () => members,
+        this.#options,
+        asTenant(tenant, { signal, metadata }),
+      );
       quorum.preferred.add(instances[0]!.id);
       const [response] = await quorum.call((peer, options) => call(peer, options).catch(failOver));
       this.#retryAtMs = undefined;

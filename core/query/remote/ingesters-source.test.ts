@@ -9,7 +9,7 @@ import { PUSHER } from "../../cluster/rpc/methods.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
-import { printLabels } from "../../lib/labels/labels.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { newScanStats } from "../../model/stats.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
@@ -19,6 +19,7 @@ import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { createCloningWorkers } from "../../server/routes/testing/storage-layouts.ts";
 import { Querier } from "../engine/querier.ts";
+import { toPushedStream } from "../engine/scan/memory-scanner.ts";
 import { StreamCache } from "./stream-cache.ts";
 
 const START = 1_698_807_600_000_000_000n;
@@ -232,15 +233,13 @@ test("a failed ingester is retried while another hangs", async () => {
   assert.ok((await names).includes("app"));
 });
 
-test("old ranges skip the ingesters unless they still hold old lines", async () => {
+test("old ranges find the old lines that ingesters hold, also one that has just arrived", async () => {
   const { ingesters } = await setup([[0, 1, 2]], { withinMs: 3_600_000 });
   const { clock, source } = ingesters;
   const isFound = async () => (await source.series(SELECT_ALL)).length > 0;
   assert.ok(await isFound());
   await clock.advance(2 * 3_600_000);
   assert.ok(await isFound(), "old lines that are still in memory are found");
-  // Empty the ingesters. Each clock advance below expires the querier's cached answer to whether
-  // they hold old lines.
   for (const { ingester } of ingesters.members) {
     const { index } = ingester.find(SINGLE_TENANT)!;
     for (const stream of [...index.values()]) ingester.find(SINGLE_TENANT)!.remove(stream);
@@ -251,8 +250,11 @@ test("old ranges skip the ingesters unless they still hold old lines", async () 
   for (const { name } of ingesters.members) ingesters.links.set(name, "open");
   await clock.advance(60_000);
   assert.ok(!(await isFound()));
-  for (const { name } of ingesters.members) ingesters.links.set(name, "refused");
-  assert.ok(!(await isFound()), "the ingesters are no longer called");
+  const late = { time: SELECT_ALL.from, line: "late", metadata: [] };
+  const labels = createLabels({ cluster: "myeks" });
+  for (const { ingester } of ingesters.members)
+    await ingester.push(SINGLE_TENANT, [toPushedStream(labels, [late])]);
+  assert.ok(await isFound());
 });
 
 test("lines that Loki's ingesters have flushed to boltdb-shipper are fetched, whole or in slices", async () => {

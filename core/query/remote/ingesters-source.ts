@@ -3,10 +3,8 @@
  * call waits for a quorum of ingesters and merges their responses.
  */
 
-import { asTenant, LOKITS_QUERIER_KEY, MERGING } from "../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../cluster/rpc/methods.ts";
-import type { Network } from "../../cluster/rpc/quorum.ts";
-import { Quorum } from "../../cluster/rpc/quorum.ts";
+import type { Quorum } from "../../cluster/rpc/quorum.ts";
 import { Memo } from "../../lib/cache/cache.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
@@ -14,7 +12,7 @@ import { distinctStreams, numbersByLabels } from "../../lib/labels/stream-number
 import type { StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Schema } from "../../model/schema.ts";
-import { msToNs, nsToMs } from "../../model/time.ts";
+import { msToNs } from "../../model/time.ts";
 import type {
   LogSource,
   ReadHints,
@@ -22,14 +20,14 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import type { Ring } from "../../ports/ring.ts";
 import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
-import { createVolumesCall, printIndexSelector } from "./index-calls.ts";
+import type { CompleteRead, CompleteReadsDeps, ReplicaAccess } from "./complete-reads.ts";
+import { CompleteReads } from "./complete-reads.ts";
+import { createVolumesCall } from "./index-calls.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
 
-export interface IngestersOptions extends Network {
-  readonly ring: Ring;
+export interface IngestersOptions extends CompleteReadsDeps {
   /** The storage schema. If it is omitted, the index is assumed to be TSDB. */
   readonly schema?: Schema;
   /** The target size of one fetch (slice) of lines from the ingesters. */
@@ -43,10 +41,7 @@ export interface IngestersOptions extends Network {
 const SLICE_BYTES = 8 << 20;
 /** A single thread decodes the fetched slices, so more concurrency would only use more memory. */
 const CONCURRENT_SLICES = 3;
-/**
- * How long to cache whether ingesters hold old lines, so that the splits of one query share a
- * probe. Newly pushed lines with old timestamps can be invisible for this long.
- */
+/** How long to cache whether the ingesters are Loki's, so that a query's splits share a probe. */
 const PROBE_TTL_MS = 1000;
 const MAX_CACHED_PROBES = 1000;
 
@@ -57,31 +52,37 @@ export function chooseSliceBytes(maxQueryBytes: number): number {
 
 export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
+  readonly #reads: CompleteReads;
   readonly #streamCache = new StreamCache();
   readonly #permits = new Semaphore(CONCURRENT_SLICES);
-  readonly #oldLineProbes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
+  readonly #lokiProbes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
 
   constructor(options: IngestersOptions) {
     this.#options = options;
+    this.#reads = new CompleteReads(options);
   }
 
-  async streams(select: Select, hints: ReadHints = {}): Promise<StreamSpans[]> {
-    if (await this.#canSkipIngesters(select)) return [];
+  async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
+    return (await this.readWithChunkKeys(select, hints)).value;
+  }
+
+  /** Also returns the keys of flushed chunks, which may not be in a visible index yet. */
+  async readWithChunkKeys(
+    select: Select,
+    hints: ReadHints = {},
+  ): Promise<CompleteRead<StreamSpans[]>> {
+    if (await this.#canSkipIngesters(select)) return { value: [], chunkKeys: [] };
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
       clock,
       release,
       schema,
+      sliceBytes,
       streamCache: this.#streamCache,
       permits: this.#permits,
     };
-    return await readStreams({
-      ...shared,
-      sliceBytes,
-      select,
-      hints,
-      quorum: this.#createQuorum(select),
-    });
+    const read = (access: ReplicaAccess) => readStreams({ ...shared, ...access, select, hints });
+    return await this.#reads.run(select, read, { listsChunks: true });
   }
 
   labelNames(select: Select): Promise<string[]> {
@@ -91,36 +92,23 @@ export class IngestersSource implements LogSource {
   /** Returns the values of a label, or the label names if `name` is omitted. */
   async labelValues(select: Select, name?: string): Promise<string[]> {
     if (await this.#canSkipIngesters(select)) return [];
-    const { matchers, from: start, through: end } = select;
-    const query = matchers.length === 0 ? "" : printMatchers(matchers);
-    const request = { name: name ?? "", values: name !== undefined, start, end, query };
-    const responses = await this.#createQuorum(select).unary(QUERIER.label, request);
-    return mergeSortedStrings(responses.map(({ values }) => [...values]));
+    return (await this.#reads.run(select, ({ quorum }) => listLabels(quorum, select, name))).value;
   }
 
   async series(select: Select): Promise<StreamId[]> {
     if (await this.#canSkipIngesters(select)) return [];
-    return distinctStreams(await listSeries(this.#createQuorum(select), select, this.#streamCache));
+    const read = ({ quorum }: ReplicaAccess) => listSeries(quorum, select, this.#streamCache);
+    return distinctStreams((await this.#reads.run(select, read)).value);
   }
 
-  /** Keys of stored chunks that may not be in a visible index yet. */
-  async chunkNames(select: Select): Promise<string[]> {
-    if (await this.#canSkipIngesters(select)) return [];
-    const request = {
-      matchers: printIndexSelector(select),
-      start: select.from,
-      end: select.through,
-    };
-    const responses = await this.#createQuorum(select).unary(QUERIER.chunkIds, request);
-    return responses.flatMap(({ chunkIDs }) => chunkIDs);
-  }
-
-  /** Returns each stream's volume from the replica that reports the most bytes. */
+  /** Estimates each stream's volume from the replica that reports the most bytes. */
   async volume(select: Select): Promise<StreamVolume[]> {
-    const names = await this.labelNames(select);
+    if (await this.#canSkipIngesters(select)) return [];
+    const quorum = this.#reads.createQuorum(select);
+    const names = await listLabels(quorum, select);
     if (names.length === 0) return [];
     const call = createVolumesCall(QUERIER, select, names, this.#streamCache);
-    const volumes = (await this.#createQuorum(select).call(call)).flat();
+    const volumes = (await quorum.call(call)).flat();
     const largest: StreamVolume[] = [];
     // Streams with equal labels get the same `streamIndex`, which identifies the replicas of a
     // stream.
@@ -133,19 +121,19 @@ export class IngestersSource implements LogSource {
   }
 
   /**
-   * Whether the ingesters can be skipped: the range ended more than `withinMs` ago, and no ingester
-   * holds lines that old.
+   * Whether the ingesters can be skipped: the range ended more than `withinMs` ago, and they are
+   * Loki's. Those of lokits are always called, because a late line may have just arrived.
    */
   async #canSkipIngesters({ tenant, through }: Select): Promise<boolean> {
     const { clock, withinMs = 0 } = this.#options;
     const cutoff = clock.now() - msToNs(withinMs);
     if (withinMs <= 0 || through > cutoff) return false;
     const key = `${Math.floor(clock.ticksMs() / PROBE_TTL_MS)} ${tenant}`;
-    return await this.#oldLineProbes.get(key, async () => {
+    return await this.#lokiProbes.get(key, async () => {
       try {
-        const request = { matchers: "{}", from: 0, through: nsToMs(cutoff) };
-        const responses = await this.#createQuorum({ tenant }).unary(QUERIER.stats, request);
-        return responses.every(({ streams }) => streams === 0);
+        const request = { matchers: "{}", from: 0, through: 0 };
+        await this.#reads.createQuorum({ tenant }).unary(QUERIER.stats, request);
+        return false;
       } catch (error) {
         // Loki's ingesters reject the empty selector, so rely on `withinMs` alone for them. After
         // any other error, let the actual query call the ingesters.
@@ -153,9 +141,12 @@ export class IngestersSource implements LogSource {
       }
     });
   }
+}
 
-  #createQuorum({ tenant, signal }: Pick<Select, "tenant" | "signal">): Quorum {
-    const call = asTenant(tenant, { signal, metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
-    return new Quorum(() => this.#options.ring.allReplicas("read"), this.#options, call);
-  }
+async function listLabels(quorum: Quorum, select: Select, name?: string): Promise<string[]> {
+  const { matchers, from: start, through: end } = select;
+  const query = matchers.length === 0 ? "" : printMatchers(matchers);
+  const request = { name: name ?? "", values: name !== undefined, start, end, query };
+  const responses = await quorum.unary(QUERIER.label, request);
+  return mergeSortedStrings(responses.map(({ values }) => [...values]));
 }

@@ -34,6 +34,7 @@ import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
+import type { ReplicaAccess } from "./complete-reads.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { planSlices, type SliceBounds } from "./slice-planner.ts";
 import type { SnapshotOptions } from "./snapshot.ts";
@@ -57,7 +58,7 @@ const LATE_FETCH_WARNING =
 const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
-interface IngesterRead extends SnapshotOptions {
+interface IngesterRead extends SnapshotOptions, ReplicaAccess {
   readonly hints: ReadHints;
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
@@ -81,7 +82,7 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
     permits.run(() => {
       if (select.stats && clock.ticksMs() > deadlineMs)
         addWarning(select.stats, LATE_FETCH_WARNING);
-      return fetchLines(read, bounds);
+      return read.callLater((quorum) => fetchLines({ ...read, quorum }, bounds));
     }, select.signal);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];

@@ -24,6 +24,8 @@ export interface ShutdownOptions {
    * responds.
    */
   readonly canRelyOnWal: boolean;
+  /** How long a needed flush may wait for the store, if that is longer than `totalMs`. */
+  readonly flushMs?: number;
   readonly calls: StoreCallTracker;
   readonly clock: Clock;
 }
@@ -33,7 +35,7 @@ export interface ShutdownOptions {
  * stall. Rejects after `totalMs` only if `canRelyOnWal` is set.
  */
 export async function withShutdownTimeout(
-  { totalMs, canRelyOnWal, calls, clock }: ShutdownOptions,
+  { totalMs, canRelyOnWal, flushMs = 0, calls, clock }: ShutdownOptions,
   stop: (waitMs: number) => Promise<void>,
 ): Promise<void> {
   // Cleanup gets at most a fifth of a short timeout.
@@ -42,7 +44,7 @@ export async function withShutdownTimeout(
   void calls.enforceTimeouts(
     canRelyOnWal
       ? { stallTimeoutMs: Math.min(STORE_STALL_MS, waitMs), totalMs: waitMs }
-      : { stallTimeoutMs: waitMs, totalMs: Number.POSITIVE_INFINITY },
+      : { stallTimeoutMs: Math.max(waitMs, flushMs), totalMs: Number.POSITIVE_INFINITY },
     done.signal,
   );
   try {

@@ -79,6 +79,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
   const timeoutMs = config.ms("ingester_client.remote_timeout");
   const ringPusher = new RingPusher({
     ring,
+    remainingRing: ring.withoutLeaving(),
     clock,
     meter,
     memory: context.memory.holder("pushes"),

@@ -14,6 +14,7 @@ import { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
 import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
@@ -31,9 +32,10 @@ import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
 import { serveFlush } from "../grpc/compactor/flush-barrier.ts";
 import { serveIngester } from "../grpc/ingester-server/service.ts";
 import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../http/services.ts";
-import { sharesRings } from "../settings/ring-settings.ts";
+import { readMembership, sharesRings } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 import { startAndResubmitDeletes } from "./missed-deletes.ts";
+import { Replica } from "./replica.ts";
 import type { ClusterAccess } from "./rings.ts";
 
 /**
@@ -47,6 +49,8 @@ const RECENT_UPLOADS_WAIT_MS = 5000;
 
 /** An empty object that all ingesters read and overwrite, to check that the store is available. */
 const PROBE_KEY = "lokits/probe";
+
+const LINGER_GOSSIP_ROUNDS = 5;
 
 const MIN_READY_KEY = "ingester.lifecycler.min_ready_duration";
 const RING_BLOCK = "ingester.lifecycler.ring";
@@ -92,7 +96,7 @@ export class IngesterRole {
   /** Tracks the recently flushed chunks, which queriers may not yet see in the index. */
   readonly #uploaded: UploadedChunks;
   readonly #checkReadiness: () => string | undefined;
-  #hasNewPeers = false;
+  #replica: Replica | undefined;
 
   constructor(context: RoleContext, ports: IngesterPorts) {
     const { config, isSet, clock, ingesterSettings } = context;
@@ -105,7 +109,8 @@ export class IngesterRole {
     this.source = new ReplayedSource(new IngesterSource(this.ingester), this.lifecycle.replayed);
     // Loki delays readiness so that the ring can propagate. A standalone process waits only if
     // configured to.
-    const delaysReadiness = isSet(MIN_READY_KEY) || sharesRings(config);
+    const delaysReadiness =
+      isSet(MIN_READY_KEY) || (sharesRings(config) && readMembership(config) !== "single");
     this.#checkReadiness = createReadinessCheck({
       phase: () => this.lifecycle.phase,
       clock,
@@ -122,17 +127,13 @@ export class IngesterRole {
       logger.log("info", "prepared for shutdown: the next stop flushes");
     if (rings.isShared) await this.#ports.localIndexFiles.loadLocalCopies(this.#uploaded);
     const uploadsLoaded = rings.isShared ? this.#loadRecentUploads() : undefined;
+    const replica = this.#getReplica();
+    await replica?.inspectDisk();
     await this.#replay(signal);
     await waitAtMost({ clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
-    // Lines accepted while this ingester was alone have only one replica, which a quorum read
-    // could miss. Flush them once there is a peer, which may have appeared during the replay.
-    rings.history?.firstPeer
-      .then(() => {
-        this.#hasNewPeers = true;
-        return this.lifecycle.flush(FLUSH_WAIT_MS);
-      })
-      .catch((err) => logger.log("warn", "unreplicated lines were not flushed", { err }));
+    await replica?.join();
     await rings.lifecycler("ingester").join();
+    void replica?.run(signal);
   }
 
   async stop(): Promise<void> {
@@ -140,14 +141,7 @@ export class IngesterRole {
   }
 
   getNotReadyReason(): string | undefined {
-    const reason = this.#checkReadiness();
-    if (reason === undefined && this.#hasNewPeers) {
-      // The peers have flushed their unreplicated lines during the readiness delay. Index listings
-      // from startup would hide those lines from this process's queries.
-      for (const { files } of this.#ports.buckets.all) files.clearCaches();
-      this.#hasNewPeers = false;
-    }
-    return reason;
+    return this.#checkReadiness();
   }
 
   get state(): ServiceState["state"] | undefined {
@@ -185,7 +179,9 @@ export class IngesterRole {
     const readsStore =
       splitTargets(config.text("target")).includes("all") ||
       config.ms("ingester.query_store_max_look_back_period") !== 0;
+    const replica = this.#getReplica();
     const queryDeps = {
+      ...(replica && { getStatus: () => replica.getStatus() }),
       schema,
       limits,
       search,
@@ -199,6 +195,7 @@ export class IngesterRole {
     return {
       ...serveIngester(this.ingester, queryDeps, snapshots),
       ...serveFlush(this.flushForDeletes),
+      ...replica?.createHandlers(),
     };
   }
 
@@ -215,6 +212,15 @@ export class IngesterRole {
         return true;
       },
     };
+  }
+
+  /** Returns undefined unless other processes can join the ring. */
+  #getReplica(): Replica | undefined {
+    const { rings, peers } = this.#ports.cluster();
+    if (!rings.isShared) return undefined;
+    const disk = this.#context.ingesterSettings.wal.enabled ? this.#ports.walDisk : undefined;
+    this.#replica ??= new Replica(this.#context, { rings, peers, disk, lifecycle: this.lifecycle });
+    return this.#replica;
   }
 
   /** With retention enabled, this also resubmits the delete requests that the ingester missed. */
@@ -257,20 +263,27 @@ export class IngesterRole {
     flush: boolean;
     keepsTokens: boolean;
   }): Promise<void> {
-    const { logger } = this.#context;
-    const membership = this.#ports.cluster().rings.lifecycler("ingester");
+    const { config, clock, logger } = this.#context;
+    const { rings } = this.#ports.cluster();
+    const membership = rings.lifecycler("ingester");
     // The flush must go ahead even if the ring's store is unavailable.
     const logRingError = (err: unknown) => logger.log("warn", "failed to update the ring", { err });
     await membership.changeState("LEAVING").catch(logRingError);
     // Only the first call decides whether the ingester flushes.
     const clearsMarker = flush && !this.#hasBegunToStop();
-    await this.lifecycle.stop({ flush });
+    await this.lifecycle.stop({ flush, retryMs: config.ms("ingester.shutdown_flush_timeout") });
     if (clearsMarker) {
       await this.#ports.marker
         ?.clear()
         .catch((err) => logger.log("error", "failed to remove the shutdown marker", { err }));
     }
+    const hasStoredAll = unindexedChunks(this.ingester).next().done;
+    if (hasStoredAll) await this.#replica?.retireSelf();
+    const ringSize = rings.ring("ingester").instances().length;
     await membership.leave({ keepsTokens }).catch(logRingError);
+    // Several members of a large ring may leave together. Queries need them until that is known.
+    if (ringSize > config.number(`${RING_BLOCK}.replication_factor`))
+      await clock.sleep(LINGER_GOSSIP_ROUNDS * config.ms("memberlist.gossip_interval"));
   }
 
   #hasBegunToStop(): boolean {
@@ -294,6 +307,8 @@ export class IngesterRole {
   #findRingProblem(): string | undefined {
     const { config, clock } = this.#context;
     const { rings } = this.#ports.cluster();
+    if (readMembership(config) === "cluster" && !this.#replica?.hasReachedQuorum)
+      return "too few other ingesters respond for a quorum; check memberlist.join_members, DNS and the gRPC port";
     return checkRingReady(rings.members("ingester"), {
       id: rings.lifecycler("ingester").id,
       heartbeatTimeoutMs: rings.config("ingester").lookup.heartbeatTimeoutMs,

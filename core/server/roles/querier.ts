@@ -9,9 +9,9 @@ import { Querier } from "../../query/engine/querier.ts";
 import type { FetchBounds } from "../../query/engine/scan/prefetch.ts";
 import { FETCH_BOUNDS } from "../../query/engine/scan/prefetch.ts";
 import type { SubscribeToTail } from "../../query/engine/tail.ts";
+import { createClusterSource, createStandaloneSource } from "../../query/remote/cluster-source.ts";
 import { chooseSliceBytes, IngestersSource } from "../../query/remote/ingesters-source.ts";
 import { tailIngesters } from "../../query/remote/tail-ingesters.ts";
-import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { ListTenants } from "../http/tenant.ts";
 import type { AvailableSources } from "../settings/querier-sources.ts";
@@ -46,39 +46,35 @@ export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Qu
   });
 }
 
-/**
- * Builds the sources that a querier can read: the ingesters, the store, and the store extended with
- * the recently flushed chunks that ingesters report. A standalone process reads its own ingester
- * directly, without gRPC.
- */
+/** A standalone process reads its own ingester directly, without gRPC. */
 function createQuerySources(
   { config, schema, clock, memory }: RoleContext,
   { ingester: localIngester, rings, peers, buckets, index }: QuerierPorts,
 ): AvailableSources {
   const store = index;
+  const local = localIngester?.source;
+  if (local !== undefined && !rings.isShared)
+    return { ingester: local, store, both: [local, store] };
   const ring = rings.ring("ingester");
   const ringIngesters = new IngestersSource({
     ring,
     peers,
     schema,
     clock,
+    replication: rings.config("ingester").lookup,
+    expireListings: () => buckets.expireListings(),
     release: PLAN_VERSION,
     withinMs: config.ms("querier.query_ingesters_within"),
     sliceBytes: chooseSliceBytes(memory.holder("queries").maxBytes),
   });
-  const storeWithRecentChunks = withIngesterChunks({
-    buckets,
-    index,
-    names: (select) => ringIngesters.chunkNames(select),
-  });
-  if (localIngester === undefined) return { ingester: ringIngesters, store, storeWithRecentChunks };
-  const localSource = localIngester.source;
-  if (!rings.isShared) return { ingester: localSource, store, storeWithRecentChunks: store };
+  const cluster = createClusterSource(ringIngesters, { buckets, index });
+  if (local === undefined) return { ingester: ringIngesters, store, both: [cluster] };
+  const standalone = createStandaloneSource(local, store);
   const isAlone = () => rings.history?.isStandalone;
   return {
-    ingester: dynamicSource(() => (isAlone() ? localSource : ringIngesters)),
+    ingester: dynamicSource(() => (isAlone() ? local : ringIngesters)),
     store,
-    storeWithRecentChunks: dynamicSource(() => (isAlone() ? store : storeWithRecentChunks)),
+    both: [dynamicSource(() => (isAlone() ? standalone : cluster))],
   };
 }
 

@@ -9,10 +9,11 @@ import { MemoryRingStore } from "../../cluster/ring/memory-store.ts";
 import { StoredRing } from "../../cluster/ring/ring.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { Bug } from "../../model/errors.ts";
-import type { Ring, RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
+import type { RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
 import type { RpcDialer } from "../../ports/rpc.ts";
 import { type RingConfig, ringConfig, type SelfConfig } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
+import type { PeerHistory } from "./peer-history.ts";
 
 export interface Rings {
   /** Whether other processes can join the rings. */
@@ -22,9 +23,9 @@ export interface Rings {
    * Tracks whether this ingester has had peers. Undefined unless the process is an ingester in a
    * shared ring.
    */
-  readonly history: KnownPeers | undefined;
+  readonly history: PeerHistory | undefined;
   config(name: RingName): RingConfig;
-  ring(name: RingName): Ring;
+  ring(name: RingName): StoredRing;
   /** Returns all stored members, healthy or not. */
   members(name: RingName): RingMembers;
   /**
@@ -34,15 +35,6 @@ export interface Rings {
   lifecycler(name: RingName): Lifecycler;
   /** Returns the lifecyclers created so far. */
   lifecyclers(): ReadonlyMap<RingName, Lifecycler>;
-}
-
-/** What an ingester in a shared ring knows about its peers, also from before a restart. */
-export interface KnownPeers {
-  readonly hadPeers: boolean;
-  /** Whether the ingester may serve without a quorum. */
-  readonly isStandalone: boolean;
-  /** Resolves when an ingester that has never had a peer sees one. */
-  readonly firstPeer: Promise<void>;
 }
 
 /** How a role finds and calls the other processes. */
@@ -55,7 +47,7 @@ export interface ClusterAccess {
 export interface RingPorts {
   /** Without a shared store, the rings are kept in memory and this process is their only member. */
   readonly shared: RingStore | undefined;
-  readonly history: KnownPeers | undefined;
+  readonly history: PeerHistory | undefined;
   readonly identify: (self: SelfConfig) => RingIdentity;
   readonly openTokensFile: (path: string) => TokensFile | undefined;
 }
@@ -66,7 +58,7 @@ export function createRings(
 ): Rings {
   const store = shared ?? new MemoryRingStore();
   const lifecyclers = new Map<RingName, Lifecycler>();
-  return {
+  const rings: Rings = {
     isShared: shared !== undefined,
     store,
     history,
@@ -101,6 +93,12 @@ export function createRings(
     },
     lifecyclers: () => lifecyclers,
   };
+  history?.watch(
+    rings.ring("ingester"),
+    rings.lifecycler("ingester").id,
+    rings.config("ingester").lookup.replicationFactor,
+  );
+  return rings;
 }
 
 /** Creates the pool of connections to the ingesters and pattern ingesters in the rings. */

@@ -9,8 +9,8 @@ export interface AvailableSources {
   readonly ingester: LogSource;
   /** The chunks that the store's index lists. */
   readonly store: LogSource;
-  /** The store, including flushed chunks that only the ingesters know of so far. */
-  readonly storeWithRecentChunks: LogSource;
+  /** The sources that cover both, in read order. */
+  readonly both: readonly LogSource[];
 }
 
 /**
@@ -19,10 +19,8 @@ export interface AvailableSources {
  */
 export function querierSources(
   config: Config,
-  { ingester, store, storeWithRecentChunks }: AvailableSources,
+  { ingester, store, both }: AvailableSources,
 ): readonly LogSource[] {
   if (config.bool("querier.query_store_only")) return [store];
-  return config.bool("querier.query_ingester_only")
-    ? [ingester]
-    : [ingester, storeWithRecentChunks];
+  return config.bool("querier.query_ingester_only") ? [ingester] : both;
 }

@@ -241,3 +241,10 @@ function splitList(text: string): readonly string[] {
 export function sharesRings(config: Config): boolean {
   return findRingBackend(config, "ingester") !== undefined;
 }
+
+/** Whether an ingester serves alone: until it has had a peer, whenever it has none, or never. */
+export type Membership = "auto" | "single" | "cluster";
+
+export function readMembership(config: Config): Membership {
+  return config.text("ingester.lifecycler.membership") as Membership;
+}

@@ -19,6 +19,7 @@ import { Querier } from "../../../core/query/engine/querier.ts";
 import { createFlushBarrier } from "../../../core/server/grpc/compactor/flush-barrier.ts";
 import { flushDelayMs, listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { FeatureUsage } from "../../../core/server/roles/testing/feature-usage.ts";
+import { CODECS } from "../../../core/server/roles/testing/padding-codecs.ts";
 import { SimServer } from "../../../core/server/roles/testing/sim-server.ts";
 import {
   compactorSettings,
@@ -40,7 +41,6 @@ import { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
 import {
-  CODECS,
   HOUR_MS,
   INDEX_PREFIX,
   MINUTE_MS,

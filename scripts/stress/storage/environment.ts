@@ -5,7 +5,6 @@
  */
 import { Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";
-import type { Codecs } from "../../../core/ports/codecs.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type {
   CallOptions,
@@ -24,30 +23,6 @@ export const INDEX_PREFIX = "index/";
 /** Shortly before midnight, so that a new daily index table begins during the run. */
 const START_MS = Date.UTC(2024, 0, 10, 23, 45);
 const SLOW_REQUEST_MS = 4000;
-
-/**
- * Fake codecs that only add padding, so that the test can search stored bytes for a line's text.
- * Strong compression adds less padding, so that recompressing a chunk shrinks it.
- */
-export const CODECS: Codecs = {
-  compress: (_, bytes, options) => padded(bytes, options?.hard ? 1 : 64),
-  decompress: (_, bytes) => bytes.slice(bytes[0]),
-  gzip: () => {
-    const pieces: Uint8Array[] = [];
-    return {
-      write: async (piece) => void pieces.push(piece.slice()),
-      finish: async () => padded(Buffer.concat(pieces), 1),
-    };
-  },
-};
-
-/** Prepends `padding` bytes. The first holds their count, so that `decompress` can skip them. */
-function padded(bytes: Uint8Array, padding: number): Uint8Array {
-  const result = new Uint8Array(padding + bytes.length);
-  result[0] = padding;
-  result.set(bytes, padding);
-  return result;
-}
 
 export interface FaultRates {
   /** The probability of a kill before and after each write. */

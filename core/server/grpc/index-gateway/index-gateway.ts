@@ -5,12 +5,15 @@
  */
 
 import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
+import { LISTING_GENERATION_KEY } from "../../../cluster/rpc/call-metadata.ts";
 import { INDEX_GATEWAY, type Method } from "../../../cluster/rpc/methods.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
 import { parseQuery } from "../../../logql/syntax/parse.ts";
 import { collectSelectors } from "../../../logql/syntax/visit.ts";
+import { Unavailable } from "../../../model/errors.ts";
 import { METRIC_NAME } from "../../../model/labels.ts";
 import type { Schema } from "../../../model/schema.ts";
+import { newScanStats } from "../../../model/stats.ts";
 import type { LogSource, Select, StreamVolume } from "../../../ports/log-source.ts";
 import { storedChunks } from "../../../ports/log-source.ts";
 import type { RpcHandlers } from "../../../ports/rpc.ts";
@@ -30,19 +33,31 @@ import type { IndexedSeries } from "../../../storage/tsdb/series-cache.ts";
  */
 const SHARD_LABEL = "__cortex_shard__";
 const FINGERPRINT_SPACE_END = 2n ** 64n;
+const MAX_SEEN_GENERATIONS = 4096;
 const ALL_TIME = { from: 0, through: Number.MAX_SAFE_INTEGER };
 
 /**
  * Returns the gateway's handlers. `schema` determines how shards are computed, which differs
  * between index types.
  */
-export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
+export function serveIndex(
+  index: LogSource,
+  expireListings: () => void,
+  schema?: Schema,
+): RpcHandlers {
+  const seenGenerations = new Set<string>();
   /** Creates a unary handler whose `respond` sees only the requested shards of the index. */
   const handleIndexRequest = <Request extends IndexRequest, Response>(
     method: Method<Request, unknown, unknown, Response>,
     respond: (source: LogSource, select: Select, request: Request) => Promise<NoInfer<Response>>,
   ) =>
-    handleUnary(method, (request, call) => {
+    handleUnary(method, async (request, call) => {
+      const generation = call.metadata[LISTING_GENERATION_KEY];
+      if (generation !== undefined && !seenGenerations.has(generation)) {
+        if (seenGenerations.size >= MAX_SEEN_GENERATIONS) seenGenerations.clear();
+        seenGenerations.add(generation);
+        expireListings();
+      }
       const select = parseIndexRequest(request, call);
       const shards = select.matchers
         .filter(({ name }) => name === SHARD_LABEL)
@@ -51,7 +66,12 @@ export function serveIndex(index: LogSource, schema?: Schema): RpcHandlers {
         ({ name }) => name !== SHARD_LABEL && name !== METRIC_NAME,
       );
       const source = inShards(index, resolveShards(shards, schema, select.from));
-      return respond(source, { ...select, matchers }, request);
+      if (generation === undefined) return await respond(source, { ...select, matchers }, request);
+      // A response cannot carry warnings. After an error, the querier reads the index itself.
+      const stats = newScanStats();
+      const response = await respond(source, { ...select, matchers, stats }, request);
+      if (stats.warnings.length > 0) throw new Unavailable(stats.warnings[0]!);
+      return response;
     });
   return {
     ...handleIndexRequest(INDEX_GATEWAY.chunkRefs, async (source, select, request) => {

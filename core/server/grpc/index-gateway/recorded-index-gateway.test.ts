@@ -3,6 +3,7 @@
  * cluster from the log lines pushed to it (the corpus), replays the recorded gRPC requests, and
  * compares our responses with Loki's.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -112,7 +113,10 @@ for (const version of RECORDED_VERSIONS) {
   test(`the index gateway matches the recorded responses of Loki ${version}`, async () => {
     const calls = recordedCalls(version);
     const net = new SimRpc({ clock: new SimClock() });
-    net.listen("gateway", serveIndex(buildIndex(calls)));
+    net.listen(
+      "gateway",
+      serveIndex(buildIndex(calls), () => {}),
+    );
     const peer = net.dialer("querier").connect("gateway");
     const callCounts = new Map<string, number>();
     for (const { path, step: recordingStep, messages, metadata, status, n: callNumber } of calls) {

@@ -29,7 +29,7 @@ import type { IngesterQueryDeps } from "./scope.ts";
 
 export function serveIngesterMetadata(
   ingester: Ingester,
-  { source: inMemory, store, schema, uploaded: uploadedChunks }: IngesterQueryDeps,
+  { source: inMemory, store, schema, uploaded: uploadedChunks, getStatus }: IngesterQueryDeps,
 ): RpcHandlers {
   // Loki's queriers notice a new index file only minutes after its upload. Until then, they expect
   // the ingester to report the uploaded chunks.
@@ -84,7 +84,8 @@ export function serveIngesterMetadata(
         : volumesIncludingUploaded(select);
       return buildVolumeResponse(request, select, volumes);
     }),
-    ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end }, call) => ({
+    ...handleUnary(QUERIER.chunkIds, async ({ matchers, start, end, wantsStatus }, call) => ({
+      status: wantsStatus ? getStatus?.() : undefined,
       chunkIDs: uploadedChunks?.names(toSelect(matchers, { start, end }, call)) ?? [],
     })),
   };

@@ -7,6 +7,7 @@
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { QUERY_REQUEST } from "../../../cluster/rpc/logproto.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
+import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
 import type { Schema } from "../../../model/schema.ts";
 import { nsToMs } from "../../../model/time.ts";
@@ -27,6 +28,8 @@ export interface IngesterQueryDeps {
   readonly clock: Clock;
   /** Flushed chunks that other processes may not see in the index yet. */
   readonly uploaded?: Pick<UploadedChunks, "names" | "volumes">;
+  /** Without a status, queriers treat the ingester like one of Loki's. */
+  readonly getStatus?: () => ReplicaStatus;
   /**
    * Determines how shards are computed, which differs between index types. Defaults to TSDB
    * sharding.

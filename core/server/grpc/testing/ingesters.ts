@@ -132,6 +132,8 @@ export class TestIngesters {
       ring: this.ring,
       peers,
       clock,
+      replication: settings,
+      expireListings: () => {},
       release: RELEASE,
       withinMs: options.withinMs ?? 0,
       ...(options.flushedToBolt && { schema: [{ ...SCHEMA_V13[0]!, store: "boltdb-shipper" }] }),

@@ -41,8 +41,9 @@ import type { RoleContext } from "../context.ts";
 import { createRoleContext } from "../context.ts";
 import { createDistributorRole } from "../distributor.ts";
 import { IngesterRole } from "../ingester.ts";
+import { PeerHistory } from "../peer-history.ts";
 import { createQuerierRole } from "../querier.ts";
-import type { ClusterAccess, KnownPeers } from "../rings.ts";
+import type { ClusterAccess } from "../rings.ts";
 import { createIngesterPool, createRings, STANDALONE_DIALER } from "../rings.ts";
 import { createRoleBuckets } from "../store.ts";
 
@@ -80,12 +81,8 @@ interface SimNetwork {
   readonly ringStore: RingStore;
 }
 
-/** A member of a simulated cluster never serves alone. */
-const ALWAYS_HAD_PEERS: KnownPeers = {
-  hadPeers: true,
-  isStandalone: false,
-  firstPeer: new Promise(() => {}),
-};
+/** The marker of `PeerHistory` lasts as long as the machine's other local files. */
+const FOLDERS_WITH_PEER_MARKER = new WeakSet<ObjectStore>();
 
 export class SimServer {
   readonly context: RoleContext;
@@ -102,7 +99,7 @@ export class SimServer {
   constructor(options: SimServerOptions) {
     const { name, roles, network, objects, codecs, clock } = options;
     const context = createSimContext(options);
-    const cluster = joinSimCluster(context, network);
+    const cluster = joinSimCluster(context, options);
     const localIndexFiles = new LocalIndexFiles({
       ...context,
       tsdbFolder: options.indexFolder,
@@ -192,6 +189,12 @@ export class SimServer {
     this.compactor?.start();
   }
 
+  async stop(): Promise<void> {
+    await this.compactor?.stop();
+    await this.ingester?.stop();
+    this.#shutdown.abort();
+  }
+
   /** Takes all memory that is not guaranteed for a while, as a process near its limit does. */
   async squeezeMemory(durationMs: number): Promise<void> {
     const { memory, clock } = this.context;
@@ -241,11 +244,22 @@ function createSimContext(options: SimServerOptions): RoleContext {
   );
 }
 
-function joinSimCluster(context: RoleContext, network: SimNetwork | undefined): ClusterAccess {
+function joinSimCluster(
+  context: RoleContext,
+  { network, indexFolder }: SimServerOptions,
+): ClusterAccess {
+  const peerMarker = {
+    path: "had-peers",
+    exists: () => FOLDERS_WITH_PEER_MARKER.has(indexFolder),
+    write: () => void FOLDERS_WITH_PEER_MARKER.add(indexFolder),
+  };
   const id = context.instanceName;
   const rings = createRings(context, {
     shared: network?.ringStore,
-    history: network && context.roles.includes("ingester") ? ALWAYS_HAD_PEERS : undefined,
+    history:
+      network && context.roles.includes("ingester")
+        ? new PeerHistory(context.config, peerMarker, context.logger)
+        : undefined,
     identify: ({ zone }) => ({ id, zone, address: network?.address ?? id }),
     openTokensFile: () => undefined,
   });

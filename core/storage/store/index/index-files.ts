@@ -185,6 +185,10 @@ export class IndexFiles {
     return (await isListed(objects, key, options)) || !(await objectExists(objects, key, options));
   }
 
+  expireListings(): void {
+    this.#listings.expire();
+  }
+
   /** Clears the cached listings and readers. */
   clearCaches(): void {
     this.#listings.clear();

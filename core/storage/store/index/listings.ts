@@ -79,6 +79,8 @@ export class Listings {
   /** For each request in flight, the files that this process has uploaded meanwhile. */
   readonly #concurrentUploads = new Set<string[]>();
   #lastRequestNumber = 0;
+  /** Listings from requests up to this number are outdated. */
+  #expiredRequest = 0;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
@@ -112,14 +114,15 @@ export class Listings {
   }
 
   /**
-   * Returns a listing from a request numbered above `afterRequest`. If the store is unavailable, it falls
+   * Returns a listing from a request numbered above `changedAfter`. If the store is unavailable, it falls
    * back to the cached listing and reports that to the caller.
    */
   async #getEntry(
     folder: string,
     { fresh, maxAgeMs, onStale }: Freshness = {},
-    afterRequest = 0,
+    changedAfter = 0,
   ): Promise<Entry> {
+    const afterRequest = Math.max(changedAfter, this.#expiredRequest);
     const { clock, listingMs = LISTING_MS } = this.#options;
     const cached = this.#cache.get(folder);
     if (fresh || cached === undefined) return await this.#refresh(folder, afterRequest);
@@ -167,6 +170,11 @@ export class Listings {
       };
       this.#cache.set(folder, { ...cached, listing, isInvalid: true }, listingBytes(listing));
     }
+  }
+
+  /** Outdates all listings, including those in flight. They remain as a fallback for an outage. */
+  expire(): void {
+    this.#expiredRequest = this.#lastRequestNumber;
   }
 
   clear(): void {

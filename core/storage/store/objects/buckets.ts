@@ -23,6 +23,8 @@ export class Buckets implements ChunkSink {
   readonly all: readonly Bucket[];
   readonly source: LogSource;
   readonly schema: Schema | undefined;
+  /** Counts the calls of `expireListings`. */
+  listingGeneration = 0;
 
   constructor(all: readonly Bucket[], unsupported: readonly UnsupportedPeriod[] = []) {
     this.all = all;
@@ -30,6 +32,12 @@ export class Buckets implements ChunkSink {
     const sources = all.map(({ source }) => source);
     if (unsupported.length > 0) sources.push(createUnsupportedSource(unsupported));
     this.source = joinSources(sources);
+  }
+
+  /** Makes later lookups see every index file that the stores list now. */
+  expireListings(): void {
+    this.listingGeneration++;
+    for (const { files } of this.all) files.expireListings();
   }
 
   /** Returns the first bucket whose periods overlap the chunk. */

@@ -1,0 +1,208 @@
+/**
+ * A querier's part in the rule for complete reads (docs/cluster-design.md). After reading the
+ * ingesters' memory, it gets the status of the same ingesters. That decides whether they were
+ * enough, and whether cached listings of the store may lack lines that their memory lacked too.
+ */
+
+import type { Replication } from "../../cluster/ring/roster.ts";
+import { isMinority } from "../../cluster/ring/roster.ts";
+import { callUnary } from "../../cluster/rpc/call.ts";
+import { asTenant, LOKITS_QUERIER_KEY, MERGING } from "../../cluster/rpc/call-metadata.ts";
+import { QUERIER } from "../../cluster/rpc/methods.ts";
+import type { Network } from "../../cluster/rpc/quorum.ts";
+import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
+import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { addWarning } from "../../model/stats.ts";
+import type { Select } from "../../ports/log-source.ts";
+import type { Ring, RingIdentity } from "../../ports/ring.ts";
+import { printIndexSelector } from "./index-calls.ts";
+
+const MAX_ATTEMPTS = 6;
+const PROBE_TIMEOUT_MS = 2000;
+/** A request that every kind of ingester accepts, and that matches no chunk. */
+const STATUS_ONLY = { matchers: '{lokits="status"}', start: 0n, end: 1n, wantsStatus: true };
+
+export interface CompleteReadsDeps extends Network {
+  readonly ring: Ring;
+  readonly replication: Replication;
+  /** Makes the next lookup in the store use new listings. */
+  readonly expireListings: () => void;
+}
+
+/** By ingester ID. Loki's ingesters and those before 0.5.0 respond without a status. */
+type Statuses = ReadonlyMap<string, ReplicaStatus | undefined>;
+
+/** The ways in which one read calls the ingesters. */
+export interface ReplicaAccess {
+  readonly quorum: Quorum;
+  /** Runs a call after the store has been listed, and warns if it may have missed lines. */
+  readonly callLater: <T>(call: (quorum: Quorum) => Promise<T>) => Promise<T>;
+}
+
+export interface CompleteRead<T> {
+  readonly value: T;
+  /** The keys of the chunks that the same ingesters have flushed recently, with duplicates. */
+  readonly chunkKeys: readonly string[];
+}
+
+export class CompleteReads {
+  readonly #deps: CompleteReadsDeps;
+  /** The statuses that the current listings account for. The map is replaced on each change. */
+  #listed: Statuses = new Map();
+  #ringChanges = 0;
+
+  constructor(deps: CompleteReadsDeps) {
+    this.#deps = deps;
+    deps.ring.watch(() => {
+      this.#ringChanges++;
+      const ids = new Set(deps.ring.instances().map(({ id }) => id));
+      this.#listed = new Map([...this.#listed].filter(([id]) => ids.has(id)));
+      deps.expireListings();
+    });
+  }
+
+  /** Returns a quorum of the ring, whose calls are not checked. */
+  createQuorum(select: Pick<Select, "tenant" | "signal">): Quorum {
+    return new Quorum(() => this.#deps.ring.allReplicas("read"), this.#deps, toCallOptions(select));
+  }
+
+  /**
+   * Runs `read` until enough ingesters have taken part, or adds a warning. The caller must look in
+   * the store only afterwards.
+   */
+  async run<T>(
+    select: Select,
+    read: (access: ReplicaAccess) => Promise<T>,
+    { listsChunks = false } = {},
+  ): Promise<CompleteRead<T>> {
+    let required: readonly RingIdentity[] | undefined;
+    for (let attempt = 1; ; attempt++) {
+      const ringChanges = this.#ringChanges;
+      const hasOtherMembers = () => required !== undefined || ringChanges !== this.#ringChanges;
+      const members = required && { instances: required, maxErrors: 0 };
+      const quorum = members
+        ? new Quorum(() => members, this.#deps, toCallOptions(select))
+        : this.createQuorum(select);
+      let outcome: CompleteRead<T> & { holders: RingIdentity[]; gaps: RingIdentity[] };
+      try {
+        outcome = await this.#attempt(select, quorum, read, listsChunks);
+      } catch (error) {
+        if (!(error instanceof Unavailable) || !hasOtherMembers() || attempt === MAX_ATTEMPTS)
+          throw error;
+        required = undefined;
+        continue;
+      }
+      if (outcome.gaps.length === 0) return outcome;
+      required = await this.#findSufficient(select, outcome.holders);
+      if (attempt < MAX_ATTEMPTS && hasOtherMembers()) continue;
+      warnOfGaps(select, outcome.gaps);
+      return outcome;
+    }
+  }
+
+  async #attempt<T>(
+    select: Select,
+    quorum: Quorum,
+    read: (access: ReplicaAccess) => Promise<T>,
+    listsChunks: boolean,
+  ) {
+    // `holders` and `listed` are set below, before the caller can open a span.
+    const callLater: ReplicaAccess["callLater"] = async (call) => {
+      const later = quorum.fork();
+      const result = await call(later);
+      const { statuses } = await requestStatuses(later, STATUS_ONLY);
+      quorum.preferred = later.preferred;
+      // An ingester in a new epoch may lack lines that were stored after the query's listing.
+      const unchanged = [...statuses].filter(
+        ([id, status]) => !status?.epoch || status.epoch === listed.get(id)?.epoch,
+      );
+      warnOfGaps(select, this.#findGaps(holders, new Map(unchanged)));
+      return result;
+    };
+    const value = await read({ quorum, callLater });
+    const request = listsChunks
+      ? {
+          matchers: printIndexSelector(select),
+          start: select.from,
+          end: select.through,
+          wantsStatus: true,
+        }
+      : STATUS_ONLY;
+    const { statuses, chunkKeys } = await requestStatuses(quorum, request);
+    this.#expireIfChanged(statuses);
+    const listed = this.#listed;
+    const holders = this.#listHolders(statuses);
+    return { value, chunkKeys, holders, gaps: this.#findGaps(holders, statuses) };
+  }
+
+  /** Returns the members that respond, or undefined if even all of them are not enough. */
+  async #findSufficient(select: Select, members: readonly RingIdentity[]) {
+    const done = new AbortController();
+    const options = { ...toCallOptions(select), signal: done.signal, timeoutMs: PROBE_TIMEOUT_MS };
+    const statuses = new Map<string, ReplicaStatus | undefined>();
+    const probe = async ({ id, address }: RingIdentity) => {
+      const { status } = await callUnary(
+        this.#deps.peers.getPeer(address),
+        QUERIER.chunkIds,
+        STATUS_ONLY,
+        options,
+      );
+      statuses.set(id, status);
+      if (this.#findGaps(members, statuses).length === 0) done.abort();
+    };
+    await Promise.allSettled(members.map(probe));
+    select.signal?.throwIfAborted();
+    return done.signal.aborted ? members.filter(({ id }) => statuses.has(id)) : undefined;
+  }
+
+  /** Returns every ingester that may hold unflushed lines. */
+  #listHolders(statuses: Statuses): RingIdentity[] {
+    const rosters = [...statuses.values()].flatMap((status) => status?.roster ?? []);
+    const members = [...rosters, ...this.#deps.ring.instances()];
+    return [...new Map(members.map((member) => [member.id, member])).values()];
+  }
+
+  /** Returns the ingesters that do not count, if a line could be missing because of them. */
+  #findGaps(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
+    // If all have responded, every copy that still exists has been read.
+    if (holders.every(({ id }) => statuses.has(id))) return [];
+    const gaps = holders.filter(({ id }) => !statuses.has(id) || statuses.get(id)?.isIncomplete);
+    return isMinority(gaps, this.#deps.replication) ? [] : gaps;
+  }
+
+  #expireIfChanged(statuses: Statuses): void {
+    const hasChanged = [...statuses].some(([id, status]) => {
+      const before = this.#listed.get(id);
+      return status?.epoch !== before?.epoch || status?.departures !== before?.departures;
+    });
+    if (!hasChanged) return;
+    this.#listed = new Map([...this.#listed, ...statuses]);
+    this.#deps.expireListings();
+  }
+}
+
+/** Returns statuses only of the ingesters that have taken part in all calls of the quorum. */
+async function requestStatuses(quorum: Quorum, request: typeof STATUS_ONLY) {
+  const responses = [...(await quorum.callByMember(unaryCall(QUERIER.chunkIds, request)))];
+  const steady = responses.filter(([id]) => quorum.steady!.has(id));
+  return {
+    statuses: new Map(steady.map(([id, { status }]) => [id, status])),
+    chunkKeys: responses.flatMap(([, { chunkIDs }]) => chunkIDs),
+  };
+}
+
+function warnOfGaps({ stats }: Select, gaps: readonly RingIdentity[]): void {
+  if (gaps.length === 0) return;
+  const names = gaps
+    .map(({ id }) => id)
+    .sort()
+    .join(", ");
+  const text = `recent lines may be missing: these ingesters are unavailable or recovering: ${names}`;
+  if (stats === undefined) throw new Unavailable(text);
+  addWarning(stats, text);
+}
+
+function toCallOptions({ tenant, signal }: Pick<Select, "tenant" | "signal">) {
+  return asTenant(tenant, { signal, metadata: { [LOKITS_QUERIER_KEY]: MERGING } });
+}

@@ -1,0 +1,35 @@
+/**
+ * Runs each scenario of the cluster simulation once. scripts/stress/cluster-seeds.ts runs more
+ * seeds and all injected bugs.
+ */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { runCluster } from "./testing/cluster-run.ts";
+import { SCENARIOS } from "./testing/cluster-scenarios.ts";
+
+for (const { name: scenario } of SCENARIOS.filter(({ name }) => name !== "long partition")) {
+  test(`a simulated cluster loses nothing and shows nothing twice: ${scenario}`, async () => {
+    const { counts } = await runCluster(1, { scenario });
+    // `runCluster` checks the lines itself. These bounds only ensure that the run did enough work.
+    assert.ok(counts.acknowledged > 20);
+    assert.ok(counts.queriesFailed < counts.queries / 2);
+  });
+}
+
+test("the same seed gives the same run", async () => {
+  assert.deepEqual(
+    await runCluster(5, { scenario: "faults" }),
+    await runCluster(5, { scenario: "faults" }),
+  );
+});
+
+test("the simulation detects injected bugs", async () => {
+  const cases = [
+    ["one query response is enough", /lines missing/],
+    ["each replica gets different timestamps", /lines twice/],
+    ["there are no heartbeats", /sees the ring as|does not recover/],
+  ] as const;
+  for (const [bug, expectedError] of cases)
+    await assert.rejects(runCluster(1, { bug }), expectedError, bug);
+});

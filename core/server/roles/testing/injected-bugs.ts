@@ -1,0 +1,183 @@
+/** Bugs that can be injected into a simulated cluster to prove that the simulation detects them. */
+
+import type { GossipCodec } from "../../../cluster/memberlist/key-value-store.ts";
+import type { RingDesc } from "../../../cluster/ring/desc.ts";
+import { StoredRing } from "../../../cluster/ring/ring.ts";
+import type { PeerCall } from "../../../cluster/rpc/quorum.ts";
+import { Quorum } from "../../../cluster/rpc/quorum.ts";
+import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
+import { RingPusher } from "../../../ingest/distributor/ring-pusher.ts";
+import { Flusher } from "../../../ingest/ingester/flush.ts";
+import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import type { PushStream } from "../../../model/push.ts";
+import type { ReplicationSet } from "../../../ports/ring.ts";
+import { CompleteReads } from "../../../query/remote/complete-reads.ts";
+import { Buckets } from "../../../storage/store/objects/buckets.ts";
+import { Replica } from "../replica.ts";
+import { patch } from "./patch.ts";
+import type { SimServerOptions } from "./sim-server.ts";
+
+interface Injection {
+  /** The scenario that exposes the bug within a few seeds. Ordinary runs choose it too. */
+  readonly scenario: string;
+  readonly settings?: SimServerOptions["config"];
+  /** Injects the bug, and returns the function that removes it. */
+  readonly install?: () => () => void;
+}
+
+const { replicas, allReplicas } = StoredRing.prototype;
+const { push: pushToRing } = RingPusher.prototype;
+const { push: pushToIngester } = Ingester.prototype;
+const { getStatus } = Replica.prototype;
+
+/** The simulation itself implements the bugs that have only a scenario. */
+const BUGS = {
+  "one replica is enough": {
+    scenario: "faults",
+    install: () =>
+      patch(StoredRing.prototype, {
+        replicas(...lookup) {
+          return acceptOneResponse(replicas.apply(this, lookup));
+        },
+      }),
+  },
+  "one query response is enough": {
+    scenario: "faults",
+    install: () => readUnchecked(acceptOneResponse),
+  },
+  "one member is never queried": {
+    scenario: "faults",
+    install: () => readUnchecked((set) => ({ ...set, instances: set.instances.slice(1) })),
+  },
+  "a push is acknowledged before it is stored": {
+    scenario: "faults",
+    install: () =>
+      patch(RingPusher.prototype, {
+        async push(...request) {
+          void pushToRing.apply(this, request).catch(() => {});
+        },
+      }),
+  },
+  "the WAL is disabled": { scenario: "faults", settings: { "ingester.wal.enabled": false } },
+  "each replica gets different timestamps": {
+    scenario: "faults",
+    install() {
+      let shiftNs = 0n;
+      return patch(Ingester.prototype, {
+        push(tenant, streams) {
+          return pushToIngester.call(this, tenant, shiftTimestamps(streams, shiftNs++));
+        },
+      });
+    },
+  },
+  "a retry gets new timestamps": { scenario: "faults" },
+  "updates of known members are ignored": { scenario: "faults" },
+  "there are no heartbeats": {
+    scenario: "faults",
+    settings: { "ingester.lifecycler.heartbeat_period": 0n },
+  },
+  "lost members are never rejoined": { scenario: "long partition" },
+  "memory and recent flushes come from different quorums": {
+    scenario: "rolling restart",
+    install() {
+      const { callByMember } = Quorum.prototype;
+      const restoreQuorums = patch(Quorum.prototype, {
+        callByMember<T>(call: PeerCall<T>) {
+          this.preferred = new Set();
+          this.steady = undefined;
+          return (callByMember<T>).call(this, call);
+        },
+      });
+      const restoreListings = keepListings();
+      return () => {
+        restoreQuorums();
+        restoreListings();
+      };
+    },
+  },
+  "listings stay cached after a departure": { scenario: "scaling", install: keepListings },
+  "a replica with a new disk counts toward a quorum": {
+    scenario: "lost disks",
+    install: () => falsifyStatus({ isIncomplete: false }),
+  },
+  "a member that left with its WAL is not missed": {
+    scenario: "rolling restart of roles",
+    install: () => falsifyStatus({ roster: [] }),
+  },
+  "the survivors of a lost disk do not flush": {
+    scenario: "lost disks",
+    install: () => patch(Flusher.prototype, { flush: async () => {} }),
+  },
+  "a dead member stays in the ring": {
+    scenario: "gone for good",
+    settings: { "ingester.lifecycler.membership": "auto" },
+  },
+  "a new member without peers serves alone": {
+    scenario: "failed discovery",
+    settings: { "ingester.lifecycler.membership": "auto" },
+  },
+  "a stopping member flushes only once": {
+    scenario: "scaling",
+    settings: { "ingester.shutdown_flush_timeout": 0n },
+  },
+} satisfies Record<string, Injection>;
+
+export type InjectedBug = keyof typeof BUGS;
+export const INJECTED_BUGS: Readonly<Record<InjectedBug, Injection>> = BUGS;
+
+function acceptOneResponse(set: ReplicationSet): ReplicationSet {
+  return { ...set, maxErrors: set.instances.length - 1 };
+}
+
+/** Changes the read quorum, and removes the check that would make up for it. */
+function readUnchecked(change: (set: ReplicationSet) => ReplicationSet): () => void {
+  const restoreRing = patch(StoredRing.prototype, {
+    allReplicas(operation) {
+      return change(allReplicas.call(this, operation));
+    },
+  });
+  const restoreReads = patch(CompleteReads.prototype, {
+    async run(select, read) {
+      const quorum = this.createQuorum(select);
+      return { value: await read({ quorum, callLater: (call) => call(quorum) }), chunkKeys: [] };
+    },
+  });
+  return () => {
+    restoreRing();
+    restoreReads();
+  };
+}
+
+function keepListings(): () => void {
+  return patch(Buckets.prototype, { expireListings() {} });
+}
+
+function falsifyStatus(fields: Partial<ReplicaStatus>): () => void {
+  return patch(Replica.prototype, {
+    getStatus() {
+      return { ...getStatus.call(this), ...fields };
+    },
+  });
+}
+
+function shiftTimestamps(streams: readonly PushStream[], ns: bigint): PushStream[] {
+  return streams.map((stream) => {
+    const times = stream.rows.times.map((time) => time + ns);
+    return { ...stream, rows: { ...stream.rows, times } };
+  });
+}
+
+/** Injects the bug in the merging of gossiped ring updates. */
+export function withCodecBug(
+  codec: GossipCodec<RingDesc>,
+  bug: InjectedBug | undefined,
+): GossipCodec<RingDesc> {
+  if (bug !== "updates of known members are ignored") return codec;
+  return {
+    ...codec,
+    merge: (current, incoming) => {
+      const newMembers = new Map([...incoming].filter(([id]) => !current?.has(id)));
+      return codec.merge(current, newMembers);
+    },
+  };
+}
