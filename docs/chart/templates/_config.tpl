@@ -1,8 +1,4 @@
-{{/*
-The chart's settings for the server. They are the same in both modes, because a process that has
-never had a peer serves alone whatever the replication factor. Moving to cluster mode therefore
-only adds pods.
-*/}}
+{{/* The chart's settings for the server. The number of replicas is not among them, so scaling restarts no pod. */}}
 {{- define "lokits.baseConfig" -}}
 {{- $gossipPort := dig "memberlist" "bind_port" 7946 .Values.structuredConfig -}}
 auth_enabled: false
@@ -63,8 +59,15 @@ common:
 ingester:
   # A pod that is removed for good must leave no lines behind on its volume.
   wal: {flush_on_shutdown: true}
-  # One failed replica must not keep a restarted one out of the Service.
-  lifecycler: {readiness_check_ring_health: false}
+  lifecycler:
+    # One failed replica must not keep a restarted one out of the Service.
+    readiness_check_ring_health: false
+  {{- /* Values may pin the image of 0.4.0, which would reject these keys. */}}
+  {{- if not (hasPrefix "0.4." (toString .Values.image.tag)) }}
+    membership: {{ .Values.mode }}
+  # The grace period, less the shutdown delay and the time to leave the ring.
+  shutdown_flush_timeout: 285s
+  {{- end }}
 ruler:
   enable_sharding: true
   wal: {dir: /var/loki/ruler-wal}

@@ -36,10 +36,3 @@
 {{- if and $config.server.http_tls_config (or .Values.serviceMonitor.enabled .Values.grafana.dataSource.enabled) }}
   {{- fail "serviceMonitor and grafana.dataSource do not support server.http_tls_config: end TLS at the ingress, or disable them" }}
 {{- end }}
-
-{{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "lokits.name" .) }}
-{{- $wasCluster := gt (dig "spec" "replicas" 0 $installed | int) 1 }}
-{{- $factor := dig "ingester" "lifecycler" "ring" "replication_factor" $config.common.replication_factor $config | int }}
-{{- if and $wasCluster (eq .Values.mode "single") (gt $factor 1) }}
-  {{- fail "the last member of a cluster has no quorum: keep mode=cluster, or set replication_factor to 1 in structuredConfig" }}
-{{- end }}

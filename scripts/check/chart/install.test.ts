@@ -115,7 +115,8 @@ test(
       datasources[0].secureJsonData.httpHeaderValue1,
       `Bearer ${credentials["read-token"]}`,
     );
-    assert.throws(() => release.apply({ mode: "single" }), /has no quorum/);
+    release.apply({ mode: "single" });
+    assert.equal((await release.serverPods()).length, 1);
   },
 );
 
@@ -161,7 +162,7 @@ for (const { name, bucket, values } of CONFIGURATIONS) {
       // Upgrade to cluster mode, which adds two pods.
       release.apply({ mode: "cluster" });
       const pods = await release.serverPods();
-      assert.deepEqual(pods[0], singlePod, "the first pod needs no restart");
+      assert.notDeepEqual(pods[0], singlePod, "the first pod must learn of the new mode");
       publishServices(namespace, 3);
       const [second, third] = await Promise.all([
         startReplica(pods[1]!, 1),
@@ -182,6 +183,14 @@ for (const { name, bucket, values } of CONFIGURATIONS) {
       await client.push(restarted, "after a replica has left");
       await client.expectAllLines(restarted, third);
       assert.doesNotMatch(restarted.log, /level=error/);
+
+      // Go back to single mode, on the volume of a member that has had peers.
+      release.apply({ mode: "single" });
+      await Promise.all([restarted.stop("SIGTERM"), third.stop("SIGTERM")]);
+      publishServices(namespace, 1);
+      const alone = await startReplica(singlePod!, 0);
+      await client.push(alone, "in single mode again");
+      await client.expectAllLines(alone);
     },
   );
 }

@@ -57,6 +57,7 @@ for (const mode of ["single", "cluster"]) {
     const { config, warnings } = await load(renderConfig({ mode }));
     assert.deepEqual(warnings, []);
     assert.equal(config.text("storage_config.aws.bucketnames"), "logs");
+    assert.equal(config.text("ingester.lifecycler.membership"), mode);
   });
 }
 
