@@ -170,6 +170,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/server/routes/source-wrappers.test.ts",
   "core/server/routes/streaming-and-cursors.test.ts",
   "core/server/routes/tenant-isolation.test.ts",
+  "core/storage/compactor/bad-objects.test.ts",
   "core/storage/compactor/crash.test.ts",
   "core/storage/compactor/merge-chunks.test.ts",
   "core/storage/compactor/merge-index.test.ts",

@@ -27,12 +27,17 @@ export function listTableFailures({
   joined: chunkMerge,
   packed: recompression,
   segments,
+  sweep,
 }: PassReport) {
   const earlier = [compaction, retention, chunkMerge, recompression].flatMap(
     (step) => step?.failures ?? [],
   );
   const tables = new Set(earlier.map(({ table }) => table));
-  return [...earlier, ...segments.failures.filter(({ table }) => !tables.has(table))];
+  return [
+    ...earlier,
+    ...segments.failures.filter(({ table }) => !tables.has(table)),
+    ...(sweep?.failures ?? []).map(({ key, error }) => ({ table: key, error })),
+  ];
 }
 
 /** Returns true if the pass changed nothing and nothing needs the operator's attention. */
@@ -99,7 +104,7 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
         })),
       },
     }),
-    ...(sweep && { sweep }),
+    ...(sweep && { sweep: { ...sweep, failures: undefined } }),
     ...(report.orphans ? { orphans: report.orphans } : {}),
     ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),

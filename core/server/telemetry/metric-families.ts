@@ -390,7 +390,7 @@ const COMPACTOR: readonly FamilyDefinition[] = [
   [
     "loki_boltdb_shipper_compact_tables_operation_last_successful_run_timestamp_seconds",
     "gauge",
-    "When all tables were last compacted, Unix seconds.",
+    "When a compactor pass last ended without a failure, Unix seconds.",
     UNLABELLED,
   ],
   [

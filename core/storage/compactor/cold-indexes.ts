@@ -18,6 +18,7 @@ import { listKeys } from "../store/objects/list-keys.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
+import type { TableFailure } from "./failure.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { fetchIndex, listTable } from "./index-io.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
@@ -65,14 +66,9 @@ export interface ColdJob {
   visit(index: ColdIndex): Promise<string | undefined>;
 }
 
-export interface TableFailure {
-  readonly table: string;
-  readonly error: unknown;
-}
-
 /**
- * Runs the job on all cold tables. A failure aborts only the affected table; all failures are
- * returned.
+ * Runs the job on all cold tables. A failure aborts only one tenant's part of a table; all failures
+ * are returned.
  */
 export async function visitColdIndexes(
   job: ColdJob,
@@ -86,14 +82,7 @@ export async function visitColdIndexes(
   for (const table of tables) {
     if (table.throughMs >= clock.nowMs() - job.afterMs) continue;
     if (clock.ticksMs() >= untilMs) break;
-    try {
-      if ((await visitTable(table, recordPrefix + table.name, job, options)) !== "no-space")
-        continue;
-      logger.log("warn", `too little free disk space to ${job.verb} more chunks in this pass`, {
-        "table-name": table.name,
-      });
-      break;
-    } catch (error) {
+    const fail = (error: unknown): undefined => {
       if (signal?.aborted || !(error instanceof Corrupt || error instanceof Unavailable))
         throw error;
       logger.log("error", `failed to ${job.verb} table`, {
@@ -101,8 +90,19 @@ export async function visitColdIndexes(
         err: error.message,
       });
       failures.push({ table: table.name, error });
-      if (isStoreFull(error)) break;
-    }
+    };
+    const outcome = await visitTable(
+      table,
+      recordPrefix + table.name,
+      { ...job, fail },
+      options,
+    ).catch(fail);
+    if (isStoreFull(failures.at(-1)?.error)) break;
+    if (outcome !== "no-space") continue;
+    logger.log("warn", `too little free disk space to ${job.verb} more chunks in this pass`, {
+      "table-name": table.name,
+    });
+    break;
   }
   return failures;
 }
@@ -126,7 +126,7 @@ async function deleteObsoleteRecords(
 async function visitTable(
   table: Table,
   recordKey: string,
-  job: ColdJob,
+  job: ColdJob & { readonly fail: (error: unknown) => undefined },
   options: ColdJobOptions,
 ): Promise<"no-space" | undefined> {
   const { store, prefix, logger, clock, objects, dryRun, untilMs = Infinity } = options;
@@ -147,6 +147,9 @@ async function visitTable(
       await memory.reserve(2 * maxPendingUploadBytes(options), "new chunks");
       const reader = await fetchIndex(key, { purpose: "rewrite", memory }, options);
       return await job.visit({ table, tenant, key, reader, space });
+    }).catch((error) => {
+      if (isStoreFull(error)) throw error;
+      return job.fail(error);
     });
     if (space.isExhausted) return "no-space";
     if (dryRun || file === undefined) continue;

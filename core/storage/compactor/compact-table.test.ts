@@ -79,7 +79,7 @@ test("compactAll() skips tables that are already compacted", async () => {
   const report = await compactAll(createOptions(store));
   assert.deepEqual(store.objects, done);
   assert.deepEqual(
-    store.operations.filter((item) => !item.startsWith("folders")),
+    store.operations.filter((item) => !/^(folders|list) /.test(item)),
     [],
   );
   assert.deepEqual(report, {
@@ -283,11 +283,11 @@ test("the schema determines which tables are compacted and their index version",
   const store = new TestStore(objects());
   const report = await compactAll(createOptions(store));
   assert.equal(report.tables, 2);
-  const listed = store.operations.filter((item) => item.startsWith("folders"));
+  const listed = store.operations.filter((item) => /^(folders|list) /.test(item));
   assert.deepEqual(listed, [
     "folders index/",
-    "folders index/loki_index_19800/",
-    "folders index/loki_index_19700/",
+    "list index/loki_index_19800/",
+    "list index/loki_index_19700/",
   ]);
   const versions = [...store.objects]
     .filter(([key]) => key.includes("-compactor-"))
@@ -511,9 +511,10 @@ class TestStore implements ObjectStore {
     };
   }
 
-  // biome-ignore lint/correctness/useYield: compaction lists by folders only.
-  async *list(): AsyncGenerator<ObjectInfo> {
-    throw new Unavailable("not listed this way");
+  async *list(prefix: string): AsyncGenerator<ObjectInfo> {
+    await this.#enter(`list ${prefix}`);
+    const keys = [...this.objects.keys()].filter((key) => key.startsWith(prefix)).sort();
+    yield* keys.map((key) => ({ key, size: this.objects.get(key)!.length }));
   }
 
   async #enter(operation: string): Promise<void> {

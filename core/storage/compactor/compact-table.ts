@@ -42,6 +42,8 @@ import { verifyIndexes } from "./verify-indexes.ts";
 export interface IndexLocation {
   /** The store of the index, which may differ from that of the chunks. */
   readonly store: ObjectStore;
+  /** A view of `store` that lists tables as they were at the start of the pass. */
+  readonly sharedListing?: ObjectStore;
   readonly prefix: string;
   /** The store of the chunks and of the compactor's state. */
   readonly objects: ObjectStore;
@@ -58,6 +60,8 @@ export interface IndexLocation {
 export interface CompactOptions extends TableOptions {
   /** Also verifies the files that need no merging. */
   readonly verifyAllIndexes?: boolean;
+  /** Does that for these tables only. */
+  readonly tablesToVerify?: ReadonlySet<string>;
   readonly tableSelection?: TableSelection;
   readonly onTable?: TableProgressCallback;
   /** Called for each table that had files to merge. */
@@ -151,7 +155,8 @@ export async function compactTable(
 
   const { report, mergedTenants } = await mergeInRounds(table, files, options);
   // Verification runs last so that a corrupt file does not block the merges.
-  if (options.verifyAllIndexes) await verifyIndexes(unmergedFiles(files, mergedTenants), options);
+  if (options.verifyAllIndexes || options.tablesToVerify?.has(table.name))
+    await verifyIndexes(unmergedFiles(files, mergedTenants), options);
 
   const spentMs = clock.ticksMs() - startMs;
   logger.log("info", "finished compacting table", {
@@ -194,6 +199,8 @@ interface TableOptions extends IndexDeps {
   readonly schema: Schema;
   /** Reads and merges, but leaves the store as it is. */
   readonly dryRun?: boolean;
+  /** Splits the multi-tenant files into new files, and neither reads nor deletes a tenant's own. */
+  readonly onlySplits?: boolean;
 }
 
 interface CompactReport {
@@ -245,14 +252,16 @@ class TableMerger {
    * `inputs` in the result are those that it took.
    */
   async run(backlog: readonly string[], files: TableFiles) {
-    const { dryRun, logger } = this.#options;
+    const { dryRun, logger, onlySplits } = this.#options;
     const inputs = await this.#addMultiTenant(backlog);
-    const jobs = planTable(files, this.#merge.tenants.keys());
+    const jobs = planTable(onlySplits ? new Map() : files.tenantFiles, this.#merge.tenants.keys());
     for (const job of jobs) await this.#addSingleTenant(job);
 
     if (jobs.length > 0 && !dryRun)
       logger.log("info", "uploading tables", { "table-name": this.#table.name });
-    const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) => this.#replace(job));
+    const reports = await mapConcurrent(jobs, CONCURRENT_UPLOADS, (job) =>
+      this.#replace(job, files),
+    );
     const mustKeepInput = await this.#preserveInvalidTenants(inputs, files);
     if (!mustKeepInput) await this.#remove(inputs);
     return { inputs, jobs, reports };
@@ -282,7 +291,7 @@ class TableMerger {
   }
 
   /** Replaces a tenant's own files and its share of the multi-tenant files with one file. */
-  async #replace({ tenant, tenantFiles }: TenantJob): Promise<CompactReport> {
+  async #replace({ tenant, tenantFiles }: TenantJob, files: TableFiles): Promise<CompactReport> {
     const { signal, dryRun, codecs, schema } = this.#options;
     signal?.throwIfAborted();
     const table = this.#table;
@@ -301,7 +310,8 @@ class TableMerger {
       return { ...EMPTY_REPORT, tenants: 1 };
     const report = { tables: 0, tenants: 1, filesIn: tenantFiles.length, filesOut: 1 };
     if (dryRun) return { ...report, bytes: 0 };
-    await uploadIndex({ table, tenant, existingKeys: tenantFiles, compressed }, this.#options);
+    const existingKeys = files.tenantFiles.get(tenant) ?? [];
+    await uploadIndex({ table, tenant, existingKeys, compressed }, this.#options);
     await this.#remove(tenantFiles, tenant);
     return { ...report, bytes: compressed.stored.length };
   }
@@ -377,13 +387,13 @@ export interface TenantJob {
 }
 
 /** Returns a job for each tenant that has several files, or series in a multi-tenant file. */
-function planTable(files: TableFiles, tenantsInSharedFiles: Iterable<Tenant>): TenantJob[] {
+function planTable(
+  files: TableFiles["tenantFiles"],
+  tenantsInSharedFiles: Iterable<Tenant>,
+): TenantJob[] {
   const touched = new Set(tenantsInSharedFiles);
-  for (const [tenant, tenantFiles] of files.tenantFiles)
-    if (tenantFiles.length > 1) touched.add(tenant);
-  return [...touched]
-    .sort()
-    .map((tenant) => ({ tenant, tenantFiles: files.tenantFiles.get(tenant) ?? [] }));
+  for (const [tenant, tenantFiles] of files) if (tenantFiles.length > 1) touched.add(tenant);
+  return [...touched].sort().map((tenant) => ({ tenant, tenantFiles: files.get(tenant) ?? [] }));
 }
 
 function newestFirst<T extends { readonly number: number }>(tables: readonly T[]): T[] {

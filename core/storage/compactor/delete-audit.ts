@@ -7,10 +7,12 @@
  * replaced. The sweep, which removes replaced chunks from the store, then keeps that chunk. The
  * audit reads the kept chunks, and collects the requests that must run again.
  */
+
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { RewrittenRequest } from "../../ports/delete-requests.ts";
 import { DeleteFilter } from "../deletes/filter.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import { logBlockedRequests } from "./delete-run.ts";
 import { toChunkLocation } from "./index-lookup.ts";
 import { findMatchingDeletes } from "./rewrite-chunk.ts";
@@ -57,7 +59,7 @@ export class DeleteAudit {
         this.#incomplete.add(request);
       return matching.length > 0;
     } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
+      if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
       // A repair could bring the lines back, and queries stop hiding those of a processed request.
       const requests = filters.flatMap((filter) => filter.requests);
       for (const request of requests) this.#blocked.add(request);

@@ -34,6 +34,8 @@ export interface Batch {
   readonly requests: ReadonlySet<string>;
   /** Whether the run visited every table. If so, `requests` holds only the blocked requests. */
   readonly isDone: boolean;
+  /** The blocked requests whose progress may name chunks that are still indexed. */
+  readonly interrupted: readonly string[];
 }
 
 interface ReadDeps {
@@ -46,9 +48,13 @@ export async function readBatch({ store, logger }: ReadDeps): Promise<Batch | un
   const bytes = await store.get(DELETE_BATCH_KEY);
   if (bytes === undefined) return undefined;
   try {
-    const { requests, isDone } = decodeVersionedJson(bytes);
+    const { requests, isDone, interrupted } = decodeVersionedJson(bytes);
     if (!Array.isArray(requests)) throw new Corrupt("it has no list of requests");
-    return { requests: new Set(requests as string[]), isDone: isDone === true };
+    return {
+      requests: new Set(requests as string[]),
+      isDone: isDone === true,
+      interrupted: Array.isArray(interrupted) ? interrupted : [],
+    };
   } catch (error) {
     if (error instanceof UnknownVersion) {
       throw new UnknownVersion(`${DELETE_BATCH_KEY}: ${error.message}`, { cause: error });
@@ -65,7 +71,8 @@ export async function readBatch({ store, logger }: ReadDeps): Promise<Batch | un
 export async function hasUnfinishedDeletes(deps: ReadDeps): Promise<(tenant: string) => boolean> {
   try {
     const batch = await readBatch(deps);
-    const requests = batch === undefined || batch.isDone ? [] : [...batch.requests];
+    if (batch === undefined) return () => false;
+    const requests = batch.isDone ? batch.interrupted : [...batch.requests];
     return (tenant) => requests.some((id) => id.startsWith(`${tenant}/`));
   } catch (error) {
     if (error instanceof UnknownVersion) return () => true;

@@ -9,11 +9,13 @@
  * runs, is counted once, and its replacement has no matching lines.
  *
  * A request that selects an unreadable chunk is "blocked". It stays pending, because the chunk may
- * be repaired and queries must keep filtering it, and is retried in the next batch.
+ * be repaired and queries must keep filtering it, and is retried in the next batch. So is a
+ * request whose tenant and time have a table that failed.
  */
 
 import { encodeVersionedJson } from "../../lib/bytes/versioned-json.ts";
 import type { DeleteReceipt, DeleteRequest } from "../../model/delete-request.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
@@ -21,7 +23,7 @@ import type { Clock, Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import type { ChunkName } from "../chunk/keys.ts";
+import { type ChunkName, parseChunkKey } from "../chunk/keys.ts";
 import { type DeleteCounts, DeleteFilter } from "../deletes/filter.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import {
@@ -32,6 +34,7 @@ import {
   readBatch,
   readProgress,
 } from "./delete-progress.ts";
+import { affects, type TableFailure } from "./failure.ts";
 import { createTimestampedKey, DELETE_BATCH_KEY, DELETE_PROGRESS_PREFIX } from "./keys.ts";
 import { formatChunkName } from "./marks.ts";
 
@@ -82,9 +85,9 @@ export class DeleteRun {
   #outcomes: ChunkOutcome[] = [];
   /** Set in a run that repeats these requests. It persists no batch and no progress. */
   #repeated: readonly RewrittenRequest[] | undefined;
-  /** The IDs of requests blocked by an unreadable chunk, and the keys of those chunks. */
+  /** The IDs of requests blocked by an unreadable chunk, and those chunks by key. */
   readonly #blocked = new Set<string>();
-  readonly #unreadableChunks = new Set<string>();
+  readonly #unreadableChunks = new Map<string, TableFailure>();
 
   private constructor(deps: DeleteRunDeps, requests: readonly DeleteRequest[]) {
     this.#deps = deps;
@@ -159,6 +162,10 @@ export class DeleteRun {
     return new Set(this.#filters.keys());
   }
 
+  get unreadableChunks(): TableFailure[] {
+    return [...this.#unreadableChunks.values()];
+  }
+
   get ranges(): { fromMs: number; throughMs: number }[] {
     return this.#requests.map(({ startMs, endMs }) => ({ fromMs: startMs, throughMs: endMs }));
   }
@@ -180,15 +187,16 @@ export class DeleteRun {
     for (const request of requests) this.#blocked.add(requestKey(request));
     // Two tables may reference the same chunk.
     if (this.#unreadableChunks.has(chunk.key)) return;
-    this.#unreadableChunks.add(chunk.key);
+    this.#unreadableChunks.set(chunk.key, { table: chunk.key, error: new Unavailable(chunk.err) });
     logBlockedRequests(requests, chunk, this.#deps.logger);
   }
 
   async save(): Promise<void> {
     const { store, clock, random, dryRun } = this.#deps;
+    if (this.#repeated) return;
     const outcomes = this.#outcomes;
     this.#outcomes = [];
-    if (outcomes.length === 0 || dryRun || this.#repeated) return;
+    if (outcomes.length === 0 || dryRun) return;
     await store.put(
       createTimestampedKey(DELETE_PROGRESS_PREFIX, clock.nowMs(), random),
       encodeProgress(outcomes),
@@ -199,11 +207,13 @@ export class DeleteRun {
    * Records the receipts of the unblocked requests. Call it once every table has been visited. The
    * requests become "processed" later, when the old chunks have been deleted from the store.
    */
-  async finish(): Promise<FinishedRequest[]> {
+  async finish(failures: readonly TableFailure[]): Promise<FinishedRequest[]> {
     const { store, requests, clock, dryRun } = this.#deps;
     if (dryRun) return [];
+    const outcomes = this.#repeated ? this.#outcomes : await this.#loadOutcomes();
+    const interrupted = this.#findInterrupted(failures, outcomes);
+    for (const key of interrupted) this.#blocked.add(key);
     if (this.#repeated) return await this.#finishRepeated(this.#repeated);
-    const outcomes = await this.#loadOutcomes();
     const sums = sumByRequest(outcomes);
     const processedMs = clock.nowMs();
     const finished: FinishedRequest[] = [];
@@ -221,8 +231,25 @@ export class DeleteRun {
       finished.push({ request, receipt });
     }
     if (this.#blocked.size === 0) await clearProgress(store);
-    else await this.#carryOverBlocked(outcomes);
+    else await this.#carryOverBlocked(outcomes, interrupted);
     return finished;
+  }
+
+  /** Returns the keys of the requests that a failure may have kept from some of their lines. */
+  #findInterrupted(failures: readonly TableFailure[], outcomes: readonly ChunkOutcome[]): string[] {
+    const isAffected = (data: Parameters<typeof affects>[1] | undefined) =>
+      failures.some((failure) => data === undefined || affects(failure, data));
+    // A chunk can extend beyond its request, into the table or segment of another day.
+    const throughChunks = new Set(
+      outcomes
+        .filter(({ chunk }) => isAffected(parseChunkKey(chunk)))
+        .flatMap(({ lines }) => lines.map(([key]) => key)),
+    );
+    return this.#requests.flatMap((request) => {
+      const { tenant, startMs: fromMs, endMs: throughMs } = request;
+      const key = requestKey(request);
+      return throughChunks.has(key) || isAffected({ tenant, fromMs, throughMs }) ? [key] : [];
+    });
   }
 
   async #finishRepeated(repeated: readonly RewrittenRequest[]): Promise<FinishedRequest[]> {
@@ -239,7 +266,10 @@ export class DeleteRun {
   /**
    * Keeps the progress of blocked requests for their receipts, and opens the batch to new requests.
    */
-  async #carryOverBlocked(outcomes: readonly ChunkOutcome[]): Promise<void> {
+  async #carryOverBlocked(
+    outcomes: readonly ChunkOutcome[],
+    interrupted: readonly string[],
+  ): Promise<void> {
     const { store, clock, random } = this.#deps;
     const old = await listKeys(store, DELETE_PROGRESS_PREFIX);
     const kept = outcomes.flatMap((outcome) => {
@@ -251,7 +281,7 @@ export class DeleteRun {
     for (const key of old) if (key !== newKey) await store.delete(key);
     await store.put(
       DELETE_BATCH_KEY,
-      encodeVersionedJson({ requests: [...this.#blocked], isDone: true }),
+      encodeVersionedJson({ requests: [...this.#blocked], isDone: true, interrupted }),
     );
   }
 
@@ -276,7 +306,7 @@ export function logBlockedRequests(
     chunk: chunk.key,
     err: chunk.err,
     requests: requests.map(({ id }) => id).join(","),
-    hint: "the requests stay received until the chunk is repaired or removed",
+    hint: "the requests stay received until the chunk is readable or removed",
   });
 }
 

@@ -17,6 +17,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
 import type { Cutoffs } from "../deletes/retention-cutoffs.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -214,8 +215,8 @@ class TenantIndexRewriter {
     const location = { tenant, fingerprint, ref };
     const rewritten = await rewriteChunk(location, streamDeletes, this.#deps).catch(
       (error: unknown) => {
-        // The corrupt chunk is kept for repair, and its requests stay pending.
-        if (!(error instanceof Corrupt)) throw error;
+        // The chunk is kept for repair, and its requests stay pending.
+        if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
         deletes!.block(streamDeletes.requests, {
           key: chunks.formatKey(location),
           err: error.message,

@@ -36,11 +36,7 @@ export async function findForeignIndex(
   return undefined;
 }
 
-export async function firstKeys(
-  store: ObjectStore,
-  prefix: string,
-  count: number,
-): Promise<string[]> {
+async function firstKeys(store: ObjectStore, prefix: string, count: number): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of store.list(prefix)) if (keys.push(key) === count) break;
   return keys;

@@ -4,11 +4,12 @@ import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
-import type { ObjectInfo, ObjectStore } from "../../ports/object-store.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
 import type { BoltTable } from "../boltdb/write-index.ts";
 import {
   annotateIndexError,
@@ -262,8 +263,6 @@ function createUnusedKey(
   return indexKey(prefix, table.name, file, tenant);
 }
 
-const CONCURRENT_LISTINGS = 8;
-
 /**
  * Lists a table's index files. Multi-tenant files are directly in its folder, and each subfolder
  * belongs to one tenant. Unrecognized objects and folders are skipped with a warning.
@@ -275,32 +274,19 @@ export async function listTable(
   logger: Logger,
 ): Promise<TableFiles> {
   const base = tablePrefix(prefix, table);
-  const warn = (key: string) =>
-    logger.log("warn", "skipped an object that is not an index file", { "table-name": table, key });
-  const { folders, objects } = await store.folders(base);
-  const tenants = folders.flatMap((folder) => {
-    const tenant = storedTenant(folder);
-    if (tenant === undefined) warn(`${base}${folder}/`);
-    return tenant ?? [];
-  });
-  const listings = await mapConcurrent(tenants, CONCURRENT_LISTINGS, (tenant) =>
-    store.folders(`${base}${tenant}/`),
-  );
-
+  const multiTenantFiles: string[] = [];
   const tenantFiles = new Map<Tenant, string[]>();
-  tenants.forEach((tenant, index) => {
-    const keys = filterIndexKeys(listings[index]!.objects, warn);
-    if (keys.length > 0) tenantFiles.set(tenant, keys);
-  });
-  return { multiTenantFiles: filterIndexKeys(objects, warn), tenantFiles };
-}
-
-function filterIndexKeys(objects: readonly ObjectInfo[], warn: (key: string) => void): string[] {
-  const indexKeys: string[] = [];
-  for (const { key } of objects) {
-    const fileName = key.slice(key.lastIndexOf("/") + 1);
-    if (parseFileName(fileName) === undefined) warn(key);
-    else indexKeys.push(key);
+  const skipped = new Set<string>();
+  for await (const { key } of store.list(base)) {
+    const { tenant: folder, file } = parseIndexKey(prefix, key) ?? {};
+    if (file === undefined) continue;
+    const tenant = folder === undefined ? undefined : storedTenant(folder);
+    if (folder !== undefined && tenant === undefined) skipped.add(`${base}${folder}/`);
+    else if (parseFileName(file) === undefined) skipped.add(key);
+    else if (tenant === undefined) multiTenantFiles.push(key);
+    else getOrInsert(tenantFiles, tenant, () => []).push(key);
   }
-  return indexKeys;
+  for (const key of skipped)
+    logger.log("warn", "skipped an object that is not an index file", { "table-name": table, key });
+  return { multiTenantFiles, tenantFiles };
 }

@@ -31,7 +31,7 @@ export interface ObjectFailure {
   readonly error: unknown;
 }
 
-interface IndexFile {
+export interface IndexFile {
   readonly key: string;
   /** The number of its table. */
   readonly number: number;

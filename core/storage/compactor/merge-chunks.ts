@@ -17,16 +17,13 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { getIndexVersion } from "../../model/schema.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import {
-  type ColdIndex,
-  type ColdJobOptions,
-  type TableFailure,
-  visitColdIndexes,
-} from "./cold-indexes.ts";
+import { type ColdIndex, type ColdJobOptions, visitColdIndexes } from "./cold-indexes.ts";
+import type { TableFailure } from "./failure.ts";
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { MERGED_PREFIX } from "./keys.ts";
 import { CREATED, type Mark, Marker, REPLACED } from "./marks.ts";
@@ -206,7 +203,7 @@ class TenantChunkMerger {
       const decoded = await decodeChunk(object, codecs);
       return hasDuplicateEntries(decoded) ? undefined : decoded;
     } catch (error) {
-      if (!(error instanceof Corrupt)) throw error;
+      if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
       logger.log("warn", "chunk is not joined", {
         key: chunks.formatKey(location),
         err: error.message,

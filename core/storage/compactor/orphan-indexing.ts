@@ -3,6 +3,7 @@
  * lines back. Delete requests that were applied earlier could not see an orphan, so if they match
  * its lines, a copy without those lines is indexed in its place.
  */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { Corrupt } from "../../model/errors.ts";
@@ -10,6 +11,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
 import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
@@ -50,6 +52,10 @@ export async function indexOrphans(
     try {
       return await prepareRecovery(orphan, appliedFilters.get(orphan.tenant), options);
     } catch (error) {
+      if (isObjectRefused(error)) {
+        options.onSkipped?.({ table: orphan.key, error, tenant: orphan.tenant, range: orphan });
+        return undefined;
+      }
       if (!(error instanceof Corrupt)) throw error;
       logger.log("warn", "orphaned chunk is damaged", { key: orphan.key, err: error.message });
       return undefined;

@@ -2,19 +2,23 @@
  * Finds orphans: chunks that are in the store, but that no index references and that are not marked
  * for deletion. The search reads the index and the marks, and compares a listing with them.
  */
-import { Corrupt } from "../../model/errors.ts";
+
+import { Corrupt, Unavailable } from "../../model/errors.ts";
+import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { type ChunkName, hasStreamFolders } from "../chunk/keys.ts";
 import { readChunkName } from "../repair/chunk-name.ts";
-import { type Table, tablesFor } from "../tsdb/table.ts";
+import { type Table, tableDays, tablesFor } from "../tsdb/table.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import type { IndexLocation } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
+import { affects, type TableFailure } from "./failure.ts";
 import { withIndex } from "./index-io.ts";
-import { indexFiles, MAX_CHUNK_SPAN_DAYS, spannedDays } from "./index-lookup.ts";
+import { type IndexFile, indexFiles, MAX_CHUNK_SPAN_DAYS, spannedDays } from "./index-lookup.ts";
 import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
+import type { ScanProgress } from "./orphan-scan-progress.ts";
 import type { SweepOptions } from "./sweep.ts";
 import type { TaskMemory } from "./task-memory.ts";
 
@@ -23,6 +27,10 @@ export interface OrphanSearchOptions extends SweepOptions {
   readonly schema: Schema;
   /** Limits the search to the tenants and time ranges of the delete requests being applied. */
   readonly deleteRun?: DeleteRun;
+  /** Limits the search to one pass's part of the store. */
+  readonly progress?: ScanProgress;
+  /** Called for each unreadable object that leaves chunks unexamined. */
+  readonly onSkipped?: (failure: TableFailure) => void;
 }
 
 export interface Orphan extends ChunkName {
@@ -36,18 +44,26 @@ export async function* findOrphans(
   options: OrphanSearchOptions,
   memory: TaskMemory,
 ): AsyncGenerator<Orphan> {
-  const { objects, signal, deleteRun } = options;
-  const referenced = new ChunkSet(memory);
-  await addIndexedChunks(referenced, options);
-  await addMarkedChunks(referenced, options);
+  const { objects, signal, deleteRun, progress } = options;
+  const references = await ChunkReferences.read(options, memory);
+  const listOptions = {
+    ...(signal && { signal }),
+    ...(progress?.startAfter && { startAfter: progress.startAfter }),
+  };
   for (const prefix of prefixesToList(options)) {
-    for await (const { key, modifiedMs = 0 } of objects.list(prefix, signal && { signal })) {
+    for await (const { key, modifiedMs = 0 } of objects.list(prefix, listOptions)) {
       const name = readChunkName(key)?.name;
-      if (name === undefined || referenced.has(name)) continue;
-      const tenant = storedTenant(name.tenant);
-      if (tenant === undefined || tablesForChunk(name, options).length === 0) continue;
-      if (deleteRun && !deleteRun.getFilter(tenant, name.fromMs, name.throughMs)) continue;
-      yield { ...name, tenant, key, modifiedMs };
+      const tenant = name && storedTenant(name.tenant);
+      if (name !== undefined && tenant !== undefined) {
+        const isWanted = !deleteRun || deleteRun.getFilter(tenant, name.fromMs, name.throughMs);
+        if (
+          isWanted &&
+          !(await references.mayInclude(name)) &&
+          tablesForChunk(name, options).length > 0
+        )
+          yield { ...name, tenant, key, modifiedMs };
+      }
+      if (progress?.advance(key, references.readMs) === false) return;
     }
   }
 }
@@ -61,16 +77,68 @@ function prefixesToList({ schema, deleteRun }: OrphanSearchOptions): string[] {
   return Array.from(deleteRun.tenants, (tenant) => `${tenant}/`);
 }
 
-async function addIndexedChunks(referenced: ChunkSet, options: OrphanSearchOptions): Promise<void> {
-  const { deleteRun } = options;
-  const tenants = deleteRun?.tenants;
-  const days = deleteRun && spannedDays(deleteRun.ranges);
-  for await (const { key, tenant, deps } of indexFiles(options, days)) {
-    if (tenant !== undefined && tenants?.has(tenant) === false) continue;
-    await withIndex(key, deps, async (reader) => {
-      for (const { fingerprint, chunks } of reader.wholeSeries())
-        await referenced.addAll(chunks.map(({ checksum }) => ({ fingerprint, checksum })));
-    });
+/** The chunks that are indexed or marked. A tenant's index is read when the listing reaches it. */
+class ChunkReferences {
+  /** The time spent reading index files. */
+  readMs = 0;
+  readonly #options: OrphanSearchOptions;
+  readonly #memory: TaskMemory;
+  /** In both maps, undefined stands for the multi-tenant files. */
+  readonly #files: ReadonlyMap<string | undefined, readonly IndexFile[]>;
+  readonly #chunks = new Map<string | undefined, ChunkSet>();
+  readonly #unreadable: TableFailure[] = [];
+
+  private constructor(
+    files: readonly IndexFile[],
+    options: OrphanSearchOptions,
+    memory: TaskMemory,
+  ) {
+    this.#files = groupBy(files, ({ tenant }) => tenant);
+    this.#options = options;
+    this.#memory = memory;
+  }
+
+  static async read(options: OrphanSearchOptions, memory: TaskMemory): Promise<ChunkReferences> {
+    const days = options.deleteRun && spannedDays(options.deleteRun.ranges);
+    const files: IndexFile[] = [];
+    for await (const file of indexFiles(options, days)) files.push(file);
+    const references = new ChunkReferences(files, options, memory);
+    await addMarkedChunks(await references.#readFiles(undefined), options);
+    return references;
+  }
+
+  /** An unreadable index file may reference any chunk of its tenant and time. */
+  async mayInclude(name: ChunkName): Promise<boolean> {
+    const own = this.#chunks.get(name.tenant) ?? (await this.#readFiles(name.tenant));
+    return (
+      own.has(name) ||
+      this.#chunks.get(undefined)!.has(name) ||
+      this.#unreadable.some((failure) => affects(failure, name))
+    );
+  }
+
+  async #readFiles(owner: string | undefined): Promise<ChunkSet> {
+    const { clock, onSkipped } = this.#options;
+    const startMs = clock.ticksMs();
+    const referenced = new ChunkSet(this.#memory);
+    for (const { key, number, tenant, deps } of this.#files.get(owner) ?? []) {
+      try {
+        await withIndex(key, deps, async (reader) => {
+          for (const { fingerprint, chunks } of reader.wholeSeries())
+            await referenced.addAll(chunks.map(({ checksum }) => ({ fingerprint, checksum })));
+        });
+      } catch (error) {
+        if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
+        const tableMs = tableDays(key, number) * DAY_MS;
+        const range = { fromMs: number * tableMs, throughMs: (number + 1) * tableMs - 1 };
+        const failure = { table: key, error, tenant, range };
+        this.#unreadable.push(failure);
+        onSkipped?.(failure);
+      }
+    }
+    this.#chunks.set(owner, referenced);
+    this.readMs += clock.ticksMs() - startMs;
+    return referenced;
   }
 }
 

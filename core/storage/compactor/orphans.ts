@@ -3,18 +3,17 @@
  * therefore cannot see. An ingester leaves one if it crashes between uploading a chunk and its
  * index. Indexing an orphan is safe even if another chunk has its lines, since queries deduplicate.
  *
- * This file decides when to look for orphans and which ones to leave alone. orphan-search.ts finds
+ * This file decides which orphans to leave alone. orphan-search.ts finds
  * them, and orphan-indexing.ts indexes them.
  */
-import { DAY_MS } from "../../model/schema.ts";
-import { listKeys } from "../store/objects/list-keys.ts";
+
 import { DELETE_REQUESTS, type Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
-import { findForeignIndex, firstKeys } from "./foreign-index.ts";
-import { createTimestampedKey, ORPHAN_SCANS_PREFIX, parseKeyTimestamp } from "./keys.ts";
+import { findForeignIndex } from "./foreign-index.ts";
 import { findTakeoverMs } from "./loki-takeover.ts";
 import { indexOrphans, type OrphanIndexingOptions } from "./orphan-indexing.ts";
+import { ScanProgress } from "./orphan-scan-progress.ts";
 import { findOrphans, type Orphan } from "./orphan-search.ts";
 import { recoverMarkedChunks } from "./restore-chunks.ts";
 import type { RetentionSettings } from "./retention.ts";
@@ -28,18 +27,23 @@ export interface OrphanOptions extends OrphanIndexingOptions {
  * The minimum age of an orphan. A younger chunk's index is probably still waiting to be uploaded.
  */
 export const ORPHAN_AGE_MS = 3_600_000;
-/** A store with this many objects is scanned once a day. */
-const LARGE_STORE_OBJECTS = 10_000;
-/** Orphans per index upload. A periodic scan ends when it has handled this many. */
+/** Orphans per index upload. */
 const BATCH_SIZE = 10_000;
 
-/** Scans the whole store if a scan is due, and returns the number of recovered orphans. */
-export async function recoverOrphans(options: OrphanOptions): Promise<number> {
-  if (!(await beginScanIfDue(options))) return 0;
+/**
+ * Starts a scan if one is due, or continues the last one, until `untilMs` on the monotonic clock.
+ * `count` is the number of recovered orphans.
+ */
+export async function recoverOrphans(
+  options: OrphanOptions,
+  untilMs: number,
+): Promise<{ count: number; isFinished: boolean }> {
+  const progress = await ScanProgress.begin(options, untilMs);
+  if (progress === undefined) return { count: 0, isFinished: true };
   const oldestMs = await findOldestRecoverableMs(options);
   const newestMs = options.clock.nowMs() - ORPHAN_AGE_MS;
   let skipped = 0;
-  const count = await scanAndRecover(options, ({ modifiedMs }) => {
+  const count = await scanAndRecover({ ...options, progress }, ({ modifiedMs }) => {
     if (modifiedMs < oldestMs) skipped++;
     return modifiedMs >= oldestMs && modifiedMs <= newestMs;
   });
@@ -49,7 +53,10 @@ export async function recoverOrphans(options: OrphanOptions): Promise<number> {
       hint: "lokits compact verify lists them, lokits compact rebuild indexes them",
     });
   }
-  return count + (await recoverMarkedChunks(newestMs, options));
+  await progress.save();
+  const restored =
+    progress.startAfter === undefined ? await recoverMarkedChunks(newestMs, options) : 0;
+  return { count: count + restored, isFinished: progress.isFinished };
 }
 
 /**
@@ -67,7 +74,7 @@ async function scanAndRecover(
   options: OrphanOptions,
   shouldRecover: (orphan: Orphan) => boolean,
 ): Promise<number> {
-  const { logger, deleteRun } = options;
+  const { logger } = options;
   let count = 0;
   await withTaskMemory(options, async (memory) => {
     for await (const batch of filterIntoBatches(findOrphans(options, memory), shouldRecover)) {
@@ -79,8 +86,6 @@ async function scanAndRecover(
         break;
       }
       count += await indexOrphans(batch, options);
-      // Deletes need every orphan now. A periodic scan leaves the rest to the next one.
-      if (deleteRun === undefined && count >= BATCH_SIZE) break;
     }
   });
   if (count > 0) logger.log("info", "recovered orphaned chunks", { count });
@@ -97,24 +102,6 @@ async function* filterIntoBatches(
     if (batch.length === BATCH_SIZE) yield batch.splice(0);
   }
   if (batch.length > 0) yield batch;
-}
-
-/**
- * Returns whether a scan is due. A scan of a large store is recorded in advance, so that a failing
- * scan is not repeated on every pass.
- */
-async function beginScanIfDue({ objects, clock, random }: OrphanOptions): Promise<boolean> {
-  const nowMs = clock.nowMs();
-  const earlierScans = await listKeys(objects, ORPHAN_SCANS_PREFIX);
-  const isRecent = (key: string) => {
-    const scannedMs = parseKeyTimestamp(ORPHAN_SCANS_PREFIX, key) ?? 0;
-    return Math.abs(nowMs - scannedMs) < DAY_MS;
-  };
-  if (earlierScans.some(isRecent)) return false;
-  if ((await firstKeys(objects, "", LARGE_STORE_OBJECTS)).length === LARGE_STORE_OBJECTS)
-    await objects.put(createTimestampedKey(ORPHAN_SCANS_PREFIX, nowMs, random), new Uint8Array());
-  for (const key of earlierScans) await objects.delete(key);
-  return true;
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 
 import { UnknownVersion } from "../../lib/bytes/versioned-json.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { Schema } from "../../model/schema.ts";
@@ -17,7 +17,6 @@ import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Random } from "../../ports/clock.ts";
 import type { DeleteRequests, RewrittenRequest } from "../../ports/delete-requests.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
-import type { TableFailure } from "./cold-indexes.ts";
 import {
   type CompactAllReport,
   compactAll,
@@ -34,6 +33,7 @@ import {
   type FinishedRequest,
   type FlushBarrier,
 } from "./delete-run.ts";
+import type { TableFailure } from "./failure.ts";
 import type { IndexDeps } from "./index-io.ts";
 import {
   type ChunkMergeOptions,
@@ -63,6 +63,7 @@ import {
   SegmentMaintenance,
   type SegmentReport,
 } from "./segments.ts";
+import { useSharedListing, withSharedListings } from "./shared-listing.ts";
 import { isStoreFull } from "./spare-space.ts";
 import { findWaitingRequests, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, reportRetention } from "./telemetry.ts";
@@ -93,6 +94,8 @@ export interface PassOptions extends MaintenanceOptions {
   readonly preview?: RetentionOptions["preview"];
   /** Also verifies the index files that need no merging. */
   readonly verifyAllIndexes?: boolean;
+  /** Does that for these tables only. */
+  readonly tablesToVerify?: ReadonlySet<string>;
   /** Called for each table that had files to merge, with the array index of its location. */
   readonly onMerged?: (indexLocation: number, table: string) => void;
 }
@@ -120,10 +123,13 @@ export interface PassRetention extends RetentionReport {
   readonly finished: readonly FinishedRequest[];
 }
 
+/** A single pass scans for orphans this long, and leaves the rest to the next one. */
+const ORPHAN_SCAN_MS = 120_000;
+
 /** Runs every step once. A dry run skips orphan recovery, the sweep and the skip file cleanup. */
 export async function runPass(passOptions: PassOptions): Promise<PassReport> {
   const maintenance = new SegmentMaintenance();
-  const options = { ...passOptions, onMerged: maintenance.onMerged };
+  const options = { ...withSharedListings(passOptions), onMerged: maintenance.onMerged };
   const updateSegments = () =>
     maintenance.run(options, { graceMs: 0, merges: true, catchUpDays: 0 });
   if (options.dryRun) {
@@ -134,7 +140,7 @@ export async function runPass(passOptions: PassOptions): Promise<PassReport> {
     const segments = await updateSegments();
     return { compaction, retention, joined, packed, sweep: undefined, segments };
   }
-  const orphans = await runOrphanScan(options);
+  const { count: orphans } = await runOrphanScan(options, options.clock.ticksMs() + ORPHAN_SCAN_MS);
   const [compaction, retention] = await withSweepOnFullStore(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
@@ -175,7 +181,9 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
   const name = "loki_boltdb_shipper_compact_tables_operation";
   const startMs = clock.ticksMs();
   const reports: CompactAllReport[] = [];
-  for (const [number, { store, prefix }] of [...locations.entries()].toReversed()) {
+  for (const [number, { store, prefix }] of [
+    ...locations.map(useSharedListing).entries(),
+  ].toReversed()) {
     const merged = (table: string) => onMerged?.(number, table);
     const indexLocation = { ...rest, clock, store, prefix, onMerged: merged };
     const report = await compactAll(indexLocation);
@@ -188,7 +196,6 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
   meter.count(`${name}_total`, 1, { status });
   if (status === "success") {
     meter.gauge(`${name}_duration_seconds`, (clock.ticksMs() - startMs) / 1000);
-    meter.gauge(`${name}_last_successful_run_timestamp_seconds`, clock.nowMs() / 1000);
   }
   return report;
 }
@@ -209,18 +216,15 @@ export async function runRetention(
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options, repeated);
   const removalStats = { removals: new RemovalStats(), withheldRemovals: new RemovalStats() };
-  const scanFailures: { table: string; error: unknown }[] = [];
-  if (deletes !== undefined && !options.dryRun) {
-    const { errors } = await scanStoresForOrphans(options, (store) =>
-      recoverForDeletes(deletes, store),
-    );
-    for (const error of errors) scanFailures.push({ table: "orphaned chunks", error });
-  }
+  const appliesDeletes = deletes !== undefined && !options.dryRun;
+  const scanFailures = appliesDeletes
+    ? await scanStoresForOrphans(options, (store) => recoverForDeletes(deletes, store))
+    : [];
   const reports: RetentionReport[] = [];
   for (const indexLocation of locations.toReversed()) {
     const retentionOptions = {
       ...rest,
-      ...indexLocation,
+      ...(deletes ? indexLocation : useSharedListing(indexLocation)),
       ...removalStats,
       retention,
       ...(deletes && { deletes }),
@@ -228,14 +232,18 @@ export async function runRetention(
     reports.push(await applyRetention(retentionOptions));
   }
   const sum = reports.reduce(sumRetentions);
-  // A damaged table fails the scan too, and is reported once.
-  const failures = sum.failures.length > 0 ? [...sum.failures] : scanFailures;
   // Index segments contain words from the deleted lines, so they must be purged before a request
   // can finish.
-  if (deletes !== undefined && failures.length === 0 && !options.dryRun) {
-    failures.push(...(await purgeSegments(options, deletes.tenants)).failures);
-  }
-  const finished = deletes === undefined || failures.length > 0 ? [] : await deletes.finish();
+  const purgeFailures = appliesDeletes
+    ? (await purgeSegments(options, deletes.tenants)).failures
+    : [];
+  const finished =
+    (await deletes?.finish([...sum.failures, ...scanFailures, ...purgeFailures])) ?? [];
+  const failures = [
+    // A damaged table fails the scan and the purge too, and is reported once.
+    ...(sum.failures.length > 0 ? sum.failures : [...scanFailures, ...purgeFailures]),
+    ...(deletes?.unreadableChunks ?? []),
+  ];
   const report = { ...sum, ...removalStats, failures, finished };
   reportRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
   for (const { request } of finished) {
@@ -249,28 +257,42 @@ export async function runRetention(
   return report;
 }
 
-/** Returns how many orphaned chunks were recovered. A failure is logged and does not end the pass. */
-export async function runOrphanScan(options: PassOptions): Promise<number> {
-  return (await scanStoresForOrphans(options, recoverOrphans)).count;
+/**
+ * Scans until `untilMs` on the monotonic clock, and returns how many orphaned chunks were recovered.
+ * A failure is logged and does not end the pass.
+ */
+export async function runOrphanScan(
+  options: PassOptions,
+  untilMs: number,
+): Promise<{ count: number; isFinished: boolean }> {
+  const sum = { count: 0, isFinished: true };
+  await scanStoresForOrphans(options, async (store) => {
+    const { count, isFinished } = await recoverOrphans(store, untilMs);
+    sum.count += count;
+    sum.isFinished &&= isFinished;
+  });
+  return sum;
 }
 
 async function scanStoresForOrphans(
   options: PassOptions,
-  scan: (store: OrphanOptions) => Promise<number>,
-): Promise<{ count: number; errors: unknown[] }> {
-  let count = 0;
-  const errors: unknown[] = [];
-  if (options.ignoresOrphans) return { count, errors };
+  scan: (store: OrphanOptions) => Promise<unknown>,
+): Promise<TableFailure[]> {
+  if (options.ignoresOrphans) return [];
+  const failures: TableFailure[] = [];
+  const onSkipped = (failure: TableFailure) => {
+    options.logger.log("warn", "failed to scan for orphaned chunks", { err: failure.error });
+    failures.push(failure);
+  };
   for (const indexes of groupBy(options.locations, ({ objects }) => objects).values()) {
     try {
-      count += await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes });
-    } catch (err) {
-      if (options.signal?.aborted) throw err;
-      options.logger.log("warn", "failed to scan for orphaned chunks", { err });
-      errors.push(err);
+      await scan({ ...options, ...createSweepOptions(indexes[0]!, options), indexes, onSkipped });
+    } catch (error) {
+      if (options.signal?.aborted) throw error;
+      onSkipped({ table: "orphaned chunks", error });
     }
   }
-  return { count, errors };
+  return failures;
 }
 
 /**
@@ -288,7 +310,7 @@ export async function runChunkMerge(
     logger,
   });
   const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
-  for (const indexLocation of locations)
+  for (const indexLocation of locations.map(useSharedListing))
     await mergeColdChunks(
       { ...options, ...indexLocation, chunkMerge, untilMs, hasUnfinishedDelete },
       report,
@@ -313,7 +335,7 @@ export async function runRecompression(
     store: locations.at(-1)!.objects,
     logger: rest.logger,
   });
-  for (const indexLocation of locations) {
+  for (const indexLocation of locations.map(useSharedListing)) {
     const report = await recompressColdChunks({
       ...rest,
       ...indexLocation,
@@ -405,7 +427,7 @@ export async function runSkipFileCleanup(options: PassOptions): Promise<void> {
       const count = await deleteOrphanSkipFiles(createSweepOptions(indexLocation, options));
       if (count > 0) logger.log("info", "deleted skip files of removed chunks", { count });
     } catch (err) {
-      if (!(err instanceof Corrupt)) throw err;
+      if (!(err instanceof Corrupt || err instanceof Unavailable)) throw err;
       logger.log("warn", "skip files of removed chunks are not deleted", { err });
     }
   }

@@ -19,16 +19,13 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { encodeObject } from "../chunk/object.ts";
 import { recompressChunk } from "../chunk/recompress.ts";
+import { isObjectRefused } from "../objstore/failure.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
-import {
-  type ColdIndex,
-  type ColdJobOptions,
-  type TableFailure,
-  visitColdIndexes,
-} from "./cold-indexes.ts";
+import { type ColdIndex, type ColdJobOptions, visitColdIndexes } from "./cold-indexes.ts";
+import type { TableFailure } from "./failure.ts";
 import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
 import { CREATED, Marker, REPLACED } from "./marks.ts";
@@ -176,7 +173,10 @@ class RecompressRun {
     this.report.kb += ref.kb;
     if (dryRun) return ref;
     try {
-      const object = await chunks.get(chunk, signal);
+      const object = await chunks.get(chunk, signal).catch((error) => {
+        // Only a refused read is skipped like damage. A refused upload must fail the rewrite.
+        throw isObjectRefused(error) ? new Corrupt(error.message) : error;
+      });
       if (object === undefined) return ref;
       const recompressed = await recompressChunk(object.chunk, recompression.codecs, this.#pacer);
       if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object.chunk.length)

@@ -4,7 +4,7 @@
  * 1. List the index tables. There is usually one for each day.
  * 2. Compute each tenant's cutoffs: the times before which its chunks expire.
  * 3. Visit the affected tables, newest first. Compact each into one file per tenant, then rewrite
- *    those files. A failure in one table does not stop the others.
+ *    those files. A failure stops no other table or tenant.
  *
  * A policy that retains less than the previous one takes effect only once the operator confirms it.
  * Until then, the extra data that it would remove is only counted.
@@ -22,6 +22,7 @@ import { parseFileName, type Table, TENANT_LABEL, tenantMatcher } from "../tsdb/
 import { type CompactOptions, compactTable, listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { type ExpireResult, expireTenant } from "./expire-chunks.ts";
+import type { TableFailure } from "./failure.ts";
 import {
   type IndexDeps,
   listTable,
@@ -80,7 +81,7 @@ export interface RetentionReport {
   readonly unconfirmedReductions: readonly string[];
   /** The oldest retained timestamp of each tenant, in Unix milliseconds. */
   readonly oldestMs: ReadonlyMap<Tenant, number>;
-  readonly failures: readonly { readonly table: string; readonly error: unknown }[];
+  readonly failures: readonly TableFailure[];
 }
 
 export async function applyRetention(options: RetentionOptions): Promise<RetentionReport> {
@@ -91,7 +92,7 @@ export async function applyRetention(options: RetentionOptions): Promise<Retenti
 class RetentionRun {
   readonly #options: RetentionOptions;
   readonly oldest = new OldestTimestampTracker();
-  readonly #failures: { table: string; error: unknown }[] = [];
+  readonly #failures: TableFailure[] = [];
   readonly #actions = { none: 0, modified: 0, deleted: 0 };
 
   constructor(options: RetentionOptions) {
@@ -102,7 +103,7 @@ class RetentionRun {
     const { retention } = this.#options;
     const listed: ListedTable[] = [];
     for (const table of await listSchemaTables(this.#options)) {
-      await this.#tryTable(table, async () => listed.push(await this.#list(table)));
+      await this.attempt(table, async () => listed.push(await this.#list(table)));
     }
     const tenants = new Set(listed.flatMap((entry) => entry.tenants));
     const stateOptions = { ...this.#options, store: this.#options.objects };
@@ -123,7 +124,7 @@ class RetentionRun {
     const tenantCutoffs = { cutoffs, unconfirmedCutoffs, size };
     for (const [index, { table, files, tenants }] of listed.entries()) {
       const visit = new TableVisit(this.#options, table, tenantCutoffs, this);
-      await this.#tryTable(table, () => visit.run(files, tenants));
+      await this.attempt(table, () => visit.run(files, tenants));
       this.#options.onTable?.(index + 1, listed.length, "retention");
     }
     return {
@@ -137,7 +138,7 @@ class RetentionRun {
   }
 
   /** Runs `work` and records a failure instead of throwing it. */
-  async #tryTable(table: Table, work: () => Promise<unknown>): Promise<void> {
+  async attempt(table: Table, work: () => Promise<unknown>, tenant?: Tenant): Promise<void> {
     const { signal, logger } = this.#options;
     signal?.throwIfAborted();
     try {
@@ -146,7 +147,7 @@ class RetentionRun {
       if (signal?.aborted) throw error;
       const err = error instanceof Error ? error.message : String(error);
       logger.log("error", "failed to apply retention", { "table-name": table.name, err });
-      this.#failures.push({ table: table.name, error });
+      this.#failures.push({ table: table.name, error, tenant, range: table });
     }
   }
 
@@ -205,6 +206,7 @@ interface TenantCutoffs {
 }
 
 interface VisitRecorder {
+  attempt(table: Table, work: () => Promise<unknown>, tenant: Tenant): Promise<void>;
   readonly oldest: OldestTimestampTracker;
   recordResult(table: Table, tenant: Tenant, expired: ExpireResult, spentMs: number): void;
 }
@@ -250,9 +252,11 @@ class TableVisit {
     for (const tenant of tenants) {
       checkTime();
       if (this.#mayHaveRemovals(tenant, files)) {
-        await withTaskMemory(this.#options, (memory) =>
-          this.#processTenant(tenant, files, memory, checkTime),
-        );
+        const work = () =>
+          withTaskMemory(this.#options, (memory) =>
+            this.#processTenant(tenant, files, memory, checkTime),
+          );
+        await this.#recorder.attempt(this.#table, work, tenant);
       } else {
         const { fromMs } = boundsFromFileNames(this.#table, files, tenant);
         // The file names give no time range, so the files may have to be read later.
@@ -275,7 +279,9 @@ class TableVisit {
 
   async #compact(): Promise<TableFiles> {
     const { store, prefix, logger } = this.#options;
-    await compactTable({ ...this.#options, verifyAllIndexes: false, table: this.#table.name });
+    const options = { ...this.#options, verifyAllIndexes: false, table: this.#table.name };
+    // If one tenant's file is the cause, splitting succeeds, and only that tenant fails later.
+    await compactTable(options).catch(() => compactTable({ ...options, onlySplits: true }));
     return await listTable(store, prefix, this.#table.name, logger);
   }
 
@@ -371,7 +377,7 @@ class OldestTimestampTracker {
       try {
         await this.#read(files, possiblyOlderTenants, deps);
       } catch (error) {
-        if (!(error instanceof Corrupt)) throw error;
+        if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
         // Retention did not need this file, so the table does not count as failed.
         deps.logger.log("error", "failed to find the oldest line", {
           "table-name": table.name,

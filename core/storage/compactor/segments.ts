@@ -30,7 +30,9 @@ import {
   withoutTenant,
 } from "../tsdb/table.ts";
 import type { IndexLocation, TableProgressCallback } from "./compact-table.ts";
+import type { TableFailure } from "./failure.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
+import { useSharedListing } from "./shared-listing.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
 import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
 
@@ -62,7 +64,7 @@ export interface MaintenancePolicy extends ReconcilePolicy {
 }
 
 export interface SegmentReport extends SegmentCounts {
-  readonly failures: { readonly table: string; readonly error: unknown }[];
+  readonly failures: TableFailure[];
 }
 
 interface ListedTable extends TableFiles {
@@ -124,11 +126,11 @@ export class SegmentMaintenance {
   }
 
   /**
-   * Brings the segments of every location up to date. A failure aborts only its own day and is
-   * reported.
+   * Brings the segments of every location up to date. A failure aborts only its own tenant and day,
+   * and is reported.
    */
   async run(options: MaintenanceOptions, policy: MaintenancePolicy): Promise<SegmentReport> {
-    const { locations, logger, signal } = options;
+    const { locations, logger } = options;
     const run: Run = {
       options,
       policy,
@@ -150,13 +152,7 @@ export class SegmentMaintenance {
           );
           addCounts(run.report, counts);
         } catch (error) {
-          if (signal?.aborted) throw error;
-          const table = day.tables[0]?.name ?? `day ${day.number}`;
-          logger.log("warn", "failed to update index segments", {
-            "table-name": table,
-            err: error,
-          });
-          run.report.failures.push({ table, error });
+          recordFailure(run, day, error);
         }
       }
     }
@@ -180,7 +176,7 @@ export class SegmentMaintenance {
     };
     for (const file of segments) day(file.day).segments.push(file);
     for (const other of options.locations.filter((other) => other.objects === objects)) {
-      for (const table of await listTables(other)) {
+      for (const table of await listTables(policy.onlyPurges ? other : useSharedListing(other))) {
         for (const number of daysInTable(table, options)) day(number).tables.push(table);
       }
     }
@@ -234,13 +230,29 @@ export class SegmentMaintenance {
       if (tenant === undefined || policy.tenants?.has(tenant) === false) continue;
       const result = await withTaskMemory(options, (tenantMemory) =>
         reconcileTenant(tenant, openedDay, tenantMemory, run),
-      );
-      addCounts(counts, result.counts);
-      isSettled &&= result.isSettled;
+      ).catch((error) => recordFailure(run, day, error, tenant));
+      if (result !== undefined) addCounts(counts, result.counts);
+      isSettled &&= result?.isSettled === true;
     }
     if (isSettled) this.#settled.set(key, { signature, counts });
     return counts;
   }
+}
+
+function recordFailure(
+  { options, report }: Run,
+  day: Day,
+  error: unknown,
+  tenant?: Tenant,
+): undefined {
+  if (options.signal?.aborted) throw error;
+  const table = day.tables[0]?.name ?? `day ${day.number}`;
+  options.logger.log("warn", "failed to update index segments", {
+    "table-name": table,
+    err: error,
+  });
+  const range = { fromMs: day.number * DAY_MS, throughMs: (day.number + 1) * DAY_MS - 1 };
+  report.failures.push({ table, error, tenant, range });
 }
 
 /** What the tenants of a day share while their segments are updated. */

@@ -1,10 +1,13 @@
 /** Tests the scheduling, failover and shutdown of the compactor service. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { Metrics } from "../../server/telemetry/metrics.ts";
+import { overrideStore } from "../store/objects/override.ts";
+import { startInlineBuild } from "../store/segments/build.ts";
 import { Compactor, type CompactorOptions } from "./service.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
@@ -140,4 +143,71 @@ test("a retention pass reports the marker metrics of Loki's dashboard", async ()
       meter.print(),
       new RegExp(`^loki_boltdb_shipper_retention_marker_${name}\\{.* 1$`, "m"),
     );
+});
+
+test("the listings of an idle pass do not grow with tenants and days", async () => {
+  const countListings = async (tenants: number, days: number) => {
+    const { env, createCompactor, oneLineChunk } = setUp();
+    await env.storeChunks(
+      Array.from({ length: tenants * days }, (_, index) => ({
+        ...oneLineChunk(index % days, "line"),
+        tenant: `t${Math.floor(index / days)}`,
+      })),
+    );
+    let listings = 0;
+    const counted = <T>(result: T) => {
+      listings++;
+      return result;
+    };
+    const store = overrideStore(env.objects, {
+      list: (...args) => counted(env.objects.list(...args)),
+      folders: (...args) => counted(env.objects.folders(...args)),
+    });
+    const { locations, codecs } = env.passOptions({}, { store });
+    const { segmentWriter } = env.openBucket("a", { startBuild: () => startInlineBuild(codecs) });
+    const compactor = createCompactor("a", {
+      locations: [{ ...locations[0]!, segmentWriter }],
+      chunkMerge: { afterMs: HOUR_MS, blockSize: 1 << 18, targetSize: 1 << 20 },
+      recompression: { afterMs: HOUR_MS, codecs },
+    });
+    compactor.start();
+    await env.clock.advance(35 * MINUTE_MS);
+    const before = listings;
+    await env.clock.advance(10 * MINUTE_MS);
+    await compactor.stop();
+    return listings - before;
+  };
+  assert.equal(await countListings(3, 6), await countListings(1, 1));
+});
+
+test("a long orphan scan delays no pass, and another server continues it", async () => {
+  const { env, createCompactor, oneLineChunk } = setUp();
+  const killed = env.openBucket("killed");
+  killed.uploadIndex = async () => {};
+  await env.storeChunks([oneLineChunk(20, "orphan")], killed);
+  await env.clock.advance(2 * HOUR_MS);
+  // These objects precede the orphan, and take 25 minutes to list.
+  for (let index = 0; index < 5000; index++) await env.objects.put(`a/${index}`, new Uint8Array());
+  let listed = 0;
+  const store = overrideStore(env.objects, {
+    async *list(prefix, options) {
+      for await (const object of env.objects.list(prefix, options)) {
+        if (prefix === "" && ++listed % 100 === 0) await env.clock.sleep(MINUTE_MS / 2);
+        yield object;
+      }
+    },
+  });
+  for (const holder of ["a", "b", "c", "d"]) {
+    await env.storeChunks([oneLineChunk(5, "expired")]);
+    const compactor = createCompactor(holder, {
+      locations: env.passOptions({}, { store }).locations,
+    });
+    compactor.start();
+    await env.clock.advance(11 * MINUTE_MS);
+    assert.doesNotMatch((await env.indexedLines()).join(), /expired/);
+    await env.clock.advance(8.9 * MINUTE_MS);
+    await compactor.stop();
+  }
+  assert.match((await env.indexedLines()).join(), /orphan$/);
+  assert.ok(listed < 5100, `${listed} objects were listed`);
 });

@@ -4,6 +4,7 @@
  * several servers compacts a bucket, and another takes over if it dies. Failures are logged and
  * retried on the next pass; they never stop the server.
  */
+
 import { getOrInsert } from "../../model/maps.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { IndexLocation } from "./compact-table.ts";
@@ -23,8 +24,9 @@ import {
   runSweep,
   withSweepOnFullStore,
 } from "./pass.ts";
-import { SegmentMaintenance } from "./segments.ts";
-import { isSweepDue } from "./sweep.ts";
+import { SegmentMaintenance, type SegmentReport } from "./segments.ts";
+import { withSharedListings } from "./shared-listing.ts";
+import { isSweepDue, type SweepReport } from "./sweep.ts";
 
 /** How often to check for chunks whose deletion delay has passed. */
 const SWEEP_INTERVAL_MS = 60_000;
@@ -45,6 +47,12 @@ const CATCH_UP_DAYS = 14;
  */
 const SEGMENT_GRACE_PASSES = 3;
 
+/** The orphan scan stops when this share of the time until the next pass is over. */
+const ORPHAN_SCAN_INTERVAL_SHARE = 0.8;
+
+/** The alert for a stalled compactor reads this metric, so it covers every step of a pass. */
+const LAST_SUCCESS_METRIC =
+  "loki_boltdb_shipper_compact_tables_operation_last_successful_run_timestamp_seconds";
 const RUNNING_METRIC = "loki_boltdb_shipper_compactor_running";
 
 export interface CompactorOptions
@@ -69,6 +77,10 @@ export class Compactor {
   #lastOrphanScanMs = -Infinity;
   /** Files that need no merging are verified once per process. */
   #hasVerified = false;
+  /** These are verified again, so that their damage fails every pass until it is repaired. */
+  #failedTables = new Set<string>();
+  /** The marks of a failed sweep stay due, and are retried only by full passes. */
+  #hasSweepFailed = false;
   #hasHeldLease = false;
   #passes = 0;
   readonly #segments = new SegmentMaintenance();
@@ -121,7 +133,7 @@ export class Compactor {
     const { signal } = this.#stopping;
     if (isLeader?.() === false) return;
     try {
-      const shouldSweep = isPass || (await this.#hasDueMarks());
+      const shouldSweep = isPass || (!this.#hasSweepFailed && (await this.#hasDueMarks()));
       const hasSegmentBacklog = this.#segments.hasBacklog(this.#options.locations);
       if (!shouldSweep && !hasSegmentBacklog) return;
       const twoPassesMs = 2 * compactionIntervalMs;
@@ -136,8 +148,8 @@ export class Compactor {
         async (options) => {
           this.#hasHeldLease = true;
           meter.gauge(RUNNING_METRIC, 1);
-          if (isPass) return await this.#runFullPass(options);
-          if (shouldSweep) await runSweep(options);
+          if (isPass) return await this.#runFullPass(withSharedListings(options));
+          if (shouldSweep) await this.#sweep(options);
           if (hasSegmentBacklog) await this.#updateSegments(options, { merges: false });
         },
       );
@@ -161,24 +173,26 @@ export class Compactor {
   }
 
   async #runFullPass(options: PassOptions): Promise<void> {
-    const { clock, retentionIntervalMs, logger, compactionIntervalMs } = this.#options;
-    if (clock.ticksMs() - this.#lastOrphanScanMs >= ORPHAN_AGE_MS) {
-      this.#lastOrphanScanMs = clock.ticksMs();
-      await runOrphanScan(options);
-    }
+    const { clock, retentionIntervalMs, logger, meter, compactionIntervalMs } = this.#options;
+    const startMs = clock.ticksMs();
     // The deadline for chunk merging and recompression.
-    const untilMs = clock.ticksMs() + compactionIntervalMs / 2;
-    await withSweepOnFullStore(options, async () => {
-      const { onMerged } = this.#segments;
-      await runCompaction({ ...options, onMerged, verifyAllIndexes: !this.#hasVerified });
+    const untilMs = startMs + compactionIntervalMs / 2;
+    const retention = await withSweepOnFullStore(options, async () => {
+      const { failures } = await runCompaction({
+        ...options,
+        onMerged: this.#segments.onMerged,
+        verifyAllIndexes: !this.#hasVerified,
+        tablesToVerify: this.#failedTables,
+      });
       this.#hasVerified = true;
+      this.#failedTables = new Set(failures.map(({ table }) => table));
       const nowMs = clock.ticksMs();
-      if (nowMs - this.#lastRetentionMs < retentionIntervalMs) return;
+      if (nowMs - this.#lastRetentionMs < retentionIntervalMs) return undefined;
       const report = await runRetention(options);
       if (report?.failures.length === 0) this.#lastRetentionMs = nowMs;
+      return report;
     });
-    const { chunksDeleted } = await runSweep(options);
-    if (chunksDeleted > 0) logger.log("info", "deleted marked chunks", { count: chunksDeleted });
+    const sweep = await this.#sweep(options);
     if (this.#passes++ % CLEANUP_PASSES === 0) await runSkipFileCleanup(options);
     const joined = await runChunkMerge(options, untilMs);
     if (joined !== undefined && joined.chunksBefore > 0) {
@@ -190,22 +204,49 @@ export class Compactor {
       const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
       logger.log("info", "packed cold chunks", { count, before, after });
     }
-    await this.#updateSegments(options, { merges: true });
+    const segments = await this.#updateSegments(options, { merges: true });
+    const steps = [retention, sweep, joined, packed, segments];
+    if (this.#failedTables.size === 0 && !steps.some((step) => step?.failures.length))
+      meter.gauge(LAST_SUCCESS_METRIC, clock.nowMs() / 1000);
+    await this.#scanForOrphans(options, startMs);
   }
 
-  async #updateSegments(options: PassOptions, { merges }: { merges: boolean }): Promise<void> {
+  async #sweep(options: PassOptions): Promise<SweepReport> {
+    const report = await runSweep(options);
+    const { chunksDeleted: count, failures } = report;
+    if (count > 0) options.logger.log("info", "deleted marked chunks", { count });
+    this.#hasSweepFailed = failures.length > 0;
+    return report;
+  }
+
+  /** Uses the time that the pass has left. An unfinished scan continues after the next pass. */
+  async #scanForOrphans(options: PassOptions, passStartMs: number): Promise<void> {
+    if (passStartMs - this.#lastOrphanScanMs < ORPHAN_AGE_MS) return;
+    const untilMs = passStartMs + ORPHAN_SCAN_INTERVAL_SHARE * this.#options.compactionIntervalMs;
+    const { count, isFinished } = await runOrphanScan(options, untilMs);
+    if (isFinished) this.#lastOrphanScanMs = passStartMs;
+    // Some of the recovered chunks may have expired.
+    if (count > 0) await runRetention(options);
+  }
+
+  async #updateSegments(
+    options: PassOptions,
+    { merges }: { merges: boolean },
+  ): Promise<SegmentReport> {
     const { clock, logger, meter, compactionIntervalMs } = this.#options;
-    const { chunks, missing, made, written, removed } = await this.#segments.run(options, {
+    const report = await this.#segments.run(options, {
       merges,
       catchUpDays: CATCH_UP_DAYS,
       graceMs: SEGMENT_GRACE_PASSES * compactionIntervalMs,
       untilMs: clock.ticksMs() + compactionIntervalMs / 2,
     });
+    const { chunks, missing, made, written, removed } = report;
     const uncovered = missing - made;
     if (options.locations.some((indexLocation) => indexLocation.segmentWriter))
       meter.gauge("lokits_segment_coverage_ratio", 1 - uncovered / Math.max(1, chunks));
     if (written + removed > 0)
       logger.log("info", "updated index segments", { written, removed, uncovered });
+    return report;
   }
 }
 

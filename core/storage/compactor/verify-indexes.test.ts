@@ -74,7 +74,7 @@ test("a corrupt file does not block compaction for other tenants", async () => {
   assert.deepEqual([objects, folders], [[], ["t", "u"]]);
 });
 
-test("the compactor service verifies compacted files only once", async () => {
+test("the compactor service verifies a damaged table in every pass, and an intact one no more", async () => {
   const { env, key } = await setUp((bytes) => bytes.slice(0, 200));
   const logs: string[] = [];
   const logger: Logger = {
@@ -87,10 +87,13 @@ test("the compactor service verifies compacted files only once", async () => {
     retentionIntervalMs: 0,
   });
   compactor.start();
-  // Several passes run in this time, but only the first reports the file.
   await env.clock.advance(35 * MINUTE_MS);
+  await env.objects.delete(key);
+  await env.clock.advance(10 * MINUTE_MS);
+  env.objects.faults.add({ op: "get", path: "index/*" });
+  await env.clock.advance(20 * MINUTE_MS);
   await compactor.stop();
   const failures = logs.filter((text) => text.startsWith("failed to compact table"));
-  assert.equal(failures.length, 1);
+  assert.equal(failures.length, 3);
   assert.ok(failures[0]!.includes(key));
 });

@@ -1,5 +1,5 @@
 /** Object store request failures, and the decision whether to retry them. */
-import { LimitExceeded } from "../../model/errors.ts";
+import { LimitExceeded, Unavailable } from "../../model/errors.ts";
 
 /** The status when the connection failed or timed out. */
 export const NO_RESPONSE = 0;
@@ -98,6 +98,18 @@ export function codeForStatus(method: string, status: number): string {
  */
 export function credentialFailure(message: string, isTransient: boolean): RemoteFailure {
   return new RemoteFailure(NO_CREDENTIALS, isTransient ? NO_RESPONSE : 401, message);
+}
+
+/**
+ * Whether a store or disk is working, but denies access to this object: it is archived, locked or
+ * not permitted. A retry will not help until the operator acts.
+ */
+export function isObjectRefused(error: unknown): error is Unavailable {
+  if (!(error instanceof Unavailable)) return false;
+  const { cause } = error;
+  if (!(cause instanceof RemoteFailure)) return /\b(EACCES|EPERM)\b/.test(error.message);
+  // Azure reports archived and immutable blobs with 409.
+  return [403, 409].includes(cause.status) && decideRetry(cause) === "none";
 }
 
 export function isPreconditionFailed(error: unknown): boolean {

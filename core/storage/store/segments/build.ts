@@ -2,6 +2,7 @@
  * Builds and uploads the index segments (search indexes over chunk contents) for a set of chunks.
  * Both ingesters and the compactor write segments through this file.
  */
+
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
@@ -14,6 +15,7 @@ import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { decodeObject } from "../../chunk/object.ts";
+import { isObjectRefused } from "../../objstore/failure.ts";
 import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
 import { clusterChunks } from "../../segment/cluster-chunks.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
@@ -183,7 +185,7 @@ async function readInput(
     onChunk?.(source);
     return { fingerprint, ref, chunk };
   } catch (error) {
-    if (!(error instanceof Corrupt)) throw error;
+    if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
     reportUnusable(source, error.message, context);
     return undefined;
   }
