@@ -14,6 +14,7 @@ import { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
 import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { createStoreProbe } from "../../ingest/ingester/store-probe.ts";
 import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -46,9 +47,6 @@ const FLUSH_WAIT_MS = 10_000;
 
 /** How long start-up waits to read this ingester's recently uploaded index files. */
 const RECENT_UPLOADS_WAIT_MS = 5000;
-
-/** An empty object that all ingesters read and overwrite, to check that the store is available. */
-const PROBE_KEY = "lokits/probe";
 
 const LINGER_GOSSIP_ROUNDS = 5;
 
@@ -343,11 +341,7 @@ function createIngester(context: RoleContext, ports: IngesterPorts): Ingester {
     logger,
     meter,
     memoryBudget: memory,
-    probeStore: (kind) => {
-      const { objects } = buckets.all.at(-1)!;
-      if (kind === "read") return objects.get(PROBE_KEY, { failFast: true });
-      return objects.put(PROBE_KEY, new Uint8Array(), { failFast: true });
-    },
+    probeStore: createStoreProbe(buckets.all.at(-1)!.objects, clock),
     ring: () => {
       const count = ingesters();
       // A ring cannot hold more replicas than it has ingesters.
