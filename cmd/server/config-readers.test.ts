@@ -106,6 +106,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     compactor: "delete_request_store_db_type delete_request_store_key_prefix",
   },
   "cmd/server/compactor/loki-markers.ts": { compactor: "deletion_marker_object_store_prefix" },
+  "cmd/server/compactor/takeover.ts": { compactor: "take_over_bucket" },
   "cmd/server/compactor/deletes.ts": {
     compactor: "delete_max_interval delete_request_store retention_enabled working_directory",
   },

@@ -5,7 +5,7 @@
 
 import type { Config } from "../../core/config/config.ts";
 import { unsupportedProblems } from "../../core/config/ignored.ts";
-import { type LoadedConfig, loadConfig } from "../../core/config/load.ts";
+import { type LoadedConfig, type LoadOptions, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { splitTargets, targetWarnings } from "../../core/config/targets.ts";
@@ -31,6 +31,7 @@ import { BUILD, formatVersion } from "../platform/version.ts";
 import { type ConfiguredStore, openConfigured } from "../stores/store-config.ts";
 import { openPortWarnings } from "./auth/open-ports.ts";
 import { usesCurrentDefaults } from "./defaults-marker.ts";
+import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
 import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 
@@ -50,6 +51,8 @@ export interface CheckedSettings {
    * or was created with those defaults.
    */
   readonly isNewFolder: boolean;
+  /** Who wrote the bucket. One that a `schema_config` describes counts as that of lokits. */
+  readonly bucketOwner: ExistingBucket["owner"];
   /** The data directory (`common.path_prefix`), or "" if none is configured. */
   readonly dataDir: string;
   readonly walDir: string;
@@ -87,7 +90,7 @@ export async function loadSettings(
 ): Promise<AppSettings | VerifyOnlySettings> {
   handleVersionAndHelp(args);
   let isNew = false;
-  const loaded = await loadConfig({
+  const options: LoadOptions = {
     args,
     readFile: readTextFile,
     env: process.env,
@@ -99,20 +102,33 @@ export async function loadSettings(
     },
     locateData: chooseStorageDirectory,
     check: (config) => [...findLimitProblems(config), ...unsupportedProblems(config)],
-  });
+  };
+  let loaded = await loadConfig(options);
+  const verifyOnly = loaded.verify || loaded.listTargets || loaded.healthUrl !== undefined;
+  const bucket =
+    loaded.isDefaultServer && !verifyOnly && loaded.target !== "gateway"
+      ? await examineExistingBucket(loaded.config, { isNewFolder: isNew })
+      : undefined;
+  if (bucket?.periods.length)
+    loaded = await loadConfig({ ...options, detectedPeriods: bucket.periods });
   const checked = buildCheckedSettings(loaded);
   const warnings = [
     ...checked.warnings,
+    ...(bucket?.warnings ?? []),
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     // `healthUrl` is set only for `-health`, which opens no ports.
     ...(loaded.healthUrl === undefined ? await openPortWarnings(loaded.config) : []),
     ...(await unreadLocalChunkWarnings(loaded)),
   ];
-  const settings = { ...checked, warnings, isNewFolder: isNew };
+  const settings = {
+    ...checked,
+    warnings,
+    isNewFolder: isNew,
+    bucketOwner: bucket?.owner ?? checked.bucketOwner,
+  };
   if (loaded.print) process.stderr.write(`${formatConfigHeading()}${loaded.text("all")}`);
   if (loaded.logReversed) logReversed(loaded.text("all"));
-  if (loaded.verify || loaded.listTargets || loaded.healthUrl !== undefined)
-    return { ...settings, verifyOnly: true };
+  if (verifyOnly) return { ...settings, verifyOnly: true };
   await readOverrides(settings);
   return await withOpenedStores(settings);
 }
@@ -148,8 +164,9 @@ export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
     warnings: listWarnings(loaded, target),
     target,
     zeroConfig: loaded.isDefaultServer,
-    // `loadSettings` replaces this after it has inspected the data directory.
+    // `loadSettings` replaces these two after it has inspected the data directory and the bucket.
     isNewFolder: false,
+    bucketOwner: "lokits",
     dataDir: config.text("common.path_prefix"),
     walDir: config.text("ingester.wal.dir"),
     http: httpSettings(loaded, memoryLimit()),

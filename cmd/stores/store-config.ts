@@ -3,6 +3,7 @@
  * with a start date, an object store and an index prefix. Periods with the same store and prefix
  * share one `PeriodStore`.
  */
+
 import type { Config } from "../../core/config/config.ts";
 import { loadConfig } from "../../core/config/load.ts";
 import type { Item } from "../../core/config/value.ts";
@@ -21,6 +22,7 @@ import type { UnsupportedPeriod } from "../../core/storage/store/index/unsupport
 import type { StoreCallTracker } from "../../core/storage/store/objects/shutdown-timeout.ts";
 import { runtime } from "../platform/runtime.ts";
 import { readTextFile } from "../platform/text-file.ts";
+import { readOrigin } from "./bucket-origin.ts";
 import { checkStoreName, openNamedStore } from "./named-store.ts";
 import { STORE_PROVIDERS } from "./providers.ts";
 import type { OpenedStore, StoreTelemetry } from "./remote-opener.ts";
@@ -72,11 +74,16 @@ export async function openStoresFromConfigFile(
   store: string | undefined,
   read = readTextFile,
 ): Promise<ConfiguredStore & { readonly usesSegments: boolean }> {
-  const { config } = await loadConfig({
-    args: ["-config.file", configFile],
-    readFile: read,
-    env: process.env,
-  });
+  const options = { args: ["-config.file", configFile], readFile: read, env: process.env };
+  let { config, isDefaultServer } = await loadConfig(options);
+  if (isDefaultServer) {
+    // The server may have adopted the schema that it found in the bucket.
+    const { objects } =
+      store === undefined ? (await openConfigured(config)).stores[0]! : await openStore(store);
+    const detectedPeriods = (await readOrigin(objects))?.periods ?? [];
+    if (detectedPeriods.length > 0)
+      ({ config } = await loadConfig({ ...options, detectedPeriods }));
+  }
   const usesSegments = config.bool("storage_config.index_segments");
   if (store === undefined) return { ...(await openConfigured(config)), usesSegments };
   const schema = readSchemaConfig(config);

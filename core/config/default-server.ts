@@ -3,6 +3,7 @@
  * It overrides those Loki 2.9.1 defaults that would reject a new user's first pushes or queries. It
  * is written as values so that start-up needs no YAML parser.
  */
+import type { SchemaPeriod } from "../model/schema.ts";
 import { PERIOD } from "./blocks/schema.ts";
 import type { Config } from "./config.ts";
 import { ConfigError } from "./config-error.ts";
@@ -20,6 +21,32 @@ function createPeriod(values: Item): Item {
     if (value !== undefined) item[path] = value;
   }
   return item;
+}
+
+/** A schema period that was found in a bucket. */
+export interface DetectedPeriod extends Omit<SchemaPeriod, "objectStore"> {
+  readonly pathPrefix: string;
+}
+
+/** Returns the defaults that differ on a bucket with these periods. */
+export function createDetectedLayer(periods: readonly DetectedPeriod[]): Layer {
+  const items = periods.map(({ fromMs, store, schema, pathPrefix, indexPrefix, tableMs }) =>
+    createPeriod({
+      from: new Date(fromMs).toISOString().slice(0, 10),
+      store,
+      object_store: "filesystem",
+      schema,
+      "index.path_prefix": pathPrefix,
+      "index.prefix": indexPrefix,
+      "index.period": BigInt(tableMs / 1000) * SECOND_NS,
+    }),
+  );
+  if (items.length === 0) return new Map();
+  return new Map<string, Value>([
+    ["schema_config.configs", items],
+    // Chunks of earlier schemas cannot hold metadata.
+    ["limits_config.allow_structured_metadata", periods.at(-1)!.schema === "v13"],
+  ]);
 }
 
 export const DEFAULT_DATA_DIR = "./lokits-data";

@@ -12,9 +12,11 @@ import { Config } from "./config.ts";
 import { ConfigError, type ConfigProblem } from "./config-error.ts";
 import {
   configuredStore,
+  createDetectedLayer,
   DEFAULT_DATA_DIR,
   DEFAULT_SERVER_LAYER,
   type DefaultStore,
+  type DetectedPeriod,
 } from "./default-server.ts";
 import { deriveValues } from "./derived-values.ts";
 import { readEnvironment } from "./environment.ts";
@@ -49,6 +51,8 @@ export interface LoadOptions {
   readonly isNewDataDir?: (folder: string) => Promise<boolean>;
   /** Where a server without a file keeps chunks or rules; by default in `<dataDir>/<name>`. */
   readonly locateData?: (dataDir: string, name: "chunks" | "rules") => Promise<DataLocation>;
+  /** Replaces the default server's schema with the one that its bucket has. */
+  readonly detectedPeriods?: readonly DetectedPeriod[];
   /** Additional validation by higher layers, such as of selectors. */
   readonly check?: (config: Config) => readonly string[];
 }
@@ -249,12 +253,13 @@ const PERIODS_KEY = "schema_config.configs";
 async function buildDefaultServerLayer(
   explicit: readonly Layer[],
   store: DefaultStore | undefined,
-  { isNewDataDir, locateData }: LoadOptions,
+  { isNewDataDir, locateData, detectedPeriods = [] }: LoadOptions,
 ): Promise<ParsedFile> {
   const folder = new Config([...explicit, DEFAULT_SERVER_LAYER]).text("common.path_prefix");
   const layer = new Map([
     ...((await isNewDataDir?.(folder)) ? DRILLDOWN_LAYER : []),
     ...DEFAULT_SERVER_LAYER,
+    ...createDetectedLayer(detectedPeriods),
   ]);
   const dataDir = (folder || DEFAULT_DATA_DIR).replace(/\/$/, "");
   const warnings: string[] = [];

@@ -69,6 +69,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/cluster.test.ts",
   "cmd/e2e/config.test.ts",
   "cmd/e2e/deletes.test.ts",
+  "cmd/e2e/foreign-bucket.test.ts",
   "cmd/e2e/full-disk.test.ts",
   "cmd/e2e/old-chunk-compaction.test.ts",
   "cmd/e2e/lines-before-schema.test.ts",

@@ -224,7 +224,8 @@ async function loadConfiguredOptions(
   const settings = buildCheckedSettings(loaded);
   await settings.limits.reload();
   const storage = await openStoresFromConfigFile(file, store);
-  const { limits, schema } = settings;
+  const { limits } = settings;
+  const { schema } = storage;
   const segments = createCliSegmentSettings(loaded.config.bool("storage_config.index_segments"));
   const buckets = createServerBuckets(storage, {
     limits,

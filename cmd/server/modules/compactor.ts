@@ -9,6 +9,7 @@ import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
 import { createLeaseHolderId } from "../compactor/compactor.ts";
 import { createCompactorCodecs } from "../compactor/compression-offload.ts";
 import { listAppliedDeletes } from "../compactor/deletes.ts";
+import { createTakeoverCheck } from "../compactor/takeover.ts";
 import type { ModuleContext } from "./context.ts";
 
 export function compactorModule(
@@ -29,6 +30,7 @@ export function compactorModule(
         requests: deletes.instance.requests,
         appliedDeletes: () => listAppliedDeletes(settings, logger),
         invalidateFilters: () => deletes.instance.invalidateFilters?.(),
+        mayChangeBucket: createTakeoverCheck(settings, context.storage.stores[0]!, logger),
         recompressionCodecs: createCompactorCodecs(context.shared.codecs),
         holder: createLeaseHolderId(settings.instanceId),
       });

@@ -74,6 +74,13 @@ export const COMPACTOR: readonly KeyDefinition[] = [
       "Confirms a reduction of retention periods. Without it, a shorter period is not applied, and the log reports what it would delete",
     lokitsOnly: true,
   }),
+  setting("take_over_bucket", "bool", {
+    default: "false",
+    flag: "compactor.take-over-bucket",
+    description:
+      "Lets a server without schema_config compact a bucket that another program wrote. It is needed until the first compaction",
+    lokitsOnly: true,
+  }),
   setting("recover_orphans", "bool", {
     default: "true",
     flag: "compactor.recover-orphans",

@@ -6,7 +6,7 @@ import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import type { IndexLocation } from "../../storage/compactor/compact-table.ts";
 import type { FlushBarrier } from "../../storage/compactor/delete-run.ts";
 import type { PassOptions } from "../../storage/compactor/pass.ts";
-import { Compactor } from "../../storage/compactor/service.ts";
+import { Compactor, type CompactorOptions } from "../../storage/compactor/service.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
 import { createFlushBarrier, createRemoteFlusher } from "../grpc/compactor/flush-barrier.ts";
@@ -24,6 +24,7 @@ export interface CompactorPorts extends ClusterAccess {
   readonly appliedDeletes: NonNullable<PassOptions["appliedDeletes"]>;
   /** Makes the next query of this process reload the delete requests. */
   readonly invalidateFilters: () => void;
+  readonly mayChangeBucket?: CompactorOptions["mayChangeBucket"];
   readonly recompressionCodecs: Codecs;
   /** Identifies this process in the lease. */
   readonly holder: string;
@@ -56,6 +57,7 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     locations: listIndexLocations(ports.buckets),
     tenantLimits: context.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
+    mayChangeBucket: ports.mayChangeBucket,
     isLeader: () => isLeader(ports.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),
     retentionIntervalMs: config.ms("compactor.apply_retention_interval"),

@@ -62,6 +62,13 @@ export interface CompactorOptions
    * lease.
    */
   readonly isLeader?: () => boolean;
+  /**
+   * Whether the bucket may be changed. It is also asked at the start, so that it can warn well
+   * before the first pass.
+   */
+  readonly mayChangeBucket?:
+    | ((options: PassOptions, isPass: boolean) => Promise<boolean>)
+    | undefined;
   /** Identifies this process in the lease. */
   readonly holder: string;
   readonly compactionIntervalMs: number;
@@ -106,9 +113,11 @@ export class Compactor {
   }
 
   async #run(): Promise<void> {
-    const { clock, compactionIntervalMs } = this.#options;
+    const { clock, compactionIntervalMs, mayChangeBucket } = this.#options;
     const { signal } = this.#stopping;
     this.#options.meter.gauge(RUNNING_METRIC, 0);
+    // A failure is reported when the question is repeated before the first work.
+    if (mayChangeBucket) await mayChangeBucket({ ...this.#options, signal }, false).catch(() => {});
     let nextPassMs = clock.ticksMs() + compactionIntervalMs;
     let tickMs = this.#segments.hasBacklog(this.#options.locations)
       ? FIRST_CATCH_UP_MS
@@ -133,6 +142,8 @@ export class Compactor {
     const { signal } = this.#stopping;
     if (isLeader?.() === false) return;
     try {
+      if ((await this.#options.mayChangeBucket?.({ ...this.#options, signal }, isPass)) === false)
+        return;
       const shouldSweep = isPass || (!this.#hasSweepFailed && (await this.#hasDueMarks()));
       const hasSegmentBacklog = this.#segments.hasBacklog(this.#options.locations);
       if (!shouldSweep && !hasSegmentBacklog) return;

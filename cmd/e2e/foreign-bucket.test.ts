@@ -1,0 +1,107 @@
+/** Tests the default server on buckets that Loki wrote. */
+import assert from "node:assert/strict";
+import { cpSync, existsSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
+import { until } from "../../adapters/runtime/bun/testing/until.ts";
+import { msToNs } from "../../core/model/time.ts";
+import { listKeys } from "../../core/storage/store/objects/list-keys.ts";
+import { GOLDEN } from "../../fixtures/golden/recordings.ts";
+import {
+  inFolder,
+  lokits,
+  pushLines,
+  type RunningServer,
+  startServer,
+} from "../testing/process.ts";
+
+async function withServer(
+  cwd: string,
+  args: string[],
+  run: (server: RunningServer) => Promise<unknown>,
+) {
+  const server = await startServer(
+    ["--store=bucket", "-compactor.compaction-interval=100ms", ...args],
+    { cwd },
+  );
+  await run(server).finally(() => server.stop());
+}
+
+async function countLines({ url }: RunningServer): Promise<number> {
+  const query = encodeURIComponent('sum(count_over_time({app=~".+"}[9d]))');
+  const response = await fetch(
+    `${url}/loki/api/v1/query?strict=true&time=2023-11-01T00:00:00Z&query=${query}`,
+  );
+  const { data } = (await response.json()) as { data: { result: { value: string[] }[] } };
+  return Number(data.result[0]?.value[1] ?? 0);
+}
+
+async function storeLine({ url }: RunningServer): Promise<void> {
+  await pushLines(url, { app: "new" }, [[msToNs(Date.UTC(2023, 9, 28, 12)), "level=info pushed"]]);
+  await fetch(`${url}/flush`, { method: "POST" });
+}
+
+function waitForLog(server: RunningServer, text: string) {
+  return until(text, () => server.log().includes(text));
+}
+
+for (const [recording, indexFolder, lines] of [
+  ["buckets/v12-snappy", "index", 900],
+  ["buckets/v13-snappy", "tsdb", 900],
+  ["boltdb/buckets/boltdb-v11", "index", 1500],
+] as const) {
+  test(`${recording} with its index in ${indexFolder}/ is served, and compacted only when handed over`, () =>
+    inFolder(async (cwd) => {
+      const bucket = join(cwd, "bucket");
+      cpSync(join(GOLDEN, recording), bucket, { recursive: true });
+      renameSync(join(bucket, "index"), join(bucket, indexFolder));
+      const keys = await listKeys(new DiskObjectStore(bucket), "");
+      await withServer(cwd, [], async (server) => {
+        assert.equal(await countLines(server), lines);
+        await storeLine(server);
+      });
+      // Neither the stored line, a new disk nor the chart's retention of 0 makes the bucket ours.
+      await withServer(cwd, ["--data-dir=other", "--retention=0"], async (server) => {
+        await waitForLog(server, "-compactor.take-over-bucket");
+        await sleep(500);
+      });
+      assert.deepEqual(
+        keys.filter((key) => !existsSync(join(bucket, key))),
+        [],
+      );
+      for (const args of [["-compactor.take-over-bucket"], []]) {
+        await withServer(cwd, args, async (server) => {
+          await waitForLog(server, "finished compacting table");
+          assert.equal(await countLines(server), lines + 1);
+        });
+      }
+    }));
+}
+
+test("an explicit retention period applies to Loki's bucket, after a warning with the amount", () =>
+  inFolder(async (cwd) => {
+    cpSync(join(GOLDEN, "buckets/v13-snappy"), join(cwd, "bucket"), { recursive: true });
+    await withServer(cwd, ["--retention=2d"], async (server) => {
+      await waitForLog(server, "applied retention");
+      assert.match(server.log(), /will delete these lines.* lines=900 .*applied retention/s);
+    });
+  }));
+
+for (const writer of ["a server", "lokits ingest"]) {
+  test(`a bucket that ${writer} wrote needs no confirmation`, () =>
+    inFolder(async (cwd) => {
+      if (writer === "a server") {
+        await withServer(cwd, ["-compactor.compaction-interval=1h"], storeLine);
+      } else {
+        const stdin = "2023-10-28T12:00:00Z line\n";
+        const { code, stderr } = await lokits(["ingest", "--store=bucket", "--label=app=a", "-"], {
+          cwd,
+          stdin,
+        });
+        assert.equal(code, 0, stderr);
+      }
+      await withServer(cwd, [], (server) => waitForLog(server, "finished compacting table"));
+    }));
+}

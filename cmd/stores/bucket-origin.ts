@@ -1,0 +1,162 @@
+/**
+ * Finds out who wrote the bucket of a default server, and with which schema. Such a server has no
+ * `schema_config`, and someone who tries it on Loki's bucket does not expect that to be rewritten.
+ *
+ * The answer is recorded in the bucket, because the server's own uploads soon blur it.
+ */
+import type { DetectedPeriod } from "../../core/config/default-server.ts";
+import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
+import { Corrupt } from "../../core/model/errors.ts";
+import { NOOP_LOGGER } from "../../core/ports/logger.ts";
+import type { CallOptions, ObjectStore } from "../../core/ports/object-store.ts";
+import {
+  LEASE_PREFIX,
+  RETENTION_POLICY_KEY,
+  STATE_PREFIX,
+} from "../../core/storage/compactor/keys.ts";
+import { Bucket } from "../../core/storage/store/bucket.ts";
+import { discoverSchema, NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
+import { listSegments } from "../../core/storage/store/segments/files.ts";
+import { SEGMENTS_PREFIX } from "../../core/storage/store/segments/keys.ts";
+import {
+  DELETE_REQUESTS,
+  parseFileName,
+  parseIndexKey,
+  tableNamed,
+  tableNumber,
+} from "../../core/storage/tsdb/table.ts";
+import { runtime } from "../platform/runtime.ts";
+import { COMMAND_LIMITS } from "./command-limits.ts";
+import type { OpenedStore } from "./remote-opener.ts";
+
+const ORIGIN_KEY = `${STATE_PREFIX}origin.json`;
+/** The search for an index under another prefix examines this many folders, and keys of each. */
+const MAX_SEARCHED_FOLDERS = 100;
+const SAMPLED_KEYS = 4;
+/** The names under which `lokits ingest` and the edge worker upload index files. */
+const OWN_UPLOADER = /^(lokits|worker)-\d+$/;
+
+export interface BucketOrigin {
+  /** Whether another program wrote the bucket. */
+  readonly isForeign: boolean;
+  /** Empty if the default schema applies. */
+  readonly periods: readonly DetectedPeriod[];
+}
+
+export interface InspectedBucket extends BucketOrigin {
+  /** The tables that queries will not read, because they do not fit the schema. */
+  readonly unreadTables?: readonly string[];
+}
+
+type Store = OpenedStore & { readonly indexPrefix: string };
+
+/** Inspects a bucket without writing to it. */
+export async function inspectBucket(
+  store: Store,
+  recorded: BucketOrigin | undefined,
+): Promise<InspectedBucket> {
+  const { objects } = store;
+  if (recorded?.isForeign === false) return recorded;
+  const isCompacted = await isCompactedByLokits(objects);
+  if (recorded !== undefined && isCompacted) return { ...recorded, isForeign: false };
+  let indexPrefix = store.indexPrefix;
+  let tables = await listTables(objects, indexPrefix);
+  if (tables.length === 0 && !isCompacted) {
+    indexPrefix = (await findIndexPrefix(objects)) ?? indexPrefix;
+    tables = await listTables(objects, indexPrefix);
+  }
+  const isForeign =
+    recorded !== undefined ||
+    (tables.length > 0 && !isCompacted && !(await isWrittenByLokits(objects, indexPrefix)));
+  // Earlier releases wrote the default tables into any bucket, and their lines must stay visible.
+  const hasDefaultTables =
+    indexPrefix === store.indexPrefix && tables.some((name) => tableNamed(NEW_SCHEMA, name));
+  const usesDefault = tables.length === 0 || (!isForeign && hasDefaultTables);
+  const deps = { ...runtime, limits: COMMAND_LIMITS, logger: NOOP_LOGGER, uploader: "" };
+  const schema = usesDefault
+    ? NEW_SCHEMA
+    : await discoverSchema(new Bucket({ ...deps, objects, form: store.form, indexPrefix }));
+  const periods = schema.map(({ objectStore: _, ...period }) => ({
+    ...period,
+    pathPrefix: indexPrefix,
+  }));
+  return {
+    isForeign,
+    periods: usesDefault ? [] : periods,
+    unreadTables: tables.filter((name) => tableNamed(schema, name) === undefined),
+  };
+}
+
+/** Whether a compactor of lokits has ever worked on the bucket. */
+export async function isCompactedByLokits(objects: ObjectStore): Promise<boolean> {
+  for await (const _ of objects.list(LEASE_PREFIX)) return true;
+  // A backup has no lease.
+  return (await objects.get(RETENTION_POLICY_KEY)) !== undefined;
+}
+
+/** Returns undefined if nothing is recorded. A damaged record counts as that, and is replaced. */
+export async function readOrigin(
+  objects: ObjectStore,
+  options?: CallOptions,
+): Promise<BucketOrigin | undefined> {
+  const bytes = await objects.get(ORIGIN_KEY, options);
+  if (bytes === undefined) return undefined;
+  try {
+    const { isForeign, periods } = decodeVersionedJson(bytes);
+    return Array.isArray(periods) ? { isForeign: isForeign !== false, periods } : undefined;
+  } catch (error) {
+    if (error instanceof Corrupt) return undefined;
+    throw error;
+  }
+}
+
+/** Writes the record unless it is unchanged. */
+export async function recordOrigin(
+  objects: ObjectStore,
+  { isForeign, periods }: BucketOrigin,
+  options?: CallOptions,
+): Promise<void> {
+  const origin = { isForeign, periods };
+  if (JSON.stringify(origin) !== JSON.stringify(await readOrigin(objects, options)))
+    await objects.put(ORIGIN_KEY, encodeVersionedJson(origin), options);
+}
+
+async function listTables(objects: ObjectStore, prefix: string): Promise<string[]> {
+  return (await objects.folders(prefix)).folders.filter((name) => tableNumber(name) !== undefined);
+}
+
+/**
+ * Looks for tables in each top-level folder. Deeper ones are ignored, because they may belong to an
+ * installation whose chunks are under a prefix too.
+ */
+async function findIndexPrefix(objects: ObjectStore): Promise<string | undefined> {
+  for (const name of (await objects.folders("")).folders.slice(0, MAX_SEARCHED_FOLDERS)) {
+    const prefix = `${name}/`;
+    // Only root may read this folder of a freshly formatted volume.
+    if (name === "lost+found") continue;
+    let sampled = 0;
+    for await (const { key } of objects.list(prefix)) {
+      const { table = "", file = "" } = parseIndexKey(prefix, key) ?? {};
+      if (tableNumber(table) !== undefined && parseFileName(file) !== undefined) return prefix;
+      if (++sampled === SAMPLED_KEYS) break;
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Recognizes a bucket that lokits has written but never compacted. A server names its index files as
+ * Loki does, but also stores index segments for their days.
+ */
+async function isWrittenByLokits(objects: ObjectStore, prefix: string): Promise<boolean> {
+  const days = new Set((await listSegments(SEGMENTS_PREFIX, { objects })).map(({ day }) => day));
+  for await (const { key } of objects.list(prefix)) {
+    const { table = "", file = "" } = parseIndexKey(prefix, key) ?? {};
+    if (table === DELETE_REQUESTS) return false;
+    const name = parseFileName(file);
+    if (name === undefined) continue;
+    if (name.kind !== "ingester") return false;
+    if (!OWN_UPLOADER.test(name.node) && !days.has(tableNumber(table) ?? Number.NaN)) return false;
+  }
+  return true;
+}
