@@ -29,7 +29,11 @@ const OTLP_RESOURCE: RecordPaths = new Map([["scopeLogs", new Map([["logRecords"
 const BATCH_KEY = /^(?:(?:log)?events|records|results|entries|logs|hits)$/i;
 const TIME_NAME = /time|date|created|published|_at$/i;
 const TIME_VALUE = /\d:\d\d|^1\d{9}|^\/Date\(/;
-const DOCUMENT_START = /^\s*(?:\{\s*(?:"|$)|\[\s*(?:[{[\]]|$))/;
+/** Comments and Markdown fences, which people save along with a document. */
+const PREAMBLE = /^(?:(?:# |\/\/|```).*\r?\n){1,3}/;
+/** No line of a log starts like this, so invalid JSON after it is a damaged document. */
+const CERTAIN_DOCUMENT_START = /^(?:\{\r?\n\s+"|\[\s*\{\s*")/;
+export const DOCUMENT_START = /^\s*(?:\{\s*(?:["}]|$)|\[\s*(?:[{[\]]|$))/;
 
 /** `isFinal` means that `head` is all the input that will be examined. */
 export function detectJsonLayout(
@@ -37,10 +41,13 @@ export function detectJsonLayout(
   isFinal: boolean,
   { splitsIndented = false } = {},
 ): JsonLayout {
-  if (!DOCUMENT_START.test(head)) return { kind: "lines" };
-  const text = head.trimStart();
+  const text = head
+    .replace(PREAMBLE, "")
+    .replace(/\n```\s*$/, "")
+    .trimStart();
+  if (!DOCUMENT_START.test(text)) return { kind: "lines" };
   const first = parseFirstValue(text);
-  if (first === undefined) return { kind: "lines" };
+  if (first === undefined) return { kind: CERTAIN_DOCUMENT_START.test(text) ? "unknown" : "lines" };
   const { value, end } = first;
   if (end === undefined && !isFinal) return { kind: "incomplete" };
   const rest = text.slice(end ?? text.length);
@@ -154,7 +161,10 @@ function parseFirstValue(text: string): { value: unknown; end: number | undefine
     } else if (!/[\s\d:+.Eaeflnrstu-]/.test(character)) return undefined;
   }
   try {
-    const value: unknown = JSON.parse(text.slice(0, validEnd) + closers);
+    // Only the structure matters here, so trailing commas may be removed from strings too.
+    const value: unknown = JSON.parse(
+      (text.slice(0, validEnd) + closers).replace(/,\s*(?=[\]}])/g, ""),
+    );
     return { value, end: closers === "" ? validEnd : undefined };
   } catch {
     return undefined;

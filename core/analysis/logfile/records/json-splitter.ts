@@ -1,6 +1,6 @@
 /**
  * Turns JSON documents into a stream with one record on each line. It holds one record at a time,
- * and removes only the whitespace between tokens, so numbers keep all their digits.
+ * and removes only whitespace and trailing commas, so numbers keep all their digits.
  *
  * The parser is a generator that yields whenever it has used up its input or filled its output.
  */
@@ -10,7 +10,12 @@ import { BadRequest } from "../../../model/errors.ts";
 import type { ByteStream } from "../../../ports/log-file.ts";
 import { parseJson } from "../structured-line.ts";
 import { createConverter, listInherited, type Members } from "./json-converters.ts";
-import { findRecordPaths, MAX_JSON_DEPTH, type RecordPaths } from "./json-document.ts";
+import {
+  DOCUMENT_START,
+  findRecordPaths,
+  MAX_JSON_DEPTH,
+  type RecordPaths,
+} from "./json-document.ts";
 
 export const MAX_RECORD_BYTES = 16 << 20;
 const READ_BYTES = 1 << 18;
@@ -85,9 +90,14 @@ export class JsonSplitter implements ByteStream {
   }
 
   *#readDocuments(paths: RecordPaths): Parsing {
-    for (let next = yield* this.#peek(); next !== END; next = yield* this.#peek()) {
+    while ((yield* this.#peek()) !== END) {
       try {
-        if (next === OPEN_OBJECT || next === OPEN_ARRAY) yield* this.#readNode(paths, "", []);
+        const start = fromUtf8(
+          this.#input,
+          this.#inputOffset,
+          Math.min(this.#inputEnd, this.#inputOffset + 16),
+        );
+        if (DOCUMENT_START.test(start)) yield* this.#readNode(paths, "", []);
         else yield* this.#copyRestOfLine();
       } catch (error) {
         if (!(error instanceof InvalidJson)) throw error;
@@ -204,6 +214,7 @@ export class JsonSplitter implements ByteStream {
           throw this.#limitError(`nested more than ${MAX_JSON_DEPTH} levels deep`);
       } else if (byte === CLOSE_OBJECT || byte === CLOSE_ARRAY) {
         if (depth === 0) break;
+        if (output[size - 1] === COMMA) size--;
         isClosed = --depth === 0;
       } else if (depth === 0 && (byte === COMMA || byte <= SPACE)) break;
       else if (byte <= SPACE) continue;

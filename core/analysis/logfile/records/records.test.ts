@@ -36,6 +36,16 @@ test("a split record keeps its digits, and inherits the strings of its batch", a
   );
 });
 
+test("a document may have comments, trailing commas and text around it", async () => {
+  const { records } = await read(
+    `// saved\n{"events":[${EVENT.replace("}", ", }")},],}\n[INFO] done`,
+  );
+  assert.deepEqual(
+    records.map(({ line }) => line),
+    ["// saved", EVENT, "[INFO] done"],
+  );
+});
+
 test("ordinary logs that resemble exports are read line by line", async () => {
   for (const text of [
     `{"level":"info","events":[${EVENT}]}\n${EVENT}`,
@@ -80,6 +90,7 @@ test("a document that is cut off anywhere after a record is reported", async () 
 test("input without recognisable records is reported", async () => {
   for (const text of [
     '{"rows":[["a",1],["b",2]]}',
+    '{\n  "events": [oops]\n}',
     '[{"a":1},{"a":2}]',
     "<Events><Event/></Events>",
     "PAR1\0\0\x01",
