@@ -226,6 +226,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     "timestamp-format",
     "time-format",
     "multiline",
+    "plain",
     "detect-level",
     "verify",
   ],
