@@ -19,6 +19,7 @@ import { createIngester, ingesterModules } from "./modules/ingester.ts";
 import { querierModule, querierWorkerModule } from "./modules/querier.ts";
 import { frontendDrainModule, frontendModule } from "./modules/query-frontend.ts";
 import { SCHEDULER_TARGET_MODULE, schedulerModule } from "./modules/query-scheduler.ts";
+import { readOnlyModule } from "./modules/read-only.ts";
 import { rulerApiModule, rulerEvaluationModule } from "./modules/ruler.ts";
 import { grpcModule, httpModule, INDEX_GATEWAY_MODULE, tracingModule } from "./modules/servers.ts";
 
@@ -65,6 +66,7 @@ export async function startApp(settings: AppSettings): Promise<App> {
     SCHEDULER_TARGET_MODULE,
     INDEX_GATEWAY_MODULE,
     compactorModule(context, ingester),
+    readOnlyModule(context),
     rulerApi,
     rulerEvaluationModule(context, rulerApi),
   ];
@@ -114,7 +116,9 @@ function listModuleNames(
   if (config.bool("pattern_ingester.enabled") && !roles.includes("pattern-ingester"))
     names.push("pattern-ingester");
   names.push(...roles);
-  if (roles.includes("querier") && (hasQueue || !roles.includes("ingester")))
+  // Without the worker, a querier opens no gRPC port either.
+  if (loaded.readOnlyFolder !== undefined) names.push("read-only");
+  else if (roles.includes("querier") && (hasQueue || !roles.includes("ingester")))
     names.push("querier-worker");
   if (limitsReloadMs > 0) names.push("runtime-config");
   return names;

@@ -107,6 +107,8 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "cmd/server/compactor/loki-markers.ts": { compactor: "deletion_marker_object_store_prefix" },
   "cmd/server/compactor/takeover.ts": { compactor: "take_over_bucket" },
+  "cmd/server/modules/context.ts": { storage_config: "local_segments_size" },
+  "cmd/server/modules/read-only.ts": { storage_config: "local_segments_days" },
   "cmd/server/compactor/deletes.ts": {
     compactor: "delete_max_interval delete_request_store retention_enabled working_directory",
   },

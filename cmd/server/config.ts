@@ -107,7 +107,10 @@ export async function loadSettings(
   const verifyOnly = loaded.verify || loaded.listTargets || loaded.healthUrl !== undefined;
   const bucket =
     loaded.isDefaultServer && !verifyOnly && loaded.target !== "gateway"
-      ? await examineExistingBucket(loaded.config, { isNewFolder: isNew })
+      ? await examineExistingBucket(loaded.config, {
+          isNewFolder: isNew,
+          isReadOnly: loaded.readOnlyFolder !== undefined,
+        })
       : undefined;
   if (bucket?.periods.length)
     loaded = await loadConfig({ ...options, detectedPeriods: bucket.periods });
@@ -116,8 +119,10 @@ export async function loadSettings(
     ...checked.warnings,
     ...(bucket?.warnings ?? []),
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
-    // `healthUrl` is set only for `-health`, which opens no ports.
-    ...(loaded.healthUrl === undefined ? await openPortWarnings(loaded.config) : []),
+    // Neither `-health` nor `--read-only` opens the ports for members.
+    ...(loaded.healthUrl === undefined && loaded.readOnlyFolder === undefined
+      ? await openPortWarnings(loaded.config)
+      : []),
     ...(await unreadLocalChunkWarnings(loaded)),
   ];
   const settings = {

@@ -6,10 +6,12 @@
  * apart, a new data directory gets the marker file `begun.json`, which contains
  * `{"version":1,"defaults":"3","crc32c":"…"}`. A non-empty directory without it is an older one.
  */
+
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { ignoreErrorCodes } from "../../adapters/disk/files.ts";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
+import { READ_ONLY_FOLDER } from "../../core/config/read-only.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
 import { withKeysInError } from "../platform/error-keys.ts";
@@ -25,8 +27,12 @@ const CURRENT_DEFAULTS = "3";
 export async function usesCurrentDefaults(folder: string): Promise<boolean> {
   return await withKeysInError(`common.path_prefix ${folder}`, async () => {
     const names = await ignoreErrorCodes(["ENOENT"], readdir(folder));
-    // A freshly formatted volume contains lost+found.
-    if (names === undefined || names.every((name) => name === "lost+found")) return true;
+    // A freshly formatted volume contains lost+found, and a read-only server stores no lines.
+    if (
+      names === undefined ||
+      names.every((name) => name === "lost+found" || name === READ_ONLY_FOLDER)
+    )
+      return true;
     const bytes = await new DiskObjectStore(folder).get(MARKER_FILE);
     if (bytes === undefined) return false;
     await withKeysInError(join(folder, MARKER_FILE), () => {

@@ -26,7 +26,7 @@ export interface ExistingBucket extends Pick<BucketOrigin, "periods"> {
 /** `isNewFolder` says that the data directory was empty when lokits first used it. */
 export async function examineExistingBucket(
   config: Config,
-  { isNewFolder }: { readonly isNewFolder: boolean },
+  { isNewFolder, isReadOnly }: { readonly isNewFolder: boolean; readonly isReadOnly: boolean },
 ): Promise<ExistingBucket> {
   const dataDir = config.text("common.path_prefix");
   const store = (await openConfigured(config, { maxAttempts: 2 })).stores[0]!;
@@ -40,6 +40,8 @@ export async function examineExistingBucket(
     );
     const { unreadTables = [], ...origin } = await inspectBucket(store, recorded);
     const warnings = describeUnreadTables(unreadTables);
+    const owner = origin.isForeign ? "other" : "lokits";
+    if (isReadOnly) return { owner, periods: origin.periods, warnings };
     try {
       if (isNewFolder) await writeDefaultsMarker(dataDir);
       await withTimeout(REQUEST_TIMEOUT, (signal) =>
@@ -49,9 +51,10 @@ export async function examineExistingBucket(
     } catch (error) {
       warnings.push(`failed to record the bucket's schema: ${(error as Error).message}`);
     }
-    return { owner: origin.isForeign ? "other" : "lokits", periods: origin.periods, warnings };
+    return { owner, periods: origin.periods, warnings };
   } catch (error) {
-    if (!(error instanceof Unavailable)) throw error;
+    // A read-only server has nothing to offer without its bucket.
+    if (isReadOnly || !(error instanceof Unavailable)) throw error;
     const copy = await readOrigin(localCopy);
     const warning = `the bucket cannot be read, so the default schema is assumed; if another program wrote it, restart when it can: ${error.message}`;
     return { owner: "unknown", periods: copy?.periods ?? [], warnings: copy ? [] : [warning] };

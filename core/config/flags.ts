@@ -15,6 +15,7 @@ export const PROCESS_FLAGS = {
   listen: "HTTP address, such as 0.0.0.0:3100 (default 127.0.0.1:3100)",
   store: "bucket or directory for chunks and index, such as s3://bucket?region=eu-west-1",
   retention: "delete logs older than this, such as 30d, and enable delete requests",
+  "read-only": "only query the bucket, such as that of a running Loki; join no cluster",
   "config.file": "configuration file; of a comma-separated list, the first that exists",
   "config.expand-env": "expand environment variables in the configuration file",
   "print-config-stderr": "print the configuration on stderr before starting",

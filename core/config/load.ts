@@ -26,6 +26,7 @@ import { isOn, readFlags } from "./flags.ts";
 import { ignoredAndDeprecatedWarnings } from "./ignored.ts";
 import { resolveLegacyAliases, unifyRenamedKeys } from "./legacy-aliases.ts";
 import { type PrintMode, printConfig } from "./print.ts";
+import { makeReadOnly, READ_ONLY_FOLDER } from "./read-only.ts";
 import { ineffectiveRetentionWarnings, shortRetentionWarnings } from "./retention-warnings.ts";
 import { withShortcuts } from "./shortcuts.ts";
 import { unusedObjectStoreWarnings } from "./thanos-objstore.ts";
@@ -71,6 +72,8 @@ export interface LoadedConfig {
    * with a file that has no `schema_config`.
    */
   readonly isDefaultServer: boolean;
+  /** With `--read-only`, the only folder that the server writes to. */
+  readonly readOnlyFolder: string | undefined;
   readonly warnings: readonly string[];
   readonly target: string;
   // The next four are the flags -verify-config, -print-config-stderr, -log-config-reverse-order
@@ -115,6 +118,11 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     const message = `--store cannot be combined with ${fileName}: its schema_config chooses the store`;
     throw new ConfigError("flag", message, [{ text: message }]);
   }
+  const isReadOnly = isOn(processFlags["read-only"]);
+  if (isReadOnly && processFlags.retention !== undefined) {
+    const message = "--retention cannot be combined with --read-only, which deletes nothing";
+    throw new ConfigError("flag", message, [{ text: message }]);
+  }
   const explicitLayers = [...overrideLayers, file.layer];
   // Only a file or `--store` can switch the built-in configuration to an object store. Earlier
   // releases kept data on the local disk despite other storage flags, so honouring those flags now
@@ -134,12 +142,21 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
       ? []
       : unexpandedWarnings(fileName, text);
 
-  const resolveWithFile = (layer: Layer) =>
-    resolveLayers(
-      [...overrideLayers, layer, defaults.layer].map(unifyRenamedKeys),
+  // The path_prefix in a file of Loki's is Loki's own directory.
+  const dataDir = isDefaultServer
+    ? new Config(explicitLayers).text("common.path_prefix")
+    : processFlags["data-dir"];
+  const readOnlyFolder = isReadOnly
+    ? `${dataDir || DEFAULT_DATA_DIR}/${READ_ONLY_FOLDER}`
+    : undefined;
+  const resolveWithFile = (layer: Layer) => {
+    const given = [...overrideLayers, layer, defaults.layer].map(unifyRenamedKeys);
+    return resolveLayers(
+      readOnlyFolder ? makeReadOnly(given, readOnlyFolder) : given,
       inferred.layer,
       options,
     );
+  };
   const { config, explicit, layers, warnings, problems } = resolveWithFile(file.layer);
   // Validation problems may be consequences of parse errors, so only -verify-config reports both.
   if (file.problems.length > 0 && (!verify || file.hasSyntaxError))
@@ -154,6 +171,7 @@ export async function loadConfig(options: LoadOptions): Promise<LoadedConfig> {
     config: new Config(layers, { isDefaultServer }),
     file: fileName,
     isDefaultServer,
+    readOnlyFolder,
     warnings: [
       ...environment.warnings,
       ...variableWarnings,

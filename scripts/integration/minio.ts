@@ -19,19 +19,14 @@ export const WITHOUT_MINIO = "MinIO is not installed (.ci/run installs it)";
 
 const ROOT_KEYS = { accessKeyId: "rootuser", secretAccessKey: "rootsecret" };
 const USER_KEYS = { accessKeyId: "loki", secretAccessKey: "lokisecret" };
-const POLICY = {
-  Version: "2012-10-17",
-  Statement: [
-    {
-      Effect: "Allow",
-      Action: ["s3:ListBucket", "s3:PutObject", "s3:GetObject", "s3:DeleteObject"],
-      Resource: ["arn:aws:s3:::*"],
-    },
-  ],
-};
+/** The credentials of the user that `hasReader` adds, who may only list and get. */
+export const MINIO_READER_KEYS = { accessKeyId: "reader", secretAccessKey: "readersecret" };
+const READ_ACTIONS = ["s3:ListBucket", "s3:GetObject"];
 
 /** Returns undefined if MinIO is not installed. */
-export async function startMinio(): Promise<Required<S3Service> | undefined> {
+export async function startMinio({
+  hasReader = false,
+} = {}): Promise<Required<S3Service> | undefined> {
   const folder = await mkdtemp(join(tmpdir(), "lokits-minio-"));
   const address = `127.0.0.1:${await freePort()}`;
   const endpoint = `http://${address}`;
@@ -57,13 +52,20 @@ export async function startMinio(): Promise<Required<S3Service> | undefined> {
   if (server === undefined) return void (await close());
   const admin = (...args: string[]) =>
     promisify(execFile)(join(TOOLS_DIR, "minio/bin/mc"), ["admin", ...args], { env });
-  await writeFile(join(folder, "policy.json"), JSON.stringify(POLICY));
-  // Retry, because MinIO accepts connections before it has loaded its users.
-  await eventually(
-    async () => void (await admin("policy", "create", "test", "loki", join(folder, "policy.json"))),
-  );
-  await admin("user", "add", "test", USER_KEYS.accessKeyId, USER_KEYS.secretAccessKey);
-  await admin("policy", "attach", "test", "loki", "--user", USER_KEYS.accessKeyId);
+  const addUser = async (
+    { accessKeyId: name, secretAccessKey }: typeof USER_KEYS,
+    actions: string[],
+  ) => {
+    const file = join(folder, `${name}.json`);
+    const statement = { Effect: "Allow", Action: actions, Resource: ["arn:aws:s3:::*"] };
+    await writeFile(file, JSON.stringify({ Version: "2012-10-17", Statement: [statement] }));
+    // Retry, because MinIO accepts connections before it has loaded its users.
+    await eventually(async () => void (await admin("policy", "create", "test", name, file)));
+    await admin("user", "add", "test", name, secretAccessKey);
+    await admin("policy", "attach", "test", name, "--user", name);
+  };
+  await addUser(USER_KEYS, [...READ_ACTIONS, "s3:PutObject", "s3:DeleteObject"]);
+  if (hasReader) await addUser(MINIO_READER_KEYS, READ_ACTIONS);
   const makeBucket = async (name: string) => {
     const request = {
       method: "PUT",

@@ -22,6 +22,14 @@ export function printBanner(url: string, { dataDir, storage, loaded }: AppSettin
   // Collect the names of the shell variables in the flags, such as TOKEN.
   const variables = access.lokits.match(/(?<=\$)\w+/g);
   const hint = variables ? ` (set ${variables.join(", ")} first)` : "";
+  if (loaded.readOnlyFolder !== undefined) {
+    console.error(`lokits listens on ${url} and only reads ${folder ?? remote ?? name}
+${webUiLine}
+  List the labels${hint}:
+    ${commandName()} labels${address}${access.lokits}
+`);
+    return;
+  }
   console.error(`lokits listens on ${url} and keeps its data in ${dataDir}${storeLine}
 ${webUiLine}
   Send a line${hint}:

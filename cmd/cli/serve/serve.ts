@@ -28,6 +28,7 @@ Examples:
   lokits serve --data-dir /srv/logs --listen 0.0.0.0:3100 --retention 30d
   lokits serve --store 's3://logs?region=eu-west-1'
   lokits serve -config.file=/etc/loki/config.yaml -config.expand-env
+  lokits serve -config.file=/etc/loki/config.yaml --read-only --listen 3200
   lokits serve -config.file=/etc/loki/config.yaml -verify-config`,
   },
   run: ({ rawArgs }) => serve(rawArgs),

@@ -6,6 +6,7 @@
  */
 
 import { hostname } from "node:os";
+import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import type { Role } from "../../../core/config/targets.ts";
 import {
   defineModule,
@@ -19,6 +20,7 @@ import { runLimitsReloadLoop } from "../../../core/server/settings/reload-limits
 import type { LineLogger } from "../../../core/server/telemetry/logger.ts";
 import type { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { StoreCallTracker } from "../../../core/storage/store/objects/shutdown-timeout.ts";
+import { LocalSegments } from "../../../core/storage/store/segments/local-segments.ts";
 import { memoryLimit, processMemory } from "../../platform/memory.ts";
 import { meteredBucket } from "../../platform/request-metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -26,6 +28,7 @@ import { wrapStores } from "../../stores/store-config.ts";
 import { type Cluster, openCluster } from "../cluster/cluster.ts";
 import { resolveRoles } from "../cluster/roles.ts";
 import { type Deletes, openDeletes } from "../compactor/deletes.ts";
+import { openReadOnlyDeletes } from "../compactor/read-only-deletes.ts";
 import { openRemoteDeletes } from "../compactor/remote-deletes.ts";
 import type { AppSettings } from "../config.ts";
 import { writeDefaultsMarker } from "../defaults-marker.ts";
@@ -44,6 +47,8 @@ export interface ModuleContext {
   /** Tracks object store requests, so that shutdown can abort them. */
   readonly storeCalls: StoreCallTracker;
   readonly store: ServerStorage;
+  /** Set with `--read-only`. */
+  readonly localSegments: LocalSegments | undefined;
   readonly roles: readonly Role[];
   readonly hasRole: (role: Role) => boolean;
   readonly telemetry: { readonly logger: LineLogger; readonly meter: Metrics };
@@ -60,13 +65,14 @@ export interface ModuleContext {
 export async function createContext(settings: AppSettings): Promise<ModuleContext> {
   const { clock } = runtime;
   const { schema, limits, loaded } = settings;
-  const { config } = loaded;
+  const { config, readOnlyFolder } = loaded;
   const roles = resolveRoles(settings);
   const hasRole = (role: Role) => roles.includes(role);
   const metrics = openMetrics(config);
   if (settings.target.includes("overrides-exporter")) exportOverrides(settings, metrics);
   const logger = openLogger(settings, metrics);
-  if (settings.isNewFolder) await writeDefaultsMarker(settings.dataDir);
+  if (settings.isNewFolder && readOnlyFolder === undefined)
+    await writeDefaultsMarker(settings.dataDir);
   if (hasRole("ingester")) await makeChunkFolder(config, schema);
 
   const telemetry = { logger, meter: metrics };
@@ -86,9 +92,17 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
   metrics.onPrint((meter) => shared.memory.report(meter));
 
   const calls = new StoreCallTracker({ clock, logger });
-  const storage = wrapStores(settings.storage, {
+  const metered = wrapStores(settings.storage, {
     wrap: (objects) => calls.wrap(meteredBucket(objects, metrics)),
   });
+  const localSegments =
+    readOnlyFolder === undefined
+      ? undefined
+      : new LocalSegments(
+          new DiskObjectStore(`${readOnlyFolder}/segments`),
+          config.bytes("storage_config.local_segments_size"),
+        );
+  const storage = localSegments ? wrapStores(metered, localSegments) : metered;
   const store = new ServerStorage({ ...shared, storage, limits });
   const cluster = defineModule({
     name: "ring",
@@ -100,10 +114,13 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
     name: "deletes",
     // The lock on the WAL directory protects the other directories too.
     needs: hasRole("ingester") ? ["wal"] : [],
-    open: (signal) =>
-      hasRole("compactor")
+    open: (signal) => {
+      if (readOnlyFolder !== undefined)
+        return openReadOnlyDeletes({ ...settings, storage }, telemetry);
+      return hasRole("compactor")
         ? openDeletes({ ...settings, storage }, { logger, metrics })
-        : openRemoteDeletes({ ...settings, storage }, { logger, metrics, signal }),
+        : openRemoteDeletes({ ...settings, storage }, { logger, metrics, signal });
+    },
     close: (instance) => instance.close(),
   });
   const patterns = config.bool("pattern_ingester.enabled")
@@ -114,6 +131,7 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
     storage,
     storeCalls: calls,
     store,
+    localSegments,
     roles,
     hasRole,
     telemetry,

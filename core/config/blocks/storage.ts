@@ -151,6 +151,18 @@ export const STORAGE: readonly KeyDefinition[] = [
       "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit, up to 64MB",
     lokitsOnly: true,
   }),
+  setting("local_segments_size", "size", {
+    default: "10GB",
+    flag: "store.local-segments-size",
+    description: "With --read-only, the disk space for index segments; the newest days get it",
+    lokitsOnly: true,
+  }),
+  setting("local_segments_days", "int", {
+    default: "14",
+    flag: "store.local-segments-days",
+    description: "With --read-only, how many of the newest days are read to build index segments",
+    lokitsOnly: true,
+  }),
   setting("index_segments", "bool", {
     default: "true",
     flag: "store.index-segments",

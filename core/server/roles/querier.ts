@@ -106,7 +106,7 @@ function createTailSource(
  * that a flush in between cannot hide a tenant.
  */
 export function createTenantLister(
-  { clock }: RoleContext,
+  { clock, config }: RoleContext,
   {
     ingester: localIngester,
     rings,
@@ -125,7 +125,7 @@ export function createTenantLister(
   }
 
   return async (signal) => {
-    const recent = await listIngesterTenants(signal);
+    const recent = config.bool("querier.query_store_only") ? [] : await listIngesterTenants(signal);
     const stored = await buckets.tenants();
     return [...new Set([...recent, ...stored])].sort();
   };

@@ -58,6 +58,8 @@ export interface MaintenancePolicy extends ReconcilePolicy {
    * the operator.
    */
   readonly catchUpDays: number;
+  /** No segments are built for days before this one, counted from 1970. */
+  readonly firstBuiltDay?: number;
   readonly tenants?: ReadonlySet<string>;
   /** A monotonic-clock deadline for starting a segment. The first segment is always built. */
   readonly untilMs?: number;
@@ -180,8 +182,9 @@ export class SegmentMaintenance {
         for (const number of daysInTable(table, options)) day(number).tables.push(table);
       }
     }
-    const isNew = ({ tables }: Day, rank: number) =>
-      rank < policy.catchUpDays || tables.some(({ name }) => this.#mergedTables.has(name));
+    const isNew = ({ number, tables }: Day, rank: number) =>
+      number >= (policy.firstBuiltDay ?? -Infinity) &&
+      (rank < policy.catchUpDays || tables.some(({ name }) => this.#mergedTables.has(name)));
     return [...days.values()]
       .sort((a, b) => b.number - a.number)
       .filter((day, rank) => day.segments.length > 0 || (catchesUp && isNew(day, rank)));
@@ -282,13 +285,15 @@ async function reconcileTenant(tenant: Tenant, openedDay: OpenedDay, memory: Tas
   };
   const space = await SpareSpace.measure(indexLocation.measureDisk, "segments");
   run.isOutOfSpace ||= space.isExhausted;
+  const isTooOld = day.number < (policy.firstBuiltDay ?? -Infinity);
   const attempt = () =>
     reconcile(partition, {
       ...options,
       ...policy,
       objects: space.limit(indexLocation.objects),
       chunks: indexLocation.chunks,
-      startBuild: run.isOutOfSpace ? undefined : getSegmentBuilder(indexLocation, options),
+      startBuild:
+        run.isOutOfSpace || isTooOld ? undefined : getSegmentBuilder(indexLocation, options),
       // After the deadline, continue as a dry run so that the report still counts the chunks that
       // lack a segment.
       dryRun: run.isOutOfTime || options.dryRun || policy.dryRun,

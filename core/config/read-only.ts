@@ -1,0 +1,31 @@
+/**
+ * Turns any configuration, such as that of a running Loki cluster, into one for `--read-only`: a lone
+ * querier that touches nothing which the other program uses, apart from reading its bucket.
+ */
+import type { Layer, Value } from "./value.ts";
+
+/** The folder in the data directory for everything that a read-only server keeps. */
+export const READ_ONLY_FOLDER = "read-only";
+
+/** The settings that lead to other processes: members, queues, gateways and shared caches. */
+const CLUSTER_KEY =
+  /^(memberlist|frontend_worker|index_gateway|ruler|ruler_storage)\.|^common\.compactor_|\.(kvstore|index_gateway_client|memcached|memcached_client|redis)(\.|$)/;
+
+/** Takes and returns layers with the highest precedence first. */
+export function makeReadOnly(layers: readonly Layer[], folder: string): Layer[] {
+  const forced = new Map<string, Value>([
+    ["target", "querier"],
+    ["querier.query_store_only", true],
+    ["querier.query_ingester_only", false],
+    ["ingester.lifecycler.ring.kvstore.store", "inmemory"],
+    ["compactor.working_directory", folder],
+    ...["tsdb", "boltdb"].flatMap((index): [string, string][] => [
+      [`storage_config.${index}_shipper.active_index_directory`, `${folder}/${index}-active`],
+      [`storage_config.${index}_shipper.cache_location`, `${folder}/${index}-cache`],
+    ]),
+  ]);
+  return [
+    forced,
+    ...layers.map((layer) => new Map([...layer].filter(([key]) => !CLUSTER_KEY.test(key)))),
+  ];
+}
