@@ -27,6 +27,8 @@ const QUERIES: readonly QueryKind[] = ["count", "range", "lines"];
 const LATE_MS = 40 * 60_000;
 const DOWNTIME_MS = 1000;
 const PAUSE_MS = 3000;
+/** After a lost disk, the survivors get this long to store their copies before another one stops. */
+const REPAIR_MS = 20_000;
 const TOLERATED_WITH_PREVIOUS: readonly Outcome[] = ["short", "failed query", "warning"];
 
 export const ROLLOUT_SCENARIOS = [
@@ -93,6 +95,7 @@ async function runRollout(
     await step("scale to 5", () => operator.scaleUp());
     await step("scale to 3", () => operator.scaleDown());
     await step("lost disk", () => operator.loseDisk(testbed.folder), ["failed query"]);
+    await step("repair", () => Bun.sleep(REPAIR_MS));
     if (previous) await step("downgrade", () => rollTo(previous), TOLERATED_WITH_PREVIOUS);
   });
   await step("last requests", async () => {}, previous && TOLERATED_WITH_PREVIOUS);
