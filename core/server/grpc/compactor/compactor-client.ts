@@ -50,6 +50,7 @@ const UNREACHABLE_STATE: TenantState = {
  * How long a response is cached, and thus how long a new delete request can take to affect queries.
  */
 const TTL_MS = 15_000;
+const FIRST_RETRY_MS = 500;
 const TIMEOUT_MS = 5000;
 /** How long a query waits for a compactor whose last call failed. */
 const STALE_WAIT_MS = 250;
@@ -91,7 +92,11 @@ export function createCompactorClient(options: CompactorClientOptions) {
     entry.state = entry.state?.then(awaitFreshOrReuse) ?? fresh;
     entry.untilMs = clock.ticksMs() + TTL_MS;
     // Calls time out before the cache entry expires, so this cannot overwrite a newer state.
-    void fresh.then(() => (entry.state = fresh));
+    void fresh.then(({ problems }) => {
+      entry.state = fresh;
+      // Until the first response, every query warns and a strict one fails, so try again soon.
+      if (problems === UNREACHABLE_STATE.problems) entry.untilMs = clock.ticksMs() + FIRST_RETRY_MS;
+    });
     return entry.state;
   }
 

@@ -2,13 +2,14 @@
  * Tests how queriers fetch pending delete requests from the compactor: the wire format against
  * calls recorded from Loki, and the client's cache when the compactor is slow or down.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RECORDED_VERSIONS, recordedCalls } from "../../../../fixtures/grpc/calls.ts";
 import { COMPACTOR } from "../../../cluster/rpc/methods.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import type { DeleteRequest } from "../../../model/delete-request.ts";
-import { literalTenant, type Tenant } from "../../../model/tenant.ts";
+import { literalTenant, SINGLE_TENANT, type Tenant } from "../../../model/tenant.ts";
 import type { DeleteRequests } from "../../../ports/delete-requests.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
@@ -141,4 +142,23 @@ test("the client waits for a slow compactor instead of using a stale generation"
     await clock.advance(25_000);
     assert.equal(await generation, expected);
   }
+});
+
+test("a client that has never reached the compactor stops warning soon after it starts", async () => {
+  const clock = new SimClock();
+  let isUp = false;
+  const transport = {
+    deletes: async () => [],
+    generation: () => (isUp ? Promise.resolve("") : Promise.reject(new Error("refused"))),
+  };
+  const client = createCompactorClient({
+    transport,
+    clock,
+    search: portableSearch,
+    logger: NOOP_LOGGER,
+  });
+  assert.equal((await client.listProblems(SINGLE_TENANT)).length, 1);
+  isUp = true;
+  await clock.advance(1000);
+  assert.deepEqual(await client.listProblems(SINGLE_TENANT), []);
 });
