@@ -2,6 +2,7 @@
  * The contract of every wrapper of a log source: whichever way a query reads the lines below it,
  * the result is that of a plain scan of the lines that the wrapper shows.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
@@ -20,6 +21,7 @@ import { TENANT_ID, TenantSource } from "../../query/engine/multi-tenant.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import { restrictSource } from "../../query/engine/restricted-source.ts";
 import type { TestEntry } from "../../query/engine/scan/memory-scanner.ts";
+import { createClusterSource, createStandaloneSource } from "../../query/remote/cluster-source.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { DeleteFilter } from "../../storage/deletes/filter.ts";
 import { FilteredSource } from "../../storage/deletes/filtered-source.ts";
@@ -28,6 +30,7 @@ import { inShards } from "../../storage/store/index/shard.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import { meteredSource } from "../../storage/store/metered.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
+import { TestIngesters } from "../grpc/testing/ingesters.ts";
 import { createReplicaCluster } from "./testing/replicas.ts";
 import {
   createLayoutQuerier,
@@ -152,6 +155,14 @@ const WRAPPERS: Record<string, Wrapper> = {
     wrap: (index) =>
       withIngesterChunks({ buckets: new Buckets([stored.bucket]), index, names: async () => [] }),
   },
+  "the store of a cluster": {
+    wrap: (index) =>
+      createClusterSource(new TestIngesters(3).source, {
+        buckets: new Buckets([stored.bucket]),
+        index,
+      }),
+  },
+  "an ingester that serves alone": { wrap: (source) => createStandaloneSource(source, source) },
   "a filter that passes on hints unseen": {
     wrap: (source) => ({
       ...joinSources([]),

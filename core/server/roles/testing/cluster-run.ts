@@ -103,6 +103,7 @@ class ClusterRun {
     await this.#advanceUntil(
       Promise.all(cluster.listServing("querier").map((member) => this.#query(member, false))),
     );
+    await this.#advanceUntil(this.#awaitIdleMemory());
     return {
       events,
       counts: { acknowledged: this.#acknowledged.size, ...this.#counts, ...usage.summarize() },
@@ -247,6 +248,20 @@ class ClusterRun {
           .join();
         if (seen === expected) break;
         assert(clock.ticksMs() < deadlineMs, `${name} sees the ring as ${seen || "empty"}`);
+        await clock.sleep(STEP_MS);
+      }
+    }
+  }
+
+  async #awaitIdleMemory(): Promise<void> {
+    const { clock, members } = this.#cluster;
+    const deadlineMs = clock.ticksMs() + 60_000;
+    for (const { name, running } of members) {
+      // Chunks rightly hold memory while they wait for the next period of segment builds.
+      await running?.server.buckets.all[0]!.segmentWriter?.drain();
+      const listHolders = () => Object.keys(running?.server.context.memory.heldByTasks() ?? {});
+      while (listHolders().length > 0) {
+        assert(clock.ticksMs() < deadlineMs, `${name} leaks memory of ${listHolders()}`);
         await clock.sleep(STEP_MS);
       }
     }

@@ -3,6 +3,7 @@
  * out. A batch of seeds that never used one has not tested it, and fails.
  */
 
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { RoleContext } from "../context.ts";
 
@@ -15,17 +16,15 @@ const MIN_BATCH_SEEDS = 50;
 
 /** The meter of all servers of one run. */
 export class FeatureUsage implements Meter {
-  readonly #counts = { spilled: 0, indexedInMemory: 0, reusedResults: 0 };
+  readonly #counts = { spilled: 0, indexedInMemory: 0 };
+  readonly #reusesBefore = FAST_PATHS.paneReuse.uses;
   readonly #contexts: RoleContext[] = [];
 
   track(context: RoleContext): void {
     this.#contexts.push(context);
   }
 
-  count(name: string, add: number, labels?: Readonly<Record<string, string>>): void {
-    if (name === "lokits_cache_hits_total" && labels?.["region"] === "partial_results")
-      this.#counts.reusedResults += add;
-  }
+  count(): void {}
 
   gauge(name: string, value: number): void {
     if (value === 0) return;
@@ -36,9 +35,9 @@ export class FeatureUsage implements Meter {
   observe(): void {}
 
   summarize(): FeatureCounts {
-    for (const { cache } of this.#contexts) cache.report(this);
+    const reusedResults = FAST_PATHS.paneReuse.uses - this.#reusesBefore;
     const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
-    return { ...this.#counts, waitedForMemory };
+    return { ...this.#counts, reusedResults, waitedForMemory };
   }
 }
 
