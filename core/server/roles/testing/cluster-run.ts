@@ -258,7 +258,7 @@ class ClusterRun {
     const deadlineMs = clock.ticksMs() + 60_000;
     for (const { name, running } of members) {
       // Chunks rightly hold memory while they wait for the next period of segment builds.
-      await running?.server.buckets.all[0]!.segmentWriter?.drain();
+      await running?.server.buckets.all[0]?.segmentWriter?.drain();
       const listHolders = () => Object.keys(running?.server.context.memory.heldByTasks() ?? {});
       while (listHolders().length > 0) {
         assert(clock.ticksMs() < deadlineMs, `${name} leaks memory of ${listHolders()}`);

@@ -14,7 +14,14 @@ export const CODECS: Codecs = {
     const pieces: Uint8Array[] = [];
     return {
       write: async (piece) => void pieces.push(piece.slice()),
-      finish: async () => padded(concatBytes(pieces, pieces.reduce((sum, { length }) => sum + length, 0)), 1),
+      finish: async () =>
+        padded(
+          concatBytes(
+            pieces,
+            pieces.reduce((sum, { length }) => sum + length, 0),
+          ),
+          1,
+        ),
     };
   },
 };
