@@ -242,6 +242,7 @@ function withPagination(query: Querier): QueryService {
     prepare: limitPageBytes({ query, clock, maxBytes: MAX_QUERY_PAGE_BYTES }),
     lines: (...args) => query.lines(...args),
     count: (...args) => query.count(...args),
+    analyze: (...args) => query.analyze(...args),
     explain: (...args) => query.explain(...args),
     context: (...args) => query.context(...args),
     labelNames: (...args) => query.labelNames(...args),

@@ -11,6 +11,7 @@ import type { Matcher } from "../model/matcher.ts";
 import type { QueryResult } from "../model/result.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { Analysis, AnalysisRequest } from "./analysis.ts";
 import type { CountRequest, Counts } from "./counts.ts";
 import type { TailBatch, TailRequest } from "./tail.ts";
 
@@ -38,6 +39,12 @@ export interface QueryService {
     request: CountRequest,
     options: { warn: Warn; signal: AbortSignal },
   ): Promise<Counts>;
+  /** Runs an analysis. A frontend forwards it to a single querier. */
+  analyze(
+    tenants: readonly Tenant[],
+    request: AnalysisRequest,
+    options: { warn: Warn; signal: AbortSignal },
+  ): Promise<Analysis>;
   /**
    * Returns the plan and its estimates; with `analyze`, also the measured work. Throws as `run`
    * does.

@@ -5,6 +5,7 @@
 
 import { getListField } from "../../client/response.ts";
 import { explainEmptyResult } from "../../query/empty-result.ts";
+import { fetchOutliers } from "../../query/outliers.ts";
 import { readQueryLines } from "../../query/read-lines.ts";
 import {
   buildWindowParams,
@@ -50,6 +51,7 @@ export async function openServerOrBucket(location: RemoteLocation): Promise<LogS
             buildUnlimitedQuery(expandAngleSelectors(query), window),
             addWarning,
           ),
+        findOutliers: (query) => fetchOutliers(remote, query, addWarning, signal),
         close() {},
       };
     },

@@ -4,6 +4,8 @@
  * source is chosen at startup, so a tool call cannot reach other files, servers or tenants.
  */
 
+import type { Outliers } from "../../../core/ports/analysis.ts";
+import type { OutlierQuery } from "../../query/outliers.ts";
 import type { LineBatches } from "../../query/read-lines.ts";
 import type { QueryRunner, QuerySource, UserQuery } from "../../query/user-query.ts";
 import type { Window } from "../../terminal/time-flags.ts";
@@ -33,5 +35,7 @@ export interface ToolCallSession {
    * server or bucket it is a log query.
    */
   lines(selection: string | undefined, window: Partial<Window>): LineBatches;
+  /** Only servers and buckets have it. */
+  findOutliers?(query: OutlierQuery): Promise<Outliers | undefined>;
   close(): void;
 }

@@ -268,7 +268,9 @@ function createServer(source: LogSource, zone: Zone): McpServer {
     "summary",
     SUMMARY_DESCRIPTION,
     {
-      query: stringArg("LogQL log query"),
+      query: stringArg(
+        "LogQL log query. With a filter, the field values that set its matches apart are listed",
+      ),
       baseline_offset: stringArg(
         "Compare with the same range shifted back by this duration, such as 1d",
       ).optional(),
@@ -287,14 +289,24 @@ function createServer(source: LogSource, zone: Zone): McpServer {
       if (offset !== undefined && (start === undefined || end - start > offset + 1_000_000_000n))
         throw new Error("baseline_offset must be at least as long as the time range");
       const baseline =
-        offset === undefined
-          ? undefined
-          : call.lines(input.query, { start: start! - offset, end: end - offset });
-      return renderText(await summarize(call.lines(input.query, window), baseline), {
-        top: input.top,
-        zone,
-        width: SUMMARY_COLUMNS,
+        offset === undefined ? undefined : { start: start! - offset, end: end - offset };
+      const summary = await summarize(
+        call.lines(input.query, window),
+        baseline && call.lines(input.query, baseline),
+      );
+      const outliers = await call.findOutliers?.({
+        query: expandAngleSelectors(input.query),
+        window,
+        baseline,
       });
+      return renderText(
+        { ...summary, outliers },
+        {
+          top: input.top,
+          zone,
+          width: SUMMARY_COLUMNS,
+        },
+      );
     },
   );
   return server;

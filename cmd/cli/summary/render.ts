@@ -15,6 +15,7 @@ import type { Zone } from "../../../core/lib/go/zone.ts";
 import { stripColours } from "../../../core/lib/log-format/unwrap.ts";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import { msToNs } from "../../../core/model/time.ts";
+import type { FieldOutlier, SideCounts } from "../../../core/ports/analysis.ts";
 import { escapeForTerminal } from "../../platform/terminal-escape.ts";
 import { formatWorkflowCommand } from "../../terminal/github-annotation.ts";
 import { selectEvidence } from "./select-evidence.ts";
@@ -258,6 +259,7 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       failingStep: job.explanation && stepName(job.explanation.labels),
       cause: job.explanation && toLineRecord(job.explanation.excerpt.line),
     })),
+    ...list("outlier", "outliers", summary.outliers?.fields ?? []),
     ...Object.keys(CHANGE_TITLES).flatMap((name) =>
       list(
         "change",
@@ -322,7 +324,11 @@ function buildSections(summary: Summary, { top, zone, width }: RenderOptions): R
     formatFailedStep,
   );
 
-  if (changes?.length === 0)
+  const outliers = summary.outliers?.fields ?? [];
+  addList("Field values that differ: here, elsewhere", outliers, (outlier) =>
+    formatOutlierRow(outlier, summary.outliers!),
+  );
+  if (changes?.length === 0 && outliers.length === 0)
     addSection({ title: "Baseline", rows: ["  nothing is new, gone or far more frequent"] });
   for (const [kind, title] of Object.entries(CHANGE_TITLES)) {
     const changesOfKind = (changes ?? []).filter(({ change }) => change === kind);
@@ -480,4 +486,13 @@ function formatDuration(ms: number): string {
     .filter(({ amount }) => amount > 0)
     .map(({ amount, unit }) => `${amount}${unit}`)
     .join("");
+}
+
+function formatOutlierRow(outlier: FieldOutlier, totals: SideCounts): string {
+  const formatShare = (side: keyof SideCounts) =>
+    `${((100 * outlier[side]) / totals[side]).toFixed(2)}%`.padStart(9);
+  const values = [outlier, ...outlier.correlated].map(
+    ({ name, value }) => `${name}=${JSON.stringify(value)}`,
+  );
+  return `${formatShare("lines")}${formatShare("baselineLines")}  ${values.join(" ")}`;
 }

@@ -3,6 +3,7 @@
  * standard input, or a query on a bucket or server. It can be compared with a baseline, which is
  * either the log of a good run or an earlier time range of the same input.
  */
+
 import { existsSync, fstatSync } from "node:fs";
 import { type ArgsDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
@@ -16,6 +17,7 @@ import { runtime } from "../../platform/runtime.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
 import { openFiles } from "../../query/files/input-files.ts";
 import { describeGuessedTimes, hasNoTimes } from "../../query/files/timestamp-notes.ts";
+import { fetchOutliers } from "../../query/outliers.ts";
 import {
   findDuplicateStepFiles,
   READ_SIZE_BYTES,
@@ -168,12 +170,12 @@ async function run(flags: Flags): Promise<number> {
     return inputs;
   };
   const inputFiles = query === undefined ? await open(flags.positionals) : [];
-  const runQuery =
-    query === undefined ? undefined : (await openRemoteSource(parseRemoteLocation(flags))).runQuery;
+  const remote =
+    query === undefined ? undefined : await openRemoteSource(parseRemoteLocation(flags));
   const read = (range: Window) =>
-    runQuery === undefined
+    remote === undefined
       ? readFileLines(inputFiles, range, progress)
-      : readQueryLines(runQuery, buildUnlimitedQuery(query!, range), addNote, progress);
+      : readQueryLines(remote.runQuery, buildUnlimitedQuery(query!, range), addNote, progress);
   // Both windows read the same input, so a pipe must be buffered.
   if (baselineWindow !== undefined) for (const file of inputFiles) await file.spoolIfPipe();
   const baseline = flags.wasPassed("baseline")
@@ -182,6 +184,9 @@ async function run(flags: Flags): Promise<number> {
   const summary = await summarize(read(window), baseline, baselineWindow?.scale).finally(() =>
     progress.done(),
   );
+  const outliers =
+    remote &&
+    (await fetchOutliers(remote, { query: query!, window, baseline: baselineWindow }, addNote));
 
   const duplicateLogCount = findDuplicateStepFiles(inputFiles).size;
   if (duplicateLogCount > 0)
@@ -203,7 +208,7 @@ async function run(flags: Flags): Promise<number> {
   const height = flags.wasPassed("top") || baseline !== undefined ? undefined : SCREEN_ROWS;
   await print(
     render(
-      { ...summary, status, notes: [...summary.notes, ...notes] },
+      { ...summary, status, outliers, notes: [...summary.notes, ...notes] },
       { top, zone, width, height, colour: wantsColour() },
     ),
   );

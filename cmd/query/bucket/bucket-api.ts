@@ -7,13 +7,14 @@
 import { mountRoutes } from "../../../core/server/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
 import { TENANT_HEADER } from "../../../core/server/http/tenant.ts";
+import { analysisRoutes } from "../../../core/server/routes/analysis-routes.ts";
 import { detectedRoutes } from "../../../core/server/routes/detected-routes.ts";
 import { indexRoutes } from "../../../core/server/routes/index-routes.ts";
 import { labelRoutes } from "../../../core/server/routes/label-routes.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import type { COMMAND_LIMITS } from "../../stores/command-limits.ts";
-import type { RemoteSource } from "../user-query.ts";
+import { NEVER_ABORTED, type RemoteSource } from "../user-query.ts";
 import type { LocalSource } from "./in-process.ts";
 
 export function createBucketApi(
@@ -23,7 +24,12 @@ export function createBucketApi(
   const query = createQuerier();
   const services = { limits, clock: runtime.clock, metrics: new Metrics() };
   const context = { getQueryService: () => query, services, settings: DEFAULT_HTTP_SETTINGS };
-  const routes = [...labelRoutes(context), ...indexRoutes(context), ...detectedRoutes(context)];
+  const routes = [
+    ...labelRoutes(context),
+    ...indexRoutes(context),
+    ...detectedRoutes(context),
+    ...analysisRoutes(context, { run: (_, work) => work(NEVER_ABORTED) }),
+  ];
   const app = mountRoutes(routes, {
     prefix: "",
     tenantSettings: DEFAULT_HTTP_SETTINGS,

@@ -91,6 +91,19 @@ mouseAndKeyboardTest(
   },
 );
 
+mouseAndKeyboardTest(
+  "compare the matches of a search with the other lines",
+  async ({ user, open }) => {
+    await open("app=web status>=500");
+    await user.activate("Compare with other lines");
+    await user.waitForText(
+      "102 lines matching the search, compared with the other 9,618",
+      "dialog",
+    );
+    await user.waitForText(/path.\/checkout.*100%6%/, "dialog tbody tr");
+  },
+);
+
 mouseAndKeyboardTest("trace a request across services", async ({ page, user, open }) => {
   await open('{app="checkout"} |= "A-1420"');
   await (user.byKeyboard

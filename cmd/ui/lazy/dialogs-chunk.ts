@@ -4,6 +4,8 @@
  */
 import { AlertDialog } from "./alert-dialog.tsx";
 import { ContextDialog } from "./context-dialog.tsx";
+import { CountsDialog } from "./counts-dialog.tsx";
+import { DifferenceDialog } from "./difference-dialog.tsx";
 import { DownloadDialog } from "./download-dialog.tsx";
 import { CostDialog, ExplainDialog, LogqlDialog } from "./explain-dialog.tsx";
 import { HistoryDialog } from "./history-dialog.tsx";
@@ -11,7 +13,6 @@ import { ColumnsDialog, FieldsDialog, PlainDialog, ShortcutsDialog } from "./lis
 import { SavedDialog } from "./saved-dialog.tsx";
 import { ShareDialog } from "./share-dialog.tsx";
 import { SignIn, TenantDialog } from "./sign-in.tsx";
-import { CountsDialog, DifferenceDialog } from "./volume-dialogs.tsx";
 
 export const COMPONENTS = {
   AlertDialog,

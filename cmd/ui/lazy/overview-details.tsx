@@ -4,12 +4,12 @@ import { quote } from "../../../core/lib/go/quote.ts";
 import { toLogQl } from "../state/actions.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
 import type { Line } from "../state/line.ts";
+import { sampleMessages } from "../state/message-sample.ts";
 import { incidentBounds, type Overview, type Service } from "../state/overview.ts";
 import { loadRules } from "../state/rules.ts";
 import { withLevels } from "../state/search-terms.ts";
 import { hasMultipleTenants } from "../state/session.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
-import { compareWindow } from "../state/window-comparison.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
 import { useAsync } from "../view/use-async.ts";
@@ -74,40 +74,29 @@ function TopMessages({ service, overview }: Props) {
   const sampleRange = incident
     ? incidentBounds(overview, { ...incident, from: incident.from - 1 })
     : overview;
-  // Passing the same range twice leaves no baseline, so this only samples lines and finds their
-  // patterns.
   const result = useAsync(
     async (signal) =>
-      compareWindow(
-        await toLogQl({ logql: selector, words }, signal),
-        sampleRange,
-        sampleRange,
-        signal,
-      ),
+      sampleMessages(await toLogQl({ logql: selector, words }, signal), sampleRange, signal),
     [service],
   );
   return (
     <AsyncContent result={result}>
-      {({ linesInside: sampledLines, patterns }) => (
+      {({ lines: sampledLines, patterns }) => (
         <>
-          {patterns
-            .patterns()
-            .filter(({ count }) => count > 0)
-            .slice(0, MESSAGES_SHOWN)
-            .map(({ pattern, example, level, count }) => (
-              <a
-                class={`message ${level}`}
-                key={level + pattern}
-                href={searchUrl(`${selector} |> ${quote(pattern)} ${words}`)}
-              >
-                <b>
-                  {formatCount(count)}× {level}
-                </b>
-                <code class="text">
-                  <LineContent line={findExample(sampledLines, example)} extent="preview" />
-                </code>
-              </a>
-            ))}
+          {patterns.slice(0, MESSAGES_SHOWN).map(({ pattern, example, level, count }) => (
+            <a
+              class={`message ${level}`}
+              key={level + pattern}
+              href={searchUrl(`${selector} |> ${quote(pattern)} ${words}`)}
+            >
+              <b>
+                {formatCount(count)}× {level}
+              </b>
+              <code class="text">
+                <LineContent line={findExample(sampledLines, example)} extent="preview" />
+              </code>
+            </a>
+          ))}
           <small>
             The most frequent messages in a sample of {pluralize(sampledLines.length, "line")}.{" "}
             <a href={searchUrl(`${selector} ${words}`)}>

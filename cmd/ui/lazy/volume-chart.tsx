@@ -3,6 +3,7 @@
 import { editSearch, searchInput, zoom, zoomHistory, zoomOut } from "../state/actions.ts";
 import { openDialog } from "../state/dialog.ts";
 import { formatNumericField, parseNumericField } from "../state/numeric-field.ts";
+import { hasFilter } from "../state/outliers.ts";
 import { activeSearch } from "../state/search.ts";
 import { selectedLevels, withLevels } from "../state/search-terms.ts";
 import { sum } from "../state/service-health.ts";
@@ -41,6 +42,11 @@ export function VolumeChart() {
       {data && (
         <div class="row">
           <Legend data={data} layers={layers} />
+          {!bounds && hasFilter.value && (
+            <Button className="link" onClick={() => openDialog("DifferenceDialog")}>
+              Compare with other lines
+            </Button>
+          )}
           <div class={bounds || zoomHistory.value.length > 0 ? "row end" : "row end secondary"}>
             {bounds ? (
               <>

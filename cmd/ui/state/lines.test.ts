@@ -6,7 +6,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import fc from "fast-check";
-import { findDifferences } from "./field-differences.ts";
 import type { Line } from "./line.ts";
 import { LineReader } from "./line-reader.ts";
 import { RowHeights } from "./row-heights.ts";
@@ -62,24 +61,6 @@ test("TailBuffer deduplicates lines and evicts the oldest by count and by size",
     assert.ok(buffer.all().length < lines.length);
     assert.equal(buffer.all().at(-1), lines.at(-1));
   }
-});
-
-test("findDifferences() reports real differences and ignores ids and noise", () => {
-  // `pod=a` really differs (90% against 50%). `zone` is noise (52% against 48%), and every `id` is
-  // unique.
-  const linesInside = createLines(
-    500,
-    (index) => `pod=${index % 10 ? "a" : "b"} id=h${index} zone=${index % 50 < 26}`,
-  );
-  const linesOutside = createLines(
-    1000,
-    (index) => `pod=${index % 2 ? "a" : "b"} id=e${index} zone=${index % 50 < 24}`,
-  );
-  const found = findDifferences(linesInside, linesOutside).map(
-    (item) => `${item.name}=${item.value} ${item.shareInside} ${item.shareOutside}`,
-  );
-  assert.deepEqual(found, ["pod=a 0.9 0.5", "pod=b 0.1 0.5"]);
-  assert.deepEqual(findDifferences(linesInside, []), []);
 });
 
 test("LineReader is not misled by lines and labels that look like its own JSON", () => {

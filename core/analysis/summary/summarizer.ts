@@ -10,6 +10,7 @@
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
 import { type Unwrapped, unwrap } from "../../lib/log-format/unwrap.ts";
 import type { Labels } from "../../model/labels.ts";
+import type { Outliers } from "../../ports/analysis.ts";
 import { withStep } from "../logfile/line-labels.ts";
 import { readableText, stripTimestamp } from "../logfile/line-layout.ts";
 import {
@@ -40,6 +41,8 @@ export interface SummaryLine {
 }
 
 export interface Summary {
+  /** The caller adds them, if the lines come from a query. */
+  readonly outliers?: Outliers | undefined;
   /**
    * `failed` means that a job failed. `errors` means that errors were logged, but no job failed.
    * `unknown` takes the place of `clean` if some input was not understood.

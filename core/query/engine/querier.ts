@@ -16,6 +16,7 @@ import type { QueryResult } from "../../model/result.ts";
 import { newScanStats } from "../../model/stats.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import { NS_PER_MS, nsToMs } from "../../model/time.ts";
+import type { Analysis, AnalysisRequest, AnalyzedRange } from "../../ports/analysis.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
@@ -33,6 +34,7 @@ import type {
 } from "../../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../../ports/tail.ts";
 import { resolveShards } from "../../storage/store/index/shard.ts";
+import { analyzeOutliers, removeFilters } from "./analysis/outliers.ts";
 import { aggregateFields, exceedsMetricLimit } from "./counts.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
 import { runPlan } from "./execute.ts";
@@ -179,6 +181,33 @@ export class Querier implements QueryService {
       if (!exceedsMetricLimit(error)) throw error;
     }
     return await execute((context) => scanCounts(request, plan, limits, context));
+  }
+
+  async analyze(
+    tenants: readonly Tenant[],
+    request: AnalysisRequest,
+    { warn, signal }: { warn: Warn; signal: AbortSignal },
+  ): Promise<Analysis> {
+    const validate = (range: AnalyzedRange) =>
+      this.#validate(tenants, toLinesRequest({ ...request, ...range }), NO_ENTRY_LIMIT);
+    const { expr, params, scope } = validate(request);
+    const { limits } = params;
+    checkQueryPolicy(expr, request.query, scope.limits);
+    if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
+    const baseline = request.baseline && validate(request.baseline).params;
+    const widest = baseline === undefined ? removeFilters(expr) : expr;
+    checkMatchers(widest, scope.limits);
+    return await this.#execute(scope, signal, async (context) => {
+      for (const range of baseline === undefined ? [params] : [params, baseline])
+        await checkBytesRead(listScans(logPlan(widest, range)), limits, {
+          ...scope,
+          signal: context.signal,
+        });
+      const memory = createBudget(limits.maxQueryMemoryBytes, context.memory);
+      const analysis = await analyzeOutliers(expr, baseline, { ...context, params, memory });
+      for (const text of context.stats.warnings) warn(text);
+      return analysis;
+    });
   }
 
   async explain(
@@ -372,7 +401,7 @@ export class Querier implements QueryService {
 }
 
 /** Returns a request for all the lines that a count request counts. */
-function toLinesRequest({ query, start, end }: CountRequest): LinesRequest {
+function toLinesRequest({ query, start, end }: CountRequest | AnalysisRequest): LinesRequest {
   // A log query has no steps, and one step over the whole range always passes validation.
   const stepMs = Math.max(1, nsToMs(end - start));
   const direction = "backward";

@@ -18,6 +18,7 @@ import {
 } from "../../model/label-policy.ts";
 import { resultBytes } from "../../model/result.ts";
 import { literalTenant, type Tenant } from "../../model/tenant.ts";
+import type { Analysis, AnalysisRequest } from "../../ports/analysis.ts";
 import type { CountRequest, Counts } from "../../ports/counts.ts";
 import type { PatternRequest, PatternSource } from "../../ports/patterns.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
@@ -146,6 +147,17 @@ export class QuerierApi implements PatternSource {
       ...(kind === "line_counts" && { by: request.by, step: `${request.stepMs}ms` }),
     };
     return this.get<{ data: Counts; warnings?: string[] }>(`${API}/${kind}`, params, context);
+  }
+
+  analyze({ kind, query, start, end, baseline }: AnalysisRequest, context: RequestContext) {
+    const params = {
+      query,
+      start,
+      end,
+      baseline_start: baseline?.start,
+      baseline_end: baseline?.end,
+    };
+    return this.get<{ data: Analysis; warnings?: string[] }>(`${API}/${kind}`, params, context);
   }
 
   /** Returns the IDs of all tenants that have data. */

@@ -92,6 +92,16 @@ export function createFrontend(options: FrontendOptions): QueryService {
       return data;
     },
 
+    async analyze(tenants, request, { warn, signal }) {
+      const { data, warnings = [] } = await runWithinMemory(
+        memory,
+        { tenants, signal },
+        (context) => api.analyze(request, context),
+      );
+      for (const text of warnings) warn(text);
+      return data;
+    },
+
     async explain(tenants, request, { analyze, signal }) {
       type Body = { data: Explanation["json"] };
       const params = { ...queryParams(request), format: "json", analyze: `${analyze}` };

@@ -196,7 +196,7 @@ function stepNotPositive(): BadRequest {
 }
 
 /** Adds the parameter's name to a parse error. */
-function withParameterName<T>(name: string, parse: () => T): T {
+export function withParameterName<T>(name: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {

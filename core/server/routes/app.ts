@@ -14,6 +14,7 @@ import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
 import { createRequestObserver } from "../telemetry/request-observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
+import { analysisRoutes } from "./analysis-routes.ts";
 import { contextRoutes } from "./context-routes.ts";
 import { countRoutes } from "./count-routes.ts";
 import { detectedRoutes } from "./detected-routes.ts";
@@ -129,6 +130,7 @@ function createReadRoutes(
     ...contextRoutes(deps),
     ...histogramRoutes(deps, tracker),
     ...countRoutes(deps, tracker),
+    ...analysisRoutes(deps, tracker),
     ...detectedRoutes(deps),
     ...shardsRoutes(deps),
     ...patternsRoutes(deps, deps.services.patterns),

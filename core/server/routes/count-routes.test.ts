@@ -209,3 +209,15 @@ test("line_counts keeps its steps when splitting is off and the lookback cuts th
     [7, 20, 20],
   );
 });
+
+test("a query frontend and its querier return the same analyses", async () => {
+  const baseline = { baseline_start: `${cluster.START}`, baseline_end: `${cluster.END}` };
+  for (const [path, params] of [
+    ["outliers", { query: `${ALL_STREAMS} |= "token"` }],
+    ["outliers", { query: ALL_STREAMS, ...baseline }],
+  ] as const) {
+    const [viaFrontend, viaQuerier] = await queryFrontendAndQuerier(path, params);
+    assert.ok(viaQuerier.lines > 0);
+    assert.deepEqual(viaFrontend, viaQuerier);
+  }
+});

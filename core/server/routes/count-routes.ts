@@ -32,7 +32,7 @@ const MAX_TOP_VALUES = 10_000;
  * The query log and the list of running queries expect a range query, so these values fill in the
  * fields that a count request lacks.
  */
-const RANGE_DEFAULTS = {
+export const RANGE_DEFAULTS = {
   kind: "range",
   stepMs: 0,
   interval: 0n,

@@ -210,6 +210,13 @@ export class StoredRun {
       "field_counts ms": await time("field_counts", {
         query: `${ALL_STREAMS} | json | logfmt | drop __error__, __error_details__`,
       }),
+      "outliers ms": await time("outliers", {
+        query: ALL_STREAMS,
+        start: `${START_SECONDS + 12 * 3600}`,
+        end: `${START_SECONDS + 14 * 3600}`,
+        baseline_start: range.start,
+        baseline_end: range.end,
+      }),
     };
   }
 

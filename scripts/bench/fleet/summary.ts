@@ -69,6 +69,9 @@ export function formatSummary(results: Results, peers: readonly string[]): strin
   const countsRatio = divide(storedRows["field_counts ms"], storedRows["line_counts ms"]);
   if (countsRatio !== undefined)
     parts.push(`stored: field_counts divided by line_counts: ${countsRatio.toFixed(2)}`);
+  const outliersRatio = divide(storedRows["outliers ms"], storedRows["field_counts ms"]);
+  if (outliersRatio !== undefined)
+    parts.push(`stored: outliers divided by field_counts: ${outliersRatio.toFixed(2)}`);
   return parts.join("\n\n");
 }
 

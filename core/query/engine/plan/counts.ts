@@ -137,7 +137,7 @@ function canGroupBy(name: string): boolean {
  * `names`. An ordinary metric query could see different lines and labels, because it skips fields
  * and stages that appear unused, as in Loki.
  */
-function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
+export function countBy(log: LogExpr, names: readonly string[], range: bigint): MetricExpr {
   const stages = countingStages(log);
   // Group with `keep` instead of `by`, because `by` changes which fields parsers extract and which
   // lines they fail on. `convertKeepToGrouping` makes `keep` equally fast. `without ()` stops an

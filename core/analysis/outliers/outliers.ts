@@ -1,0 +1,128 @@
+/**
+ * Finds the field values and patterns that set some lines apart from the others.
+ *
+ * Counting every value of every field would cost a query for each field, most of it spent on IDs.
+ * A uniform sample therefore nominates values, and shows which of them occur together. Only the
+ * nominees are counted in all lines, and those counts decide what is reported and in which order.
+ */
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { labelValue } from "../../lib/labels/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { FieldValue, Outliers, SideCounts } from "../../ports/analysis.ts";
+import { groupByPattern } from "../patterns/group-lines.ts";
+import { type ComparedLine, type Comparison, countSides } from "./comparison.ts";
+import { SIGNIFICANT, type TestResult } from "./significance.ts";
+
+const MAX_ROWS = 10;
+const MAX_ROWS_PER_FIELD = 3;
+const MAX_CORRELATED = 8;
+const MAX_NOMINEES = 200;
+const MIN_SAMPLED_LINES = 5;
+/** The sample has less evidence than all lines, so its threshold is lower. */
+const NOMINATING_SIGNIFICANCE = 10;
+/** Two values share a row if this fraction of the lines with either has both, on each side. */
+const MIN_OVERLAP = 0.9;
+/** Dates and times differ between any two periods. */
+const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
+
+interface Nominee extends FieldValue {
+  readonly sampled: readonly ComparedLine[];
+  readonly turnover: number;
+  readonly score: number;
+}
+
+/** `ignoredFields` are those that define the two sides, and so differ trivially. */
+export async function findOutliers(
+  comparison: Comparison,
+  pacer: Pacer,
+  ignoredFields: ReadonlySet<string> = new Set(),
+): Promise<Outliers> {
+  const { totals, sample } = comparison;
+  const rows = await groupCorrelated(await nominateValues(comparison, ignoredFields, pacer), pacer);
+  const results = await comparison.testExactly(rows.map(([leader]) => leader!));
+  const fields = rows.map((row, index) => {
+    const [leader, ...others] = row.map(({ name, value, isStreamLabel }) => ({
+      name,
+      value,
+      isStreamLabel,
+    }));
+    return { ...leader!, ...results[index]!, correlated: others.slice(0, MAX_CORRELATED) };
+  });
+  const patterns = [...(await groupByPattern(sample, pacer))]
+    .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
+    .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines, 0) }));
+  return {
+    ...totals,
+    fields: rankSignificant(fields),
+    sample: countSides(sample),
+    patterns: rankSignificant(patterns),
+  };
+}
+
+function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {
+  return rows
+    .filter(({ significance }) => significance >= SIGNIFICANT)
+    .sort((a, b) => b.score - a.score)
+    .slice(0, MAX_ROWS)
+    .map(({ significance: _significance, score: _score, ...row }) => row);
+}
+
+/** Returns the values that differ in the sample, the best first. */
+async function nominateValues(
+  comparison: Comparison,
+  ignoredFields: ReadonlySet<string>,
+  pacer: Pacer,
+): Promise<Nominee[]> {
+  const linesByField = new Map<string, Map<string, ComparedLine[]>>();
+  for (const [index, line] of comparison.sample.entries()) {
+    if (index % 256 === 0) await pacer.step();
+    for (const [name, value] of line.fields) {
+      const linesByValue = getOrInsert(linesByField, name, () => new Map());
+      getOrInsert(linesByValue, value, (): ComparedLine[] => []).push(line);
+    }
+  }
+  const nominees: Nominee[] = [];
+  for (const [name, linesByValue] of linesByField) {
+    if (ignoredFields.has(name) || name.startsWith("__")) continue;
+    await pacer.step();
+    const turnover = comparison.measureTurnover(linesByValue.values());
+    for (const [value, sampled] of linesByValue) {
+      if (sampled.length < MIN_SAMPLED_LINES || TIME_VALUE.test(value)) continue;
+      const result = comparison.testSample(sampled, turnover);
+      if (result.significance < NOMINATING_SIGNIFICANCE) continue;
+      const isStreamLabel = sampled.every(({ stream }) => labelValue(stream, name) === value);
+      nominees.push({
+        name,
+        value,
+        isStreamLabel,
+        sampled,
+        turnover,
+        score: result.score,
+      });
+    }
+  }
+  return nominees
+    .sort((a, b) => b.score - a.score || a.name.length - b.name.length)
+    .slice(0, MAX_NOMINEES);
+}
+
+/** Returns the rows. Each begins with its best value. */
+async function groupCorrelated(nominees: readonly Nominee[], pacer: Pacer): Promise<Nominee[][]> {
+  const rows: { members: Nominee[]; lines: Set<ComparedLine>; counts: SideCounts }[] = [];
+  for (const nominee of nominees) {
+    await pacer.step();
+    const { name, sampled } = nominee;
+    const counts = countSides(sampled);
+    const row = rows.find((other) => {
+      const shared = countSides(sampled.filter((line) => other.lines.has(line)));
+      return (["lines", "baselineLines"] as const).every(
+        (side) => shared[side] >= MIN_OVERLAP * (counts[side] + other.counts[side] - shared[side]),
+      );
+    });
+    const rowsOfField = rows.filter(({ members }) => members[0]!.name === name).length;
+    if (row !== undefined) row.members.push(nominee);
+    else if (rows.length < MAX_ROWS && rowsOfField < MAX_ROWS_PER_FIELD)
+      rows.push({ members: [nominee], lines: new Set(sampled), counts });
+  }
+  return rows.map(({ members }) => members);
+}

@@ -1,0 +1,37 @@
+/** Groups a sample of lines by pattern. Lines of any length get one. */
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { Cluster } from "./cluster.ts";
+import { Drain } from "./drain.ts";
+import { Tokens } from "./tokens.ts";
+
+export interface LinePrefix {
+  /** The start of the line, which ends at a character boundary. */
+  readonly prefix: Uint8Array;
+  readonly sizeBytes: number;
+}
+
+/** Returns the lines of each pattern. Lines of different levels are clustered separately. */
+export async function groupByPattern<Line extends LinePrefix>(
+  lines: readonly Line[],
+  pacer: Pacer,
+): Promise<Map<string, Line[]>> {
+  const drains = new Map<string | undefined, Drain>();
+  const clusters = new Map<Cluster, Line[]>();
+  const tokens = new Tokens();
+  for (const [index, line] of lines.entries()) {
+    if (index % 256 === 0) await pacer.step();
+    const { prefix } = line;
+    tokens.read(prefix, 0, prefix.length);
+    const drain = getOrInsert(drains, tokens.level, () => new Drain({ maxBuckets: 1 }));
+    const { cluster } = drain.add(tokens, prefix, { start: 0, end: prefix.length });
+    getOrInsert(clusters, cluster, () => []).push(line);
+  }
+  const groups = new Map<string, Line[]>();
+  for (const [{ pattern }, members] of clusters) {
+    const isCut = members.some(({ prefix, sizeBytes }) => prefix.length < sizeBytes);
+    const key = isCut && !pattern.endsWith("<_>") ? `${pattern}<_>` : pattern;
+    groups.set(key, groups.get(key)?.concat(members) ?? members);
+  }
+  return groups;
+}

@@ -1,0 +1,38 @@
+/** What the analyses need from the query engine: exact counts and uniform samples of a query's lines. */
+import type { Labels } from "../../model/labels.ts";
+import type { FieldValue } from "../../ports/analysis.ts";
+import type { LinePrefix } from "../patterns/group-lines.ts";
+
+/** Covers `startMs <= time < endMs`. */
+export interface Interval {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** An interval, and the number of its lines that each sampled line stands for. */
+export interface Stratum extends Interval {
+  readonly stride: number;
+}
+
+export interface SampledLine extends LinePrefix {
+  readonly timeMs: number;
+  readonly stream: Labels;
+  /** Labels, structured metadata and parsed fields. */
+  readonly fields: Labels;
+}
+
+/** Intervals and strata are ascending, and do not overlap. */
+export interface LineSet {
+  countLines(intervals: readonly Interval[]): Promise<number[]>;
+  /** For each value, the number of lines that have it in each interval. */
+  countValues(values: readonly FieldValue[], intervals: readonly Interval[]): Promise<number[][]>;
+  sample(strata: readonly Stratum[]): Promise<SampledLine[]>;
+}
+
+export function lengthMs({ startMs, endMs }: Interval): number {
+  return endMs - startMs;
+}
+
+export function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}

@@ -1,0 +1,84 @@
+/** The routes that analyze all lines of a log query. They are lokits extensions. */
+import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { AnalysisKind, AnalyzedRange } from "../../ports/analysis.ts";
+import type { Form } from "../http/form.ts";
+import { parseBounds, parseTime, withParameterName } from "../http/params.ts";
+import type { QueryTracker } from "../http/query-tracker.ts";
+import { parseReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
+import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
+import { type Handler, type Route, route } from "../http/route.ts";
+import {
+  BOUNDS,
+  jsonResponseDoc,
+  parameter,
+  QUERY,
+  QUERY_ERROR_DOCS,
+  READ_GROUP,
+  STRICT,
+} from "../http/route-docs.ts";
+import { warningHeaders } from "../http/warnings.ts";
+import { RANGE_DEFAULTS } from "./count-routes.ts";
+
+export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, "run">): Route[] {
+  function createHandler(parseKind: (form: Form) => AnalysisKind): Handler {
+    return async (call) => {
+      const { form, now, tenants, service, executeWithWarnings } = await parseReadRequest(
+        deps,
+        call,
+      );
+      const lines = { query: form.get("query"), ...parseBounds(form, now) };
+      const request = { ...lines, ...parseKind(form) };
+      const info = { http: call.request, tenants, request: { ...RANGE_DEFAULTS, ...lines } };
+      const { result, warnings } = await tracker.run({ ...info, kind: "metric" }, (cancelled) =>
+        executeWithWarnings((warn, signal) =>
+          service.analyze(tenants, request, { warn, signal: deriveSignal(signal, cancelled) }),
+        ),
+      );
+      const body = { status: "success", data: result, ...(warnings.length > 0 && { warnings }) };
+      return jsonResponse(
+        `${JSON.stringify(body)}\n`,
+        JSON_TYPE.upperCaseCharset,
+        200,
+        warningHeaders(warnings),
+      );
+    };
+  }
+
+  const outliers = createHandler((form) => ({ kind: "outliers", baseline: parseBaseline(form) }));
+
+  const sharedDoc = { errorsEndWithNewline: false, ...READ_GROUP, isExtension: true } as const;
+  return [
+    route(["GET", "POST"], "/loki/api/v1/outliers", outliers, {
+      ...sharedDoc,
+      summary: "The field values and patterns that set a time range, or a filter's matches, apart.",
+      parameters: [
+        QUERY,
+        ...BOUNDS,
+        parameter(
+          "baseline_start",
+          "The start of the time to compare with, which may surround the range. Without it, the lines that pass the query's filters are compared with those that do not.",
+        ),
+        parameter("baseline_end", "The end of that time."),
+        STRICT,
+      ],
+      responses: {
+        200: jsonResponseDoc(
+          "`fields` have exact counts, and the first explains most. `correlated` values occur in nearly the same lines. The counts of `patterns` are those in the uniform `sample`.",
+          '{"status":"success","data":{"lines":90,"baselineLines":800,"fields":[{"name":"zone","value":"c","isStreamLabel":false,"lines":88,"baselineLines":3,"correlated":[]}],"sample":{"lines":90,"baselineLines":800},"patterns":[]}}',
+        ),
+        ...QUERY_ERROR_DOCS,
+      },
+    }),
+  ];
+}
+
+function parseBaseline(form: Form): AnalyzedRange | undefined {
+  const [start, end] = ["baseline_start", "baseline_end"].map((name) =>
+    withParameterName(name, () => parseTime(form.get(name))),
+  );
+  if (start === undefined && end === undefined) return undefined;
+  if (start === undefined || end === undefined || end <= start)
+    throw new BadRequest("a baseline needs baseline_start and a later baseline_end");
+  return { start, end };
+}

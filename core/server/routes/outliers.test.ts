@@ -1,0 +1,112 @@
+/** Tests the `outliers` route on generated incidents. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
+import {
+  type GeneratedLine,
+  generateIncident,
+  INCIDENTS,
+  type Incident,
+  toStreams,
+} from "../../../fixtures/incidents.ts";
+import { Random } from "../../lib/bytes/random.ts";
+import type { Outliers } from "../../ports/analysis.ts";
+import { sliceIfLarge } from "../../query/engine/analysis/sample-lines.ts";
+
+const ALL = '{app=~".+"}';
+const toTime = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
+
+async function setUp(seed: number, incident: Incident | undefined, isStored = false) {
+  const generated = generateIncident(seed, incident);
+  const server = await new InMemoryServer({ indexSegments: isStored }).start();
+  for (const { labels, lines } of toStreams(generated.lines)) await server.push(labels, lines);
+  if (isStored) await server.flush();
+  const { from, to } = generated.selection;
+  async function analyze(byFilter = incident === "slow", headers = {}): Promise<Outliers> {
+    const params = byFilter
+      ? {
+          query:
+            '{app=~"orders|web|search"} | json | logfmt | drop __error__, __error_details__ | took >= 500',
+        }
+      : {
+          query: ALL,
+          start: toTime(from),
+          end: toTime(to),
+          baseline_start: toTime(0),
+          baseline_end: toTime(3600),
+        };
+    const response = await server.get("outliers", params, headers);
+    const text = await response.text();
+    assert.equal(response.status, 200, text);
+    return JSON.parse(text).data;
+  }
+  return { ...generated, server, analyze };
+}
+
+function listFirstRow({ fields: [first] }: Outliers): string[] {
+  return first ? [first, ...first.correlated].map(({ name, value }) => `${name}=${value}`) : [];
+}
+
+test("the cause comes first with exact counts, in memory and in index segments", async () => {
+  for (const [seed, incident] of INCIDENTS.entries()) {
+    const { analyze, lines, selection, cause } = await setUp(seed, incident, seed % 2 === 0);
+    const all = lines.filter(({ fields }) => incident !== "slow" || "took" in fields);
+    const isSelected = ({ second, fields }: GeneratedLine) =>
+      incident === "slow"
+        ? Number(fields["took"]) >= 500
+        : second >= selection.from && second < selection.to;
+    const count = (counted: GeneratedLine[]) => [
+      counted.filter(isSelected).length,
+      counted.filter((line) => !isSelected(line)).length,
+    ];
+    const result = await analyze();
+    assert.deepEqual([result.lines, result.baselineLines], count(all));
+    assert.ok(listFirstRow(result).includes(cause!), incident);
+    for (const { name, value, ...row } of result.fields)
+      assert.deepEqual(
+        [row.lines, row.baselineLines],
+        count(all.filter(({ fields }) => fields[name] === value)),
+        name,
+      );
+  }
+});
+
+test("correlated values share a row, and a label policy hides their streams", async () => {
+  const { analyze } = await setUp(3, "outage");
+  assert.deepEqual(listFirstRow(await analyze()), ["app=search", "msg=search_event"]);
+  const restricted = await analyze(false, {
+    "X-Prom-Label-Policy": `fake:${encodeURIComponent('{app=~"web|orders"}')}`,
+  });
+  assert.ok(restricted.lines > 0);
+  assert.doesNotMatch(JSON.stringify(restricted), /search/);
+});
+
+test("a level label is compared with the other levels, and a query without filters is rejected", async () => {
+  const server = await new InMemoryServer().start();
+  for (const level of ["info", "error"])
+    await server.push(
+      { app: "a", level },
+      Array.from({ length: 100 }, (_, n) => [
+        n,
+        `level=${level} disk=${level === "error" ? 3 : n % 4}`,
+      ]),
+    );
+  const get = async (query: string) => await (await server.get("outliers", { query })).text();
+  assert.deepEqual(listFirstRow(JSON.parse(await get('{level="error"}')).data), ["disk=3"]);
+  assert.match(await get(ALL), /nothing to compare with/);
+});
+
+test("the time slices of a large range give every line the same chance", () => {
+  const random = new Random(1);
+  const stratum = { startMs: 0, endMs: 60_000, stride: 2500 };
+  const draws = Array.from({ length: 2000 }, () => sliceIfLarge(stratum, random)).flat();
+  for (const ms of [0, 599, 600, 31_234, 59_999]) {
+    const chance =
+      draws.reduce(
+        (sum, { startMs, endMs, stride }) => sum + Number(startMs <= ms && ms < endMs) / stride,
+        0,
+      ) / 2000;
+    assert.ok(Math.abs(chance * stratum.stride - 1) < 0.25, `${ms}`);
+  }
+});
