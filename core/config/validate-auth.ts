@@ -191,9 +191,18 @@ function permissionProblems(item: Item, path: string): string[] {
 }
 
 function selectorProblems(path: string, getList: (key: string) => readonly string[]): string[] {
+  const namespaces = getList("rule_namespaces");
+  // Such names need no escapes, so a gateway and the server behind it read the same one from a path.
+  const invalid = namespaces.find((name) => !/^\w[\w.-]*$/.test(name));
+  if (invalid !== undefined)
+    return [`${path}.rule_namespaces has ${quote(invalid)}, want letters, digits, _, . and -`];
+  if (namespaces.length > 0 && getList("read").length === 0 && path !== "jwt")
+    return [`${path}.rule_namespaces apply only to ${path}.read, which is empty`];
   if (getList("selectors").length === 0) return [];
   if (getList("admin").length > 0) {
-    return [`${path} has selectors and admin, but rules and deletes reach all streams: remove one`];
+    return [
+      `${path} has selectors and admin, but rules and deletes reach all streams: remove one, or replace admin with rule_namespaces`,
+    ];
   }
   // A JWT can get its tenants from a claim instead of `read`.
   if (getList("read").length === 0 && path !== "jwt") {

@@ -4,22 +4,22 @@
  * requests throw BadRequest with Loki's messages.
  */
 
-import type { LabelPolicy } from "../model/label-policy.ts";
+import type { LabelPolicy, Selector } from "../model/label-policy.ts";
 import type { Tenant } from "../model/tenant.ts";
 
 export interface RuleApi {
-  /** Lists a tenant's groups by namespace, optionally for one namespace only. */
-  list(tenant: Tenant, namespace?: string): Promise<string>;
+  /** Lists a tenant's groups by namespace, optionally for some namespaces only. */
+  list(tenant: Tenant, namespaces?: string | readonly string[]): Promise<string>;
   get(tenant: Tenant, namespace: string, group: string): Promise<string>;
   /**
    * Creates or replaces a group, and returns its name once it is stored. With `isStrict`, unknown fields
-   * are rejected and errors name their line.
+   * are rejected and errors name their line. With `permitted`, the rules are limited to those streams.
    */
   set(
     tenant: Tenant,
     namespace: string,
     body: Uint8Array,
-    options?: { isStrict: boolean },
+    options?: { isStrict: boolean; permitted?: readonly Selector[] | undefined },
   ): Promise<string>;
   /** Removes one group, or a whole namespace. */
   remove(tenant: Tenant, namespace: string, group?: string): Promise<void>;

@@ -10,9 +10,10 @@ import { textSize } from "./evaluation/text-budget.ts";
 import type { RuleGroup, StoredGroup } from "./rules/group.ts";
 import { readPostedGroup } from "./rules/parse.ts";
 import { printGroup, printGroupLists } from "./rules/print.ts";
+import { restrictGroup } from "./rules/restrict.ts";
 import type { TenantRulerSettings } from "./settings.ts";
 import { alertsJson, restrictStatus, rulesJson, type TenantStatus } from "./status.ts";
-import type { RuleStore } from "./store/store.ts";
+import { mergeRules, type RuleStore } from "./store/store.ts";
 
 export interface RuleApiDeps {
   readonly store: RuleStore;
@@ -42,7 +43,8 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
   const writeLock = new Semaphore(1);
   return {
     async list(tenant, namespaceFilter) {
-      const { groups, errors } = await store.read(tenant, namespaceFilter);
+      const reads = [namespaceFilter].flat().map((namespace) => store.read(tenant, namespace));
+      const { groups, errors } = mergeRules(await Promise.all(reads));
       if (errors[0] !== undefined) throw new BadRequest(errors[0].text);
       if (groups.length === 0) throw new BadRequest("no rule groups found", { status: 404 });
       const lists = new Map(groups.map(({ namespace }): [string, RuleGroup[]] => [namespace, []]));
@@ -55,7 +57,11 @@ export function createRuleApi(deps: RuleApiDeps): RuleApi {
       return printGroup(group);
     },
     async set(tenant, namespace, body, options) {
-      const group = { ...parsePostedGroup(body, options), tenant, namespace };
+      const group = {
+        ...restrictGroup(parsePostedGroup(body, options), options?.permitted),
+        tenant,
+        namespace,
+      };
       await writeLock.run(async () => {
         await checkLimits(group, deps);
         await store.set(group);

@@ -70,7 +70,7 @@ export function rulerSettings(config: Config): RulerSettings {
     externalLabels,
     externalUrl: String(config.value("ruler.external_url") ?? ""),
     datasourceUid: config.text("ruler.datasource_uid"),
-    pageUrl: config.text("ruler.page_url"),
+    pageUrl: config.text("ruler.page_url") || config.text("auth.oidc.ui_url"),
     maxCharsPerTenant: config.number("ruler.max_text_per_tenant"),
     maxTotalChars: config.number("ruler.max_text"),
     sampleLines: config.number("ruler.sample_lines"),

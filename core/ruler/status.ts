@@ -5,14 +5,13 @@
 import { compareText } from "../lib/bytes/text.ts";
 import { formatV } from "../lib/go/float.ts";
 import { escapeHtmlInJson } from "../lib/go/json-text.ts";
-import { isCoveredBy } from "../lib/labels/label-policy.ts";
 import type { Selector } from "../model/label-policy.ts";
 import { msToNs, printNanos } from "../model/time.ts";
 import type { RuleFilter } from "../ports/rules.ts";
 import { type Alert, getAlertState, isActive } from "./evaluation/alert-state.ts";
 import type { EvaluationTiming, GroupState } from "./evaluation/group-state.ts";
-import { tryParseExpression } from "./rules/expression.ts";
 import { getRuleName, type Rule, type StoredGroup } from "./rules/group.ts";
+import { readsOnlyPermittedStreams } from "./rules/restrict.ts";
 
 export interface GroupStatus
   extends EvaluationTiming,
@@ -86,19 +85,6 @@ export function restrictStatus(
     rules: group.rules.filter(({ rule }) => readsOnlyPermittedStreams(rule, permitted)),
   }));
   return { ...status, groups: groups.filter(({ rules }) => rules.length > 0) };
-}
-
-function readsOnlyPermittedStreams(rule: Rule, permitted: readonly Selector[]): boolean {
-  const templates = [...rule.labels, ...rule.annotations].map(([, text]) => text);
-  if (templates.some(mayRunQuery)) return false;
-  const selectors = tryParseExpression(rule.expr)?.selectors;
-  return selectors?.every((selector) => isCoveredBy(selector, permitted)) ?? false;
-}
-
-/** A template's `query` function can read any stream. */
-function mayRunQuery(template: string): boolean {
-  const firstAction = template.indexOf("{{");
-  return firstAction >= 0 && /\bquery\b/.test(template.slice(firstAction));
 }
 
 export function getRuleHealth({ error, evaluatedAtMs }: RuleStatus): string {

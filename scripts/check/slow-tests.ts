@@ -85,6 +85,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/e2e/oidc-browser.test.ts",
   "cmd/e2e/oidc-providers.test.ts",
   "cmd/e2e/oidc.test.ts",
+  "cmd/e2e/team-rules.test.ts",
   "cmd/e2e/late-lines.test.ts",
   "cmd/e2e/legacy-index.test.ts",
   "cmd/e2e/member-auth.test.ts",

@@ -2,9 +2,11 @@
  * `lokits rules check` reports errors that would make the ruler reject a rule file. `lokits rules
  * lint` also warns about rules that are valid but probably wrong.
  */
+
 import { type ArgsDef, type CommandDef, defineCommand } from "citty";
 import { pluralize } from "../../../core/lib/text/pluralize.ts";
-import { lintRules } from "../../../core/ruler/tools/lint.ts";
+import type { RuleProblem } from "../../../core/ruler/rules/group.ts";
+import { findLokiIncompatibilities, lintRules } from "../../../core/ruler/tools/lint.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import {
@@ -21,7 +23,14 @@ import {
 } from "./rule-files.ts";
 
 const checkArgs: ArgsDef = { files: FILES_ARG, output: REPORT_ARG };
-const lintArgs: ArgsDef = { ...checkArgs, interval: INTERVAL_ARG };
+const lintArgs: ArgsDef = {
+  ...checkArgs,
+  interval: INTERVAL_ARG,
+  loki: {
+    type: "boolean",
+    description: "Also fail on what Loki would reject, instead of noting it",
+  },
+};
 
 export const checkCommand: CommandDef = defineCommand({
   meta: {
@@ -49,15 +58,16 @@ Examples:
     const flags = parseSubcommandFlags(rawArgs, lintArgs);
     // `seen` is shared by all files, so that duplicate rules are found across them.
     const options = { intervalMs: parseIntervalMs(flags), seen: new Map<string, string>() };
-    return report(flags, (file) =>
-      file.problems.length > 0
-        ? listErrors(file)
-        : lintRules(file, { ...options, path: file.path }).map((warning) => ({
-            ...warning,
-            file: file.path,
-            level: "warn",
-          })),
-    );
+    const lokiLevel = flags.isEnabled("loki") ? "warn" : "note";
+    return report(flags, (file) => {
+      if (file.problems.length > 0) return listErrors(file);
+      const toFindings = (problems: readonly RuleProblem[], level: Finding["level"]) =>
+        problems.map((problem) => ({ ...problem, file: file.path, level }));
+      return [
+        ...toFindings(lintRules(file, { ...options, path: file.path }), "warn"),
+        ...toFindings(findLokiIncompatibilities(file), lokiLevel),
+      ];
+    });
   },
 });
 
@@ -69,9 +79,10 @@ async function report(
   const files = await readRuleFiles(flags.positionals);
   const findings = files.flatMap(findProblems);
   await print(findings.map((finding) => formatFinding(finding, flags.text("output"))));
+  const problems = findings.filter(({ level }) => level !== "note");
   const rules = files.flatMap(({ groups }) => groups.flatMap((group) => group.rules));
   console.error(
-    `${pluralize(rules.length, "rule")} in ${pluralize(files.length, "file")}, ${pluralize(findings.length, "problem")}`,
+    `${pluralize(rules.length, "rule")} in ${pluralize(files.length, "file")}, ${pluralize(problems.length, "problem")}`,
   );
-  return findings.length > 0 ? 1 : 0;
+  return problems.length > 0 ? 1 : 0;
 }

@@ -49,7 +49,7 @@ export interface RuleFileWithPath extends RuleFile {
 
 export interface Finding extends Omit<RuleProblem, "kind"> {
   readonly file: string;
-  readonly level: "error" | "warn";
+  readonly level: "error" | "warn" | "note";
 }
 
 /**
@@ -137,6 +137,8 @@ export function listErrors({
     .sort((a, b) => a.line - b.line);
 }
 
+const LEVEL_PREFIXES = { error: "", warn: "warning: ", note: "note: " };
+
 export function formatFinding(
   { file, line, column, level, group, rule, text, advice }: Finding,
   mode = "default",
@@ -155,7 +157,5 @@ export function formatFinding(
       line: message,
       number: line,
     });
-  return escapeForTerminal(
-    `${file}:${line}:${column}: ${level === "warn" ? "warning: " : ""}${message}`,
-  );
+  return escapeForTerminal(`${file}:${line}:${column}: ${LEVEL_PREFIXES[level]}${message}`);
 }

@@ -155,6 +155,7 @@ function readItemPermission(item: Item, path: string): Permission {
     write: list("write"),
     admin: list("admin"),
     selectors: list("selectors").map((text) => parsePolicySelector(text, `${path}.selectors`)),
+    ruleNamespaces: item["rule_namespaces"] as readonly string[],
     defaultTenant: String(item["default_tenant"]) || undefined,
   };
 }
@@ -166,6 +167,7 @@ export function readPermission(config: Config, path: string): Permission {
     write: config.list(`${path}.write`),
     admin: config.list(`${path}.admin`),
     selectors: config.list(`${path}.selectors`),
+    rule_namespaces: config.list(`${path}.rule_namespaces`),
     default_tenant: config.text(`${path}.default_tenant`),
   };
   return readItemPermission(item, path);

@@ -54,6 +54,9 @@ uiTest(
     const { groups, problems } = readRuleFile(await user.readClipboard());
     assert.deepEqual(problems, []);
     assert.match(groups[0]!.rules[0]!.expr, /^sum\(count_over_time\(\{app="payments"\}.* > 1000$/);
+    const { labels, annotations } = groups[0]!.rules[0]!;
+    const { app, lokits_search } = Object.fromEntries([...labels, ...annotations]);
+    assert.deepEqual([app, lokits_search], ["payments", "app=payments level=error"]);
   },
 );
 
@@ -117,6 +120,9 @@ async function editAndDeleteAlert({ page, user }: Fixture): Promise<void> {
   // This edit is valid, and the short interval makes the alert fire during the test.
   await saveWith("interval: 1m", "interval: 1s");
   await user.waitForText(/firing.*p95 of took_ms is \d{3}/, ".rule");
+  await user.waitForText(/search.* fires above \d+$/, ".rule summary");
+  await user.waitForText("version=2.4.0", ".rule .snippet");
+  await checkAccessibility(page, "firing-alert");
   for (const name of [/^Edit Slow/, "Delete", "Delete the group"]) await user.activate(name);
   await user.waitForText("no rules yet");
 }

@@ -15,6 +15,7 @@ import {
   findFiringPeriods,
   formatRuleFile,
   formatRuleGroup,
+  listFixedLabels,
   suggestThreshold,
 } from "../state/alert-rule.ts";
 import { copyToClipboard } from "../state/clipboard.ts";
@@ -25,8 +26,8 @@ import { formatNumericField, parseNumericField, splitValueRange } from "../state
 import { listGlobalStages } from "../state/query-edit.ts";
 import { isLogQuery } from "../state/query-syntax.ts";
 import { maskVariables } from "../state/query-variables.ts";
-import { createGroup, explainReadOnlyRules } from "../state/rules.ts";
-import { fetchSeries } from "../state/search.ts";
+import { chooseNamespace, createGroup, explainReadOnlyRules } from "../state/rules.ts";
+import { activeSearch, fetchSeries } from "../state/search.ts";
 import { joinInput } from "../state/search-terms.ts";
 import { buildSeriesTable, type SeriesTable } from "../state/series-table.ts";
 import { mayRunUnconfirmed, settingToEnable } from "../state/session.ts";
@@ -43,8 +44,8 @@ import { Dialog } from "./dialog.tsx";
 import { groupingFields, numericFields } from "./field-sidebar.tsx";
 import { TimeChart } from "./time-chart.tsx";
 
-/** The ruler's namespace for the alerts that are created here. */
-const NAMESPACE = "web-ui";
+/** Labels that name a service, in order of preference. */
+const SERVICE_LABELS = ["service_name", "app", "job"];
 const MINUTES = ["1", "2", "5", "10", "15", "30", "60"];
 const UNIT_NAMES = { number: "", duration: " (seconds)", bytes: " (bytes)" };
 const PREVIEW_PERIODS = {
@@ -106,11 +107,17 @@ function AlertForm() {
     direction,
     threshold: Number(threshold),
     pendingMinutes: Number(pendingMinutes.value),
+    search: isLogQuery(logql) ? searchText : "",
+    labels: translated.value ? listFixedLabels(translated.value) : {},
+    uiUrl: location.origin + location.pathname,
   };
   const isComplete = metricQuery !== "" && threshold !== "";
   const save = async () => {
     if (!isComplete) return;
-    const saving = createGroup({ namespace: NAMESPACE, name: rule.name }, formatRuleGroup(rule));
+    const saving = createGroup(
+      { namespace: chooseNamespace(), name: rule.name },
+      formatRuleGroup(rule),
+    );
     if (!(await reportOutcome(saving, "alert saved", errorText))) return;
     closeDialog();
     updateView({ screen: "alerts" });
@@ -173,9 +180,17 @@ function createInitialMetric(): AlertMetric {
     field,
     statistic: "p95",
     windowMinutes: 5,
-    by: field && toGrouping(chartBy),
+    by: toGrouping(field ? chartBy : chooseServiceLabel()),
     direction: "above",
   };
+}
+
+/** A search across services gets an alert for each, so that the notification can name it. */
+function chooseServiceLabel(): string {
+  const fixed = listFixedLabels(activeSearch.value?.query ?? "");
+  if (!isLogQuery(searchInput.value.logql) || SERVICE_LABELS.some((name) => name in fixed))
+    return "";
+  return SERVICE_LABELS.find((name) => groupingFields.value.includes(name)) ?? "";
 }
 
 function toGrouping(name: string): AlertMetric["by"] {

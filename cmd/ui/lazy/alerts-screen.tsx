@@ -5,6 +5,13 @@
 
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
+import { narrowSearch } from "../../../core/logql/search/narrow.ts";
+import {
+  fromLiteralTemplate,
+  LINES_ANNOTATION,
+  SEARCH_ANNOTATION,
+  WEB_UI_ANNOTATION,
+} from "../../../core/model/alert-annotations.ts";
 import type { LabelMap } from "../state/line.ts";
 import { formatSelector } from "../state/query-edit.ts";
 import {
@@ -18,6 +25,7 @@ import {
   updateGroup,
 } from "../state/rules.ts";
 import { buildLogQueryForPoint } from "../state/series-table.ts";
+import { session } from "../state/session.ts";
 import { secondsToNs, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -25,7 +33,7 @@ import { formatNumber, pluralize } from "../text/format-number.ts";
 import { displayTime } from "../text/time-zone.ts";
 import { Button, ErrorMessage } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
-import { AsyncContent, Card, Form, reportOutcome } from "./components.tsx";
+import { AsyncContent, Card, Form, reportOutcome, Snippet } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
 
 const BADGES: LabelMap = {
@@ -44,6 +52,7 @@ export function AlertsScreen() {
   const refreshCount = useSignal(0);
   const editedGroup = useSignal<GroupId | undefined>(undefined);
   const readOnlyReason = explainReadOnlyRules();
+  const selectors = session.value?.selectors;
   const result = useAsync(loadRules, [refreshCount.value]);
   const delayMs = useSignal(FIRST_REFRESH_MS);
   // After each load, schedule the next refresh. The delay doubles until it reaches REFRESH_MS.
@@ -65,11 +74,18 @@ export function AlertsScreen() {
         {({ rules, warnings }) => (
           <>
             <ErrorMessage text={warnings.join("\n")} />
+            {selectors && (
+              <p class="muted">
+                You see only the rules that select within{" "}
+                <code>{abbreviate(selectors.join(" or "))}</code>. Others may watch your services
+                too.
+              </p>
+            )}
             {rules.length === 0 && (
               <p class="muted">
-                There are no rules yet. Run a <a href={viewUrl({ screen: "search" })}>search</a> and
-                choose <i>Create alert</i>, or upload rule files with <code>lokits rules sync</code>
-                .
+                {selectors ? "You have" : "There are"} no rules yet. Run a{" "}
+                <a href={viewUrl({ screen: "search" })}>search</a> and choose <i>Create alert</i>,
+                or upload rule files with <code>lokits rules sync</code>.
               </p>
             )}
             {rules.map((rule, index) => (
@@ -81,7 +97,7 @@ export function AlertsScreen() {
                   <div class="row end">
                     <a href={searchUrl(rule.query)}>Chart</a>
                     {!rule.alerts?.length && <LinesLink rule={rule} labels={{}} />}
-                    {!readOnlyReason && (
+                    {!explainReadOnlyRules(rule.group.namespace) && (
                       <Button
                         name={`Edit ${rule.name}`}
                         onClick={() => (editedGroup.value = rule.group)}
@@ -91,7 +107,7 @@ export function AlertsScreen() {
                     )}
                   </div>
                 </div>
-                <code class="muted">{abbreviate(rule.query, 2000)}</code>
+                <RuleQuery rule={rule} />
                 <ErrorMessage text={rule.lastError} />
                 {rule.alerts?.slice(0, ALERTS_SHOWN).map((alert, alertIndex) => (
                   <AlertRow key={alertIndex} rule={rule} alert={alert} />
@@ -108,6 +124,32 @@ export function AlertsScreen() {
       {editedGroup.value && <GroupEditor group={editedGroup.value} close={closeEditor} />}
     </Card>
   );
+}
+
+/** Shows the search that the rule was made from, if there is one, and its LogQL on request. */
+function RuleQuery({ rule }: { rule: Rule }) {
+  const search = getSearch(rule);
+  const logql = <code class="muted">{abbreviate(rule.query, 2000)}</code>;
+  if (search === "") return logql;
+  const [, operator, threshold] = /([<>]) (-?[\d.e+-]+)\)?$/.exec(rule.query) ?? [];
+  return (
+    <details>
+      <summary>
+        <code>{abbreviate(search, 400)}</code>
+        {operator && (
+          <small>
+            {" "}
+            fires {operator === ">" ? "above" : "below"} {threshold}
+          </small>
+        )}
+      </summary>
+      {logql}
+    </details>
+  );
+}
+
+function getSearch({ annotations }: Rule): string {
+  return fromLiteralTemplate(annotations?.[SEARCH_ANNOTATION] ?? "");
 }
 
 function GroupEditor({ group, close }: { group: GroupId; close: () => void }) {
@@ -165,6 +207,12 @@ function GroupEditor({ group, close }: { group: GroupId; close: () => void }) {
 
 function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
   const { alertname: _, ...labels } = alert.labels;
+  const {
+    [LINES_ANNOTATION]: lines,
+    [SEARCH_ANNOTATION]: _search,
+    [WEB_UI_ANNOTATION]: _url,
+    ...annotations
+  } = alert.annotations;
   return (
     <div class="messages">
       <div class="row">
@@ -177,11 +225,12 @@ function AlertRow({ rule, alert }: { rule: Rule; alert: Alert }) {
           <LinesLink rule={rule} labels={labels} />
         </span>
       </div>
-      {Object.entries(alert.annotations).map(([name, text]) => (
+      {Object.entries(annotations).map(([name, text]) => (
         <p key={name}>
           <span class="muted">{abbreviate(name)}:</span> {abbreviate(text, 1000)}
         </p>
       ))}
+      {lines && <Snippet name="sample lines" text={lines} />}
     </div>
   );
 }
@@ -199,5 +248,8 @@ function LinesLink({ rule, labels }: { rule: Rule; labels: LabelMap }) {
     // A rule that has never been evaluated has no usable time, so the current time is used.
     (evaluatedMs > 0 ? evaluatedMs : Date.now()) / 1000,
   );
-  return source ? <a href={searchUrl(source.query, toTimeRange(source))}>Show logs</a> : null;
+  const search = getSearch(rule) && narrowSearch(getSearch(rule), seriesLabels);
+  return source ? (
+    <a href={searchUrl(search || source.query, toTimeRange(source))}>Show logs</a>
+  ) : null;
 }

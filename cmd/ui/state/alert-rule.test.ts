@@ -48,6 +48,9 @@ test("the YAML of any search and metric is a valid rule with the same name and e
           direction: "above",
           threshold: 0.5,
           pendingMinutes: 2,
+          search: query,
+          labels: { app: "{{a" },
+          uiUrl: "http://localhost/",
         }),
       );
       assert.deepEqual(problems, []);

@@ -3,6 +3,13 @@
  * A rule compares a *metric*, such as the number of lines in five minutes, with a threshold.
  */
 
+import {
+  LINES_ANNOTATION,
+  SEARCH_ANNOTATION,
+  toLiteralTemplate,
+  WEB_UI_ANNOTATION,
+} from "../../../core/model/alert-annotations.ts";
+import type { LabelMap } from "./line.ts";
 import type { Field } from "./line-fields.ts";
 import {
   buildStatisticQuery,
@@ -10,13 +17,15 @@ import {
   roundUp,
   type Statistic,
 } from "./numeric-field.ts";
-import { buildCountQuery, extractLogQuery, withoutErrors } from "./query-edit.ts";
+import { buildCountQuery, extractLogQuery, extractSelector, withoutErrors } from "./query-edit.ts";
 import { isLogQuery } from "./query-syntax.ts";
 import { expandVariables } from "./query-variables.ts";
 import type { SeriesTable } from "./series-table.ts";
 
 /** The interval of the rule's group, which is also the step of the preview. */
 export const EVALUATION_SECONDS = 60;
+
+const SAMPLE_LINES = 3;
 
 export interface AlertMetric {
   /** The field whose statistic is the metric. Without one, the metric is the number of lines. */
@@ -41,6 +50,11 @@ export interface AlertRule extends AlertCondition {
   readonly metricQuery: string;
   /** Names the metric in the notification, such as `p95 of took_ms`. */
   readonly metricName: string;
+  /** The text of the search box, or "" for a metric query. */
+  readonly search: string;
+  /** The labels that all selected streams have. They name the service in the notification. */
+  readonly labels: LabelMap;
+  readonly uiUrl: string;
 }
 
 /** Times are Unix seconds. */
@@ -121,16 +135,38 @@ export function formatRuleGroup(rule: AlertRule): string {
   const { name, metricQuery, metricName, direction, threshold, pendingMinutes, severity } = rule;
   const expression = `${metricQuery} ${direction === "above" ? ">" : "<"} ${threshold}`;
   const summary = `${metricName} is {{ $value | printf "%.6g" }}`;
+  const formatPairs = (pairs: LabelMap) =>
+    Object.entries(pairs)
+      .map(([key, text]) => `\n      ${key}: ${quoteYaml(toLiteralTemplate(text))}`)
+      .join("");
+  const annotations = {
+    [SEARCH_ANNOTATION]: rule.search,
+    [LINES_ANNOTATION]: `${SAMPLE_LINES}`,
+    [WEB_UI_ANNOTATION]: rule.uiUrl,
+  };
   return `name: ${quoteYaml(name)}
 interval: ${EVALUATION_SECONDS}s
 rules:
   - alert: ${quoteYaml(name)}
     expr: ${quoteYaml(expression)}
     for: ${pendingMinutes}m
-    labels:
-      severity: ${severity}
+    labels:${formatPairs({ ...rule.labels, severity })}
     annotations:
-      summary: ${quoteYaml(summary)}`;
+      summary: ${quoteYaml(summary)}${formatPairs(annotations)}`;
+}
+
+/** Returns the labels that a log query's selector fixes to one plain value. */
+export function listFixedLabels(query: string): LabelMap {
+  const selector = (isLogQuery(query) && extractSelector(query)) || "";
+  const matchers = [...selector.matchAll(/(\w+)\s*(=~?|![=~])\s*("(?:[^"\\]|\\.)*"|`[^`]*`)/g)];
+  return Object.fromEntries(
+    matchers
+      .filter(
+        ([, name, op, literal]) =>
+          op === "=" && !name!.startsWith("__") && /^.[^\\]+.$/.test(literal!),
+      )
+      .map(([, name, , literal]) => [name!, literal!.slice(1, -1)]),
+  );
 }
 
 export function formatRuleFile(rule: AlertRule): string {

@@ -1,7 +1,7 @@
 /** The client of the ruler's API: the state of all rules, and rule groups as YAML. */
 import { ApiError, apiFetch, getJson } from "./api.ts";
 import type { LabelMap } from "./line.ts";
-import { hasAccess, hasMultipleTenants, settingToEnable } from "./session.ts";
+import { hasAccess, hasMultipleTenants, session, settingToEnable } from "./session.ts";
 
 export interface GroupId {
   readonly namespace: string;
@@ -20,6 +20,7 @@ export interface Rule {
   readonly name: string;
   readonly query: string;
   readonly labels: LabelMap;
+  readonly annotations?: LabelMap;
   /** Absent from recording rules. */
   readonly state?: string;
   readonly alerts?: readonly Alert[];
@@ -57,14 +58,19 @@ function describeState({ state, health, lastError }: Rule): string {
   return state ?? "recording";
 }
 
+/** Returns the namespace for the alerts that the user creates. */
+export function chooseNamespace(): string {
+  return (!hasAccess("admin") && session.value?.rule_namespaces?.[0]) || "web-ui";
+}
+
 /** Returns why the user cannot change rules, or undefined if they can. */
-export function explainReadOnlyRules(): string | undefined {
+export function explainReadOnlyRules(namespace = chooseNamespace()): string | undefined {
   const setting = settingToEnable("rule_editing");
   if (setting) return `This server does not accept changes to rules: see the setting ${setting}.`;
   if (hasMultipleTenants()) return "Select a single tenant to change its rules.";
-  return hasAccess("admin")
+  return hasAccess("admin") || session.value?.rule_namespaces?.includes(namespace)
     ? undefined
-    : "To change rules you need the permission admin for this tenant.";
+    : "To change rules you need the permission admin for this tenant, or rule_namespaces.";
 }
 
 export async function fetchGroup({ namespace, name }: GroupId): Promise<string> {

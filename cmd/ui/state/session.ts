@@ -15,6 +15,8 @@ export interface Session {
   readonly kind?: string;
   /** If present, the user can read only the streams that match one of these. */
   readonly selectors?: readonly string[];
+  /** The namespaces whose rules the user may change without `admin`. */
+  readonly rule_namespaces?: readonly string[];
   /**
    * The tenants for each permission. `wanted` means that requests must name a tenant, and `several`
    * that multi-tenant queries are allowed.

@@ -29,6 +29,12 @@ const GRANTS: readonly KeyDefinition[] = [
       'Limits reads to the streams that match any of these selectors, such as `{namespace="shop"}`',
     lokitsOnly: true,
   }),
+  setting("rule_namespaces", "strings", {
+    default: [],
+    description:
+      "Namespaces whose rules may be changed in the tenants of `read`; `selectors` limit those rules",
+    lokitsOnly: true,
+  }),
   setting("default_tenant", "string", {
     default: "",
     description: "Tenant of requests without `X-Scope-OrgID`; by default the only tenant listed",

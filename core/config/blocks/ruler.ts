@@ -324,7 +324,8 @@ export const RULER: readonly KeyDefinition[] = [
   setting("page_url", "url", {
     default: "",
     flag: "ruler.page-url",
-    description: "Public URL of the web UI, for links from alerts to their lines",
+    description:
+      "Public URL of the web UI, for links from alerts to their lines; by default `auth.oidc.ui_url`",
     lokitsOnly: true,
   }),
   setting("allowed_targets", "strings", {

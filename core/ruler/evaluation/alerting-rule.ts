@@ -5,8 +5,15 @@
  * notifications that are due.
  */
 
-import { byName, createLabels, labelsKey } from "../../lib/labels/labels.ts";
+import { byName, createLabels, labelsKey, labelValue } from "../../lib/labels/labels.ts";
+import { narrowSearch } from "../../logql/search/narrow.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
+import {
+  fromLiteralTemplate,
+  LINES_ANNOTATION,
+  SEARCH_ANNOTATION,
+  WEB_UI_ANNOTATION,
+} from "../../model/alert-annotations.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { msToNs } from "../../model/time.ts";
@@ -30,10 +37,8 @@ import {
   addMissingLabels,
   fetchSampleLines,
   getSampleLineOptions,
-  LINES_ANNOTATION,
   type LineQuery,
   lineQueries,
-  WEB_UI_ANNOTATION,
 } from "./sample-lines.ts";
 import { alertSize, type TextAccount, textSize } from "./text-budget.ts";
 
@@ -221,11 +226,8 @@ export class AlertEvaluator {
 
   async #buildAnnotations({ lines = "" }: Alert, sample: Sample, link: string): Promise<Labels> {
     const { rule } = this.#alertingRule;
-    const { settings, group, timeMs } = this.#context;
-    const lastHour = { query: rule.expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
-    const webUiUrl =
-      settings.pageUrl &&
-      webUiLink(group.tenant, this.#lineQueries(sample)[0] ?? lastHour, settings);
+    const { settings } = this.#context;
+    const webUiUrl = this.#buildWebUiLink(sample);
     const annotations = new Map(
       await this.#expander.expand(rule.annotations, sample, {
         Lines: lines,
@@ -240,6 +242,27 @@ export class AlertEvaluator {
       else annotations.set(LINES_ANNOTATION, lines);
     }
     return [...annotations].sort(byName);
+  }
+
+  /** Returns "" if the address of the web UI is unknown. */
+  #buildWebUiLink(sample: Sample): string {
+    const { expr, annotations } = this.#alertingRule.rule;
+    const { settings, group, timeMs } = this.#context;
+    const search = annotations.find(([name]) => name === SEARCH_ANNOTATION)?.[1];
+    // A rule from the web UI has the address at which its author opened it.
+    const pageUrl =
+      settings.pageUrl || (search === undefined ? "" : labelValue(annotations, WEB_UI_ANNOTATION));
+    if (pageUrl === "") return "";
+    const lastHour = { query: expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
+    const lines = this.#lineQueries(sample)[0] ?? lastHour;
+    const narrowed =
+      search &&
+      narrowSearch(fromLiteralTemplate(search), addMissingLabels(this.#parsedExpr!, sample.labels));
+    return webUiLink(
+      group.tenant,
+      { ...lines, query: narrowed || lines.query },
+      { ...settings, pageUrl },
+    );
   }
 
   #buildNotification(alert: Alert, link: string): AlertNotification {

@@ -6,15 +6,13 @@
 import type { LogRange, MetricExpr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../logql/syntax/ast-stages.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
+import { LINES_ANNOTATION, WEB_UI_ANNOTATION } from "../../model/alert-annotations.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
 import type { Rule } from "../rules/group.ts";
 import type { Alert } from "./alert-state.ts";
-
-export const LINES_ANNOTATION = "lokits_sample_lines";
-export const WEB_UI_ANNOTATION = "lokits_url";
 
 const DEFAULT_LINE_COUNT = 5;
 const MAX_LINE_COUNT = 50;

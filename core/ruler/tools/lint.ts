@@ -1,5 +1,7 @@
 /** Finds rules that are valid but probably do not do what was intended. */
+
 import { printPromDuration } from "../../lib/go/duration.ts";
+import { findAdditions } from "../../logql/syntax/additions.ts";
 import type { MetricExpr } from "../../logql/syntax/ast.ts";
 import { longestRange } from "../../logql/syntax/visit.ts";
 import { msToNs } from "../../model/time.ts";
@@ -46,6 +48,41 @@ export function lintRules(
     });
   }
   return warnings;
+}
+
+/** Lists what would fail in Loki's ruler, which matters for a rollback. */
+export function findLokiIncompatibilities({ groups, positions }: RuleFile): RuleProblem[] {
+  return groups.flatMap((group) => {
+    const fields = [
+      ...(group.labels.length > 0 ? ["labels"] : []),
+      ...(group.queryOffsetMs > 0 ? ["query_offset"] : []),
+    ];
+    const found = [
+      ...fields.map((field) => ({
+        ...positions.get(group)!,
+        text: `Loki 2.9 rejects a group's ${field}`,
+      })),
+      ...group.rules.flatMap((rule) =>
+        listAdditions(rule).map((name) => ({
+          ...positions.get(rule)!,
+          rule: getRuleName(rule),
+          text: `Loki lacks ${name}`,
+        })),
+      ),
+    ];
+    return found.map((problem): RuleProblem => ({ ...problem, kind: "rule", group: group.name }));
+  });
+}
+
+function listAdditions({ expr, labels, annotations }: Rule): string[] {
+  const templates = [...labels, ...annotations].flatMap(([, text]) =>
+    text.includes("{{") ? text : [],
+  );
+  const fields = new Set(templates.join(" ").match(/(?<!\w)\.(?:Lines|PageURL|GrafanaURL)\b/g));
+  return [
+    ...findAdditions(parseRuleQuery(expr), expr),
+    ...[...fields].map((field) => `the template field ${field}`),
+  ];
 }
 
 function* lintRule(rule: Rule, intervalMs: number): Generator<string> {

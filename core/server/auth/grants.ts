@@ -22,6 +22,8 @@ export interface Grants extends Readonly<Record<Access, readonly string[]>> {
 export interface Permission extends Readonly<Record<Access, readonly string[]>> {
   /** If not empty, `read` covers only the streams that match one of these selectors. */
   readonly selectors?: readonly Selector[];
+  /** The rules of these namespaces may be changed in the tenants of `read`, without `admin`. */
+  readonly ruleNamespaces?: readonly string[];
   readonly defaultTenant?: string | undefined;
 }
 
@@ -51,6 +53,13 @@ export function grantedSelectors(grants: Grants, tenant: string): readonly Selec
   );
   if (applicable.length === 0 || !applicable.every(hasSelectors)) return undefined;
   return applicable.flatMap(({ selectors = [] }) => selectors);
+}
+
+export function grantedRuleNamespaces(grants: Grants, tenants: readonly string[]): string[] {
+  const applicable = grants.permissions.filter((permission) =>
+    permits(permission, { access: "read", tenants }),
+  );
+  return [...new Set(applicable.flatMap(({ ruleNamespaces = [] }) => ruleNamespaces))];
 }
 
 function hasSelectors({ selectors = [] }: Permission): boolean {

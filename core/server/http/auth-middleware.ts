@@ -24,6 +24,7 @@ import type { Sessions } from "../auth/sessions.ts";
 import { textResponse } from "./errors.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import type { RouteAccess } from "./route.ts";
+import { ownsRules, type RuleTarget } from "./rule-ownership.ts";
 import { resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
 
 /**
@@ -31,7 +32,12 @@ import { resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts"
  */
 export type AuthMiddleware = (
   request: Request,
-  route: { readonly path: string; readonly access: RouteAccess; readonly env: unknown },
+  route: {
+    readonly path: string;
+    readonly access: RouteAccess;
+    readonly env: unknown;
+    readonly ruleTarget?: RuleTarget | undefined;
+  },
 ) => Promise<Response | undefined>;
 
 export interface AuthMiddlewareOptions {
@@ -84,7 +90,7 @@ const SINGLE_TENANT_HINT =
 export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddleware {
   const { authenticator, openPaths, adminRoutes, trustedProxies, getPeer } = options;
 
-  return async (request, { path, access, env }) => {
+  return async (request, { path, access, env, ruleTarget }) => {
     // Most requests never need the address, and looking it up is a system call.
     const findPeer = () => getPeer(request, env) ?? "";
     if (access === "operate" && adminRoutes === "loopback" && !isLocal(request, findPeer())) {
@@ -103,7 +109,7 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
     if (access === "page") return undefined;
     if (access === "operate")
       return administersAll(grants) ? undefined : forbiddenResponse("operate this server");
-    return authorizeTenants(request, access, grants);
+    return authorizeTenants(request, access, grants, ruleTarget);
   };
 
   /** Returns the caller's credential, or a rejection. A header takes precedence over a session. */
@@ -147,6 +153,7 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
     request: Request,
     access: Access,
     grants: Grants,
+    ruleTarget: RuleTarget | undefined,
   ): Response | undefined {
     const { headers } = request;
     const tenantHeader = headers.get(TENANT_HEADER);
@@ -156,6 +163,7 @@ export function createAuthMiddleware(options: AuthMiddlewareOptions): AuthMiddle
     }
     const tenants = resolveTenants(headers.get(TENANT_HEADER), options.tenants);
     if (permits(grants, { access, tenants })) return undefined;
+    if (ownsRules(request, grants, ruleTarget, options.tenants)) return undefined;
     // A single-tenant server ignores the header, so grants for other tenants have no effect. The
     // hint explains this.
     const listsUnusedTenants = !options.tenants.authEnabled && grants[access].length > 0;

@@ -11,6 +11,7 @@ import { textResponse, toHttpError } from "./errors.ts";
 import { resolveLabelPolicy } from "./label-policy.ts";
 import type { RouteAccess } from "./route.ts";
 import { normalizeRequestPath } from "./router.ts";
+import { parseRuleTarget } from "./rule-ownership.ts";
 import { resolveTenant, resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
 import { applySubprotocolHeaders } from "./websocket-headers.ts";
 
@@ -37,9 +38,10 @@ export function createGatewayAuth(authMiddleware: AuthMiddleware, settings: Tena
   return async (request: Request, env: unknown): Promise<Response | undefined> => {
     const path = normalizeRequestPath(request);
     const access = gatewayAccess(request.method, path);
+    const ruleTarget = parseRuleTarget(request.method, path);
     try {
       if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
-      const rejection = await authMiddleware(request, { path, access, env });
+      const rejection = await authMiddleware(request, { path, access, env, ruleTarget });
       if (rejection !== undefined) return rejection;
       const grants = getCredential(request)?.grants;
       if (grants !== undefined && !settings.authEnabled && isTenantAccess(access)) {
@@ -47,7 +49,7 @@ export function createGatewayAuth(authMiddleware: AuthMiddleware, settings: Tena
       }
       // The upstream server knows which routes can be limited to certain streams (a label
       // policy), and rejects a limited caller on the others.
-      resolveLabelPolicy(request, { access, supportsLabelPolicy: true }, settings);
+      resolveLabelPolicy(request, { access, supportsLabelPolicy: true, ruleTarget }, settings);
       if (!settings.authEnabled && request.headers.has(POLICY_HEADER)) {
         // The policy covers only this tenant, so the upstream server must not read another.
         request.headers.set(TENANT_HEADER, resolveTenant(null, settings));

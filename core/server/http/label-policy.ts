@@ -6,6 +6,7 @@
  * client that sends the header can only narrow its own view. The result is written back to the
  * header, where routes read it and from where the gateway forwards it.
  */
+
 import { quote } from "../../lib/go/quote.ts";
 import { isCoveredBy, printLabelPolicy } from "../../lib/labels/label-policy.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
@@ -17,6 +18,7 @@ import { literalTenant, type Tenant } from "../../model/tenant.ts";
 import { EVERY_TENANT, grantedSelectors } from "../auth/grants.ts";
 import { getCredential } from "./auth-middleware.ts";
 import type { RouteAccess } from "./route.ts";
+import { ownsRules, type RuleTarget } from "./rule-ownership.ts";
 import { resolveTenants, TENANT_HEADER, type TenantSettings } from "./tenant.ts";
 
 /** Bounds the combinations of a credential's and a header's selectors for one tenant. */
@@ -31,7 +33,11 @@ const UNSUPPORTED_ROUTE_MESSAGE =
  */
 export function resolveLabelPolicy(
   request: Request,
-  route: { readonly access: RouteAccess; readonly supportsLabelPolicy: boolean },
+  route: {
+    readonly access: RouteAccess;
+    readonly supportsLabelPolicy: boolean;
+    readonly ruleTarget?: RuleTarget | undefined;
+  },
   settings: TenantSettings,
 ): boolean {
   const { headers } = request;
@@ -42,7 +48,11 @@ export function resolveLabelPolicy(
     if (headers.has(POLICY_HEADER)) headers.delete(POLICY_HEADER);
     return false;
   }
-  if (route.access === "admin" || !route.supportsLabelPolicy) {
+  const isSupported = route.access === "read" && route.supportsLabelPolicy;
+  if (
+    !isSupported &&
+    !ownsRules(request, getCredential(request)?.grants, route.ruleTarget, settings)
+  ) {
     throw new BadRequest(UNSUPPORTED_ROUTE_MESSAGE, { status: 403 });
   }
   headers.set(POLICY_HEADER, printLabelPolicy(policy));

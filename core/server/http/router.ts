@@ -15,6 +15,7 @@ import { leavesBodyUnread } from "./form.ts";
 import { resolveLabelPolicy } from "./label-policy.ts";
 import { parseRequestUrl } from "./request-url.ts";
 import { type Handler, type Method, type Route, requiredAccess } from "./route.ts";
+import { parseRuleTarget } from "./rule-ownership.ts";
 import { expandAllTenants, type ListTenants, type TenantSettings } from "./tenant.ts";
 import { applySubprotocolHeaders } from "./websocket-headers.ts";
 
@@ -64,7 +65,7 @@ async function handleRequest(
   route: Route,
   metricLabel: string,
   context: Context,
-  { observer, authMiddleware, tenantSettings, listTenants }: MountOptions,
+  { prefix, observer, authMiddleware, tenantSettings, listTenants }: MountOptions,
 ): Promise<Response> {
   const request = context.req.raw;
   const recordOutcome = observer.begin(request, metricLabel);
@@ -87,10 +88,11 @@ async function handleRequest(
   try {
     const { path, supportsLabelPolicy = false } = route;
     const access = requiredAccess(route, request.method);
+    const ruleTarget = parseRuleTarget(request.method, context.req.path.slice(prefix.length));
     if (request.headers.has("upgrade")) applySubprotocolHeaders(request);
     const rejection =
       rejectCrossSite(request, access) ??
-      (await authMiddleware?.(request, { path, access, env: context.env }));
+      (await authMiddleware?.(request, { path, access, ruleTarget, env: context.env }));
     if (rejection !== undefined) {
       recordOutcome(rejection.status);
       return rejection;
@@ -100,7 +102,11 @@ async function handleRequest(
     if (route.tenants === "many" && listTenants && getCredential(request)) {
       await expandAllTenants(request, listTenants, tenantSettings);
     }
-    isRestricted = resolveLabelPolicy(request, { access, supportsLabelPolicy }, tenantSettings);
+    isRestricted = resolveLabelPolicy(
+      request,
+      { access, supportsLabelPolicy, ruleTarget },
+      tenantSettings,
+    );
     const call = { request, params, signal: request.signal, env: context.env };
     const response = await handler(call);
     recordOutcome(response.status);

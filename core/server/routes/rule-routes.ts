@@ -8,7 +8,9 @@ import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RuleApi, RuleFilter } from "../../ports/rules.ts";
+import { grantedRuleNamespaces } from "../auth/grants.ts";
 import { setAuditDetails } from "../http/audit-log.ts";
+import { getCredential } from "../http/auth-middleware.ts";
 import { textResponse } from "../http/errors.ts";
 import { readBodyWithTimeout } from "../http/form.ts";
 import { getLabelPolicy } from "../http/label-policy.ts";
@@ -56,7 +58,12 @@ export function ruleRoutes(
   const listAlerts = jsonHandler((api, { tenant, request, signal }) =>
     api.alerts(tenant, { policy: getLabelPolicy(request) }, signal),
   );
-  const listGroups = yamlHandler((api, { tenant, namespace }) => api.list(tenant, namespace));
+  const listGroups = yamlHandler((api, { tenant, namespace, request }) => {
+    // A restricted request gets here only if its credential owns namespaces.
+    const owned =
+      getLabelPolicy(request) && grantedRuleNamespaces(getCredential(request)!.grants, [tenant]);
+    return api.list(tenant, namespace ?? owned);
+  });
   const getGroup = yamlHandler((api, { tenant, namespace, group }) =>
     api.get(tenant, namespace!, group!),
   );
@@ -70,7 +77,8 @@ export function ruleRoutes(
       tooLargeError: tooLarge,
     });
     const isStrict = parseRequestUrl(request).searchParams.get("strict") === "true";
-    const group = await api.set(tenant, namespace!, body, { isStrict });
+    const permitted = getLabelPolicy(request)?.get(tenant);
+    const group = await api.set(tenant, namespace!, body, { isStrict, permitted });
     setAuditDetails(request, { fields: { group } });
   });
   return [

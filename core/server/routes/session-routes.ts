@@ -5,7 +5,12 @@
 
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { createGrants, EVERY_TENANT, grantedSelectors } from "../auth/grants.ts";
+import {
+  createGrants,
+  EVERY_TENANT,
+  grantedRuleNamespaces,
+  grantedSelectors,
+} from "../auth/grants.ts";
 import { getCredential } from "../http/auth-middleware.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
@@ -60,6 +65,7 @@ export function sessionRoutes(
     const { defaultTenant, read, write, admin: administered } = grants;
     const tenants = tryParseTenants(request.headers.get(TENANT_HEADER) || defaultTenant || null);
     const selectors = tenants.flatMap((tenant) => grantedSelectors(grants, tenant) ?? []);
+    const ruleNamespaces = grantedRuleNamespaces(grants, tenants);
     const body = {
       ...(credential && { name: credential.name, kind: credential.kind }),
       tenants: {
@@ -71,6 +77,7 @@ export function sessionRoutes(
         admin: administered,
       },
       ...(selectors.length > 0 && { selectors: [...new Set(selectors.map(printMatchers))] }),
+      ...(ruleNamespaces.length > 0 && { rule_namespaces: ruleNamespaces }),
       parts: listFeatures(tenants),
       queries: ui?.queries ?? [],
       links: ui?.links ?? [],
