@@ -16,6 +16,7 @@ export const COMMANDS: Record<string, (args?: readonly string[]) => Promise<Comm
   compact: async (args = []) => (await import("./compact/compact.ts")).resolveCompactCommand(args),
   rules: async (args = []) => (await import("./rules/rules.ts")).resolveRulesCommand(args),
   compare: async () => (await import("./compare/compare.ts")).command,
+  cost: async () => (await import("./cost/cost.ts")).command,
   ring: async () => (await import("./ring/ring.ts")).command,
   doctor: async () => (await import("./doctor/doctor.ts")).command,
   "wal-replay": async () => (await import("./wal-replay.ts")).command,

@@ -1,5 +1,8 @@
 /** Tests the commands that analyze logs, on a querier whose lines are in another member. */
+
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
 import { inProcessCluster } from "../testing/in-process-cluster.ts";
 import { lokits, pushLines } from "../testing/process.ts";
@@ -39,5 +42,70 @@ test("summary names the value that sets a range, or a filter's matches, apart", 
   assert.match(
     await summarize('{app="shop"} | logfmt | took > 500', "--since=2h", "-o", "jsonl"),
     /"type":"outlier","name":"zone","value":"7",.*"lines":360,"baselineLines":0/,
+  );
+});
+
+test("the cost report accounts for all bytes, and the agent saves what its stages promise", async () => {
+  await using cluster = await startCluster();
+  const lines = Array.from({ length: 3000 }, (_, n) => {
+    if (n % 100 === 0)
+      return `level=debug msg="it's a (payload) dump" body=${`${n}é`.repeat(1000)}`;
+    return n % 3 === 0
+      ? `level=error msg="payment failed" path=C:\\a order=${n}`
+      : `10.0.0.${n % 200} - [${n}] "GET /healthz" 200`;
+  });
+  const sizeOf = (texts: readonly string[]) => Buffer.byteLength(texts.join(""));
+  for (const pod of [0, 1]) {
+    const labels = { app: "shop", service_name: "shop", pod: `p${pod}`, uid: `u${pod}` };
+    await pushLines(
+      cluster.writer,
+      labels,
+      withTimes(lines).filter((_, n) => n % 2 === pod),
+    );
+  }
+  const run = async (...args: string[]) =>
+    (await lokits(["cost", "--addr", cluster.reader, "--since=24h", ...args])).stdout;
+  const rows = (await run("-o", "jsonl"))
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line));
+  const list = (type: string) => rows.filter((row) => row.type === type);
+  const assertNear = (actual: number, expected: number) =>
+    assert.ok(Math.abs(actual / expected - 1) < 0.05, `${actual}, want ${expected}`);
+  assert.equal(rows[0].bytes, sizeOf(lines));
+  assertNear(rows[0].bytesPerDay, 24 * sizeOf(lines));
+  assert.equal(list("stream")[0].bytes + list("stream")[1].bytes, sizeOf(lines));
+  assert.deepEqual(list("label"), [
+    { type: "label", names: ["pod", "uid"], values: 2, streamsWithout: 1 },
+  ]);
+  const patterns = list("pattern");
+  for (const [index, word] of ["dump", "healthz", "failed"].entries()) {
+    const expected = sizeOf(lines.filter((line) => line.includes(word)));
+    assertNear(patterns[index].bytes, expected);
+    assert.equal(patterns[index].drop.bytes, expected);
+  }
+
+  const [dump, , failed] = patterns.map(({ drop }) => drop);
+  const config = join(cluster.folder, "agent.yaml");
+  writeFileSync(
+    config,
+    `clients: [{url: "${cluster.writer}/loki/api/v1/push", external_labels: {run: second}}]
+scrape_configs:
+- job_name: shop
+  static_configs: [{labels: {app: shop}}]
+  pipeline_stages:
+${`${dump.stage}\n${failed.stage}`.replace(/^/gm, "  ")}`,
+  );
+  const agent = await lokits(["ingest", `-config.file=${config}`, "-stdin"], {
+    stdin: lines.join("\n"),
+  });
+  assert.equal(agent.code, 0, agent.stderr);
+  const after = await (
+    await fetch(`${cluster.reader}/loki/api/v1/cost?query={run="second"}`)
+  ).json();
+  assert.equal(sizeOf(lines) - after.data.bytes, dump.bytes + failed.bytes);
+  assert.match(
+    await run("--stages"),
+    /a day\n.*payload.*action: drop.*RECENT QUERY.*run="second"/s,
   );
 });

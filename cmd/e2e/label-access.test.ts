@@ -165,6 +165,7 @@ function buildUrl(base: string, path: string, parameters: object): string {
 const ROUTES_WITHOUT_LOG_DATA = [
   "/lokits/api/v1/queries",
   "/lokits/api/v1/queries/:id",
+  "/loki/api/v1/top_queries",
   "/lokits/api/v1/tenants",
   "/loki/api/v1/drilldown-limits",
   "/config/tenant/v1/limits",

@@ -14,9 +14,10 @@ export type AnalysisKind =
    * Compares the range with the part of `baseline` outside it. Without a baseline, it compares the
    * lines that pass the query's filters with those that do not.
    */
-  { readonly kind: "outliers"; readonly baseline: AnalyzedRange | undefined };
+  | { readonly kind: "outliers"; readonly baseline: AnalyzedRange | undefined }
+  | { readonly kind: "cost"; readonly baseline?: undefined };
 
-export type Analysis = Outliers;
+export type Analysis = Outliers | CostReport;
 
 /** Numbers of lines on the two sides of a comparison. */
 export interface SideCounts {
@@ -47,4 +48,54 @@ export interface FieldOutlier extends FieldValue, SideCounts {
 export interface PatternOutlier extends SideCounts {
   /** In the syntax of the `|>` filter. */
   readonly pattern: string;
+}
+
+/** Bytes are those of the lines' text, before compression. Each list begins with its largest item. */
+export interface CostReport {
+  readonly bytes: number;
+  readonly lines: number;
+  /** The part of the range in which the streams existed. */
+  readonly coveredMs: number;
+  readonly streamCount: number;
+  readonly streams: readonly CostItem[];
+  /** Their `bytes` are estimated from a uniform sample. */
+  readonly patterns: readonly (CostItem & { readonly pattern: string })[];
+  /** The estimated bytes of all other patterns. */
+  readonly otherPatternBytes: number;
+  readonly labels: readonly LabelCost[];
+}
+
+export interface CostItem {
+  readonly selector: string;
+  readonly bytes: number;
+  readonly drop: DropStage;
+}
+
+export interface DropStage {
+  /** The LogQL for the lines that the stage drops. */
+  readonly query: string;
+  /** An item of `pipeline_stages`, in YAML. */
+  readonly stage: string;
+  /** The exact size of those lines. */
+  readonly bytes: number;
+  /** The part of that with a stored level of error or worse. */
+  readonly errorBytes: number;
+}
+
+/** Labels that divide the streams in the same way, such as a pod's name and its ID. */
+export interface LabelCost {
+  readonly names: readonly string[];
+  readonly values: number;
+  /** The number of streams that would remain without them. */
+  readonly streamsWithout: number;
+}
+
+/** The totals of all recent runs of one query text by one user. */
+export interface QueryCost {
+  readonly query: string;
+  readonly actor?: string | undefined;
+  readonly runs: number;
+  readonly totalMs: number;
+  /** The text that was read. A query that the index answers reads none. */
+  readonly bytes: number;
 }

@@ -16,7 +16,7 @@ const ORDER: Readonly<Record<string, string>> = {
     "bytes concurrency go < cache compress in-memory log-format net text < regex < labels template",
   "core/logql": "syntax < stages < search",
   "core/storage": "chunk tsdb wal objstore < boltdb segment deletes < store < repair < compactor",
-  "core/analysis": "logfile patterns < sampling < outliers summary",
+  "core/analysis": "logfile patterns < sampling < cost outliers summary",
   "core/cluster": "rpc < memberlist < ring",
   "core/ingest": "codec ingester < distributor < inbox",
   "core/query": "engine < frontend < scheduler remote",

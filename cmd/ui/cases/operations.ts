@@ -26,6 +26,20 @@ mouseAndKeyboardTest("find the stream that uses the most storage", async ({ page
   await user.waitForText(/^500 lines/, ".result-bar");
 });
 
+uiTest("the cost report offers a drop stage for each pattern", async ({ page, user, open }) => {
+  await open(SMALL_QUERY);
+  for (const name of ["Storage", "Last day", "Analyze"]) await user.activate(name);
+  const row = page.locator(".costs tr", { hasText: '{app="web"}' }).first();
+  await row.getByText(/Drop to save [\d.]+ .B a day/).click();
+  await row.getByRole("button", { name: "Copy drop stage" }).click();
+  assert.match(
+    await user.readClipboard(),
+    /^- match:\n +selector: '\{app="web"\} \|~ .*'\n +action: drop$/,
+  );
+  await user.waitForText(/\d m?s$/, '[aria-label="Queries"] tbody tr');
+  await checkAccessibility(page, "cost");
+});
+
 mouseAndKeyboardTest(
   "create and cancel a delete request",
   async ({ page, user, open, url, endMs }) => {

@@ -7,6 +7,7 @@ import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage } from "../state/actions.ts";
 import { loadPatterns } from "../state/patterns.ts";
 import { activeSearch, lineSample } from "../state/search.ts";
+import { viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatPercent, pluralize } from "../text/format-number.ts";
 import { formatPattern } from "../text/format-pattern.ts";
@@ -49,7 +50,8 @@ export function Patterns() {
               {found.fromServer
                 ? "recently ingested lines"
                 : pluralize(lineSample.value.length, "loaded line")}
-              .
+              , without very long ones.{" "}
+              <a href={viewUrl({ screen: "storage" })}>Rank all by size</a>
             </small>
           </>
         )

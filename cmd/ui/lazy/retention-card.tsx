@@ -2,7 +2,7 @@
 import { useState } from "preact/hooks";
 import { getJson } from "../state/api.ts";
 import { settingToEnable } from "../state/session.ts";
-import { fetchTotalBytes, type RemovalStats, type Retention } from "../state/storage.ts";
+import { fetchDailyBytes, type RemovalStats, type Retention } from "../state/storage.ts";
 import { nowNs, resolveRange } from "../state/time-range.ts";
 import { view } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -27,7 +27,7 @@ export function RetentionCard() {
     async (signal) =>
       settingToEnable("volume")
         ? 0
-        : await fetchTotalBytes(resolveRange({ from: "now-24h", to: "now" }, nowNs()), signal),
+        : await fetchDailyBytes(resolveRange({ from: "now-24h", to: "now" }, nowNs()), signal),
     [],
   ).value;
   // Each click changes the preview's key, which remounts and reloads it.

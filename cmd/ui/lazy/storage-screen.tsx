@@ -3,7 +3,8 @@
  * retention policy. The user can drill down into one value, which splits that value's streams by
  * another label.
  */
-import { useSignal } from "@preact/signals";
+
+import { type Signal, useSignal } from "@preact/signals";
 import { postJson } from "../state/api.ts";
 import { fetchLabelNames } from "../state/label-names.ts";
 import type { LabelMap } from "../state/line.ts";
@@ -17,12 +18,14 @@ import { formatBytes, formatCount } from "../text/format-number.ts";
 import { Button, SegmentedControl } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Card, Meter, Sparkline, Table } from "./components.tsx";
+import { CostCard, TopQueriesCard } from "./cost-cards.tsx";
 import { RetentionCard } from "./retention-card.tsx";
 
 const PERIOD_NAMES = { "24h": "24 hours", "7d": "7 days", "30d": "30 days" };
 const HIGH_CARDINALITY = 1000;
 
 export function StorageScreen() {
+  const drilldownLabels = useSignal<LabelMap>({});
   const setting = settingToEnable("volume");
   const unavailableReason = hasMultipleTenants()
     ? "Choose one tenant to see its retention."
@@ -36,8 +39,9 @@ export function StorageScreen() {
           </p>
         </Card>
       ) : (
-        <UsageCard />
+        <UsageCard drilldownLabels={drilldownLabels} />
       )}
+      <CostCard labels={drilldownLabels.value} />
       {unavailableReason ? (
         <Card title="Retention">
           <p>{unavailableReason}</p>
@@ -45,14 +49,14 @@ export function StorageScreen() {
       ) : (
         <RetentionCard />
       )}
+      <TopQueriesCard />
     </>
   );
 }
 
-function UsageCard() {
+function UsageCard({ drilldownLabels }: { drilldownLabels: Signal<LabelMap> }) {
   const period = useSignal<keyof typeof PERIOD_NAMES>("7d");
   const selectedLabel = useSignal("");
-  const drilldownLabels = useSignal<LabelMap>({});
   const range = { from: `now-${period.value}`, to: "now" };
   const result = useAsync(
     async (signal) => {

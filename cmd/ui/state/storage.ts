@@ -2,8 +2,11 @@
  * Data for the storage screen: fetches the bytes ingested per label value, and defines the response
  * of the retention API.
  */
+import { projectDaily } from "../../../core/analysis/cost/projection.ts";
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { fetchData } from "./api.ts";
-import type { LabelMap } from "./line.ts";
+import { fetchLines } from "./fetch-lines.ts";
+import { type LabelMap, lineTimeMs } from "./line.ts";
 import { formatSelector } from "./query-edit.ts";
 import type { Series } from "./search.ts";
 import { chooseStepSeconds, type TimeBounds } from "./time-range.ts";
@@ -99,8 +102,27 @@ export async function fetchUsageByLabel(
   });
 }
 
+/** Projects a day's bytes from the range, or from the time of its lines if the logs began within it. */
+export async function fetchDailyBytes(
+  bounds: TimeBounds,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const { start, end } = bounds;
+  const request = { query: ALL_STREAMS, start: 2n * start - end, end, limit: 1 };
+  const [bytes, [first], [last]] = await Promise.all([
+    fetchTotalBytes(bounds, signal),
+    fetchLines({ ...request, direction: "forward" }, signal),
+    fetchLines({ ...request, direction: "backward" }, signal),
+  ]);
+  if (first === undefined || last === undefined) return undefined;
+  return projectDaily(
+    bytes,
+    BigInt(first.time) < start ? Number(end - start) / 1e6 : lineTimeMs(last) - lineTimeMs(first),
+  );
+}
+
 /** Estimates the bytes of all streams, using the label name whose streams have the most bytes. */
-export async function fetchTotalBytes(bounds: TimeBounds, signal: AbortSignal): Promise<number> {
+async function fetchTotalBytes(bounds: TimeBounds, signal: AbortSignal): Promise<number> {
   const { result } = await fetchData<Volumes>(
     "index/volume",
     { ...bounds, query: "{}", aggregateBy: "labels", limit: 1 },

@@ -34,6 +34,7 @@ import type {
 } from "../../ports/query-service.ts";
 import type { TailBatch, TailRequest } from "../../ports/tail.ts";
 import { resolveShards } from "../../storage/store/index/shard.ts";
+import { analyzeCost } from "./analysis/cost.ts";
 import { analyzeOutliers, removeFilters } from "./analysis/outliers.ts";
 import { aggregateFields, exceedsMetricLimit } from "./counts.ts";
 import { parseCursor, printCursor } from "./cursor.ts";
@@ -195,7 +196,11 @@ export class Querier implements QueryService {
     checkQueryPolicy(expr, request.query, scope.limits);
     if (expr.kind !== "log") throw new BadRequest("only log queries have lines");
     const baseline = request.baseline && validate(request.baseline).params;
-    const widest = baseline === undefined ? removeFilters(expr) : expr;
+    const selected =
+      request.kind === "cost"
+        ? await this.#describeStreams(tenants, expr, params, { warn, signal })
+        : undefined;
+    const widest = selected === undefined && baseline === undefined ? removeFilters(expr) : expr;
     checkMatchers(widest, scope.limits);
     return await this.#execute(scope, signal, async (context) => {
       for (const range of baseline === undefined ? [params] : [params, baseline])
@@ -204,10 +209,31 @@ export class Querier implements QueryService {
           signal: context.signal,
         });
       const memory = createBudget(limits.maxQueryMemoryBytes, context.memory);
-      const analysis = await analyzeOutliers(expr, baseline, { ...context, params, memory });
+      const analysis = selected
+        ? await analyzeCost(expr, selected, { ...context, params, memory })
+        : await analyzeOutliers(expr, baseline, { ...context, params, memory });
       for (const text of context.stats.warnings) warn(text);
       return analysis;
     });
+  }
+
+  async #describeStreams(
+    tenants: readonly Tenant[],
+    { matchers, stages }: LogExpr,
+    { start, end }: AnalyzedRange,
+    { warn, signal }: { warn: Warn; signal: AbortSignal },
+  ) {
+    if (stages.length > 0) throw new BadRequest("a cost report takes a selector without stages");
+    const earlier = {
+      matchers,
+      start: maxBigInt(0n, 2n * start - end),
+      end: maxBigInt(0n, start - NS_PER_MS),
+      warn,
+    };
+    return {
+      labelNames: await this.labelNames(tenants, { matchers, start, end, warn }, signal),
+      hasEarlierLines: (await this.indexStats(tenants, earlier, signal)).entries > 0,
+    };
   }
 
   async explain(

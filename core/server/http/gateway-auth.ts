@@ -18,7 +18,7 @@ import { applySubprotocolHeaders } from "./websocket-headers.ts";
 const PUSH_PATHS = /^\/(api\/prom\/push|loki\/api\/v1\/push|otlp\/v1\/logs)$/;
 const PAGE_PATHS = /^\/(ready|loki\/api\/v1\/(status\/buildinfo|format_query|session))$/;
 const READ_ONLY_POST_PATHS =
-  /^\/(api\/prom|loki\/api\/v1)\/(query|query_range|series|labels?|tail|patterns|explain|context|histogram|top_values|outliers|(line|field)_counts|detected_(fields|labels)|(label|detected_field)\/[^/]+\/values|index\/(stats|shards|volume|volume_range))$/;
+  /^\/(api\/prom|loki\/api\/v1)\/(query|query_range|series|labels?|tail|patterns|explain|context|histogram|top_values|outliers|cost|(line|field)_counts|detected_(fields|labels)|(label|detected_field)\/[^/]+\/values|index\/(stats|shards|volume|volume_range))$/;
 
 /**
  * Returns the access that a request requires. An unrecognized request that is not a GET or HEAD

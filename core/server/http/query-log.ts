@@ -38,6 +38,8 @@ export interface QueryLogDeps {
    */
   readonly slowMs?: number;
   readonly explain?: QueryService["explain"];
+  /** Receives each query that has ended, with the bytes of text that it read. */
+  readonly onFinished?: (info: QueryInfo, tookMs: number, bytes: number) => void;
 }
 
 export interface QueryInfo {
@@ -82,6 +84,8 @@ export function createQueryLog(deps: QueryLogDeps): QueryLog {
       logQuery(info, outcome, deps);
       if (slowMs !== 0 && tookMs > slowMs) void logSlowQuery(info, tookMs, deps);
       recordQueryMetrics(info, outcome, meter);
+      const scan = summary?.stats.scan;
+      deps.onFinished?.(info, tookMs, scan ? scan.headBytes + scan.decompressedBytes : 0);
     };
     try {
       const response = await run();

@@ -70,6 +70,23 @@ export function analysisRoutes(deps: ReadRouteDeps, tracker: Pick<QueryTracker, 
         ...QUERY_ERROR_DOCS,
       },
     }),
+    route(
+      ["GET", "POST"],
+      "/loki/api/v1/cost",
+      createHandler(() => ({ kind: "cost" })),
+      {
+        ...sharedDoc,
+        summary: "The streams, patterns and labels that cost most, with stages that drop them.",
+        parameters: [parameter("query", "A selector.", { required: true }), ...BOUNDS, STRICT],
+        responses: {
+          200: jsonResponseDoc(
+            "Each of `streams` and `patterns` has `selector`, `bytes` and `drop`, which is an agent's `stage` with the exact `bytes` that it would have saved. The `bytes` of patterns come from a uniform sample. `coveredMs` is the time to project from.",
+            '{"status":"success","data":{"bytes":0,"lines":0,"coveredMs":0,"streamCount":0,"streams":[],"patterns":[],"otherPatternBytes":0,"labels":[]}}',
+          ),
+          ...QUERY_ERROR_DOCS,
+        },
+      },
+    ),
   ];
 }
 

@@ -12,6 +12,7 @@ import type { Route } from "../http/route.ts";
 import { mountRoutes } from "../http/router.ts";
 import { RunningQueries, runningQueryRoutes } from "../http/running-queries.ts";
 import { DEFAULT_HTTP_SETTINGS, type HttpSettings, type Services } from "../http/services.ts";
+import { TopQueries, topQueriesRoute } from "../http/top-queries.ts";
 import { createRequestObserver } from "../telemetry/request-observer.ts";
 import { adminRoutes } from "./admin-routes.ts";
 import { analysisRoutes } from "./analysis-routes.ts";
@@ -118,11 +119,20 @@ function createReadRoutes(
 ): Route[] {
   const { clock, logger, metrics: meter } = deps.services;
   const { slowQueryMs: slowMs } = deps.settings;
-  const log = createQueryLog({ clock, logger, meter, slowMs, explain });
+  const topQueries = new TopQueries(clock);
+  const log = createQueryLog({
+    clock,
+    logger,
+    meter,
+    slowMs,
+    explain,
+    onFinished: (...args) => topQueries.record(...args),
+  });
   const running = new RunningQueries(clock);
   const tracker = new QueryTracker({ log, running });
   return [
     ...runningQueryRoutes(running, { clock, settings: deps.settings }),
+    topQueriesRoute(topQueries, deps.settings),
     ...queryRoutes(deps, tracker),
     ...labelRoutes(deps),
     ...indexRoutes(deps),

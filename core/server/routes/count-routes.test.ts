@@ -214,6 +214,7 @@ test("a query frontend and its querier return the same analyses", async () => {
   const baseline = { baseline_start: `${cluster.START}`, baseline_end: `${cluster.END}` };
   for (const [path, params] of [
     ["outliers", { query: `${ALL_STREAMS} |= "token"` }],
+    ["cost", { query: ALL_STREAMS }],
     ["outliers", { query: ALL_STREAMS, ...baseline }],
   ] as const) {
     const [viaFrontend, viaQuerier] = await queryFrontendAndQuerier(path, params);

@@ -48,6 +48,8 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus(`${V1}/context?${SELECTOR}&time=1`, "GET POST", "many", 200),
   expectStatus(`${V1}/line_counts?${SELECTOR}`, "GET POST", "many", 200),
   expectStatus(`${V1}/field_counts?${SELECTOR}`, "GET POST", "many", 200),
+  expectStatus(`${V1}/cost?${SELECTOR}`, "GET POST", "many", 200),
+  expectStatus(`${V1}/top_queries`, "GET", "many", 200),
   expectStatus(`${V1}/outliers?${SELECTOR}`, "GET POST", "many", 200),
   expectStatus(`${V1}/top_values?field=app&${SELECTOR}`, "GET POST", "many", 200),
   expectStatus(`${V1}/histogram?${SELECTOR}`, "GET POST", "many", 200),

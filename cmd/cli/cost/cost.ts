@@ -1,0 +1,75 @@
+/** `lokits cost`: prints what takes the most storage and query time, and how to drop it. */
+import { type ArgsDef, defineCommand } from "citty";
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import type { CostReport, QueryCost } from "../../../core/ports/analysis.ts";
+import { ResponseError } from "../../client/client.ts";
+import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
+import { getListField } from "../../client/response.ts";
+import { withQuiet } from "../../terminal/flags.ts";
+import { print } from "../../terminal/output.ts";
+import { openApi, parseApiFlags, printWarnings } from "../logcli/loki-api.ts";
+import { hasBucketFlag, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
+import { renderJsonLines, renderText } from "./render.ts";
+
+const args: ArgsDef = {
+  selector: {
+    type: "positional",
+    description: "Streams to analyze; all by default",
+    required: false,
+  },
+  stages: { type: "boolean", description: "Print the agent's drop stage below each row" },
+  output: {
+    type: "enum",
+    alias: "o",
+    options: ["default", "jsonl"],
+    default: "default",
+    description: "Output format",
+  },
+  ...TIME_RANGE_ARGS,
+  ...STORE_ARGS,
+  ...CLIENT_ARGS,
+  timezone: GLOBAL_ARGS["timezone"]!,
+  quiet: GLOBAL_ARGS["quiet"]!,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "cost",
+    description: `Show the patterns, streams and queries that cost most
+
+Examples:
+  lokits cost --since 24h
+  lokits cost '{namespace="shop"}' --stages`,
+  },
+  args,
+  run: ({ rawArgs }) => cost(rawArgs),
+});
+
+async function cost(rawArgs: readonly string[]): Promise<number> {
+  const flags = parseApiFlags(rawArgs, { args });
+  const isJson = flags.text("output") === "jsonl";
+  const api = await openApi(withQuiet(flags));
+  const get = (route: string, params = new URLSearchParams()) =>
+    api.get(`/loki/api/v1/${route}`, params).catch((cause) => {
+      if (!(cause instanceof ResponseError && cause.status === 404)) throw cause;
+      throw new Error(
+        "this needs a lokits server of version 0.5 or later; for Loki, read its bucket with --store",
+        { cause },
+      );
+    });
+  // The queries are listed first, because the report would be one of them.
+  const queries = hasBucketFlag(flags)
+    ? []
+    : getListField<QueryCost>(await get("top_queries"), "data");
+  const params = api.timeRangeParams();
+  params.set("query", flags.positionals[0] ?? ALL_STREAMS);
+  if (process.stderr.isTTY && !flags.isEnabled("quiet")) console.error("Reading the lines…");
+  const body = (await get("cost", params)) as { data: CostReport };
+  printWarnings(body);
+  await print(
+    isJson
+      ? renderJsonLines(body.data, queries)
+      : renderText(body.data, queries, flags.isEnabled("stages")),
+  );
+  return 0;
+}

@@ -1,0 +1,223 @@
+/** The storage screen's cost report, and its list of expensive queries. */
+import { useSignal } from "@preact/signals";
+import { projectDaily } from "../../../core/analysis/cost/projection.ts";
+import { ALL_STREAMS } from "../../../core/model/matcher.ts";
+import type { CostItem, CostReport, QueryCost } from "../../../core/ports/analysis.ts";
+import { getJson, postJson } from "../state/api.ts";
+import type { LabelMap } from "../state/line.ts";
+import { formatSelector } from "../state/query-edit.ts";
+import { searchUrl } from "../state/view.ts";
+import { abbreviate } from "../text/escape.ts";
+import { formatBytes, formatCount, formatPercent } from "../text/format-number.ts";
+import { formatPattern } from "../text/format-pattern.ts";
+import { formatDuration } from "../text/format-time.ts";
+import { Button, SegmentedControl } from "../view/controls.tsx";
+import { useAsync } from "../view/use-async.ts";
+import { AsyncContent, Card, Meter, Snippet, Stats, Table } from "./components.tsx";
+
+const PERIOD_NAMES = { "1h": "Last hour", "24h": "Last day" };
+
+/** `labels` narrow the report. It reads every line, so it waits for a click. */
+export function CostCard({ labels }: { labels: LabelMap }) {
+  const period = useSignal<keyof typeof PERIOD_NAMES>("1h");
+  const isStarted = useSignal(false);
+  const selector = Object.keys(labels).length > 0 ? formatSelector(labels) : "";
+  return (
+    <Card
+      title={selector ? `Cost of ${abbreviate(selector, 40)}` : "Cost report"}
+      actions={
+        <SegmentedControl
+          name="Analyzed time"
+          state={period}
+          options={["1h", "24h"]}
+          format={(item) => PERIOD_NAMES[item]}
+        />
+      }
+    >
+      {isStarted.value ? (
+        <Report
+          key={selector + period.value}
+          query={selector || ALL_STREAMS}
+          since={period.value}
+        />
+      ) : (
+        <p class="row">
+          <Button className="main" onClick={() => (isStarted.value = true)}>
+            Analyze
+          </Button>
+          <span class="muted">
+            Find the largest patterns and streams, and what dropping each would save.
+          </span>
+        </p>
+      )}
+    </Card>
+  );
+}
+
+function Report({ query, since }: { query: string; since: string }) {
+  const result = useAsync(
+    (signal) =>
+      postJson<{ data: CostReport; warnings?: string[] }>(
+        "loki/api/v1/cost",
+        { query, since },
+        { signal },
+      ),
+    [],
+  );
+  return (
+    <AsyncContent result={result}>
+      {({ data: report, warnings = [] }) => {
+        const daily = projectDaily(report.bytes, report.coveredMs);
+        return (
+          <>
+            {warnings.map((warning) => (
+              <p class="warning" key={warning}>
+                {abbreviate(warning, 500)}
+              </p>
+            ))}
+            <Stats
+              values={{
+                Size: formatBytes(report.bytes),
+                Streams: formatCount(report.streamCount),
+                "Time covered": formatDuration(report.coveredMs),
+                "Per day": daily !== undefined && formatBytes(daily),
+              }}
+            />
+            <Items title="Pattern" items={report.patterns} report={report} since={since} />
+            <Items title="Stream" items={report.streams} report={report} since={since} />
+            {report.labels.length > 0 && (
+              <Table
+                name="Labels that multiply streams"
+                className="differences"
+                headers={["Label that multiplies streams", "#Values", "#Streams without it"]}
+              >
+                {report.labels.map(({ names, values, streamsWithout }) => (
+                  <tr key={names[0]}>
+                    <td>
+                      <code>{abbreviate(names.join(", "))}</code>
+                    </td>
+                    <td class="number" data-label="values">
+                      {formatCount(values)}
+                    </td>
+                    <td class="number" data-label="streams without it">
+                      {formatCount(streamsWithout)}
+                    </td>
+                  </tr>
+                ))}
+              </Table>
+            )}
+            <small>
+              Sizes are before compression. Those of patterns come from a uniform sample, and
+              savings from all lines.
+            </small>
+          </>
+        );
+      }}
+    </AsyncContent>
+  );
+}
+
+interface ItemsProps {
+  readonly title: string;
+  readonly items: readonly (CostItem & { readonly pattern?: string })[];
+  readonly report: CostReport;
+  readonly since: string;
+}
+
+function Items({ title, items, report, since }: ItemsProps) {
+  if (items.length === 0) return null;
+  const otherBytes = report.bytes - items.reduce((sum, { bytes }) => sum + bytes, 0);
+  const renderSize = (bytes: number) => (
+    <>
+      <td class="share">
+        <Meter share={bytes / report.bytes} />
+      </td>
+      <td class="number">
+        <b>{formatPercent(bytes / report.bytes)}</b>
+      </td>
+      <td class="number">{formatBytes(bytes)}</td>
+    </>
+  );
+  return (
+    <Table
+      name={`Largest ${title.toLowerCase()}s`}
+      className="differences costs"
+      headers={[title, "_Bar", "#Share", "#Size"]}
+    >
+      {items.map(({ selector, pattern, bytes, drop }, index) => {
+        const daily = projectDaily(drop.bytes, report.coveredMs);
+        return (
+          <tr key={index}>
+            <td>
+              <code>
+                <a href={searchUrl(drop.query, { from: `now-${since}`, to: "now" })}>
+                  {abbreviate(selector, 300)}
+                </a>{" "}
+                {pattern && abbreviate(formatPattern(pattern), 300)}
+              </code>
+              <details>
+                <summary>
+                  <small>
+                    Drop to save {formatBytes(daily ?? drop.bytes)}
+                    {daily !== undefined && " a day"}
+                    {drop.errorBytes > 0 && <b>, including errors</b>}
+                  </small>
+                </summary>
+                <small>
+                  Add this to the end of the agent's <code>pipeline_stages</code>:
+                </small>
+                <Snippet name="drop stage" text={drop.stage} />
+              </details>
+            </td>
+            {renderSize(bytes)}
+          </tr>
+        );
+      })}
+      {otherBytes > items.length && (
+        <tr>
+          <td class="muted">All others</td>
+          {renderSize(otherBytes)}
+        </tr>
+      )}
+    </Table>
+  );
+}
+
+export function TopQueriesCard() {
+  const result = useAsync(
+    (signal) => getJson<{ data: QueryCost[] }>("loki/api/v1/top_queries", signal),
+    [],
+  );
+  return (
+    <Card title="Most expensive queries">
+      <AsyncContent result={result}>
+        {({ data }) => (
+          <Table
+            name="Queries"
+            className="differences"
+            headers={["Query", "#Runs", "#Text read", "#Total time"]}
+          >
+            {data.map(({ query, actor, runs, bytes, totalMs }, index) => (
+              <tr key={index}>
+                <td>
+                  <code>{abbreviate(query, 400)}</code>
+                  {actor && <small> by {abbreviate(actor)}</small>}
+                </td>
+                <td class="number" data-label="runs">
+                  {formatCount(runs)}
+                </td>
+                <td class="number" data-label="read">
+                  {bytes > 0 ? formatBytes(bytes) : "–"}
+                </td>
+                <td class="number">
+                  <b>{formatDuration(totalMs)}</b>
+                </td>
+              </tr>
+            ))}
+          </Table>
+        )}
+      </AsyncContent>
+      <small>Those that this server has received in the last 12 to 24 hours.</small>
+    </Card>
+  );
+}
