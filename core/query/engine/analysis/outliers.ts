@@ -78,9 +78,10 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
     countLines: async (intervals) => (await count([log], intervals))[0]!,
     countValues: (values, intervals) =>
       count(
-        values.map(({ name, value }) => {
+        values.map(({ name, value, isStreamLabel }) => {
           const filter: LabelFilter = { kind: "string", matcher: { name, op: "=", value } };
-          return { ...parsing, stages: [...parsing.stages, { kind: "label-filter", filter }] };
+          const { stages } = isStreamLabel ? log : parsing;
+          return { ...log, stages: [...stages, { kind: "label-filter", filter }] };
         }),
         intervals,
       ),

@@ -1,4 +1,5 @@
 /** Draws a uniform sample from the lines of a log query. Only the sampled lines are parsed. */
+
 import {
   type Interval,
   lengthMs,
@@ -6,7 +7,9 @@ import {
   type Stratum,
 } from "../../../analysis/sampling/line-set.ts";
 import { StrideSampler } from "../../../analysis/sampling/stride-sampler.ts";
+import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Random } from "../../../lib/bytes/random.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -14,7 +17,7 @@ import type { StreamBlock } from "../../../model/block.ts";
 import { msToNs, nsToMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
-import { groupingForLabels, readUnorderedRows } from "../operators/unordered-rows.ts";
+import { groupingForLabels } from "../operators/unordered-rows.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { logPlan } from "../plan/plan.ts";
@@ -51,9 +54,12 @@ export async function sampleLines(
   { excludes, meanLineBytes }: SampleOptions = {},
 ): Promise<SampledLine[]> {
   const random = new Random(1);
+  const pacer = new Pacer(context.clock, context.signal);
   const filterCount = log.stages.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1;
   const consumer = planLogScan({ ...log, stages: log.stages.slice(0, filterCount) });
-  const filter = new LinePipeline(consumer.log, context, groupingForLabels([]));
+  // Even an empty pipeline would decode the metadata of every line.
+  const filter =
+    filterCount > 0 ? new LinePipeline(consumer.log, context, groupingForLabels([])) : undefined;
   const parser = new LinePipeline(log, context);
   const { matchers } = logPlan(log, context.params);
   const parts = strata
@@ -73,22 +79,38 @@ export async function sampleLines(
     for (let copy = 0; copy < copies; copy++) sample.push(line);
   }
 
+  async function addBlock(input: StreamBlock, { startMs, endMs, sampler }: (typeof parts)[number]) {
+    const { starts, ends } = input.block;
+    const range = rowsWithin(input.block, msToNs(startMs), msToNs(endMs));
+    if (range.first === range.end) return;
+    const matches = (await filter?.run(input, range))?.rows;
+    const count = matches?.length ?? range.end - range.first;
+    for (let index = 0; index < count; index++) {
+      const row = matches === undefined ? range.first + index : matches[index]!;
+      const copies = sampler.advance(meanLineBytes === undefined ? 1 : ends[row]! - starts[row]!);
+      if (copies === 0) continue;
+      addRow(input, row, copies);
+      await pacer.step();
+    }
+    await pacer.step();
+  }
+
   for (const run of groupAdjacent(parts)) {
     const range = { from: msToNs(run[0]!.startMs), through: msToNs(run.at(-1)!.endMs) };
-    const request = { matchers, consumer, direction: "forward", ...range } as const;
-    for await (const { input, matches } of readUnorderedRows(filter, request, context)) {
-      const { starts, ends } = input.block;
-      let index = 0;
-      for (const { startMs, endMs, sampler } of run) {
-        const { end } = rowsWithin(input.block, msToNs(startMs), msToNs(endMs));
-        for (; index < matches.count && matches.rows[index]! < end; index++) {
-          const row = matches.rows[index]!;
-          const copies = sampler.advance(
-            meanLineBytes === undefined ? 1 : ends[row]! - starts[row]!,
-          );
-          if (copies > 0) addRow(input, row, copies);
-        }
-      }
+    const lease = new BufferLease();
+    const request = {
+      matchers,
+      consumer,
+      direction: "forward",
+      ...range,
+      lease,
+      byStream: true,
+    } as const;
+    try {
+      for await (const input of context.scanner.scan(request, context))
+        for (const part of run) await addBlock(input, part);
+    } finally {
+      lease.end();
     }
   }
   return sample;
