@@ -1,9 +1,11 @@
 /** Tests the alerts of a team that may read only some streams, from saving to the notification. */
+
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { startGateway } from "../server/cluster/gateway.ts";
 import { bearer, sendRequest, withServer } from "../testing/auth-server.ts";
 import { inProcessCluster } from "../testing/in-process-cluster.ts";
 import { inFolder, lokits } from "../testing/process.ts";
@@ -55,7 +57,8 @@ ruler: {enable_api: true, webhook_url: "${webhook.url}", storage: {type: local, 
       auth: { tokens },
       gateway: { distributor_url: url, ruler_url: url },
     });
-    const gateway = await cluster.start("gateway");
+    const { url: gateway, stop } = await startGateway(await cluster.load("gateway"));
+    await using _gateway = { [Symbol.asyncDispose]: stop };
     const send = (token: string, method: string, path: string, body?: string, base = gateway) =>
       sendRequest(`${base}/loki/api/v1/${path}`, {
         authorization: bearer(token),

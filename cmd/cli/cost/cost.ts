@@ -5,7 +5,6 @@ import type { CostReport, QueryCost } from "../../../core/ports/analysis.ts";
 import { ResponseError } from "../../client/client.ts";
 import { CLIENT_ARGS, GLOBAL_ARGS } from "../../client/client-flags.ts";
 import { getListField } from "../../client/response.ts";
-import { withQuiet } from "../../terminal/flags.ts";
 import { print } from "../../terminal/output.ts";
 import { openApi, parseApiFlags, printWarnings } from "../logcli/loki-api.ts";
 import { hasBucketFlag, STORE_ARGS, TIME_RANGE_ARGS } from "../query/query-flags.ts";
@@ -48,7 +47,7 @@ Examples:
 async function cost(rawArgs: readonly string[]): Promise<number> {
   const flags = parseApiFlags(rawArgs, { args });
   const isJson = flags.text("output") === "jsonl";
-  const api = await openApi(withQuiet(flags));
+  const api = await openApi(flags);
   const get = (route: string, params = new URLSearchParams()) =>
     api.get(`/loki/api/v1/${route}`, params).catch((cause) => {
       if (!(cause instanceof ResponseError && cause.status === 404)) throw cause;
