@@ -97,7 +97,7 @@ ruler: {enable_api: true, webhook_url: "${webhook.url}", storage: {type: local, 
     assert.equal((await send("owner", "POST", "rules/shop", GROUP)).status, 202);
     assert.deepEqual((await send("owner", "GET", "rules")).text.match(/^\w+/gm), ["shop"]);
 
-    const [{ labels, annotations, generatorURL }] = JSON.parse(await notified.promise).alerts;
+    const [{ labels, annotations, generatorURL }] = JSON.parse(await notified.promise);
     assert.deepEqual(
       [labels.app, annotations.summary, annotations.lokits_sample_lines, annotations.lokits_search],
       ["orders", "line count is 1", "shop failed", SEARCH],

@@ -7,7 +7,7 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { parseRuleQuery } from "../../../core/ruler/rules/expression.ts";
 import type { ComparedQuery, ComparedRange } from "./compared-query.ts";
-import { listDocumentedDifferences } from "./documented-differences.ts";
+import { listDocumentedDifferences, withoutDetectedLevel } from "./documented-differences.ts";
 import {
   type PacedServer,
   type ServerRequest,
@@ -150,9 +150,21 @@ async function judge(
     ...reference.warnings.map((warning) => `reference: ${warning}`),
     ...candidate.warnings.map((warning) => `candidate: ${warning}`),
   ];
-  const difference = findDifference(reference.result, candidate.result, query);
+  const first = findDifference(reference.result, candidate.result, query);
+  const beyondLevels =
+    first &&
+    findDifference(
+      withoutDetectedLevel(reference.result),
+      withoutDetectedLevel(candidate.result),
+      query,
+    );
+  const difference = beyondLevels ?? first;
   const notes =
-    difference && expr ? await listDocumentedDifferences(expr, difference, candidate.result) : [];
+    beyondLevels && expr
+      ? await listDocumentedDifferences(expr, beyondLevels, withoutDetectedLevel(candidate.result))
+      : [];
+  if (first && !beyondLevels)
+    notes.push("only detected_level differs, which each server sets on a push");
   const reason = [...notes, ...warnings].join("; ");
   const details = { entries, ...(reason && { reason }) };
   if (difference === undefined) return { status: "equal", ...details };

@@ -14,6 +14,7 @@ const PANELS = {
   documented: '{app="wrong"} | logfmt | n=~"7.*"',
   masked: '{app="missing"} | logfmt | n=~"7.*"',
   invalid: "up",
+  level: '{app="level"}',
 };
 
 const RULES = `kind: ConfigMap
@@ -44,6 +45,8 @@ test("a missing line and a wrong value are found, in a range that both servers h
     await pushLines(reference, { app }, lines);
     await pushLines(candidate, { app }, candidateLines);
   }
+  await pushLines(reference, { app: "level", detected_level: "unknown" }, lines);
+  await pushLines(candidate, { app: "level", detected_level: "error" }, lines);
   await inFolder(async (cwd) => {
     const panels = Object.entries(PANELS).map(([title, expr]) => ({ title, targets: [{ expr }] }));
     writeFileSync(join(cwd, "d.json"), `\ufeff${JSON.stringify({ dashboard: { panels } })}`);
@@ -71,6 +74,7 @@ test("a missing line and a wrong value are found, in a range that both servers h
         "documented n=7 n=70",
         "different n=7 undefined",
         "skipped undefined undefined",
+        "documented =39 n=39",
       ],
     );
     assert.match(results[4]!.reason!, /40 lines in the reference and 39/);

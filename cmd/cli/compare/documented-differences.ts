@@ -1,9 +1,11 @@
 /** Names the entries of docs/logql-differences.md that can change the result of a query. */
+
 import { Pacer } from "../../../core/lib/concurrency/pacer.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Expr } from "../../../core/logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../core/logql/syntax/ast-stages.ts";
 import { collectLogExprs, walk } from "../../../core/logql/syntax/visit.ts";
+import { DETECTED_LEVEL } from "../../../core/model/levels.ts";
 import type { QueryResult } from "../../../core/model/result.ts";
 import { printNanos } from "../../../core/model/time.ts";
 import { lokiDifferences } from "../../../core/query/engine/loki-differences.ts";
@@ -39,6 +41,16 @@ export async function listDocumentedDifferences(
     }
   }
   return [...new Set(notes)];
+}
+
+/** Servers that each received the lines can have detected different levels. */
+export function withoutDetectedLevel(result: QueryResult): QueryResult {
+  if (result.kind !== "streams") return result;
+  const streams = result.streams.map(({ labels, entries }) => ({
+    labels: labels.filter(([name]) => name !== DETECTED_LEVEL),
+    entries,
+  }));
+  return { ...result, streams };
 }
 
 function* checkFilter(filter: LabelFilter, earlier: readonly Stage[]): Generator<string> {
