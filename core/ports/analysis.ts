@@ -96,6 +96,6 @@ export interface QueryCost {
   readonly actor?: string | undefined;
   readonly runs: number;
   readonly totalMs: number;
-  /** The text that was read. A query that the index answers reads none. */
+  /** The text that was read. It is 0 for answers from the index, and for counts and analyses. */
   readonly bytes: number;
 }

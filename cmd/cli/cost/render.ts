@@ -31,7 +31,7 @@ export function renderText(
     queries.map(({ totalMs, runs, bytes, query, actor }) => [
       formatDuration(totalMs),
       formatCount(runs),
-      formatBytes(bytes),
+      bytes > 0 ? formatBytes(bytes) : "-",
       shorten(actor ? `${actor}: ${query}` : query),
     ]),
   );

@@ -11,7 +11,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import type { FieldValue, Outliers, SideCounts } from "../../ports/analysis.ts";
 import { groupByPattern } from "../patterns/group-lines.ts";
 import { type ComparedLine, type Comparison, countSides } from "./comparison.ts";
-import { SIGNIFICANT, type TestResult } from "./significance.ts";
+import { SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
 
 const MAX_ROWS = 10;
 const MAX_ROWS_PER_FIELD = 3;
@@ -22,6 +22,8 @@ const MIN_SAMPLED_LINES = 5;
 const NOMINATING_SIGNIFICANCE = 10;
 /** Two values share a row if this fraction of the lines with either has both, on each side. */
 const MIN_OVERLAP = 0.9;
+const MIN_LINES_TO_JUDGE = 100;
+const SIDES = ["lines", "baselineLines"] as const;
 /** Dates and times differ between any two periods. */
 const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
 
@@ -113,15 +115,26 @@ async function groupCorrelated(nominees: readonly Nominee[], pacer: Pacer): Prom
     await pacer.step();
     const { name, sampled } = nominee;
     const counts = countSides(sampled);
-    const row = rows.find((other) => {
-      const shared = countSides(sampled.filter((line) => other.lines.has(line)));
-      return (["lines", "baselineLines"] as const).every(
-        (side) => shared[side] >= MIN_OVERLAP * (counts[side] + other.counts[side] - shared[side]),
-      );
-    });
+    const overlaps = rows.map((other) => ({
+      ...other,
+      shared: countSides(sampled.filter((line) => other.lines.has(line))),
+    }));
+    const row = overlaps.find(({ shared, counts: other }) =>
+      SIDES.every(
+        (side) => shared[side] >= MIN_OVERLAP * (counts[side] + other[side] - shared[side]),
+      ),
+    );
+    // If a service differs, so does each of its pods. One of them matters only if it differs within
+    // the service, which can be judged if that has lines on both sides.
+    const isExplained = overlaps.some(
+      ({ shared, counts: other }) =>
+        SIDES.every(
+          (side) => other[side] >= MIN_LINES_TO_JUDGE && shared[side] >= MIN_OVERLAP * counts[side],
+        ) && testShare(shared, other) < NOMINATING_SIGNIFICANCE,
+    );
     const rowsOfField = rows.filter(({ members }) => members[0]!.name === name).length;
     if (row !== undefined) row.members.push(nominee);
-    else if (rows.length < MAX_ROWS && rowsOfField < MAX_ROWS_PER_FIELD)
+    else if (!isExplained && rows.length < MAX_ROWS && rowsOfField < MAX_ROWS_PER_FIELD)
       rows.push({ members: [nominee], lines: new Set(sampled), counts });
   }
   return rows.map(({ members }) => members);

@@ -115,10 +115,12 @@ function testSelection(counts: readonly number[], timeline: Timeline, minDispers
   const others = counts.toSpliced(first, end - first);
   const width = Math.min(end - first, Math.ceil(others.length * MAX_WINDOW_FRACTION));
   const dispersion = measureDispersion(others, exposures.toSpliced(first, end - first), width);
+  const ofRate =
+    deviance(value.lines, value.baselineLines, fraction) / Math.max(1, minDispersion, dispersion);
+  const ofShare = testShare(value, all);
   return {
-    significance:
-      deviance(value.lines, value.baselineLines, fraction) / Math.max(1, minDispersion, dispersion),
-    score: testShare(value, all) * (direction < 0 ? DECREASE_WEIGHT : 1),
+    significance: Math.min(ofRate, ofShare),
+    score: ofShare * (direction < 0 ? DECREASE_WEIGHT : 1),
   };
 }
 

@@ -110,3 +110,22 @@ test("the time slices of a large range give every line the same chance", () => {
     assert.ok(Math.abs(chance * stratum.stride - 1) < 0.25, `${ms}`);
   }
 });
+
+test("values that differ only because their service does are left out", async () => {
+  const server = await new InMemoryServer().start();
+  for (const app of ["a", "b"])
+    await server.push(
+      { app },
+      Array.from({ length: 600 }, (_, n) => [
+        n,
+        `worker=${app}${n % 3} ${app === "a" && n % 2 ? "failed" : "ok"}`,
+      ]),
+    );
+  const { data }: { data: Outliers } = await (
+    await server.get("outliers", { query: `${ALL} |= "failed"` })
+  ).json();
+  assert.deepEqual(
+    data.fields.map(({ name }) => name),
+    ["app"],
+  );
+});
