@@ -121,7 +121,7 @@ async function editAndDeleteAlert({ page, user }: Fixture): Promise<void> {
   await saveWith("interval: 1m", "interval: 1s");
   await user.waitForText(/firing.*p95 of took_ms is \d{3}/, ".rule");
   await user.waitForText(/search.* fires above \d+$/, ".rule summary");
-  await user.waitForText("version=2.4.0", ".rule .snippet");
+  await user.waitForText('"version":"2.4.0"', ".rule .snippet");
   await checkAccessibility(page, "firing-alert");
   for (const name of [/^Edit Slow/, "Delete", "Delete the group"]) await user.activate(name);
   await user.waitForText("no rules yet");

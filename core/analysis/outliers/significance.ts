@@ -87,7 +87,9 @@ export function testOverTime(
       Math.max(minDispersion, unsteadiness),
     );
     const significance = result.significance / FITTING_PENALTY;
-    if (significance > best.significance) best = { ...result, significance };
+    // A long change must not outrank what happened in the selection itself.
+    const score = result.score * Math.min(1, (end - first) / (to - from));
+    if (significance > best.significance) best = { score, significance };
   }
   return { ...best, ...splitCounts(counts, timeline) };
 }
