@@ -44,6 +44,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/cli/query/exports.test.ts",
   "cmd/e2e/read-only.test.ts",
   "cmd/query/pasted-text.test.ts",
+  "core/logql/search/search.test.ts",
   "cmd/cli/query/extensions.test.ts",
   "cmd/cli/query/gate.test.ts",
   "cmd/cli/query/log-formats.test.ts",

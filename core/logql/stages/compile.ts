@@ -112,7 +112,9 @@ function compileEarlyFilters(parser: NonLineFilterStage, { hints, names }: Conte
     const test = compileLabelFilter(filter, names);
     predicates[names.id(name)] =
       // A string filter never sets an error, so it needs no wrapper.
-      hints.allowsEarlyErrors || filter.kind === "string" ? test : suppressErrors(test);
+      (hints.allowsEarlyErrors && filter.kind !== "or") || filter.kind === "string"
+        ? test
+        : suppressErrors(test);
   }
   // Copying replaces the holes of the sparse array with undefined.
   return Array.from(predicates);

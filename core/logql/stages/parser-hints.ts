@@ -123,8 +123,10 @@ function findEarlyFilters(stages: readonly Stage[], parser: Stage): Map<string, 
   let kept: Set<string> | undefined;
   for (const stage of stages.slice(stages.indexOf(parser) + 1)) {
     if (stage.kind === "label-filter") {
-      const name = getLabelName(stage.filter);
-      if (name === undefined || early.has(name) || changed.has(name)) continue;
+      const name = getLabelName(stage.filter) ?? getOptionalQuantity(stage.filter, parser);
+      if (name === undefined || changed.has(name)) continue;
+      // Loki applies no `or` early, so one gives way to the filter that Loki would choose.
+      if (early.has(name) && early.get(name)!.kind !== "or") continue;
       if (kept === undefined || kept.has(name)) early.set(name, stage.filter);
     } else if (stage.kind === "keep") {
       const names = stage.names.filter(({ matcher }) => matcher === undefined);
@@ -137,6 +139,19 @@ function findEarlyFilters(stages: readonly Stage[], parser: Stage): Map<string, 
     }
   }
   return early;
+}
+
+/**
+ * Returns the label of a filter such as `status="" or status>=500`, which searches generate, if the
+ * parser keeps the first value of each label.
+ */
+function getOptionalQuantity(filter: LabelFilter, parser: Stage): string | undefined {
+  if (filter.kind !== "or" || !("extractions" in parser) || parser.extractions.length > 0)
+    return undefined;
+  const { left, right } = filter;
+  const name = getLabelName(right);
+  const isQuantity = right.kind !== "string" && right.kind !== "ip" && !name?.startsWith("__");
+  return isQuantity && left.kind === "string" && left.matcher.name === name ? name : undefined;
 }
 
 /** Returns the labels that a stage may overwrite or remove after a parser has set them. */

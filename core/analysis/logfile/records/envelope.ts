@@ -10,7 +10,7 @@ import { MESSAGE_FIELDS } from "../structured-line.ts";
 /** Programs do not give their own messages these names. */
 const RAW_LINE_FIELDS = ["line", "Line", "log", "_raw", "textPayload", "@message", "_msg"];
 /** The fields that may hold the wrapped line, in order of precedence. */
-export const WRAPPED_LINE_FIELDS = [
+const WRAPPED_LINE_FIELDS = [
   ...new Set([...MESSAGE_FIELDS.slice(0, 4), ...RAW_LINE_FIELDS, ...MESSAGE_FIELDS]),
 ];
 /** Only a collector adds these fields. */

@@ -84,6 +84,7 @@ export const JSON_PIPELINES = [
   '| json | __error__!="" | drop b | status >= 500',
   "| drop status | json | status >= 500",
   "| json | label_format status=a | status >= 500",
+  '| json | logfmt | status="" or status >= 500',
   '| json | regexp "(?P<status>5..)" | status >= 500',
   '| json status="a" | status >= 500',
   '| json | status >= 500 | detected_level="error"',
