@@ -7,7 +7,7 @@ import { dirname, join, relative, resolve } from "node:path";
 
 /**
  * The layers within each folder, from low to high. In "a < b c", both b and c may import a, but
- * they may not import each other.
+ * they may not import each other. Folders joined by "+" are one layer, and may.
  */
 const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
@@ -22,6 +22,7 @@ const ORDER: Readonly<Record<string, string>> = {
   "core/query": "engine < frontend < scheduler remote",
   "core/server": "auth telemetry < http < routes grpc settings lifecycle < roles",
   cmd: "platform < terminal ui < stores client < server < agent edge query < cli library",
+  "cmd/ui": "styles < text+state < view+lazy < main.tsx build.ts",
 };
 
 const VISIBLE_TO_ADAPTERS = ["core/model/", "core/ports/", "core/lib/", "core/storage/objstore/"];
@@ -77,7 +78,8 @@ function checkAdapter(from: string, to: string): string | undefined {
  * folder where they diverge.
  */
 function checkOrder(from: string, to: string): string | undefined {
-  if (TEST_CODE.test(to)) return "production code must not import test code";
+  const entersSimulation = to.startsWith("core/sim/") && !from.startsWith("core/sim/");
+  if (TEST_CODE.test(to) || entersSimulation) return "production code must not import test code";
   if (ENTRY_POINT.test(from) || to === "package.json") return undefined;
   const source = from.split("/");
   const target = (PLATFORM_ENTRY_POINTS.includes(to) ? "cmd/platform/" : to).split("/");
@@ -85,9 +87,10 @@ function checkOrder(from: string, to: string): string | undefined {
   const groups = ORDER[source.slice(0, depth).join("/")]?.split(" < ");
   if (groups === undefined) return undefined;
   const rank = (path: string[]) =>
-    groups.findIndex((group) => group.split(" ").includes(path[depth]!));
+    groups.findIndex((group) => group.split(/[ +]/).includes(path[depth]!));
   const unlisted = [source, target].find((path) => rank(path) < 0);
   if (unlisted !== undefined) return `${unlisted[depth]} has no layer; add it to ORDER`;
+  if (rank(target) === rank(source) && groups[rank(source)]!.includes("+")) return undefined;
   return rank(target) < rank(source) ? undefined : `${target[depth]} is not below ${source[depth]}`;
 }
 

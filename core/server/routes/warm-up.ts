@@ -8,12 +8,15 @@
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { Random } from "../../lib/bytes/random.ts";
 import { MemoryCache } from "../../lib/cache/cache.ts";
 import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
+import { VolatileObjectStore } from "../../lib/in-memory/object-store.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
+import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -23,9 +26,6 @@ import { inlineExchange, type TaskDeps } from "../../query/engine/exchange/run-t
 import { Querier } from "../../query/engine/querier.ts";
 import { blockOf } from "../../query/engine/scan/memory-scanner.ts";
 import { createPartialResultRegion } from "../../query/engine/scan/partial-results.ts";
-import { Random } from "../../sim/random.ts";
-import { SIM_SCHEMA } from "../../sim/schema.ts";
-import { MemoryObjectStore } from "../../sim/store.ts";
 import { Bucket } from "../../storage/store/bucket.ts";
 import { startInlineBuild } from "../../storage/store/segments/build.ts";
 import { createQueryLog } from "../http/query-log.ts";
@@ -140,10 +140,20 @@ function createApp(querier: Querier, { clock }: TaskDeps) {
 
 async function createQuerier(deps: TaskDeps, startMs: number, pacer: Pacer): Promise<Querier> {
   const { clock, codecs, search } = deps;
-  const common = { clock, codecs, limits: LIMITS, schema: SIM_SCHEMA, logger: NOOP_LOGGER };
+  const schema: Schema = [
+    {
+      fromMs: 0,
+      schema: "v13",
+      store: "tsdb",
+      objectStore: "memory",
+      indexPrefix: "index_",
+      tableMs: DAY_MS,
+    },
+  ];
+  const common = { clock, codecs, limits: LIMITS, schema, logger: NOOP_LOGGER };
   const bucket = new Bucket({
     ...common,
-    objects: new MemoryObjectStore(),
+    objects: new VolatileObjectStore(),
     form: "plain",
     indexPrefix: "index/",
     uploader: "warm-up",
