@@ -72,6 +72,8 @@ export interface ReadHints {
    * if at least `minStreams` are selected. After a ReaderLost error the caller must retry without.
    */
   readonly directRuns?: { readonly minStreams: number; readonly maxChunkRows: number } | undefined;
+  /** The caller needs only the bounds and identities of the spans, and aborts the signal when done. */
+  readonly listsOnly?: boolean | undefined;
   /** The caller will look up all stored chunks in the index segments. */
   readonly locatesChunks?: boolean | undefined;
   /** Streams are read one after another, not interleaved by time. */
@@ -200,6 +202,8 @@ export interface RemoteSpan extends BaseSpan {
    * span is opened, so read batches in ascending order.
    */
   readonly slice?: number | undefined;
+  /** If set, it differs from that of an earlier listing whenever the span has other lines. */
+  readonly version?: string | undefined;
   /** Digests for detecting duplicate spans; undefined if unavailable. */
   readonly digests?: (() => Promise<Digests | undefined>) | undefined;
   /**

@@ -87,7 +87,7 @@ export interface QueryService {
   ): Promise<readonly Labels[]>;
   indexStats(
     tenants: readonly Tenant[],
-    request: SelectorRequest,
+    request: StatsRequest,
     signal: AbortSignal,
   ): Promise<IndexStats>;
   /**
@@ -272,7 +272,24 @@ export interface SeriesRequest {
   readonly end: bigint;
 }
 
+export interface StatsRequest extends SelectorRequest {
+  /** Requests `digests` in place of the totals. */
+  readonly windows?: DigestWindows | undefined;
+  /** The totals only guide a plan, so they may lack late lines. */
+  readonly isEstimate?: boolean;
+}
+
+/** Window `i` starts at `first + i * step`. Times are in nanoseconds. */
+export interface DigestWindows {
+  readonly first: bigint;
+  readonly step: bigint;
+  readonly length: bigint;
+  readonly count: number;
+}
+
 export interface IndexStats {
+  /** For each window, a text that changes whenever its lines do, or "" if there is none. */
+  readonly digests?: readonly string[];
   readonly streams: number;
   readonly chunks: number;
   readonly bytes: number;

@@ -157,6 +157,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/query/engine/scan/replicas.test.ts",
   "core/query/engine/metadata-names.test.ts",
   "core/query/engine/yielding.test.ts",
+  "core/query/frontend/input-digests.test.ts",
   "core/query/frontend/service.test.ts",
   "core/query/frontend/sharding.test.ts",
   "core/query/remote/ingesters-source.test.ts",

@@ -61,7 +61,12 @@ export const SNAPSHOT_SPAN = message({
   storedAs: [5, CHUNK_REF],
 });
 
-const STREAM = message({ labels: [1, string], spans: [2, repeated(SNAPSHOT_SPAN)] });
+const STREAM = message({
+  labels: [1, string],
+  spans: [2, repeated(SNAPSHOT_SPAN)],
+  /** With `linesOnly`, the rows of the blocks that the spans overlap. Absent before 0.5.0. */
+  rows: [3, uint],
+});
 
 export const SNAPSHOT_RESPONSE = message({
   streams: [1, repeated(STREAM)],

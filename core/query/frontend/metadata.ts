@@ -2,7 +2,7 @@
  * Serves label, series, statistics and volume requests in the query frontend, with caching. Label
  * and series requests are split by time (by day by default), so that a moving time range mostly
  * hits the cache. Statistics and volumes cannot be summed across splits, so they are cached for the
- * whole range.
+ * whole range. Each key has the digest of the inputs (see input-digests.ts).
  */
 
 import { utf8 } from "../../lib/bytes/text.ts";
@@ -11,8 +11,9 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
+import type { Matcher } from "../../model/matcher.ts";
 import type { Tenant } from "../../model/tenant.ts";
-import { msToNs } from "../../model/time.ts";
+import { msToNs, NS_PER_MS } from "../../model/time.ts";
 import type { Cache } from "../../ports/cache.ts";
 import type {
   QueryService,
@@ -26,6 +27,7 @@ import { computeVolume } from "../engine/metadata/volume.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { createQueryScope } from "../engine/scope.ts";
 import { CacheGeneration } from "./cache-generation.ts";
+import { fetchInputDigests, requestDigests, UNVALIDATED } from "./input-digests.ts";
 import { buildMergedResponse } from "./merge.ts";
 import { parseQuerierResponse, type QuerierJsonResponse } from "./parse-response.ts";
 import {
@@ -33,7 +35,6 @@ import {
   type Params,
   parseJsonBody,
   printDurationSeconds,
-  type QuerierApi,
   queryString,
   type RequestContext,
   runWithinMemory,
@@ -44,7 +45,6 @@ import { splitRange } from "./time-splits.ts";
 type CacheKind = "labels" | "series" | "stats" | "volume";
 
 export interface MetadataOptions extends CacheOptions {
-  readonly api: QuerierApi;
   readonly limits: LimitsProvider;
   /** Bounds the responses that all queries hold while they are merged. */
   readonly memory?: QueryMemory | undefined;
@@ -55,6 +55,8 @@ interface Endpoint {
   readonly kind: CacheKind;
   readonly path: string;
   readonly params: Params;
+  /** The selectors of the streams that the response describes. */
+  readonly groups: readonly (readonly Matcher[])[];
 }
 
 type Range = TimeRange & { readonly warn?: Warn | undefined };
@@ -92,7 +94,7 @@ export function metadataService(
 
     async series(tenants, request, signal) {
       const params = { "match[]": request.groups.map(printMatchers), shards: request.shards };
-      const endpoint = { kind: "series", path: "series", params } as const;
+      const endpoint = { kind: "series", path: "series", params, groups: request.groups } as const;
       const found = await runWithinMemory(memory, { tenants, signal }, (context) =>
         fetchList<Record<string, string>>(endpoint, request, context),
       );
@@ -101,12 +103,12 @@ export function metadataService(
 
     // The response is a few numbers. Running queries request it, so it must not wait for memory.
     indexStats(tenants, request, signal) {
-      const params = { query: printMatchers(request.matchers) };
-      return fetchCached({ kind: "stats", path: "index/stats", params }, request, {
-        tenants,
-        signal,
-        memory: unlimitedMemory(),
-      });
+      const { matchers, windows, isEstimate } = request;
+      const context = { tenants, signal, memory: unlimitedMemory() };
+      if (windows !== undefined) return requestDigests(request, windows, api, context);
+      const params = { query: printMatchers(matchers) };
+      const endpoint: Endpoint = { kind: "stats", path: "index/stats", params, groups: [matchers] };
+      return fetchCached(endpoint, request, context, isEstimate ? UNVALIDATED : undefined);
     },
 
     volume: (tenants, request, signal) =>
@@ -117,12 +119,17 @@ export function metadataService(
     const { matchers, limit, aggregateBy, stepMs } = request;
     const targetLabels = request.targetLabels.join(",") || undefined;
     const params = { query: printMatchers(matchers), limit, aggregateBy, targetLabels };
-    const totalsEndpoint: Endpoint = { kind: "volume", path: "index/volume", params };
+    const totalsEndpoint: Endpoint = {
+      kind: "volume",
+      path: "index/volume",
+      params,
+      groups: [matchers],
+    };
     const requestedEndpoint: Endpoint =
       stepMs === undefined
         ? totalsEndpoint
         : {
-            kind: "volume",
+            ...totalsEndpoint,
             path: "index/volume_range",
             params: { ...params, step: printDurationSeconds(stepMs) },
           };
@@ -150,7 +157,7 @@ export function metadataService(
   async function fetchLabels(path: string, request: SelectorRequest, context: RequestContext) {
     const query = request.matchers.length === 0 ? undefined : printMatchers(request.matchers);
     const found = await fetchList<string>(
-      { kind: "labels", path, params: { query } },
+      { kind: "labels", path, params: { query }, groups: [request.matchers] },
       request,
       context,
     );
@@ -177,13 +184,34 @@ export function metadataService(
       1n,
       end - start < MAX_METADATA_SPLITS * size ? size : 0n,
     );
-    const firstUncacheable = splits.findIndex((split) => !cacheFor(endpoint, split, context));
+    const digests = await fetchDigests(endpoint, splits, size, context);
+    const firstUncacheable = splits.findIndex((_, index) => !digests[index]);
     if (firstUncacheable >= 0)
       splits.splice(firstUncacheable, Infinity, { start: splits[firstUncacheable]!.start, end });
-    const responses = splits.map((split) =>
-      fetchCached<{ data?: T[] }>(endpoint, { ...range, ...split }, context),
+    const responses = splits.map((split, index) =>
+      fetchCached<{ data?: T[] }>(endpoint, { ...range, ...split }, context, digests[index] ?? ""),
     );
     return (await Promise.all(responses)).flatMap(({ data }) => data ?? []);
+  }
+
+  /** Returns the digests of the first splits, as far as those are old enough to be cached. */
+  async function fetchDigests(
+    endpoint: Endpoint,
+    splits: readonly TimeRange[],
+    size: bigint,
+    context: RequestContext,
+  ): Promise<string[]> {
+    const { groups } = endpoint;
+    // Listing all chunks of a tenant would cost far more than the request itself.
+    if (groups.length === 0 || groups.some(({ length }) => length === 0)) return [];
+    // The index rounds to milliseconds.
+    const selectors = groups.map((matchers) => ({
+      matchers,
+      startOffset: -NS_PER_MS,
+      endOffset: NS_PER_MS,
+    }));
+    const cacheable = splits.filter((split) => cacheFor(endpoint, split, context));
+    return await fetchInputDigests(cacheable, { size, selectors }, api, context);
   }
 
   /**
@@ -208,13 +236,15 @@ export function metadataService(
     endpoint: Endpoint,
     range: Range,
     context: RequestContext,
+    knownDigest?: string,
   ): Promise<T> {
     const path = `${API}/${endpoint.path}`;
     const params = { ...endpoint.params, start: range.start, end: range.end };
-    const cache = cacheFor(endpoint, range, context);
+    const digest = knownDigest ?? (await fetchDigests(endpoint, [range], 0n, context))[0];
+    const cache = digest ? cacheFor(endpoint, range, context) : undefined;
     const generation =
       cache && new CacheGeneration((await options.generation?.(context.tenants)) ?? "");
-    const key = `${keyPrefix}${context.tenants.join("|")} ${generation?.number} ${path}?${queryString(params)}`;
+    const key = `${keyPrefix}${context.tenants.join("|")} ${generation?.number} ${digest} ${path}?${queryString(params)}`;
     const [cached] = (await cache?.get([key])) ?? [];
     try {
       if (cached !== undefined) return parseJsonBody(cached, context);

@@ -2,7 +2,7 @@
  * The query frontend's results cache. A range query is divided into time splits, each with its own
  * cache entry. An entry holds extents: disjoint time ranges with their series. Only the gaps
  * between extents are sent to queriers. For log queries, only splits without matching lines are
- * cached.
+ * cached. An entry is valid only while its inputs are unchanged (see input-digests.ts).
  */
 
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
@@ -19,10 +19,12 @@ import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-
 import { floorTo } from "../engine/plan/steps.ts";
 import { getSplitIndex } from "../engine/plan/time-splits.ts";
 import { CacheGeneration, type GenerationLookup } from "./cache-generation.ts";
+import { fetchInputDigests, type InputSelector } from "./input-digests.ts";
 import { concatSeries, resultEntries } from "./merge.ts";
-import type { RequestContext } from "./querier-api.ts";
+import type { QuerierApi, RequestContext } from "./querier-api.ts";
 
 export interface CacheOptions {
+  readonly api: QuerierApi;
   readonly clock: Clock;
   /** Undefined where `cache_results` is off. */
   readonly results?: Cache | undefined;
@@ -56,6 +58,9 @@ interface SplitQuery {
    * request.
    */
   readonly splits: readonly TimeRange[];
+  /** The length at whose multiples the splits were cut. */
+  readonly size: bigint;
+  readonly selectors: readonly InputSelector[];
   readonly step: bigint;
   readonly isLog: boolean;
   readonly limits: Limits;
@@ -66,7 +71,7 @@ interface SplitQuery {
  * external cache survives upgrades, so increment the version whenever a release changes query
  * results.
  */
-const CACHE_KEY_PREFIX = "lokits-results:2:";
+const CACHE_KEY_PREFIX = "lokits-results:3:";
 /** An entry's decoded extents and their clipped copies take this many times its size. */
 const DECODED_SIZE_FACTOR = 3;
 
@@ -76,11 +81,12 @@ const DECODED_SIZE_FACTOR = 3;
  */
 export async function lookUpSplits(
   query: SplitQuery,
-  { tenants, memory }: RequestContext,
+  context: RequestContext,
   options: CacheOptions,
 ) {
   const { request, splits, step, isLog, limits } = query;
-  const { results: cache, clock } = options;
+  const { tenants, memory } = context;
+  const { results: cache, clock, api } = options;
   if (!cache || request.interval > 0n || request.isFresh || request.shards) return undefined;
   const splitMs = limits.splitQueriesByIntervalMs;
   const cacheableUntil = clock.now() - msToNs(limits.maxCacheFreshnessMs);
@@ -91,9 +97,17 @@ export async function lookUpSplits(
     const grid = isLog ? "lines" : `${request.stepMs} ${start % step}`;
     return `${prefix}${tenants.join("|")} ${generation.number} ${grid} ${getSplitIndex(start, splitMs)} ${splitMs} ${request.query}`;
   });
-  const entries = (await cache.get(keys)).map((bytes) => {
+  const cacheable = splits
+    .map(({ start, end }) => ({ start, end: minBigInt(end, cacheableUntil) }))
+    .filter(({ start, end }) => start <= end);
+  const [cached, digests] = await Promise.all([
+    cache.get(keys),
+    fetchInputDigests(cacheable, query, api, { ...context, generation }),
+  ]);
+  const entries = cached.map((bytes, index) => {
     memory.reserve(DECODED_SIZE_FACTOR * (bytes?.length ?? 0));
-    return decodeExtents(bytes);
+    // A frontend whose clock is ahead may have cached steps that the digest does not cover.
+    return decodeExtents(bytes, digests[index]).filter(({ end }) => end <= cacheableUntil);
   });
   return {
     generation,
@@ -122,12 +136,14 @@ export async function lookUpSplits(
       const end = minBigInt(range.end, lastCacheableStep);
       const extent = { start: range.start, end, series: resultSeries(result) };
       splits.forEach((split, index) => {
+        const digest = digests[index];
+        if (!digest) return;
         const [newExtent] = clipExtent(extent, split);
         if (newExtent === undefined || (isLog && newExtent.end < split.end)) return;
         // A split with matching lines is not cached.
         if (lines.some(({ time }) => time >= split.start && time <= split.end)) return;
         entries[index] = insertExtent(entries[index]!, newExtent, step);
-        void cache.put(keys[index]!, encodeExtents(entries[index]));
+        void cache.put(keys[index]!, encodeExtents(entries[index], digest));
       });
     },
   };
@@ -188,17 +204,21 @@ function clipExtent(extent: Extent, range: TimeRange): Extent[] {
 }
 
 /** JSON has no bigint, NaN or infinity, so those become strings. */
-function encodeExtents(extents: readonly Extent[]): Uint8Array {
+function encodeExtents(extents: readonly Extent[], digest: string): Uint8Array {
   const needsText = (value: unknown) =>
     typeof value === "bigint" || (typeof value === "number" && !Number.isFinite(value));
-  return utf8(JSON.stringify(extents, (_, value) => (needsText(value) ? `${value}` : value)));
+  return utf8(
+    JSON.stringify({ digest, extents }, (_, value) => (needsText(value) ? `${value}` : value)),
+  );
 }
 
-/** An unreadable entry is a miss. */
-function decodeExtents(bytes: Uint8Array | undefined): Extent[] {
+/** An unreadable entry, or one of other inputs, is a miss. */
+function decodeExtents(bytes: Uint8Array | undefined, digest: string | undefined): Extent[] {
   if (bytes === undefined) return [];
   try {
-    return (JSON.parse(fromUtf8(bytes)) as Extent[]).map(({ start, end, series }) => ({
+    const entry = JSON.parse(fromUtf8(bytes)) as { digest: string; extents: Extent[] };
+    if (entry.digest !== digest) return [];
+    return entry.extents.map(({ start, end, series }) => ({
       start: BigInt(start),
       end: BigInt(end),
       series: series.map((item) => ({ ...item, values: item.values.map(Number) })),

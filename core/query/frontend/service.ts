@@ -142,7 +142,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
         permits.run(() => parts.send(() => api.query(part, context)), context.signal),
       async estimate(plan, signal) {
         const stats = listScans(plan).map(({ matchers, from: start, through: end }) =>
-          service.indexStats(context.tenants, { matchers, start, end }, signal),
+          service.indexStats(context.tenants, { matchers, start, end, isEstimate: true }, signal),
         );
         return (await Promise.all(stats)).reduce((sum, { bytes }) => sum + bytes, 0);
       },

@@ -18,6 +18,7 @@ import { type MatrixSeries, resultBytes, resultSeries } from "../../model/result
 import { msToNs } from "../../model/time.ts";
 import type { QueryOutput, QueryRequest, RangeRequest } from "../../ports/query-service.ts";
 import { buildLogResult } from "../engine/execute.ts";
+import { listScans } from "../engine/limits/estimate.ts";
 import { exceedsSeriesLimit } from "../engine/operators/vector/result.ts";
 import { canSplitPlan } from "../engine/plan/distribution.ts";
 import { type LogPlan, type MetricPlan, makePlan, type Plan } from "../engine/plan/plan.ts";
@@ -47,9 +48,21 @@ export async function runSplits(
   const isLog = plan.kind === "log";
   const { fullRange, step } = getRangeAndStep(plan);
   const canSplit = request.cursor === undefined && canSplitPlan(plan, "time");
-  const splits = canSplit ? splitRange(fullRange, step, splitSize(query)) : [fullRange];
-  const cached = canSplit
-    ? await lookUpSplits({ request, splits, step, isLog, limits }, context, caching)
+  const size = splitSize(query);
+  const splits = canSplit ? splitRange(fullRange, step, size) : [fullRange];
+  const selectors = listScans(plan).map(({ matchers, from, through }) => ({
+    matchers,
+    startOffset: from - fullRange.start,
+    endOffset: through - 1n - fullRange.end,
+  }));
+  // For a bare selector, validating an empty split costs as much as querying it.
+  const usesCache = canSplit && !(isLog && plan.log.stages.length === 0);
+  const cached = usesCache
+    ? await lookUpSplits(
+        { request, splits, size, selectors, step, isLog, limits },
+        context,
+        caching,
+      )
     : undefined;
   const run = { query, request, fullRange, step, splits, cached };
   return isLog

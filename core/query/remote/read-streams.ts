@@ -86,6 +86,11 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
     }, select.signal);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];
+  if (hints.listsOnly)
+    return (
+      (await createWindowSpans(read, fetchLater)) ??
+      (await createSlicedSpans(read, bytes, fetchLater))
+    );
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
   // Prefer snapshots even if the lines fit in one slice. Snapshots have digests, without which
   // overlapping stored chunks must be read in full for deduplication.
@@ -127,12 +132,18 @@ async function createWindowSpans(
   const periods = hints.limitDirection
     ? splitOffScanStart(allWindows, hints.limitDirection, sliceBytes)
     : [{ minTime: select.from, maxTime: select.through - 1n }];
-  return listed.map(({ labels, spans: windows, snapshot, index }) => {
+  return listed.map(({ labels, spans: windows, snapshot, index, member, rows }) => {
+    // One ingester only adds rows, but another may have as many different ones. A moved range may
+    // also trade one block for another, which changes the bounds.
+    const version =
+      hints.listsOnly && rows > 0
+        ? `${member} ${rows} ${windows[0]!.minTime} ${windows.at(-1)!.maxTime}`
+        : undefined;
     const stream = streamCache.fromText(labels);
     const spans = periods
       .flatMap((period) => windows.flatMap((window) => clipWindow(window, period) ?? []))
       .map((window) => snapshot.windowSpan({ ...window, stream: index }, window.lineBytes))
-      .map((span) => withFailover(span, stream, fetch));
+      .map((span) => withFailover({ ...span, version }, stream, fetch));
     return { stream, spans };
   });
 }

@@ -79,6 +79,7 @@ interface ListedStream {
   readonly snapshot: Snapshot;
   /** The number by which the snapshot knows the stream. */
   readonly index: number;
+  readonly rows: number;
 }
 
 /**
@@ -112,7 +113,7 @@ export async function listPushdownSpans(
 export async function openSnapshots(
   { select, quorum, clock, release }: SnapshotOptions,
   query: NonNullable<Request["opening"]>,
-): Promise<ListedStream[] | undefined> {
+): Promise<(ListedStream & { readonly member: string })[] | undefined> {
   const { signal, from, through, shards = [] } = select;
   if (release === undefined || signal === undefined) return undefined;
   const opening = { ...query, release, from, through, shards };
@@ -120,10 +121,12 @@ export async function openSnapshots(
   // The snapshots stay open until the query ends, or until opening them fails.
   const lease = deriveSignal(signal, failed.signal);
   try {
-    const replicas = await quorum.call((peer, options) =>
+    const replicas = await quorum.callByMember((peer, options) =>
       new Snapshot(peer, options, lease, clock).open(opening, options.signal!, select),
     );
-    return replicas.flat();
+    return [...replicas].flatMap(([member, streams]) =>
+      streams.map((stream) => ({ ...stream, member })),
+    );
   } catch (error) {
     failed.abort(error);
     signal.throwIfAborted();
@@ -179,9 +182,9 @@ class Snapshot implements RemoteReader {
     const streams: ListedStream[] = [];
     try {
       await this.#exchange({ opening }, (response) => {
-        for (const { labels, spans } of response.streams) {
+        for (const { labels, spans, rows } of response.streams) {
           for (const { digests } of spans) memory?.reserve(REMOTE_SPAN_BYTES + digests.length);
-          streams.push({ labels, spans, snapshot: this, index: streams.length });
+          streams.push({ labels, spans, rows, snapshot: this, index: streams.length });
         }
       });
       return streams;

@@ -6,7 +6,7 @@
 import { parseSelector } from "../../logql/syntax/parse.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { NS_PER_MS } from "../../model/time.ts";
-import type { QueryOutput, VolumeRequest } from "../../ports/query-service.ts";
+import type { DigestWindows, QueryOutput, VolumeRequest } from "../../ports/query-service.ts";
 import { parseBounds, parseStep, parseVolumeLimit } from "../http/params.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
 import { JSON_TYPE, jsonResponse } from "../http/responses.ts";
@@ -45,13 +45,14 @@ export function indexRoutes(deps: ReadRouteDeps): Route[] {
     const readRequest = await parseReadRequest(deps, call);
     const { form, now } = readRequest;
     const matchers = parseSelector(form.get("query"), { checked: true });
-    const request = { ...parseBounds(form, now), matchers };
+    const windows = parseDigestWindows(form.get("digests"));
+    const request = { ...parseBounds(form, now), matchers, windows };
     const { result, warnings } = await readRequest.executeWithWarnings((warn, signal) =>
       readRequest.service.indexStats(readRequest.tenants, { ...request, warn }, signal),
     );
-    const { streams, chunks, bytes, entries } = result;
+    const { streams, chunks, bytes, entries, digests } = result;
     return jsonResponse(
-      `${JSON.stringify({ streams, chunks, bytes, entries })}\n`,
+      `${JSON.stringify({ streams, chunks, bytes, entries, digests })}\n`,
       JSON_TYPE.upperCaseCharset,
       200,
       warningHeaders(warnings),
@@ -135,4 +136,13 @@ function parseVolumeRequest(readRequest: ReadRequest, kind: "instant" | "range")
   if (kind === "instant") return { ...request, matchers };
   const stepMs = Math.max(1, Number(parseStep(form, { start, end }) / NS_PER_MS));
   return { ...request, matchers, stepMs };
+}
+
+/** Parses the parameter with which a lokits frontend validates its cache. */
+function parseDigestWindows(text: string): DigestWindows | undefined {
+  if (text === "") return undefined;
+  if (!/^-?\d{1,19}(,[1-9]\d{0,18}){2},\d{1,5}$/.test(text))
+    throw new BadRequest("digests must be FIRST,STEP,LENGTH,COUNT, with a count below 100000");
+  const [first = 0n, step = 0n, length = 0n, count] = text.split(",").map(BigInt);
+  return { first, step, length, count: Number(count) };
 }

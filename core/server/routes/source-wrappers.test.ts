@@ -68,6 +68,7 @@ const ALL_HINTS: Required<ReadHints> = {
   groupFilter: () => async () => "all",
   allowsPushdown: true,
   directRuns: { minStreams: 0, maxChunkRows: 1000 },
+  listsOnly: true,
   locatesChunks: true,
   byStream: true,
   limitDirection: "forward",
@@ -146,7 +147,7 @@ const WRAPPERS: Record<string, Wrapper> = {
   "the tenant label": {
     wrap: (source) => new TenantSource(source, tenant),
     relabel: (labels) => [[TENANT_ID, tenant], ...labels],
-    hints: ["literals", "locatesChunks", "byStream", "limitDirection"],
+    hints: ["literals", "listsOnly", "locatesChunks", "byStream", "limitDirection"],
   },
   "a join of two copies": { wrap: (source) => joinSources([source, source]) },
   metering: { wrap: (source) => meteredSource(source, { meter, clock }) },

@@ -14,6 +14,7 @@ import { applyRangeLimits } from "../limits/admission.ts";
 import { totalVolume } from "../limits/estimate.ts";
 import { runWithStats } from "../response.ts";
 import { createQueryScope, type ScopeDeps } from "../scope.ts";
+import { digestInputs } from "./input-digests.ts";
 import { computeVolume, splitRangeByDay, type VolumeRange } from "./volume.ts";
 
 export type MetadataQueries = Pick<
@@ -113,6 +114,15 @@ export function createMetadataQueries(
       const query = prepare(tenants, request, signal);
       const sum = { streams: 0, chunks: 0, bytes: 0, entries: 0 };
       if (query === undefined) return sum;
+      const { windows, start: from } = request;
+      if (windows !== undefined) {
+        // The start is not clipped, because a metric query's first window may precede the lookback.
+        const scan = { from, signal, stats: query.stats };
+        const digests = await query.lookUp((select) =>
+          digestInputs(query.source, { ...select, ...scan }, windows, new Pacer(clock, signal)),
+        );
+        return { ...sum, digests };
+      }
       for (const day of splitRangeByDay(query.window)) {
         const dayStats = totalVolume(await query.readVolumes(day));
         for (const key of ["streams", "chunks", "bytes", "entries"] as const)

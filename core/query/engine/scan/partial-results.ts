@@ -33,6 +33,7 @@ import { readsClock } from "../plan/label-usage.ts";
 import { type MetricScan, ORDER_DEPENDENT_OPS } from "../plan/physical.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import { RangeDigests } from "./range-digests.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
 
 const REGION_BYTES = 32 << 20;
@@ -170,11 +171,6 @@ function excludeTimeRange(
   return remaining;
 }
 
-/** Each pane has three sums: two halves of a digest, and the number of volatile inputs. */
-const SUMS_PER_PANE = 3;
-const VOLATILE_SUM = 2;
-const DIGEST_MULTIPLIERS = [0x85ebca6b | 0, 0xc2b2ae35 | 0];
-
 /** The digests of the inputs of a scan's panes. Pane p is the time (edges[p − 1], edges[p]]. */
 class PaneInputs {
   readonly #edges: Float64Array;
@@ -182,21 +178,15 @@ class PaneInputs {
   readonly #baseTime: bigint;
   readonly #lastTime: bigint;
   readonly #roundedBaseTime: number;
-  /**
-   * A pane's digest is the sum of its inputs' hashes. An input that covers the panes 2 to 4 is
-   * added to pane 2 and subtracted from pane 5, and `from` turns these differences into sums at the
-   * end.
-   */
-  readonly #sums: Int32Array;
+  readonly #digests: RangeDigests;
 
   private constructor({ edges, baseTime }: Panes) {
     this.#edges = edges;
     this.#baseTime = baseTime;
     this.#lastTime = baseTime + BigInt(edges.at(-1)!);
     this.#roundedBaseTime = Number(baseTime);
-    // The two extra panes are for times after the last edge, and for the subtraction that follows
-    // them.
-    this.#sums = new Int32Array(SUMS_PER_PANE * (edges.length + 2));
+    // The extra pane is for times after the last edge.
+    this.#digests = new RangeDigests(edges.length + 1);
   }
 
   static async from(streams: readonly SpansInOrder[], panes: Panes, pacer: Pacer) {
@@ -206,14 +196,12 @@ class PaneInputs {
       for (const span of streams[index]!.spans) inputs.#addSpan(span, firstTime);
       if (index % STREAMS_PER_STEP === 0) await pacer.step();
     }
-    const sums = inputs.#sums;
-    for (let index = SUMS_PER_PANE; index < sums.length; index++)
-      sums[index]! += sums[index - SUMS_PER_PANE]!;
+    inputs.#digests.finish();
     return inputs;
   }
 
   get bytes(): number {
-    return this.#edges.buffer.byteLength + this.#sums.byteLength;
+    return this.#edges.buffer.byteLength + this.#digests.bytes;
   }
 
   /** Returns the longest sequence of an earlier scan's panes that this scan can reuse. */
@@ -227,7 +215,8 @@ class PaneInputs {
       const end = earlier.#edges[oldPane]! - elapsed;
       const pane = lowerBound(edges, end, 1, edges.length);
       const hasSameBounds = edges[pane - 1] === start && edges[pane] === end;
-      length = hasSameBounds && this.#hasSameInputs(pane, earlier, oldPane) ? length + 1 : 0;
+      length =
+        hasSameBounds && this.#digests.equals(pane, earlier.#digests, oldPane) ? length + 1 : 0;
       const longestLength = longest === undefined ? 0 : longest.end - longest.first;
       if (length > longestLength)
         longest = { first: oldPane + 1 - length, end: oldPane + 1, shift: pane - oldPane };
@@ -242,28 +231,20 @@ class PaneInputs {
     };
   }
 
-  #hasSameInputs(pane: number, other: PaneInputs, otherPane: number): boolean {
-    for (let sum = 0; sum < SUMS_PER_PANE; sum++) {
-      if (this.#sums[SUMS_PER_PANE * pane + sum] !== other.#sums[SUMS_PER_PANE * otherPane + sum])
-        return false;
-    }
-    return this.#sums[SUMS_PER_PANE * pane + VOLATILE_SUM] === 0;
-  }
-
   #addSpan({ span, chunk, low, high }: OrderedSpan, firstTime: bigint): void {
     // An ingester may be asked for any part of a span, and the digests do not tell where it is cut.
     const whole = chunk ?? span;
-    if (low > firstTime && low > whole.minTime) this.#addVolatile(low, low);
-    if (high < this.#lastTime && high < whole.maxTime) this.#addVolatile(high, high);
+    if (low > firstTime && low > whole.minTime) this.#add(low, low);
+    if (high < this.#lastTime && high < whole.maxTime) this.#add(high, high);
 
     if (span.kind === "stored" && !span.hasDeletes) {
       // The checksum covers the chunk's tenant and labels as well as its lines.
       const { checksum, fromMs, throughMs } = span.chunk.ref;
-      this.#addImmutable(low, high, [checksum, fromMs, throughMs]);
+      this.#add(low, high, [checksum, fromMs, throughMs]);
     } else if (span.kind === "memory" && span.indexed !== undefined) {
       this.#addRuns(span.indexed, low, high);
     } else {
-      this.#addVolatile(low, high);
+      this.#add(low, high);
     }
   }
 
@@ -271,29 +252,18 @@ class PaneInputs {
     for (const { group, firstRow, rows, minTime, maxTime } of index.runs) {
       const first = maxBigInt(minTime, low);
       const last = minBigInt(maxTime, high);
-      if (first <= last) this.#addImmutable(first, last, [getGroupId(group), firstRow, rows]);
+      if (first <= last) this.#add(first, last, [getGroupId(group), firstRow, rows]);
     }
     if (!index.hasTail) return;
     // Selecting no indexed rows leaves only the unindexed tail.
     const tail = index.select([]);
-    this.#addVolatile(tail.minTime, tail.maxTime);
+    this.#add(tail.minTime, tail.maxTime);
   }
 
-  #addImmutable(low: bigint, high: bigint, identity: readonly number[]): void {
+  /** An input without an identity is volatile. */
+  #add(low: bigint, high: bigint, identity?: readonly number[]): void {
     const first = this.#findPane(low, -ROUNDING_NS);
-    const last = this.#findPane(high, ROUNDING_NS);
-    for (let half = 0; half < DIGEST_MULTIPLIERS.length; half++)
-      this.#addToPanes(first, last, half, hashIntegers(identity, DIGEST_MULTIPLIERS[half]!));
-  }
-
-  #addVolatile(low: bigint, high: bigint): void {
-    const first = this.#findPane(low, -ROUNDING_NS);
-    this.#addToPanes(first, this.#findPane(high, ROUNDING_NS), VOLATILE_SUM, 1);
-  }
-
-  #addToPanes(first: number, last: number, sum: number, amount: number): void {
-    this.#sums[SUMS_PER_PANE * first + sum]! += amount;
-    this.#sums[SUMS_PER_PANE * (last + 1) + sum]! -= amount;
+    this.#digests.add(first, this.#findPane(high, ROUNDING_NS), identity);
   }
 
   /**
@@ -304,17 +274,6 @@ class PaneInputs {
     const sinceBase = Number(time) - this.#roundedBaseTime + marginNs;
     return lowerBound(this.#edges, sinceBase, 0, this.#edges.length);
   }
-}
-
-/** Hashes the low 32 bits of each integer. Different multipliers give independent hashes. */
-function hashIntegers(integers: readonly number[], multiplier: number): number {
-  let hash = multiplier;
-  for (const integer of integers) {
-    hash = Math.imul(hash ^ integer, multiplier);
-    hash = Math.imul(hash ^ (hash >>> 16), multiplier);
-    hash ^= hash >>> 13;
-  }
-  return hash;
 }
 
 const groupIds = new WeakMap<RowGroup, number>();

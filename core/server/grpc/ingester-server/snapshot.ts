@@ -229,10 +229,10 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
   let bytes = 0;
   for (const { stream, spans: chunks } of snapshot.streams) {
     const labels = printLabels(stream.labels);
-    const spans: SpanMessage[] = snapshot.linesOnly
+    const { spans, rows = 0 }: { spans: SpanMessage[]; rows?: number } = snapshot.linesOnly
       ? await listWindows(chunks, snapshot.bounds)
-      : (await groupBlocksIntoRuns(chunks, snapshot)).map(toSpanMessage);
-    streams.push({ labels, spans });
+      : { spans: (await groupBlocksIntoRuns(chunks, snapshot)).map(toSpanMessage) };
+    streams.push({ labels, spans, rows });
     bytes += labels.length;
     for (const { digests } of spans) bytes += SPAN_OVERHEAD_BYTES + (digests?.length ?? 0);
     await snapshot.pacer.step();
@@ -246,12 +246,15 @@ async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
 /** Returns disjoint windows that cover the chunks' lines within the bounds. */
 async function listWindows(chunks: readonly Span[], { low, high }: ScanBounds) {
   const blocks: SizedWindow[] = [];
+  let totalRows = 0;
   for (const chunk of chunks)
-    for (const { minTime, maxTime, bytes: lineBytes } of await chunk.open()) {
+    for (const { minTime, maxTime, rows, bytes: lineBytes } of await chunk.open()) {
       const part = clipWindow({ minTime, maxTime, lineBytes }, { minTime: low, maxTime: high });
-      if (part !== undefined) blocks.push(part);
+      if (part === undefined) continue;
+      blocks.push(part);
+      totalRows += rows;
     }
-  return coverBlocks(blocks);
+  return { spans: coverBlocks(blocks), rows: totalRows };
 }
 
 function toSpanMessage({ storedAs, digests, ...run }: BlockRun) {
