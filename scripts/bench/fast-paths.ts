@@ -17,10 +17,10 @@ import {
 import { SINGLE_TENANT } from "../../core/model/tenant.ts";
 import { NS_PER_SECOND } from "../../core/model/time.ts";
 import type { Querier } from "../../core/query/engine/querier.ts";
+import { median } from "../harness/statistics.ts";
 import { createLayouts } from "./fast-path-layouts.ts";
 import { ALL_STREAMS, drawQueries, type Query } from "./fleet/queries.ts";
 import { Workload } from "./fleet/workload.ts";
-import { median } from "./statistics.ts";
 
 const MIN_RATIO = 1.1;
 /** A comparison has at least this many pairs of runs, and takes at least this long. */
