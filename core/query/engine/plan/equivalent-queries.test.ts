@@ -12,6 +12,7 @@ import {
   INDEXED_LAYOUT,
   isSameMatrix,
   MEMORY,
+  runRangeQuery,
   SECOND,
 } from "../../../server/routes/testing/storage-layouts.ts";
 import { Random } from "../../../sim/random.ts";
@@ -139,6 +140,16 @@ const CASES: Readonly<Record<string, { blocks: number; queries: string[] }>> = {
     blocks: 0,
     queries: [`${MAX_QUERY} by (level)`, `max by (level) (${MAX_QUERY})`],
   },
+  "the number of distinct values": {
+    blocks: 0,
+    queries: ["sum", "count"].map((op) => distinctQuery(op, `| json ${NO_ERROR_FILTER}`)),
+  },
+  "filters that match any value": {
+    blocks: 0,
+    queries: ['=~".*"', '=~".+"', '!~"(.+)"', '=".*"'].map((filter) =>
+      countQuery(`| json | drop __error__, __error_details__ | msg${filter}`, "level"),
+    ),
+  },
   "absent metadata": {
     blocks: 0,
     queries: ['{format="json"} | trace="absent"', '{format="json"} | trace=~"absent"'],
@@ -182,3 +193,24 @@ for (const [name, { blocks, queries }] of Object.entries(CASES)) {
     for (const query of queries) assert.equal(await blocksRead(query), blocks, query);
   });
 }
+
+function distinctQuery(innerOp: string, stages: string): string {
+  return `count(${innerOp} by (status) (count_over_time({format="json"} ${stages} [15s])))`;
+}
+
+test("counting groups without their other labels changes no result and no error", async () => {
+  const run = (query: string) => runRangeQuery(indexedQuerier, query).catch(({ name }) => name);
+  // The planner does not rewrite `avg`, which has the same groups.
+  for (const stages of [
+    "",
+    "| json",
+    `| json ${NO_ERROR_FILTER}`,
+    "| json | drop __error__",
+    "| logfmt",
+  ])
+    assert.deepEqual(
+      await run(distinctQuery("count", stages)),
+      await run(distinctQuery("avg", stages)),
+      stages,
+    );
+});

@@ -136,7 +136,9 @@ function buildAggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNod
     // Push the grouping down into the range aggregation where possible, so that it tracks fewer
     // labels.
     inner:
-      pushDownMinMax(expr, leaves) ?? buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
+      pushDownMinMax(expr, leaves) ??
+      pushDownExistence(expr, leaves) ??
+      buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
   };
 }
 
@@ -152,6 +154,24 @@ function pushDownMinMax(expr: VectorAggregation, leaves: LeafSet): VectorNode | 
   // The unwrapped label is not part of the inner result, so it must not split the groups.
   const names = grouping.names.filter((name) => name !== inner.range.unwrap?.name);
   return { kind: "leaf", leaf: leaves.add(inner, { without: false, names }) };
+}
+
+/**
+ * In `count(count by (a) (count_over_time(...)))`, only the existence of each inner group matters,
+ * so the leaf needs no other labels. Like `pushDownMinMax`, this does not affect the parsers. Returns
+ * the inner aggregation, or undefined for other expressions.
+ */
+function pushDownExistence(
+  { op, inner }: VectorAggregation,
+  leaves: LeafSet,
+): VectorNode | undefined {
+  if (op !== "count" || inner.kind !== "vector-aggregation" || inner.op !== "count")
+    return undefined;
+  const { inner: range, grouping = ONE_GROUP } = inner;
+  if (range.kind !== "range" || range.op === "absent_over_time") return undefined;
+  if (range.range.unwrap || range.grouping || grouping.without) return undefined;
+  const leaf = leaves.add(range, grouping);
+  return { kind: "aggregate", op, grouping, inner: { kind: "leaf", leaf } };
 }
 
 function buildBinaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {

@@ -71,7 +71,9 @@ export function classifyColumn(
   const column = valueMatters ? storedColumn : toPresenceColumn(storedColumn, rows);
   const comesFromColumn = (name: string) =>
     sourceNames(name).some((source) => labels.includes(source));
-  const comparisons = usage.comparisons.filter((filter) => comesFromColumn(comparedName(filter)));
+  const comparisons = usage.comparisons.filter(
+    (filter) => comesFromColumn(comparedName(filter)) && !testsOnlyEmptiness(filter),
+  );
   const needsExactText = labels.some((name) => hasName(usage.verbatim, name));
 
   const classifier = new ValueClassifier(column, rows);
@@ -90,6 +92,16 @@ export function classifyColumn(
   }
   const { codes, firstRow, classes, size } = classifier.finish();
   return { codes, firstRow, classes, size, text: column.text, offsets: column.offsets, numbers };
+}
+
+/**
+ * Whether the filter is one of those that a dashboard sends for "All". It treats all values alike,
+ * except for the empty one, which has its own class anyway.
+ */
+function testsOnlyEmptiness(comparison: Comparison): boolean {
+  if (comparison.kind !== "string") return false;
+  const { op, value } = comparison.matcher;
+  return op.endsWith("~") && /^(\.[*+]|\(\.[*+]\))$/.test(value);
 }
 
 /** Whether the filter has a regex or an IP range. Only the pipeline itself evaluates those. */
