@@ -61,6 +61,17 @@ uiTest(
 );
 
 uiTest(
+  "a search across services alerts for each, unless it watches for silence",
+  async ({ page, user, open }) => {
+    await open("level=error");
+    await user.activate("Create alert");
+    await user.waitForText(/Would have fired.*payments/, "dialog");
+    await page.getByLabel("Condition").selectOption("below");
+    assert.equal(await page.locator("dialog").getByLabel("Group by").inputValue(), "");
+  },
+);
+
+uiTest(
   "on the default server, a latency regression is found and gets an alert without LogQL",
   (fixture) =>
     inFolder(async (cwd) => {

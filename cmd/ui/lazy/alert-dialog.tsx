@@ -260,7 +260,12 @@ function MetricFields({ metric }: { metric: Signal<AlertMetric> }) {
         name="Condition"
         value={direction}
         options={["above", "below"]}
-        onChange={(direction) => update({ direction })}
+        onChange={(direction) => {
+          // A silent service has no series, so the suggested grouping would keep "below" from firing.
+          const dropsGrouping =
+            direction === "below" && !field && by?.name === chooseServiceLabel();
+          update({ direction, by: dropsGrouping ? undefined : by });
+        }}
       />
     </>
   );
