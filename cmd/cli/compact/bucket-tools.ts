@@ -9,7 +9,8 @@ import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { INTERRUPTED, onStop } from "../../platform/stop-signals.ts";
-import { openBucket, openNamedBuckets } from "../../stores/open-buckets.ts";
+import { isInsideBucket } from "../../stores/nested-buckets.ts";
+import { openBucket, openNamedBuckets, resolveStores } from "../../stores/open-buckets.ts";
 import { type Flags, type FlagsOptions, parseFlags, UsageError } from "../../terminal/flags.ts";
 import { Output, print } from "../../terminal/output.ts";
 import type { Progress } from "../../terminal/progress.ts";
@@ -93,6 +94,19 @@ export async function assertTenantsExist(
   const examples =
     existingTenants.slice(0, 5).join(", ") + (existingTenants.length > 5 ? ", …" : "");
   throw new Error(`--tenant: the bucket has no ${missing.join(", ")}, its tenants are ${examples}`);
+}
+
+/** Throws if the target of a copy is inside its source, where it would duplicate every line. */
+export async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
+  const store = flags.text("store");
+  const config = flags.text("config.file");
+  const [target] = (await resolveStores({ store: address, config: undefined })).stores;
+  for (const source of (await resolveStores({ store, config })).stores) {
+    if (!(await isInsideBucket(target!, source))) continue;
+    throw new UsageError(
+      `--to ${target!.name} is the bucket ${source.name} itself, or is inside it`,
+    );
+  }
 }
 
 export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise<Bucket> {

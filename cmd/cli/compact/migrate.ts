@@ -15,12 +15,12 @@ import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
-import { isInsideBucket } from "../../stores/nested-buckets.ts";
-import { openBucket, resolveStores } from "../../stores/open-buckets.ts";
+import { openBucket } from "../../stores/open-buckets.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { parseTime } from "../../terminal/time-flags.ts";
 import {
+  assertTargetOutsideSource,
   assertTenantsExist,
   BUCKET_ARGS,
   createReportWriter,
@@ -175,22 +175,6 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   await resume.remove();
   // `isWhole` means that the target's index references every line written.
   return report.isWhole && report.damaged === 0 ? 0 : 1;
-}
-
-/**
- * Throws if the target is inside the source: chunks get new names, so every line would be
- * duplicated.
- */
-async function assertTargetOutsideSource(flags: Flags, address: string): Promise<void> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  const [target] = (await resolveStores({ store: address, config: undefined })).stores;
-  for (const source of (await resolveStores({ store, config })).stores) {
-    if (!(await isInsideBucket(target!, source))) continue;
-    throw new UsageError(
-      `--to ${target!.name} is the bucket ${source.name} itself, or is inside it`,
-    );
-  }
 }
 
 /**

@@ -141,7 +141,7 @@ export async function readIndex(
  */
 export function* readTenantSeries(
   reader: IndexReader,
-  indexFile: IndexObject,
+  indexFile: Pick<IndexObject, "tenant">,
 ): Generator<TenantSeries> {
   for (const { labels, fingerprint, chunks } of reader.wholeSeries()) {
     if (indexFile.tenant !== undefined) {

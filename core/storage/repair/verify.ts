@@ -26,6 +26,9 @@ import {
   VerifyProgress,
 } from "./verify-progress.ts";
 
+/** Exists in the target of `compact backup` until the copy is complete. */
+export const UNFINISHED_BACKUP_KEY = "lokits/unfinished-backup";
+
 const CONCURRENT_READS = 8;
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
 const ORPHANED_MESSAGE =
@@ -167,6 +170,12 @@ class Verification {
   }
 
   async #reportIfForeign(key: string): Promise<void> {
+    if (key === UNFINISHED_BACKUP_KEY)
+      await this.#report({
+        kind: "truncated",
+        key,
+        what: "the backup is unfinished; repeat compact backup",
+      });
     if (isForeign(key, this.#options.indexPrefix))
       await this.#report({ kind: "foreign", key, what: "is neither a chunk nor an index file" });
   }

@@ -1,0 +1,92 @@
+/** `lokits compact backup`: makes a consistent copy of a store that servers may be using. */
+
+import { type ArgsDef, defineCommand } from "citty";
+import { pluralize } from "../../../core/lib/text/pluralize.ts";
+import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
+import { type BackupReport, backUp } from "../../../core/storage/compactor/backup.ts";
+import { runtime } from "../../platform/runtime.ts";
+import { openBucket, openNamedBuckets } from "../../stores/open-buckets.ts";
+import { UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
+import {
+  assertTargetOutsideSource,
+  BUCKET_ARGS,
+  createReportWriter,
+  dropSubcommandName,
+  formatByteCount,
+  parseSubcommandFlags,
+  QUIET_ARGS,
+  runInterruptible,
+} from "./bucket-tools.ts";
+import { loadAppliedDeletes } from "./marked-chunks.ts";
+
+const args: ArgsDef = {
+  ...BUCKET_ARGS,
+  to: {
+    type: "string",
+    description: "An empty folder or bucket for the copy",
+    valueHint: "BUCKET",
+  },
+  ...QUIET_ARGS,
+};
+
+export const command = defineCommand({
+  meta: {
+    name: "compact backup",
+    description: `Make a consistent copy of a bucket, even while servers use it
+
+The copy has every line that was flushed before the start. Repeat an
+interrupted command to continue it. Exit code 1 when an object of the source is
+missing or damaged. To restore, copy the backup to an empty bucket.
+
+Examples:
+  lokits compact backup --store lokits-data/chunks --to /backup/monday
+  lokits compact backup --store /backup/monday --to restored/chunks`,
+  },
+  args,
+  run: ({ rawArgs }) => runInterruptible((signal) => backup(dropSubcommandName(rawArgs), signal)),
+});
+
+async function backup(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
+  const flags = parseSubcommandFlags(rawArgs, { args });
+  const address = flags.text("to");
+  if (!address) throw new UsageError("--to is required: an empty folder or bucket");
+  const logger = NOOP_LOGGER;
+  const location = { store: flags.text("store"), config: flags.text("config.file") };
+  const sources = await openNamedBuckets({ ...location, logger, mustExist: true });
+  const { objects, chunks } = sources[0]!.bucket;
+  if (sources.some(({ bucket }) => bucket.objects !== objects || bucket.indexObjects !== objects))
+    throw new UsageError("the configuration has several stores: copy each with --store");
+  await assertTargetOutsideSource(flags, address);
+  const target = await openBucket({ store: address, config: undefined, logger });
+  const progress = new Progress("backup", { quiet: flags.isEnabled("quiet"), unit: "objects" });
+  const printRecord = createReportWriter(flags, progress);
+  const report = await backUp({
+    ...runtime,
+    objects,
+    chunks,
+    indexes: sources.map(({ bucket }) => ({ store: objects, prefix: bucket.indexPrefix })),
+    sourceName: sources[0]!.name,
+    target: target.objects,
+    logger,
+    signal,
+    appliedDeletes: () => loadAppliedDeletes(flags),
+    onObject: (bytes, totalBytes) => progress.add({ bytes, items: 1, totalBytes }),
+    onFinding: (finding) =>
+      printRecord(finding, `${finding.kind}  ${finding.key}  ${finding.what}`),
+  }).finally(() => progress.done());
+  await printRecord({ kind: "report", ...report }, formatSummary(report));
+  return report.findings > 0 ? 1 : 0;
+}
+
+function formatSummary({ chunks, indexFiles, unindexed, bytes, findings }: BackupReport): string {
+  const clauses = [
+    `${pluralize(chunks, "chunk")} and ${pluralize(indexFiles, "index file")}, ${formatByteCount(bytes)} written`,
+  ];
+  if (unindexed > 0)
+    clauses.push(`${pluralize(unindexed, "chunk")} in no index: compact rebuild indexes them`);
+  clauses.push(
+    findings > 0 ? `${pluralize(findings, "object")} missing or damaged` : "the backup is complete",
+  );
+  return clauses.join("; ");
+}
