@@ -10,7 +10,7 @@ import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
-import { rewriteSelected } from "../../../core/storage/compactor/rewrite-chunk.ts";
+import { storeWithoutDeleted } from "../../../core/storage/compactor/rewrite-chunk.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
@@ -139,12 +139,8 @@ async function rebuildBucket(
     applyDeletes: async (tenant, entry) => {
       const chunk = { ...entry, tenant: tenant as Tenant };
       const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
-      const rewrite = await rewriteSelected(chunk, filters.get(chunk.tenant), deps);
-      if (rewrite.kind === "unchanged") return entry.ref;
-      if (rewrite.kind === "absent") return undefined;
-      for (const count of rewrite.counts.values()) deletedLines += count;
-      if (rewrite.kind === "emptied") return undefined;
-      await bucket.chunks.put({ ...chunk, ref: rewrite.ref, object: rewrite.object });
+      const rewrite = await storeWithoutDeleted(chunk, filters.get(chunk.tenant), deps);
+      deletedLines += rewrite.deletedLines;
       return rewrite.ref;
     },
     dryRun,

@@ -261,3 +261,12 @@ test("a damaged index file holds back only its tenant's chunks", async () => {
     [..."ttttu"],
   );
 });
+
+test("a pass with another index prefix does not complete a delete request", async () => {
+  const { env, options, settle, requestDelete, lines } = await setUp();
+  await requestDelete("t");
+  await settle({}, { locations: [{ ...options().locations[0]!, prefix: "tsdb/" }] });
+  assert.equal((await env.requests.list())[0]!.status, "received");
+  await settle();
+  assert.deepEqual(await env.indexedLines(), withoutSecrets(lines));
+});

@@ -94,6 +94,24 @@ export async function rewriteSelected(
   return deletes === undefined ? { kind: "unchanged" } : await rewriteChunk(chunk, deletes, deps);
 }
 
+/**
+ * Stores a copy of a chunk without its deleted lines, if it has any. `ref` is the reference to
+ * index, and undefined if no line remains.
+ */
+export async function storeWithoutDeleted(
+  chunk: IndexEntry,
+  filter: DeleteFilter | undefined,
+  deps: { readonly chunks: ChunkStore; readonly codecs: Codecs },
+): Promise<{ ref: ChunkRef | undefined; deletedLines: number }> {
+  const rewrite = await rewriteSelected(chunk, filter, deps);
+  if (rewrite.kind === "unchanged") return { ref: chunk.ref, deletedLines: 0 };
+  if (rewrite.kind === "absent") return { ref: undefined, deletedLines: 0 };
+  const deletedLines = [...rewrite.counts.values()].reduce((sum, count) => sum + count, 0);
+  if (rewrite.kind === "emptied") return { ref: undefined, deletedLines };
+  await deps.chunks.put({ ...chunk, ref: rewrite.ref, object: rewrite.object });
+  return { ref: rewrite.ref, deletedLines };
+}
+
 /** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */
 export async function findMatchingDeletes(
   chunk: Uint8Array,

@@ -8,7 +8,7 @@ import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
-import type { Limits } from "../../../core/model/limits.ts";
+import type { LimitsProvider } from "../../../core/model/limits.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
@@ -37,13 +37,15 @@ import {
   appliedRequests,
   BucketDeleteRequests,
 } from "../../../core/storage/deletes/bucket-request-store.ts";
-import { Bucket } from "../../../core/storage/store/bucket.ts";
+import { Bucket, type BucketOptions } from "../../../core/storage/store/bucket.ts";
 import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { startInlineBuild } from "../../../core/storage/store/segments/build.ts";
 import {
+  type FaultRates,
   HOUR_MS,
   INDEX_PREFIX,
   MINUTE_MS,
+  NO_FAULTS,
   type SimEnvironment,
   SimProcess,
 } from "./environment.ts";
@@ -52,11 +54,6 @@ export const RETENTION_MS = 72 * HOUR_MS;
 export const PASS_INTERVAL_MS = 8 * MINUTE_MS;
 const INGESTER_OVERRIDES = { indexUploadPeriodMs: 4 * MINUTE_MS };
 const MAX_DOWNTIME_MS = 90_000;
-const LIMITS: Limits = {
-  ...DEFAULT_LIMITS,
-  retentionPeriodMs: RETENTION_MS,
-  deletionMode: "filter-and-delete",
-};
 
 type Role = "ingester" | "querier" | "compactor";
 
@@ -85,12 +82,17 @@ export interface Setup {
   readonly budgetBytes: number;
 }
 
+/** Undefined turns retention and deletes off. */
+type Retention = { readonly periodMs: number; readonly confirmed: boolean } | undefined;
+
+export type CommandContext = ReturnType<typeof openCommandContext>;
+
 export interface Server {
   readonly name: string;
   readonly roles: readonly Role[];
-  readonly disk: SimDisk;
+  disk: SimDisk;
   /** Local copies of uploaded index files, standing in for `active_index_directory`. */
-  readonly indexCopies: MemoryObjectStore;
+  indexCopies: MemoryObjectStore;
   /** The time of the last WAL write, standing in for the files' modification time. */
   walWrittenMs: number;
   /** The server's components, or undefined while it is down or starting. */
@@ -106,7 +108,21 @@ interface RunningComponents {
   readonly server: SimServer;
 }
 
-function createConfig(setup: Setup): Record<string, Value> {
+function createLimits(retention: Retention): LimitsProvider {
+  const limits = {
+    ...DEFAULT_LIMITS,
+    retentionPeriodMs: retention?.periodMs ?? 0,
+    deletionMode: "filter-and-delete",
+  } as const;
+  return { forTenant: () => limits };
+}
+
+/** The delete delay is just above the documented minimum. */
+function deleteDelayMs({ topology }: Setup): number {
+  return (topology === "cluster" ? 21 : 3) * MINUTE_MS;
+}
+
+function createConfig(setup: Setup, retention: Retention): Record<string, Value> {
   const minutes = (count: number) => msToNs(count * MINUTE_MS);
   return {
     "storage_config.index_segments": setup.segments,
@@ -123,9 +139,9 @@ function createConfig(setup: Setup): Record<string, Value> {
     "ingester.lifecycler.ring.heartbeat_timeout": 0n,
     "ingester_client.pool_config.health_check_ingesters": false,
     "compactor.compaction_interval": msToNs(PASS_INTERVAL_MS),
-    "compactor.retention_enabled": true,
-    // The delete delay is just above the documented minimum.
-    "compactor.retention_delete_delay": minutes(setup.topology === "cluster" ? 21 : 3),
+    "compactor.retention_enabled": retention !== undefined,
+    "compactor.retention_confirm": retention?.confirmed ?? false,
+    "compactor.retention_delete_delay": msToNs(deleteDelayMs(setup)),
     "compactor.retention_delete_worker_count": 4,
     "compactor.join_after": minutes(setup.mergesChunks ? 1 : 0),
     "compactor.pack_after": minutes(setup.recompressesChunks ? 1 : 0),
@@ -135,7 +151,12 @@ function createConfig(setup: Setup): Record<string, Value> {
 }
 
 /** Opens the bucket as a command does, without a server's caches and background work. */
-function openCommandContext(process: SimProcess, setup: Setup) {
+function openCommandContext(
+  process: SimProcess,
+  setup: Setup,
+  retention: Retention,
+  location: Pick<BucketOptions, "indexPrefix" | "measureDisk">,
+) {
   const { clock, logger, name } = process;
   const id = `${name}-${clock.now()}`;
   const deps = {
@@ -145,20 +166,20 @@ function openCommandContext(process: SimProcess, setup: Setup) {
     objects: process.store(),
     codecs: CODECS,
     schema: SIM_SCHEMA,
-    limits: { forTenant: () => LIMITS },
+    limits: createLimits(retention),
     meter: NOOP_METER,
   };
   const bucket = new Bucket({
     ...deps,
     form: "plain",
-    indexPrefix: INDEX_PREFIX,
+    ...location,
     uploader: id,
     segments: { enabled: setup.segments, startBuild: () => startInlineBuild(CODECS) },
   });
   return { ...deps, id, buckets: new Buckets([bucket]), requests: new BucketDeleteRequests(deps) };
 }
 
-/** The simulated servers. They start on construction, and restart by themselves after a kill. */
+/** The simulated servers. They restart by themselves after a kill. */
 export class Deployment {
   readonly servers: readonly Server[];
   /** The numbers of chunks that `lokits compact` has merged (joined) and recompressed (packed). */
@@ -166,6 +187,11 @@ export class Deployment {
   readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
   onReady: () => void = () => {};
+  /** Read by each process when it starts. */
+  retention: Retention = { periodMs: RETENTION_MS, confirmed: false };
+  readonly deleteDelayMs: number;
+  /** The processes since the last `start`, or undefined while the deployment is stopped. */
+  #processes: SimProcess[] | undefined;
   readonly #env: SimEnvironment;
   readonly #setup: Setup;
   readonly #isClustered: boolean;
@@ -179,6 +205,7 @@ export class Deployment {
     this.#env = env;
     this.#setup = setup;
     this.#onError = onError;
+    this.deleteDelayMs = deleteDelayMs(setup);
     this.#isClustered = setup.topology === "cluster";
     this.#network = new SimRpc({ clock });
     this.servers = Object.entries<Role[]>(TOPOLOGIES[setup.topology]).map(([name, roles]) => {
@@ -190,7 +217,38 @@ export class Deployment {
         walWrittenMs: 0,
       };
     });
-    for (const server of this.servers) this.#start(server).catch(onError);
+  }
+
+  start(): void {
+    this.#processes = [];
+    for (const server of this.servers) this.#start(server).catch(this.#onError);
+  }
+
+  /** Kills the servers and the scheduled commands. None runs until `start`. */
+  stop(): void {
+    const processes = this.#processes ?? [];
+    this.#processes = undefined;
+    for (const process of processes) process.kill();
+  }
+
+  eraseDisks(): void {
+    for (const server of this.servers) {
+      server.disk = new SimDisk({ seed: this.#env.random.int(0, 2 ** 31) });
+      server.indexCopies = new MemoryObjectStore();
+      server.walWrittenMs = 0;
+    }
+  }
+
+  /** Opens the bucket for a command that has only the given faults. */
+  openCommand(name: string, faults: Partial<FaultRates> = {}): CommandContext {
+    const process = new SimProcess(this.#env, name);
+    process.faults = { ...NO_FAULTS, ...faults };
+    return this.#openContext(process);
+  }
+
+  #openContext(process: SimProcess, indexPrefix = INDEX_PREFIX): CommandContext {
+    const { measureDisk } = this.#env.bucket;
+    return openCommandContext(process, this.#setup, this.retention, { indexPrefix, measureDisk });
   }
 
   withRole(role: Role): Server[] {
@@ -199,14 +257,34 @@ export class Deployment {
 
   /** Simulates one run of `lokits compact`. The promise never resolves if the process is killed. */
   async compact(): Promise<void> {
+    if (this.#processes === undefined) return;
     const process = new SimProcess(this.#env, "compact");
-    const context = openCommandContext(process, this.#setup);
+    this.#processes.push(process);
+    await this.#runPass(process);
+  }
+
+  /** Repeats `lokits compact`, without failed requests or kills, until a pass has finished. */
+  async compactReliably(indexPrefix = INDEX_PREFIX): Promise<void> {
+    for (let attempt = 0; attempt < 60; attempt++) {
+      const process = new SimProcess(this.#env, "compact");
+      process.faults = NO_FAULTS;
+      if (await this.#runPass(process, indexPrefix)) return;
+      await this.#env.clock.sleep(MINUTE_MS / 2);
+    }
+    throw new Error("no pass finished");
+  }
+
+  async #runPass(process: SimProcess, indexPrefix = INDEX_PREFIX): Promise<boolean> {
+    const context = this.#openContext(process, indexPrefix);
     // With a single server, a delete request waits while the WAL has lines that match it.
     const walBarrier: FlushBarrier = async (requests) => {
       const waiting = await findRequestsMatchingWal(requests, this.servers[0]!.disk, CODECS);
       return requests.filter((request) => !waiting.has(request));
     };
-    const config = new Config([new Map(Object.entries(createConfig(this.#setup)))]);
+    const config = new Config(
+      [new Map(Object.entries(createConfig(this.#setup, this.retention)))],
+      { isDefaultServer: true },
+    );
     // In a cluster, the command has no ingesters to ask, so requests wait for the flush delay.
     const delayBarrier = createFlushBarrier({
       ...context,
@@ -229,18 +307,21 @@ export class Deployment {
       random: this.#env.random,
       locations: listIndexLocations(context.buckets),
       tenantLimits: context.limits,
-      deletes: { requests, barrier, settings: deletes },
+      ...(this.retention && { deletes: { requests, barrier, settings: deletes } }),
       appliedDeletes: () => appliedRequests(requests),
       verifyAllIndexes: true,
       buildsSegments: true,
     };
+    let hasFinished = false;
     await withLease(options, async (guarded) => {
       const { joined, packed } = await runPass(guarded);
       this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
       this.counts.packedByCommand += packed?.packed ?? 0;
+      hasFinished = true;
     }).catch(logTo(context.logger));
     await endLeaseReservations(options);
     process.exit();
+    return hasFinished;
   }
 
   /**
@@ -248,7 +329,7 @@ export class Deployment {
    * requests, so it shows what is really stored.
    */
   createAuditor(): Querier {
-    const context = openCommandContext(new SimProcess(this.#env, "auditor"), this.#setup);
+    const context = this.openCommand("auditor");
     const workers: TaskWorkers = inlineWorkers((task, signal) => runTask(task, context, signal));
     return new Querier({ ...context, workers, sources: [context.buckets.source] });
   }
@@ -256,15 +337,18 @@ export class Deployment {
   async #start(server: Server): Promise<void> {
     const { name, roles } = server;
     const process = new SimProcess(this.#env, name, () => this.#restart(server));
+    this.#processes?.push(process);
+    server.disk.crash("process");
     const { clock, logger } = process;
     const started = new SimServer({
       name,
       roles,
       clock,
       logger,
-      config: createConfig(this.#setup),
+      config: createConfig(this.#setup, this.retention),
       ingester: INGESTER_OVERRIDES,
-      limits: { forTenant: () => LIMITS },
+      limits: createLimits(this.retention),
+      measureDisk: this.#env.bucket.measureDisk,
       budgetBytes: this.#setup.budgetBytes,
       random: this.#env.random,
       codecs: CODECS,
@@ -298,10 +382,11 @@ export class Deployment {
     const { clock, random } = this.#env;
     server.running = undefined;
     this.#network.crash(server.name);
+    const processes = this.#processes;
+    if (processes === undefined) return;
     // About half of the restarts take under two seconds.
     clock.after(random.int(500, random.pick([2000, MAX_DOWNTIME_MS])), () => {
-      server.disk.crash("process");
-      this.#start(server).catch(this.#onError);
+      if (this.#processes === processes) this.#start(server).catch(this.#onError);
     });
   }
 }

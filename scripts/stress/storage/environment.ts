@@ -51,6 +51,8 @@ export class SimEnvironment {
   readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
   readonly trace: ((text: string) => void) | undefined;
   faults = NO_FAULTS;
+  /** A request that always fails, as `METHOD key`. */
+  refusedRequest: string | undefined;
 
   constructor(seed: number, print?: (line: string) => void) {
     this.random = new Random(seed);
@@ -74,6 +76,8 @@ interface ListingEntry {
 class LaggingBucket {
   readonly objects = new Map<string, Uint8Array>();
   onPut: (key: string) => void = () => {};
+  /** Limits the total size of the objects under a prefix. */
+  disk: { readonly prefix: string; readonly totalBytes: number } | undefined;
   readonly #env: SimEnvironment;
   readonly #entries = new Map<string, ListingEntry>();
 
@@ -81,7 +85,22 @@ class LaggingBucket {
     this.#env = env;
   }
 
+  usedBytes(prefix: string): number {
+    let used = 0;
+    for (const [key, { length }] of this.objects) if (key.startsWith(prefix)) used += length;
+    return used;
+  }
+
+  readonly measureDisk = async () =>
+    this.disk && { total: this.disk.totalBytes, free: this.#freeBytes() };
+
+  #freeBytes(): number {
+    return this.disk ? this.disk.totalBytes - this.usedBytes(this.disk.prefix) : Infinity;
+  }
+
   put(key: string, bytes: Uint8Array): void {
+    if (key.startsWith(this.disk?.prefix ?? "") && bytes.length > this.#freeBytes())
+      throw new Unavailable(`ENOSPC for ${key}`);
     const modifiedMs = this.#env.clock.nowMs();
     const existing = this.objects.has(key) ? this.#entries.get(key) : undefined;
     const info = { key, size: bytes.length, modifiedMs };
@@ -140,6 +159,8 @@ export class SimProcess {
   readonly name: string;
   readonly clock: MemberClock;
   readonly logger: Logger;
+  /** Replaces the environment's rates for this process's requests. */
+  faults: FaultRates | undefined;
   readonly #env: SimEnvironment;
   readonly #onKill: () => void;
   #isAlive = true;
@@ -233,7 +254,8 @@ export class SimProcess {
     options: CallOptions | undefined,
     apply: () => T,
   ): Promise<T> {
-    const { random, faults, clock, counts, trace } = this.#env;
+    const { random, clock, counts, trace } = this.#env;
+    const faults = this.faults ?? this.#env.faults;
     const isWrite = method === "PUT" || method === "DELETE";
     // Kill more often during index writes, where a crash is most dangerous.
     const killRate = faults.killChance * (key.startsWith(INDEX_PREFIX) ? 3 : 1);
@@ -245,8 +267,9 @@ export class SimProcess {
     options?.signal?.throwIfAborted();
     if (!this.#isAlive) return await never();
     counts.requests++;
-    const fails = random.chance(faults.failureChance);
-    const arrives = !fails || random.chance(0.5);
+    const isRefused = this.#env.refusedRequest === `${method} ${key}`;
+    const fails = isRefused || random.chance(faults.failureChance);
+    const arrives = !fails || (!isRefused && random.chance(0.5));
     // Puts always take time. Other requests rarely do, which keeps a run cheap.
     await (simulateTransit() ?? (method === "PUT" ? clock.sleep(random.int(1, 20)) : undefined));
     const lostMessage = arrives ? "response" : "request";

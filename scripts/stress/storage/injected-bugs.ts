@@ -3,11 +3,16 @@
  * detects them. `storage-seeds.ts --mistakes` runs this check.
  */
 
+import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { patch } from "../../../core/server/roles/testing/patch.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
 import { ConsistentListingStore } from "../../../core/storage/compactor/consistent-listing.ts";
+import { Evidence } from "../../../core/storage/compactor/evidence.ts";
+import { SpaceReclaimer } from "../../../core/storage/compactor/full-store.ts";
+import { RETENTION_POLICY_KEY } from "../../../core/storage/compactor/keys.ts";
 import { Lease } from "../../../core/storage/compactor/lease.ts";
+import { SpareSpace } from "../../../core/storage/compactor/spare-space.ts";
 import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
 import { type Invariant, type Report, runStorage } from "./run.ts";
 
@@ -37,6 +42,8 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
       // process holds the lease at a time.
       let leaseGuardedStore: ObjectStore;
       return [
+        // The check of the evidence would otherwise make up for this bug.
+        deleteWithoutEvidence(),
         patch(Lease.prototype, {
           guard(store) {
             leaseGuardedStore = guard.call(this, store);
@@ -80,13 +87,76 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
       ];
     },
   },
+  ...(["wrong prefix", "lost index"] as const).map(
+    (action): InjectedBug => ({
+      name: `the sweep deletes every marked chunk that it finds in no index (${action})`,
+      violates: "lost line",
+      setup: { action, mergesChunks: true },
+      install: () => [deleteWithoutEvidence()],
+    }),
+  ),
+  {
+    name: "the default server does not record that it keeps everything",
+    violates: "lost line",
+    setup: { action: "first retention" },
+    install() {
+      const { put } = ConsistentListingStore.prototype;
+      return [
+        patch(ConsistentListingStore.prototype, {
+          async put(key, bytes, options) {
+            const keepsAll =
+              key === RETENTION_POLICY_KEY && fromUtf8(bytes).includes('"periodMs":0');
+            return keepsAll || (await put.call(this, key, bytes, options));
+          },
+        }),
+      ];
+    },
+  },
+  {
+    name: "a longer retention period does not bring marked chunks back",
+    violates: "lost line",
+    setup: { action: "shorter retention" },
+    install: () => [patch(Evidence.prototype, { isExpiryRevoked: async () => false })],
+  },
+  {
+    name: "retention cannot write its state on a full disk",
+    violates: "no recovery",
+    setup: { action: "full disk" },
+    install: () => [
+      patch(SpaceReclaimer.prototype, {
+        wrap: (store) => store,
+        acquireLease: (deps) => Lease.acquire(deps),
+      }),
+    ],
+  },
+  {
+    name: "merging chunks ignores the free space",
+    violates: "filled disk",
+    setup: { action: "tight disk", mergesChunks: true },
+    install: () => [patch(SpareSpace.prototype, { take: () => true })],
+  },
 ];
+
+function deleteWithoutEvidence(): () => void {
+  const { judge } = Evidence.prototype;
+  return patch(Evidence.prototype, {
+    async *judge(...request) {
+      for await (const judgements of judge.apply(this, request)) {
+        yield judgements.map(({ mark, verdict }) => {
+          const isKept = verdict.kind === "needed" || verdict.kind === "foreign";
+          return { mark, verdict: isKept ? { kind: "obsolete" as const } : verdict };
+        });
+      }
+    },
+  });
+}
 
 /** Returns whether a seed violates the expected invariant with the bug, and none without it. */
 export async function detectsBug(
   seed: number,
-  { install, setup, violates }: InjectedBug,
+  { install, setup: overrides, violates }: InjectedBug,
 ): Promise<boolean> {
+  const setup = { action: undefined, ...overrides };
   const undos = install();
   try {
     const { violations } = await runStorage(seed, { setup });

@@ -14,6 +14,7 @@ const ALL_FAULTS_SETUP = {
   failureChance: 0.005,
   delayChance: 0.01,
   lagMs: 5000,
+  action: undefined,
 };
 
 for (const [seed, topology] of (["single", "cron", "cluster"] as const).entries()) {

@@ -1,6 +1,7 @@
 /**
  * Runs the storage simulation for one seed. It simulates 40 minutes of pushes, queries, deletes and
- * compaction with injected faults, lets the system recover, and then audits the bucket.
+ * compaction with injected faults and an operator's action, lets the system recover, and then
+ * audits the bucket.
  */
 
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
@@ -20,6 +21,7 @@ import {
   NO_FAULTS,
   SimEnvironment,
 } from "./environment.ts";
+import { type Ledger, OPERATOR_ACTIONS, type OperatorAction } from "./operator.ts";
 
 const FAULT_PHASE_MS = 40 * MINUTE_MS;
 const MAX_RECOVERY_MS = 6 * HOUR_MS;
@@ -45,6 +47,7 @@ const LINE_TEXT = /line\d+ user\d+;/g;
  * - "doubled line": a query returned a line twice.
  * - "incomplete result": a query omitted an acknowledged line without a warning.
  * - "surviving text": a deleted line is still stored or returned.
+ * - "filled disk": optional rewriting took the space that pushes need.
  * - "no recovery": a server did not start, or work did not finish after the faults ended.
  */
 export type Invariant =
@@ -52,6 +55,7 @@ export type Invariant =
   | "doubled line"
   | "incomplete result"
   | "surviving text"
+  | "filled disk"
   | "no recovery";
 
 export interface Violation {
@@ -60,7 +64,7 @@ export interface Violation {
 }
 
 export interface Report {
-  readonly setup: Setup & FaultRates;
+  readonly setup: Setup & FaultRates & { readonly action: OperatorAction | undefined };
   /** Event totals. For example, `completeQueries` counts the queries that succeeded without warnings. */
   readonly counts: Readonly<Record<string, number>>;
   /** The first violation of each invariant. */
@@ -106,11 +110,14 @@ export function runStorage(seed: number, { setup, print }: RunOptions = {}): Pro
 
 class StorageRun {
   readonly #env: SimEnvironment;
-  readonly #setup: Setup & FaultRates;
+  readonly #setup: Report["setup"];
   readonly #deployment: Deployment;
   readonly #users: User[] = [];
   readonly #lines = new Map<string, Line>();
   readonly #violations: Violation[] = [];
+  #allowsIncompleteResults = false;
+  /** Chunks of an inconsistent copy that have deleted lines. No recovery promises to remove them. */
+  readonly #strayChunks = new Set<string>();
   readonly #counts = {
     acknowledged: 0,
     completeQueries: 0,
@@ -133,6 +140,9 @@ class StorageRun {
       delayChance: random.pick([0, 0.01, 0.05]),
       lagMs: random.pick([0, 0, 5000, 30_000]),
       lagPrefix: random.pick([INDEX_PREFIX, ""]),
+      action: random.chance(0.6)
+        ? random.pick(Object.keys(OPERATOR_ACTIONS) as OperatorAction[])
+        : undefined,
       ...overrides,
     };
     env.faults = this.#setup;
@@ -140,6 +150,8 @@ class StorageRun {
     this.#deployment = new Deployment(env, this.#setup, (error) =>
       this.#recordViolation("no recovery", `a server did not start: ${error}`),
     );
+    if (this.#setup.action === "first retention") this.#deployment.retention = undefined;
+    this.#deployment.start();
     // Each tenant starts with three users.
     for (const tenant of [...TENANTS, ...TENANTS, ...TENANTS]) this.#addUser(tenant);
   }
@@ -163,8 +175,18 @@ class StorageRun {
       this.#scheduleRandomly(2, () => random.pick(servers).running?.process.kill());
     this.#scheduleRandomly(1, () => this.#squeezeMemory());
     this.#deployment.onReady = () => void this.#queryServer();
+    let isOperating = true;
+    void this.#operate()
+      .catch((error) => this.#recordViolation("no recovery", `the operator failed: ${error}`))
+      .then(() => {
+        isOperating = false;
+      });
     await clock.advance(FAULT_PHASE_MS);
+    for (let ms = 0; isOperating && ms < MAX_RECOVERY_MS; ms += MINUTE_MS)
+      await clock.advance(MINUTE_MS);
+    if (isOperating) this.#recordViolation("no recovery", "the operator did not finish");
     await this.#recover();
+    this.#allowsIncompleteResults = false;
     await this.#audit();
     return {
       setup: this.#setup,
@@ -176,6 +198,58 @@ class StorageRun {
       },
       violations: this.#violations,
     };
+  }
+
+  async #operate(): Promise<void> {
+    const env = this.#env;
+    const { action } = this.#setup;
+    if (action === undefined) return;
+    await env.clock.sleep(env.random.int(FAULT_PHASE_MS / 4, FAULT_PHASE_MS));
+    env.trace?.(`OPERATOR begins: ${action}`);
+    const ledger: Ledger = {
+      allowIncompleteResults: () => {
+        this.#allowsIncompleteResults = true;
+      },
+      readStoredLines: () => this.#readStoredLines(),
+      rewind: (lines, objects, { isConsistent }) => this.#rewind(lines, objects, isConsistent),
+      report: (invariant, detail) => this.#recordViolation(invariant, detail),
+    };
+    await OPERATOR_ACTIONS[action]({ env, deployment: this.#deployment, ledger });
+    env.trace?.("OPERATOR ends");
+  }
+
+  async #readStoredLines(): Promise<Set<string>> {
+    const auditor = this.#deployment.createAuditor();
+    const throughMs = this.#env.clock.nowMs();
+    const range = { fromMs: throughMs - 2 * RETENTION_MS, throughMs, stepMs: HOUR_MS };
+    const lines: string[] = [];
+    for (const tenant of TENANTS) {
+      // A failed query promises no lines.
+      lines.push(
+        ...(await queryLines(auditor, { kind: "forward", tenant, query: SELECTOR, ...range }).catch(
+          () => [],
+        )),
+      );
+    }
+    return new Set(lines);
+  }
+
+  #rewind(
+    lines: ReadonlySet<string>,
+    objects: ReadonlyMap<string, Uint8Array>,
+    isConsistent: boolean,
+  ): void {
+    const requested = new Set([...objects.keys()].map((key) => parseRequestKey(key)?.id));
+    for (const line of this.#lines.values()) {
+      const { state, name } = line.user;
+      line.isAcknowledged &&=
+        state === "active" ? lines.has(line.text) : isConsistent && requested.has(name);
+    }
+    // Restoring a request's objects advances its user again.
+    for (const user of this.#users) if (user.state !== "active") user.state = "delete sent";
+    for (const [key, bytes] of isConsistent ? [] : objects)
+      if (this.#linesIn(key, bytes).some(({ user }) => user.state !== "active"))
+        this.#strayChunks.add(key);
   }
 
   #scheduleRandomly(times: number, action: () => unknown): void {
@@ -284,8 +358,8 @@ class StorageRun {
     if (line !== undefined) this.#recordViolation("surviving text", `${key} has "${line.text}"`);
   }
 
-  #linesIn(key: string): Line[] {
-    const text = Buffer.from(this.#env.bucket.objects.get(key)!).toString("latin1");
+  #linesIn(key: string, bytes = this.#env.bucket.objects.get(key)!): Line[] {
+    const text = Buffer.from(bytes).toString("latin1");
     return (text.match(LINE_TEXT) ?? []).flatMap((match) => this.#lines.get(match) ?? []);
   }
 
@@ -339,7 +413,8 @@ class StorageRun {
       found.add(line);
     }
     const missing = expected.find((line) => this.#mustBeRetained(line) && !found.has(line.text));
-    if (missing) this.#recordViolation(ifMissing, `${name} did not return "${missing.text}"`);
+    if (missing && !this.#allowsIncompleteResults)
+      this.#recordViolation(ifMissing, `${name} did not return "${missing.text}"`);
     const returned = deleted.find(({ text }) => found.has(text));
     if (returned) this.#recordViolation("surviving text", `${name} returned "${returned.text}"`);
     return undefined;
@@ -381,7 +456,8 @@ class StorageRun {
     if (user !== undefined) return `the delete request for ${user.name} is not processed`;
     for (const key of this.#env.bucket.objects.keys()) {
       const line = this.#linesIn(key).find((candidate) => this.#isExpired(candidate));
-      if (line !== undefined) return `retention left "${line.text}" in ${key}`;
+      if (line !== undefined && !this.#strayChunks.has(key))
+        return `retention left "${line.text}" in ${key}`;
     }
     return undefined;
   }
