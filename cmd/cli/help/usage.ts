@@ -84,7 +84,9 @@ function formatUsageLine({
   const words = positionals.map(({ name: argName, required }) =>
     required ? argName.toUpperCase() : `[${argName.toUpperCase()}…]`,
   );
-  const subcommandChoices = subcommandNames.length > 0 ? [`[${subcommandNames.join("|")}]`] : [];
+  // Spaces let a long list wrap.
+  const choices = subcommandNames.join(subcommandNames.length > 7 ? " | " : "|");
+  const subcommandChoices = subcommandNames.length > 0 ? [`[${choices}]`] : [];
   // Every command has --help, which does not count.
   const optionsHint = options.length > 1 ? ["[options]"] : [];
   return [

@@ -23,7 +23,7 @@ import { openIndexFile } from "../store/index/stored-index.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { isIndexKey, parseIndexKey, tableNumber } from "../tsdb/table.ts";
 import type { EvidenceOptions } from "./evidence.ts";
-import { findForeignIndex, firstKeys, hasTables } from "./foreign-index.ts";
+import { findMissedIndex, firstKeys } from "./foreign-index.ts";
 import {
   DELETE_BATCH_KEY,
   DELETE_PROGRESS_PREFIX,
@@ -107,13 +107,12 @@ class Backup {
   }
 
   async #checkSource(): Promise<void> {
-    const { objects, indexes } = this.#options;
+    const { objects } = this.#options;
     if ((await objects.get(UNFINISHED_BACKUP_KEY)) !== undefined)
       throw new BadRequest(
         `the source is an unfinished backup: complete it, or remove its ${UNFINISHED_BACKUP_KEY}`,
       );
-    for (const { prefix } of indexes) if (await hasTables(objects, prefix)) return;
-    const folder = await findForeignIndex(this.#options);
+    const folder = await findMissedIndex(this.#options);
     if (folder !== undefined)
       throw new BadRequest(`the index is in ${folder}: pass a --config.file with that path_prefix`);
   }

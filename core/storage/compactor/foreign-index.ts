@@ -45,3 +45,10 @@ async function firstKeys(store: ObjectStore, prefix: string, count: number): Pro
 export async function hasTables(store: ObjectStore, prefix: string): Promise<boolean> {
   return (await store.folders(prefix)).folders.some((name) => tableNumber(name) !== undefined);
 }
+
+/** Returns the folder of another index if the configured ones are empty, as with a wrong prefix. */
+export async function findMissedIndex(options: IndexLookupOptions): Promise<string | undefined> {
+  for (const { store, prefix } of options.indexes)
+    if (await hasTables(store, prefix)) return undefined;
+  return await findForeignIndex(options);
+}

@@ -34,6 +34,7 @@ import {
   type FlushBarrier,
 } from "./delete-run.ts";
 import type { TableFailure } from "./failure.ts";
+import { findMissedIndex } from "./foreign-index.ts";
 import type { IndexDeps } from "./index-io.ts";
 import {
   type ChunkMergeOptions,
@@ -456,7 +457,14 @@ async function beginDeletes(
   const deps = { ...options, ...deleteDeps, limits, store: locations.at(-1)!.objects };
   if (repeated !== undefined) return DeleteRun.repeat(deps, repeated);
   try {
-    return await DeleteRun.begin(deps, settings);
+    const run = await DeleteRun.begin(deps, settings);
+    // With a wrong prefix, a run would find no lines and report them as deleted.
+    const folder = run && (await findMissedIndex(createSweepOptions(locations.at(-1)!, options)));
+    if (folder === undefined) return run;
+    options.logger.log("error", "deletes are paused: the index is not under path_prefix", {
+      folder,
+    });
+    return undefined;
   } catch (error) {
     if (!(error instanceof UnknownVersion)) throw error;
     options.logger.log("error", "deletes are paused: a newer release started this run", {
