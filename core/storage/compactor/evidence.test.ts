@@ -6,6 +6,7 @@ import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { MARKS_PREFIX } from "./keys.ts";
+import { Marker } from "./marks.ts";
 import { type PassOptions, runPass, runSweep } from "./pass.ts";
 import type { RetentionSettings } from "./retention.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
@@ -96,7 +97,13 @@ for (const [marks, prepare] of [
     const { env, options, pass, settle, lines } = await setUp();
     await pass({}, JOIN);
     await prepare(env);
-    await settle({}, { locations: [{ ...options().locations[0]!, prefix: "tsdb/" }] });
+    // The other installation has a shorter retention period.
+    env.setLimits("t", { retentionPeriodMs: DAY_MS });
+    await settle(
+      { confirmed: true },
+      { locations: [{ ...options().locations[0]!, prefix: "tsdb/" }] },
+    );
+    env.setLimits("t", {});
     assert.equal((await env.chunkKeys()).length, 8);
     assert.deepEqual(await listKeys(env.objects, "tsdb/"), []);
     await settle();
@@ -269,4 +276,26 @@ test("a pass with another index prefix does not complete a delete request", asyn
   assert.equal((await env.requests.list())[0]!.status, "received");
   await settle();
   assert.deepEqual(await env.indexedLines(), withoutSecrets(lines));
+});
+
+test("Loki's mark proves expiry, but not that the rest of a partly deleted chunk survived", async () => {
+  const { env, options, settle, remove, requestDelete, lines } = await setUp();
+  await requestDelete("t");
+  const applied = (await env.requests.list()).map((request) => ({
+    ...request,
+    status: "processed" as const,
+  }));
+  const marks = (await env.indexedChunks()).map(({ name }) => ({
+    ...name,
+    reason: { kind: "loki" as const },
+  }));
+  await remove("lokits/deletes/");
+  await remove("index/");
+  await new Marker({ ...options(), store: env.objects }).mark(marks);
+  await settle({}, { appliedDeletes: async () => applied });
+  assert.deepEqual(
+    await env.indexedLines(),
+    withoutSecrets(lines).filter((line) => line.startsWith("t ")),
+  );
+  assert.equal((await env.chunkKeys()).length, 3);
 });

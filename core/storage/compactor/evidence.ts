@@ -251,14 +251,14 @@ export class Evidence {
       if (reader !== undefined) await lines.subtract(reader);
       if (lines.isEmpty) return "obsolete";
     }
-    // Earlier releases did not say whose mark it is, and our rules do not govern another index.
-    if (reason.kind === "unknown" && (await this.findForeignIndex()) !== undefined) return "needed";
     if (reason.kind === "deleted") {
       // The mark's own requests usually suffice, even if the stored ones cannot be read.
       const own = this.#compile(reason.requests, mark, labels);
       if (own && !(await lines.some((block) => own.apply(block).rows > 0))) return "obsolete";
     }
-    const cutoffMs = await this.#findCutoffMs(mark, labels);
+    // Earlier releases did not say whose mark it is, and our retention does not govern another index.
+    const mayBeForeign = reason.kind === "unknown" && (await this.findForeignIndex()) !== undefined;
+    const cutoffMs = mayBeForeign ? -Infinity : await this.#findCutoffMs(mark, labels);
     if (mark.throughMs < cutoffMs) return "obsolete";
     const deletes = await this.findDeletes(mark, labels);
     const hasDeletedLines = () =>

@@ -36,7 +36,11 @@ export async function findForeignIndex(
   return undefined;
 }
 
-async function firstKeys(store: ObjectStore, prefix: string, count: number): Promise<string[]> {
+export async function firstKeys(
+  store: ObjectStore,
+  prefix: string,
+  count: number,
+): Promise<string[]> {
   const keys: string[] = [];
   for await (const { key } of store.list(prefix)) if (keys.push(key) === count) break;
   return keys;

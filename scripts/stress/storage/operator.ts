@@ -6,7 +6,7 @@ import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
 import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import { HISTORY_TENANT, runBackup, runRebuild, storeHistory } from "./commands.ts";
 import { type Deployment, PASS_INTERVAL_MS, RETENTION_MS } from "./deployment.ts";
-import { HOUR_MS, INDEX_PREFIX, MINUTE_MS, type SimEnvironment } from "./environment.ts";
+import { HOUR_MS, INDEX_PREFIX, MINUTE_MS, NO_FAULTS, type SimEnvironment } from "./environment.ts";
 
 /** What an action tells the run about the lines to expect. */
 export interface Ledger {
@@ -124,6 +124,8 @@ export const OPERATOR_ACTIONS = {
     // A negative balance stands for other files, which take what the last lease terms free.
     bucket.disk = { prefix: "", totalBytes: bucket.usedBytes("") - 4096 };
     for (let passes = 0; bucket.usedBytes(HISTORY_PREFIX) > 0; passes++) {
+      // At the highest fault rates, hardly any pass gets as far as the sweep.
+      if (passes === 4) env.faults = NO_FAULTS;
       if (passes === 20) {
         ledger.report("no recovery", "retention did not free the full disk");
         break;

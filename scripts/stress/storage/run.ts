@@ -35,9 +35,12 @@ const STREAMS = [
   { app: "cold", ageMs: 36 * HOUR_MS },
   { app: "expiring", ageMs: RETENTION_MS - 15 * MINUTE_MS },
 ];
-const SMALL_BUDGET_BYTES = 2 << 20;
-/** The lines of one push of this size are spilled if a small budget is under pressure. */
-const LARGE_PUSH_BYTES = SMALL_BUDGET_BYTES / 8;
+const SMALL_BUDGET_BYTES = 3 << 20;
+/**
+ * With one such push for each tenant, a small budget spills under pressure. A query of one tenant
+ * still fits, even if its lines are stored several times.
+ */
+const LARGE_PUSH_BYTES = SMALL_BUDGET_BYTES / 16;
 const SELECTOR = '{app=~".+"}';
 const LINE_TEXT = /line\d+ user\d+;/g;
 
@@ -269,9 +272,8 @@ class StorageRun {
    * Pushes a few new lines. Some pushes are sent twice, to simulate a client's retry or a second
    * replica.
    */
-  #push(paddingBytes = 0): void {
+  #push(paddingBytes = 0, tenant = this.#env.random.pick(TENANTS)): void {
     const { clock, random, trace } = this.#env;
-    const tenant = random.pick(TENANTS);
     const { app, ageMs } = random.pick(STREAMS);
     const users = this.#activeUsers().filter((user) => user.tenant === tenant);
     const lines = Array.from({ length: random.int(1, 4) }, (_, index) => {
@@ -307,7 +309,8 @@ class StorageRun {
     const { clock, random } = this.#env;
     for (const { running } of this.#deployment.servers)
       void running?.server.squeezeMemory(random.int(1000, 15_000));
-    if (this.#setup.budgetBytes === SMALL_BUDGET_BYTES) this.#push(LARGE_PUSH_BYTES);
+    if (this.#setup.budgetBytes === SMALL_BUDGET_BYTES)
+      for (const tenant of TENANTS) this.#push(LARGE_PUSH_BYTES, tenant);
     clock.after(random.int(1, 1000), () => this.#queryServer());
   }
 
