@@ -340,7 +340,10 @@ test("a failed step counts as tolerated only if ordinary work follows it", () =>
   for (const failure of [script, action]) {
     const followedBy = (step: string) =>
       summarize(`${failure}\n##[group]Run ${step}\n${GITHUB_JOB_ENDED}`);
-    assert.match(render(followedBy("npm test")), /^Passed.*a guess[\s\S]*did not stop the job/);
+    assert.match(
+      render(followedBy("npm run build")),
+      /^Passed.*a guess[\s\S]*did not stop the job/,
+    );
     for (const step of [
       "actions/upload-artifact@v4",
       "cat build.log",
@@ -356,6 +359,20 @@ test("a failed step counts as tolerated only if ordinary work follows it", () =>
   }
   const notice = `##[group]Run acme/setup@v1\n##[error]WARNING: old pip\n${GITHUB_JOB_ENDED}`;
   assert.match(render(summarize(notice)), /^Passed(?!.*guess)/);
+});
+
+test("tests after a failed step do not make a job pass, since they may run always", () => {
+  const run = (failed: string, next: string, ending = GITHUB_JOB_ENDED) =>
+    render(
+      summarize(
+        `##[group]Run ${failed}\nshell: bash\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}\n##[group]Run ${next}\nBUILD SUCCESSFUL\n${ending}`,
+      ),
+    );
+  for (const next of ["npm test", "make check", "mvn verify"]) {
+    assert.match(run("pytest unit", next), /^Failed/);
+    for (const ending of [GITHUB_JOB_ENDED, ""])
+      assert.match(run("flake8", next, ending), /^Errors logged.*may have failed[\s\S]*flake8/);
+  }
 });
 
 test("a cancelled job says so, unless it had already failed", () => {

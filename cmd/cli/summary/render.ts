@@ -374,6 +374,8 @@ function formatHeadline(summary: Summary, zone: Zone): string {
   }
   if (verdict.result === "passed" && verdict.basis === "guess")
     return `${headline} (a guess: the job went on after a failed step)`;
+  if (verdict.result === "unknown" && summary.jobs.some((job) => job.toleratedFailures.length > 0))
+    return `${headline} (the job may have failed: only checks ran after a failed step)`;
   // A verdict is a guess if the log has no closing line, such as `Job succeeded`. Say so only for
   // failures and CI jobs, because an ordinary service log neither passes nor fails.
   const isGuess =

@@ -68,6 +68,8 @@ const CLEANUP_STEP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/
  */
 const WORK_STEP =
   /\b(?:build|compile|tests?|deploy|publish|release|pytest|tox|jest|vitest|rspec|ctest|c?make|mvnw?|gradlew?)(?![\w/-])/i;
+/** Such steps often have `if: always()`, so that one run reports every failure. */
+const CHECKING_STEP = /(?:\b|py|vi|c)test|\b(?:tox|jest|rspec|e2e|check|verify|lint)\b/i;
 const SETUP_STEP = /\b(?:install|npm ci|actions\/setup-)/i;
 const REPORTING_STEP =
   /report|result|summar|cov(?:er|$|\W)|junit|artifact|\blogs?\b|notif|slack|comment|status|stats|dump|debug|fail|clean|stop|down|destroy|lock|print|show|^Run (?:echo|cat|ls|rm|cp|mv|tar|zip|find|tail|if|for|#)\s/i;
@@ -95,6 +97,8 @@ export class Job {
   #step = { isScript: false, isSkipped: false, hasAnnotation: false };
   readonly #failedSteps: Explanation[] = [];
   readonly #toleratedSteps: Explanation[] = [];
+  /** Set if only checks have run since the last tolerated step, which may have failed the job. */
+  #isToleranceDoubtful = false;
   /** Set within Jenkins's `parallel`, whose branches share the log, until one of them fails. */
   #parallel: { best?: Explanation | undefined } | undefined;
   /** The first GitHub Actions step that failed with `##[error]` but no exit code. */
@@ -127,10 +131,7 @@ export class Job {
   startStep(labels: Labels): void {
     this.#endStep();
     const name = labelValue(labels, "step");
-    if (!CLEANUP_STEP.test(name) && !REPORTING_STEP.test(name)) {
-      if (WORK_STEP.test(name) || SETUP_STEP.test(name)) this.#tolerateActionFailure();
-      if (WORK_STEP.test(name)) this.#tolerateScriptFailures();
-    }
+    if (!CLEANUP_STEP.test(name) && !REPORTING_STEP.test(name)) this.#tolerateFailures(name);
     this.#stepCauses = new CauseRanker(labels);
     this.#step = { isScript: false, isSkipped: false, hasAnnotation: false };
   }
@@ -216,6 +217,20 @@ export class Job {
     };
   }
 
+  #tolerateFailures(nextStep: string): void {
+    const isWork = WORK_STEP.test(nextStep);
+    const isSetup = SETUP_STEP.test(nextStep);
+    if (isWork && CHECKING_STEP.test(nextStep)) {
+      // A failed build or test is seldom tolerated.
+      if (this.#failedSteps.some(({ labels }) => WORK_STEP.test(labelValue(labels, "step"))))
+        return;
+      this.#isToleranceDoubtful ||=
+        this.#failedSteps.length > 0 || (this.#failedActionStep !== undefined && !isSetup);
+    } else if (isWork) this.#isToleranceDoubtful = false;
+    if (isWork || isSetup) this.#tolerateActionFailure();
+    if (isWork) this.#tolerateScriptFailures();
+  }
+
   #tolerateActionFailure(): void {
     if (this.#failedActionStep !== undefined && this.#toleratedSteps.length < MAX_FAILED_STEPS)
       this.#toleratedSteps.push(this.#failedActionStep);
@@ -273,6 +288,7 @@ export class Job {
     if (closing === "job-passed") return { result: "passed", basis: "ci" };
     if ((this.#exitLine ?? this.#failedActionStep) !== undefined)
       return { result: "failed", basis: "ci" };
+    if (this.#isToleranceDoubtful) return { result: "unknown", basis: "guess" };
     if (closing === "job-ended")
       return { result: "passed", basis: this.#toleratedSteps.length > 0 ? "guess" : "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
