@@ -151,8 +151,11 @@ export async function searchFiles(
         flags,
         await findFileBlindSpot(userQuery, files, { zone, isTextSearch: isPlainText }),
       );
-      if (files.hasSkippedBinaries || (regexWarning !== undefined && isStrictGate(flags)))
-        return EXIT_GATE_ERROR;
+      // The text is absent, but a sign-in page or an API's error may have come in place of the log.
+      const notUnderstood = files.inputs.flatMap(({ formatWarning }) => formatWarning ?? []);
+      notUnderstood.filter((warning) => !formatWarnings.includes(warning)).forEach(warn);
+      const isDoubtful = regexWarning !== undefined || notUnderstood.length > 0;
+      if (files.hasSkippedBinaries || (isDoubtful && isStrictGate(flags))) return EXIT_GATE_ERROR;
     }
     return getExitCode(flags, {
       found,
