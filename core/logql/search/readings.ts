@@ -149,9 +149,15 @@ const HABITS: readonly Habit[] = [
     reason: "the severity of a line is named level",
   },
   {
-    pattern: /(msg|message|log|body|err|error):(?:"([\p{L}\d ]+)"|([\p{L}\d]+))/u,
-    rewrite: (name, phrase, word) => `${name}=~"(?is).*${phrase ?? word}.*"`,
+    pattern: /(msg|message|log|body|err|error):(?:"([^"\\^]+)"|([\p{L}\d_./-]+))/u,
+    rewrite: (name, phrase, word) =>
+      `${name}=~"(?is).*${(phrase ?? word).replace(/[.*+?$|(){}[]/g, "[$&]")}.*"`,
     reason: "name:value compares the whole value",
+  },
+  {
+    pattern: /([\w.@]+)\.keyword:("[^"]*"|[^\s()]+)/,
+    rewrite: (name, value) => `${name}:${value}`,
+    reason: "a field is named without .keyword",
   },
   {
     pattern: /([1-5](?:xx|XX))/,

@@ -372,7 +372,12 @@ test("access logs have a status, a method and a path", () =>
   ));
 
 test("another reading of a search is offered only if it finds more lines", async () => {
-  const lines = ['{"status":503,"msg":"connection refused"}', "exit code -1", 'no "t" here'];
+  const lines = [
+    '{"status":503,"msg":"connection refused"}',
+    "exit code -1",
+    'no "t" here',
+    `{"msg":"I can't open (a.txt)"}`,
+  ];
   const querier = await createQuerierWith(lines.map((line) => ({ line })));
   const hasLines = async (words: string) =>
     (await findLines(querier, compileSearch({ logql: '{app="web"}', words }))).lines.length > 0;
@@ -386,6 +391,9 @@ test("another reading of a search is offered only if it finds more lines", async
     "status:[500 TO *]": "(status>=500)",
     "status: 503": "status:503",
     "msg:refused": 'msg=~"(?is).*refused.*"',
+    "msg.keyword:conn*": "msg:conn*",
+    'msg:"can\'t open (a.txt)"': `msg=~"(?is).*can't open [(]a[.]txt[)].*"`,
+    "msg:a.txt": 'msg=~"(?is).*a[.]txt.*"',
     "5xx": "status=5xx",
     "conn.*refused": "(conn refused)",
     "lease AND lost OR refused": "(lease lost) OR refused",
