@@ -35,6 +35,7 @@ test("DateParser parses common log timestamps to the nanosecond", () => {
   assertParsed("28.10.2023 03:00:05 german", "2023-10-28T03:00:05| german");
   assertParsed("10/28/2023 03:00:06 AM us", "2023-10-28T03:00:06| us");
   assertParsed("10/03/2023 12:00:06 AM us", "2023-10-03T00:00:06| us");
+  assertParsed("Oct 28, 2023 @ 03:00:01.500", "2023-10-28T03:00:01.500000000|");
   assertParsed("Oct 28 03:00:01 web1", "2023-10-28T03:00:01| web1");
   assertParsed("Oct  8 03:00:01 web1", "2023-10-08T03:00:01| web1");
   assertParsed("Sat Oct 28 03:00:08 2023 ctime", "2023-10-28T03:00:08| ctime");

@@ -331,6 +331,8 @@ export class DateParser extends TimeOfDayParser {
     const text = this.text;
     let from = position;
     if (text[from] === COMMA) from++;
+    // Kibana writes `Oct 28, 2023 @ 03:00:01`.
+    if (text[from] === SPACE && text[from + 1] === AT_SIGN) from += 2;
     if (!TIME_SEPARATORS.has(text[from]!)) return false;
     // MariaDB pads the hour with a space.
     const time = this.readTimeOfDay(text[from + 1] === SPACE ? from + 2 : from + 1);
@@ -360,6 +362,7 @@ const COMMA = 0x2c;
 const DASH = 0x2d;
 const DOT = 0x2e;
 const SLASH = 0x2f;
+const AT_SIGN = 0x40;
 
 /** The characters that may separate a date from its time. */
 const TIME_SEPARATORS = new Set([..."Tt :_-\t"].map((char) => char.charCodeAt(0)));

@@ -33,6 +33,8 @@ const TIME_VALUE = /\d:\d\d|^1\d{9}|^\/Date\(/;
 const PREAMBLE = /^(?:(?:# |\/\/|```).*\r?\n){1,3}/;
 /** No line of a log starts like this, so invalid JSON after it is a damaged document. */
 const CERTAIN_DOCUMENT_START = /^(?:\{\r?\n\s+"|\[\s*\{\s*")/;
+/** An array of strings that is indented or has JSON in its first string. Its escapes hide fields. */
+const STRING_LIST_START = /^\[(?:\r?\n\s+"|\s*"[^"{\n]*\{\\")/;
 export const DOCUMENT_START = /^\s*(?:\{\s*(?:["}]|$)|\[\s*(?:[{[\]]|$))/;
 
 /** `isFinal` means that `head` is all the input that will be examined. */
@@ -45,6 +47,10 @@ export function detectJsonLayout(
     .replace(PREAMBLE, "")
     .replace(/\n```\s*$/, "")
     .trimStart();
+  if (STRING_LIST_START.test(text)) {
+    const end = parseFirstValue(text)?.end ?? text.length;
+    return { kind: text.slice(end).trim() === "" ? "unknown" : "lines" };
+  }
   if (!DOCUMENT_START.test(text)) return { kind: "lines" };
   const first = parseFirstValue(text);
   if (first === undefined) return { kind: CERTAIN_DOCUMENT_START.test(text) ? "unknown" : "lines" };

@@ -52,6 +52,8 @@ test("ordinary logs that resemble exports are read line by line", async () => {
     `{"events":[${EVENT}],"time":"2024-05-14T09:30:07Z"}\n${EVENT}`,
     `{"order":1,"items":[{"date":"2024-05-14T09:30:07Z"}]}\n{"order":2}`,
     `{"msg":"cut\n${EVENT}`,
+    `["app",${EVENT}]\n["app",${EVENT}]`,
+    '["09:30:07","started"]\n["09:30:08","ready"]',
     "[] started\n[] ready",
     "[[main]] started\n{} ready",
     "Starting, please wait\n2024-05-14 09:30:07,123 INFO ready",
@@ -92,6 +94,8 @@ test("input without recognisable records is reported", async () => {
     '{"rows":[["a",1],["b",2]]}',
     '{\n  "events": [oops]\n}',
     '[{"a":1},{"a":2}]',
+    JSON.stringify([EVENT, EVENT]),
+    JSON.stringify(["started", EVENT], undefined, 4),
     "<Events><Event/></Events>",
     "PAR1\0\0\x01",
   ])
