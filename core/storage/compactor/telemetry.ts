@@ -35,7 +35,7 @@ export function reportRetention(
       change,
       would_lose_lines: lines,
       would_lose_bytes: bytes,
-      hint: "lokits compact --confirm, or compactor.retention_confirm: true",
+      hint: "start with -compactor.retention-confirm=true (compactor.retention_confirm: true) for one pass, or run lokits compact --config.file FILE --confirm",
     });
   }
   const status = report.failures.length === 0 ? "success" : "failure";
