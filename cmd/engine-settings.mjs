@@ -19,7 +19,8 @@ export const SEARCH_ENGINE = {
 /**
  * JIT and garbage collector settings for the server, which the engine reads only from the
  * environment at startup. By default the heap grows to four times the live size, and an explicit
- * collection pauses the program.
+ * collection pauses the program. A setting belongs here only if it wins on a server that is an hour
+ * old and has then idled, or if a limit of 256 MiB needs it.
  */
 export const SERVER_ENGINE = {
   // Collect at 1.4 times the live size. The first applies to machines with 16 GB or more, the
@@ -34,19 +35,7 @@ export const SERVER_ENGINE = {
   // Keep unused compiled code about seven times as long as the default, with which a minute without
   // queries drops it. Keeping it for hours lets rarely run code accumulate.
   BUN_JSC_codeBlockAgingLeaseMultiplier: "20",
-  // The engine's timers count long-released buffers, and would run a full collection every two
-  // seconds.
-  BUN_JSC_percentCPUPerMBForFullTimer: "0.00001",
-  BUN_JSC_percentCPUPerMBForEdenTimer: "0.00002",
   // Do not collect below 32 MiB: worker threads retain little but allocate a lot.
   BUN_JSC_largeHeapSize: "33554432",
-  // Milliseconds between Bun's periodic collections. Running one every second doubles the GC pauses
-  // of a busy server.
-  BUN_GC_TIMER_INTERVAL: "10000",
-  // Seconds without heap growth before a full collection. The default of 10 spans only one timer
-  // tick, so a busy heap that was just collected would look idle.
-  BUN_IDLE_GC_SECONDS: "30,110,480",
-  // A server pauses between any two requests. Start no thread that prepares heap blocks in advance.
-  BUN_JSC_useWarmUpMarkedBlocks: "0",
   ...LESS_COMPILING,
 };

@@ -81,13 +81,6 @@ test("Bun accepts the engine variables", () => {
   assert.match(stderr, /heapGrowthMaxIncrease=0\.4/);
 });
 
-test("the idle GC delay exceeds two GC timer intervals", () => {
-  // With a shorter delay, a busy heap that was just collected would look idle. Bun's default is 10
-  // seconds.
-  const idleMs = 1000 * Number.parseInt(SERVER_ENGINE["BUN_IDLE_GC_SECONDS"] ?? "10", 10);
-  assert.ok(idleMs > 2 * Number(SERVER_ENGINE["BUN_GC_TIMER_INTERVAL"]));
-});
-
 test("the launcher forwards arguments, output and the exit code", () => {
   const launch = join(CMD_DIR, "launch.mjs");
   const output = execFileSync("node", [launch, "--version"], { encoding: "utf8" });

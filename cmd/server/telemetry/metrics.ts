@@ -8,13 +8,13 @@ import type { Config } from "../../../core/config/config.ts";
 import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle, IngesterPhase } from "../../../core/ingest/ingester/lifecycle.ts";
 import { updateMemoryGauges } from "../../../core/ingest/ingester/metrics.ts";
+import { takeFastPathUses } from "../../../core/model/fast-paths.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import { FAMILIES } from "../../../core/server/telemetry/metric-families.ts";
 import { Metrics } from "../../../core/server/telemetry/metrics.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { BUILD } from "../../platform/version.ts";
 import { getMemoryCache } from "../storage/caches.ts";
-import { takeFastPathUses } from "../../../core/model/fast-paths.ts";
 
 export function openMetrics(config: Config): Metrics {
   const metrics = new Metrics(FAMILIES);

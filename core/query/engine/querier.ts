@@ -81,8 +81,6 @@ const BATCH_BYTES = 512 << 10;
 const NO_ENTRY_LIMIT = 0;
 
 export class Querier implements QueryService {
-  /** Whether a log or metric query has arrived. */
-  wasQueried = false;
   readonly #deps: QuerierDeps;
   readonly #metadata: MetadataQueries;
 
@@ -415,7 +413,6 @@ export class Querier implements QueryService {
     maxEntries?: number,
   ): ValidatedQuery {
     const { schema, clock } = this.#deps;
-    this.wasQueried = true;
     const start = request.kind === "instant" ? request.time : request.start;
     const scope = createQueryScope(
       tenants,
