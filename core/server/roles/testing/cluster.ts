@@ -3,7 +3,6 @@
  * WALs. Tests can inject network, disk and clock faults.
  */
 
-import { setImmediate } from "node:timers";
 import { Envelope } from "../../../cluster/memberlist/envelope.ts";
 import { joinOnce, joinWithRetry, rejoinPeriodically } from "../../../cluster/memberlist/join.ts";
 import { KeyValueStore } from "../../../cluster/memberlist/key-value-store.ts";
@@ -46,6 +45,9 @@ const MEMBER_ROLES: Record<Layout, readonly (readonly Role[])[]> = {
   ],
   chart: new Array(5).fill(["distributor", "ingester", "querier", "compactor"]),
 };
+
+/** Every runtime that runs the tests has it. It waits until no microtask is left. */
+declare function setImmediate(callback: () => void): void;
 
 const GOSSIP_PORT = 7946;
 const RPC_PORT = 9095;
