@@ -105,3 +105,12 @@ for (const writer of ["a server", "lokits ingest"]) {
       await withServer(cwd, [], (server) => waitForLog(server, "finished compacting table"));
     }));
 }
+
+test("a bucket that is restored into the data directory keeps its detected schema", () =>
+  inFolder(async (cwd) => {
+    cpSync(join(GOLDEN, "buckets/v12-snappy"), join(cwd, "bucket"), { recursive: true });
+    await withServer(cwd, [], async () => {});
+    renameSync(join(cwd, "bucket"), join(cwd, "lokits-data/chunks"));
+    const server = await startServer([], { cwd });
+    assert.equal(await countLines(server).finally(() => server.stop()), 900);
+  }));

@@ -30,7 +30,9 @@ export async function examineExistingBucket(
 ): Promise<ExistingBucket> {
   const dataDir = config.text("common.path_prefix");
   const store = (await openConfigured(config, { maxAttempts: 2 })).stores[0]!;
-  if (isNewFolder && store.folder === resolve(dataDir, "chunks"))
+  const isOwnFolder = isNewFolder && store.folder === resolve(dataDir, "chunks");
+  // A bucket that was restored into the data directory brings its record along.
+  if (isOwnFolder && (await readOrigin(store.objects)) === undefined)
     return { owner: "lokits", periods: [], warnings: [] };
   // A copy of the record keeps the schema for a start during an outage.
   const localCopy = new DiskObjectStore(resolve(dataDir));

@@ -107,7 +107,8 @@ export async function startHttpServer(
     codecs,
     logger,
     metrics,
-    upgrade,
+    // A tail on a read-only server would wait for ever without a line.
+    ...(loaded.readOnlyFolder === undefined && { upgrade }),
     authMiddleware: listener.authMiddleware,
   };
   const routes = [
