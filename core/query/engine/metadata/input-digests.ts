@@ -5,8 +5,9 @@
  * A stored chunk is immutable, and is identified by its checksum. Lines in memory are only ever
  * added, so their number identifies them. A flush or a compaction changes a digest needlessly.
  */
-import { utf8 } from "../../../lib/bytes/text.ts";
+
 import { fnv1a } from "../../../lib/bytes/fnv1.ts";
+import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
@@ -32,7 +33,10 @@ export async function digestInputs(
   const done = new AbortController();
   const signal = deriveSignal(select.signal, done.signal);
   try {
-    for (const { stream, spans } of await source.streams({ ...select, signal }, { listsOnly: true })) {
+    for (const { stream, spans } of await source.streams(
+      { ...select, signal },
+      { listsOnly: true },
+    )) {
       const streamId = toInt32(stream.fingerprint);
       for (const span of spans) {
         if (span.kind === "stored") {

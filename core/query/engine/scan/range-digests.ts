@@ -38,7 +38,9 @@ export class RangeDigests {
 
   equals(range: number, other: RangeDigests, otherRange: number): boolean {
     for (let sum = 0; sum < SUMS_PER_RANGE; sum++) {
-      if (this.#sums[SUMS_PER_RANGE * range + sum] !== other.#sums[SUMS_PER_RANGE * otherRange + sum])
+      if (
+        this.#sums[SUMS_PER_RANGE * range + sum] !== other.#sums[SUMS_PER_RANGE * otherRange + sum]
+      )
         return false;
     }
     return this.#sums[SUMS_PER_RANGE * range + VOLATILE_SUM] === 0;
