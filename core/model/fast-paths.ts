@@ -75,8 +75,6 @@ export const FAST_PATHS = {
   metadataPrefilter: new FastPath({}),
   /** Streams that agree on the labels in use share the state of a text pipeline. */
   sharedStreamState: new FastPath({}),
-  /** A log query whose stages read only stream labels runs them once for a block. */
-  uniformLines: new FastPath({}),
   /** A count whose stages read only stream labels runs them once for a block. */
   uniformSamples: new FastPath({}),
   /** A count runs its stages once for each metadata value in a block. */

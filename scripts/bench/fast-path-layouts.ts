@@ -1,5 +1,6 @@
 /** The ways in which fast-paths.ts stores its lines. Each is a querier in the calling process. */
 import { runtime } from "../../cmd/platform/runtime.ts";
+import { queryWorkers } from "../../cmd/platform/workers.ts";
 import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
 import { Ingester } from "../../core/ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
@@ -66,6 +67,8 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
   }));
   const indexed = once(() => store(entries, { hasSegments: true }));
   const bareText = once(() => store(bare, { hasSegments: false }));
+  // The lines are too few to start worker threads by themselves.
+  process.env["LOKITS_THREAD_START_BYTES"] = "0";
   const partialResults = createPartialResultRegion(new MemoryCache());
   return {
     wide: layout(() => holdInMemory(wide, true), ["plain_count", "absent_id"]),
@@ -75,7 +78,7 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
     text: layout(() => store(entries, { hasSegments: false })),
     "wide-text": layout(() => holdInMemory(wide, false), ["plain_count"]),
     threads: layout(bareText, ["any_case_lines", "json_path_max", "word_count"], {
-      workers: runtime.workers,
+      workers: queryWorkers(runtime),
     }),
     replicas: layout(() => store(bare, { hasSegments: true, copies: 2 }), ["day_count"]),
     cluster: layout(() => replicate(bare), ["day_count"]),

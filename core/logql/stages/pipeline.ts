@@ -11,7 +11,6 @@
 import { truncateArray } from "../../lib/bytes/copy.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { Grouping, LogExpr } from "../syntax/ast.ts";
 import type { ExtensionStage, Stage } from "../syntax/ast-stages.ts";
 import type { LabelSet } from "./label-set.ts";
@@ -20,7 +19,6 @@ import { MatchedRows, NO_ROWS } from "./matched-rows.ts";
 import { NameTable } from "./name-table.ts";
 import { logHints } from "./parser-hints.ts";
 import { isExtensionStage, type LokiStage } from "./reorder.ts";
-import type { Selection } from "./selection.ts";
 import {
   type RowRange,
   StageRunner,
@@ -102,31 +100,11 @@ class StreamPipeline {
     return this.#runner.steps;
   }
 
-  run(block: Block, rows: RowRange, options: RunOptions = {}): MatchedRows {
+  run(block: Block, range: RowRange, options: RunOptions = {}): MatchedRows {
     this.#runner.trim();
     this.#state.refresh();
-    const selection = this.#runner.select(block, rows, this.#state.base);
+    const selection = this.#runner.select(block, range, this.#state.base);
     if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
-    const isUniform = this.#runner.labelsOnly && block.metadata === undefined;
-    return isUniform && FAST_PATHS.uniformLines.take()
-      ? this.#runOnce(block, selection, options)
-      : this.#runEach(block, selection, options);
-  }
-
-  /**
-   * Fast path: if the stages read only labels and no row has metadata, the result of one row
-   * applies to all.
-   */
-  #runOnce(block: Block, selection: Selection, options: RunOptions): MatchedRows {
-    const labels = this.#process(block, selection.row(0));
-    if (labels === undefined) return new MatchedRows(block, NO_ROWS, []);
-    const { limit = selection.count, backward = false } = options;
-    const first = backward ? Math.max(0, selection.count - limit) : 0;
-    const end = backward ? selection.count : Math.min(limit, selection.count);
-    return new MatchedRows(block, selection.view().slice(first, end), labels);
-  }
-
-  #runEach(block: Block, selection: Selection, options: RunOptions): MatchedRows {
     const { limit = selection.count, backward = false } = options;
     const { row } = this.#runner;
     const rows = new Uint32Array(Math.min(limit, selection.count));

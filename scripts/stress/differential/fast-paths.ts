@@ -62,7 +62,6 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   fieldPrefilter: ["threads", RARE_VALUE],
   metadataPrefilter: ["threads", lines('{app="small"} | zone="z1"')],
   sharedStreamState: ["threads", COUNT],
-  uniformLines: ["threads", lines('{app="small"}')],
   uniformSamples: ["threads", COUNT],
   metadataGroups: ["threads", instant('sum by (zone) (count_over_time({app="odd-json"} [3h]))')],
   captureGroups: ["threads", CAPTURES],
