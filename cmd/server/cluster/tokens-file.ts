@@ -3,11 +3,16 @@
  * same streams after a restart. The file has Loki's format, `{"tokens":[1,2,3]}`. A missing or
  * unreadable file counts as empty, so the member gets new tokens.
  */
+
 import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncFolder } from "../../../adapters/disk/files.ts";
 import type { TokensFile } from "../../../core/cluster/ring/lifecycler.ts";
+import { Semaphore } from "../../../core/lib/concurrency/semaphore.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
+
+/** Writes take turns, because rings that inherit one path would rename each other's temporary file. */
+const writeLock = new Semaphore(1);
 
 export function openTokensFile(path: string, logger: Logger): TokensFile {
   return {
@@ -20,11 +25,13 @@ export function openTokensFile(path: string, logger: Logger): TokensFile {
       return parseTokens(text);
     },
     write: async (tokens) => {
-      await writeTokens(path, tokens).catch((err) => {
-        // A server must start on a full disk. At worst, it gets new tokens at its next start.
-        if (err.code !== "ENOSPC" && err.code !== "EDQUOT") throw err;
-        logger.log("warn", "failed to write the tokens file", { path, err });
-      });
+      await writeLock
+        .run(() => writeTokens(path, tokens))
+        .catch((err) => {
+          // A server must start on a full disk. At worst, it gets new tokens at its next start.
+          if (err.code !== "ENOSPC" && err.code !== "EDQUOT") throw err;
+          logger.log("warn", "failed to write the tokens file", { path, err });
+        });
     },
   };
 }
