@@ -1,15 +1,17 @@
 /** `npm run scenario`: runs benchmarks, soaks and stress scenarios, each on a new testbed. */
 import { type ParseArgsOptionsConfig, parseArgs } from "node:util";
 import { openCheckout } from "./checkout.ts";
-import type { Scenario } from "./scenario.ts";
+import { type Scenario, withLeakCheck } from "./scenario.ts";
 import { Testbed } from "./testbed.ts";
 
 /** Suites load on demand, because a child's peak memory includes the size of this process. */
 const SUITES: Readonly<Record<string, () => Promise<readonly Scenario[]>>> = {
-  memory: async () => [
-    ...(await import("../stress/memory/write-scenarios.ts")).WRITE_SCENARIOS,
-    ...(await import("../stress/memory/query-scenarios.ts")).QUERY_SCENARIOS,
-  ],
+  memory: async () =>
+    [
+      ...(await import("../stress/memory/write-scenarios.ts")).WRITE_SCENARIOS,
+      ...(await import("../stress/memory/query-scenarios.ts")).QUERY_SCENARIOS,
+      ...(await import("../stress/memory/tenant-scenarios.ts")).TENANT_SCENARIOS,
+    ].map(withLeakCheck),
   soak: async () => [
     (await import("../bench/soak/reads.ts")).scenario,
     (await import("../bench/soak/clients.ts")).scenario,

@@ -20,3 +20,11 @@ export function defineScenario<F extends Flags>(
 ): Scenario<F> {
   return { name, flags, run };
 }
+
+/** Makes a scenario fail unless its requests release their memory in the end. */
+export function withLeakCheck(scenario: Scenario): Scenario {
+  return {
+    ...scenario,
+    run: (testbed, flags) => scenario.run(testbed, flags).then(() => testbed.expectIdleHolders()),
+  };
+}

@@ -17,6 +17,8 @@ import { readHolders } from "./api.ts";
 import { baseSettings } from "./settings.ts";
 
 export const MIB = 1 << 20;
+const REQUEST_HOLDERS = ["pushes", "queries", "frontend", "index_downloads", "grpc"];
+const RELEASE_TIMEOUT_MS = 30_000;
 const SAMPLE_INTERVAL_MS = 20;
 const METRICS_TIMEOUT_MS = 3000;
 
@@ -119,6 +121,23 @@ export class Testbed {
       rmSync(this.folder, { recursive: true, force: true });
     else console.log(`  the data and logs are in ${this.folder}`);
     return hasPassed;
+  }
+
+  /** Waits until no running server holds memory for a request, and throws if one keeps it. */
+  async expectIdleHolders(): Promise<void> {
+    const deadlineMs = performance.now() + RELEASE_TIMEOUT_MS;
+    for (const { name, url, child } of this.#cluster?.members.values() ?? []) {
+      while (child.isRunning) {
+        const holders = await readHolders(url, AbortSignal.timeout(RELEASE_TIMEOUT_MS));
+        const held = holders.filter(
+          ([holder, bytes]) => bytes !== 0 && REQUEST_HOLDERS.includes(holder),
+        );
+        if (held.length === 0) break;
+        if (performance.now() > deadlineMs)
+          throw new Error(`${name} still holds ${held.join("; ")}`);
+        await Bun.sleep(100);
+      }
+    }
   }
 
   /** Registers work for the end of the scenario, whether it passes or fails. */
