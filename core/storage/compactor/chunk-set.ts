@@ -3,18 +3,22 @@
  * checksum and half of its stream's fingerprint. A false match is therefore possible, but rare. Add
  * all chunks before the first lookup, which sorts them.
  */
+
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import type { TaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, reserveForTask } from "./task-memory.ts";
 
 type ChunkIdentity = Pick<ChunkName, "fingerprint" | "checksum">;
 
 export class ChunkSet {
-  readonly #memory: TaskMemory;
+  readonly #memory: MemoryReservation;
+  readonly #deps: MemoryDeps;
   #ids = new BigUint64Array(0);
   #count = 0;
   #isSorted = true;
 
-  constructor(memory: TaskMemory) {
+  constructor(memory: MemoryReservation, deps: MemoryDeps) {
+    this.#deps = deps;
     this.#memory = memory;
   }
 
@@ -41,7 +45,7 @@ export class ChunkSet {
 
   async #grow(capacity: number): Promise<void> {
     const addedBytes = (capacity - this.#ids.length) * BigUint64Array.BYTES_PER_ELEMENT;
-    await this.#memory.reserve(addedBytes, "the list of the store's chunks");
+    await reserveForTask(this.#memory, addedBytes, "the list of the store's chunks", this.#deps);
     const larger = new BigUint64Array(capacity);
     larger.set(this.#ids);
     this.#ids = larger;

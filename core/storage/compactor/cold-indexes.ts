@@ -22,7 +22,7 @@ import type { TableFailure } from "./failure.ts";
 import type { IndexDeps } from "./index-io.ts";
 import { fetchIndex, listTable } from "./index-io.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
-import { maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
+import { maxPendingUploadBytes, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface ColdJobOptions extends IndexDeps {
   readonly schema: Schema;
@@ -144,7 +144,7 @@ async function visitTable(
     if (space.isExhausted) return "no-space";
     const file = await withTaskMemory(options, async (memory) => {
       // One buffer of new chunks fills while the previous one is uploaded.
-      await memory.reserve(2 * maxPendingUploadBytes(options), "new chunks");
+      await reserveForTask(memory, 2 * maxPendingUploadBytes(options), "new chunks", options);
       const reader = await fetchIndex(key, { purpose: "rewrite", memory }, options);
       return await job.visit({ table, tenant, key, reader, space });
     }).catch((error) => {

@@ -12,6 +12,7 @@
 
 import { release } from "../../lib/bytes/release.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { printByteSize } from "../../lib/go/byte-size.ts";
 import { printGoDuration } from "../../lib/go/duration.ts";
 import { getIndexVersion, isBolt, type Schema } from "../../model/schema.ts";
@@ -33,7 +34,7 @@ import {
   withFileContext,
 } from "./index-io.ts";
 import { type AddedFile, IndexMerge } from "./merge-index.ts";
-import { limitToShare, type TaskMemory, withTaskMemory } from "./task-memory.ts";
+import { limitToShare, withTaskMemory } from "./task-memory.ts";
 import { verifyIndexes } from "./verify-indexes.ts";
 
 /**
@@ -239,9 +240,9 @@ class TableMerger {
   #hasOnlyInvalidTenants = false;
   /** The series and chunk counts of each tenant that has exactly one single-tenant file. */
   readonly #singleFiles = new Map<Tenant, AddedFile>();
-  readonly #memory: TaskMemory;
+  readonly #memory: MemoryReservation;
 
-  constructor(table: Table, memory: TaskMemory, options: TableOptions) {
+  constructor(table: Table, memory: MemoryReservation, options: TableOptions) {
     this.#table = table;
     this.#memory = memory;
     this.#options = options;
@@ -274,7 +275,7 @@ class TableMerger {
     // A file's size is known only once it has arrived, so several at once could overfill the round.
     const concurrency = Number.isFinite(maxBytes) ? 1 : CONCURRENT_DOWNLOADS;
     await mapConcurrent(keys, concurrency, async (key) => {
-      if (this.#memory.reservedBytes > maxBytes) return;
+      if (this.#memory.usedBytes > maxBytes) return;
       addedKeys.push(key);
       await this.#download(key, (bytes) => this.#merge.addMultiTenant(bytes));
     });

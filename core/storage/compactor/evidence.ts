@@ -34,7 +34,7 @@ import {
 import { BlockReader, ignoreCorrupt, UncoveredLines } from "./line-coverage.ts";
 import { readMarkFiles, type StoredMark } from "./marks.ts";
 import { type PolicyInForceDeps, readPolicyInForce } from "./retention-policy.ts";
-import { limitToShare, withTaskMemory } from "./task-memory.ts";
+import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface EvidenceOptions extends IndexLookupOptions, PolicyInForceDeps {
   readonly chunks: ChunkStore;
@@ -124,9 +124,11 @@ export class Evidence {
       ];
       const judgements: Judgement[] = [];
       await withTaskMemory(options, async (memory) => {
-        await memory.reserve(
+        await reserveForTask(
+          memory,
           Math.min(maxBytes, streams.length * BYTES_PER_STREAM),
           "marked chunks",
+          options,
         );
         await mapConcurrent(streams, concurrency, async (stream) => {
           const cache: ChunkCache = new Map();

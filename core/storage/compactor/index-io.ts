@@ -3,6 +3,7 @@
 import { release } from "../../lib/bytes/release.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { getIndexVersion, isBolt } from "../../model/schema.ts";
@@ -38,7 +39,7 @@ export interface TableFiles {
 }
 
 import { IndexMerge } from "./merge-index.ts";
-import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface IndexDeps extends MemoryDeps {
   /** The store of the index, which may differ from that of the chunks. */
@@ -61,7 +62,7 @@ const MEMORY_FACTORS = { read: 1, merge: 3, rewrite: 6 };
 /** What an index file is fetched for, and the task that is charged for it. */
 interface IndexUse {
   readonly purpose: keyof typeof MEMORY_FACTORS;
-  readonly memory: TaskMemory;
+  readonly memory: MemoryReservation;
 }
 
 /**
@@ -79,7 +80,12 @@ export async function fetchIndexBytes(
   let reservedSize = 0;
   const reserveForSize = async (fileSize: number) => {
     const addedSize = Math.max(0, fileSize - reservedSize);
-    await use.memory.reserve(MEMORY_FACTORS[use.purpose] * addedSize, `index file ${key}`);
+    await reserveForTask(
+      use.memory,
+      MEMORY_FACTORS[use.purpose] * addedSize,
+      `index file ${key}`,
+      deps,
+    );
     reservedSize += addedSize;
   };
   try {

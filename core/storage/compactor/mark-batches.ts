@@ -1,7 +1,7 @@
 /** Reads mark files in batches that fit in the compactor's memory. */
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { formatChunkName, type MarkFile, readMarkFile, type StoredMark } from "./marks.ts";
-import { limitToShare, type MemoryDeps, TaskMemory } from "./task-memory.ts";
+import { createTaskMemory, limitToShare, type MemoryDeps, reserveForTask } from "./task-memory.ts";
 
 export interface MarkBatch {
   readonly files: readonly MarkFile[];
@@ -33,13 +33,13 @@ export async function* readMarkBatches(
       for (const mark of file.marks) marks.set(formatChunkName(mark), mark);
       bytes += BYTES_PER_CHUNK * file.marks.length + DECODED_FACTOR * file.sizeBytes;
     }
-    const memory = new TaskMemory(deps);
+    const memory = createTaskMemory(deps);
     try {
       // The last file may overfill the batch. That is tolerated, since the sweep must free the store.
-      await memory.reserve(Math.min(bytes, maxBytes), "marked chunks");
+      await reserveForTask(memory, Math.min(bytes, maxBytes), "marked chunks", deps);
       yield { files, marks: [...marks.values()] };
     } finally {
-      memory.releaseAll();
+      memory.close();
     }
   }
 }

@@ -34,7 +34,12 @@ import {
   mergeChunks,
 } from "./merge-entries.ts";
 import type { SpareSpace } from "./spare-space.ts";
-import { limitToShare, maxPendingUploadBytes, withTaskMemory } from "./task-memory.ts";
+import {
+  limitToShare,
+  maxPendingUploadBytes,
+  reserveForTask,
+  withTaskMemory,
+} from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
   /** The minimum time since the end of a table; 0 disables merging. */
@@ -130,7 +135,12 @@ class TenantChunkMerger {
           continue;
         }
         await withTaskMemory(this.#options, async (memory) => {
-          await memory.reserve(DECODED_COPIES * totalDecodedBytes(group), "joining chunks");
+          await reserveForTask(
+            memory,
+            DECODED_COPIES * totalDecodedBytes(group),
+            "joining chunks",
+            this.#options,
+          );
           await this.#mergeGroup(series, group, refs, space);
         });
       }

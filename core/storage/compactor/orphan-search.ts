@@ -3,6 +3,7 @@
  * for deletion. The search reads the index and the marks, and compares a listing with them.
  */
 
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import { groupBy } from "../../model/maps.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
@@ -20,7 +21,6 @@ import { MARKS_PREFIX, parseKeyTimestamp } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
 import type { ScanProgress } from "./orphan-scan-progress.ts";
 import type { SweepOptions } from "./sweep.ts";
-import type { TaskMemory } from "./task-memory.ts";
 
 export interface OrphanSearchOptions extends SweepOptions {
   readonly indexes: readonly IndexLocation[];
@@ -42,7 +42,7 @@ export interface Orphan extends ChunkName {
 /** Yields the orphans for which this store has an index table. */
 export async function* findOrphans(
   options: OrphanSearchOptions,
-  memory: TaskMemory,
+  memory: MemoryReservation,
 ): AsyncGenerator<Orphan> {
   const { objects, signal, deleteRun, progress } = options;
   const references = await ChunkReferences.read(options, memory);
@@ -82,7 +82,7 @@ class ChunkReferences {
   /** The time spent reading index files. */
   readMs = 0;
   readonly #options: OrphanSearchOptions;
-  readonly #memory: TaskMemory;
+  readonly #memory: MemoryReservation;
   /** In both maps, undefined stands for the multi-tenant files. */
   readonly #files: ReadonlyMap<string | undefined, readonly IndexFile[]>;
   readonly #chunks = new Map<string | undefined, ChunkSet>();
@@ -91,14 +91,17 @@ class ChunkReferences {
   private constructor(
     files: readonly IndexFile[],
     options: OrphanSearchOptions,
-    memory: TaskMemory,
+    memory: MemoryReservation,
   ) {
     this.#files = groupBy(files, ({ tenant }) => tenant);
     this.#options = options;
     this.#memory = memory;
   }
 
-  static async read(options: OrphanSearchOptions, memory: TaskMemory): Promise<ChunkReferences> {
+  static async read(
+    options: OrphanSearchOptions,
+    memory: MemoryReservation,
+  ): Promise<ChunkReferences> {
     const days = options.deleteRun && spannedDays(options.deleteRun.ranges);
     const files: IndexFile[] = [];
     for await (const file of indexFiles(options, days)) files.push(file);
@@ -120,7 +123,7 @@ class ChunkReferences {
   async #readFiles(owner: string | undefined): Promise<ChunkSet> {
     const { clock, onSkipped } = this.#options;
     const startMs = clock.ticksMs();
-    const referenced = new ChunkSet(this.#memory);
+    const referenced = new ChunkSet(this.#memory, this.#options);
     for (const { key, number, tenant, deps } of this.#files.get(owner) ?? []) {
       try {
         await withIndex(key, deps, async (reader) => {

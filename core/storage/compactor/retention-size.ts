@@ -3,6 +3,8 @@
  * the bucket to fit. The size comes from a listing, because the index does not record compressed
  * chunk sizes.
  */
+
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -12,7 +14,7 @@ import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { ChunkSet } from "./chunk-set.ts";
 import { MARKS_PREFIX } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
-import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, withTaskMemory } from "./task-memory.ts";
 
 export interface SizeCutoffDeps extends MemoryDeps {
   readonly store: ObjectStore;
@@ -50,7 +52,7 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
  * Marked chunks are excluded.
  */
 async function measureBytesByDay(
-  memory: TaskMemory,
+  memory: MemoryReservation,
   deps: SizeCutoffDeps,
 ): Promise<{ days: Map<number, number>; total: number }> {
   const marked = await readMarkedChunks(memory, deps);
@@ -69,10 +71,11 @@ async function measureBytesByDay(
 }
 
 async function readMarkedChunks(
-  memory: TaskMemory,
-  { store, logger }: SizeCutoffDeps,
+  memory: MemoryReservation,
+  deps: SizeCutoffDeps,
 ): Promise<ChunkSet> {
-  const marked = new ChunkSet(memory);
+  const { store, logger } = deps;
+  const marked = new ChunkSet(memory, deps);
   for await (const { key } of store.list(MARKS_PREFIX)) {
     const bytes = await store.get(key);
     if (bytes === undefined) continue;

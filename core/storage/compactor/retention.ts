@@ -10,6 +10,7 @@
  * Until then, the extra data that it would remove is only counted.
  */
 
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -34,7 +35,7 @@ import { Marker, type SizeCutoff } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
 import { planRetention } from "./retention-policy.ts";
 import { computeSizeCutoff } from "./retention-size.ts";
-import { type TaskMemory, withTaskMemory } from "./task-memory.ts";
+import { withTaskMemory } from "./task-memory.ts";
 
 export interface RetentionSettings {
   /** Whether the retention periods in the tenant limits are enforced. */
@@ -288,7 +289,7 @@ class TableVisit {
   async #processTenant(
     tenant: Tenant,
     files: TableFiles,
-    memory: TaskMemory,
+    memory: MemoryReservation,
     checkTime: () => void,
   ): Promise<void> {
     const { clock } = this.#options;

@@ -5,6 +5,7 @@
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { DAY_MS, type Schema } from "../../model/schema.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
@@ -34,7 +35,7 @@ import type { TableFailure } from "./failure.ts";
 import { fetchIndex, listTable, type TableFiles } from "./index-io.ts";
 import { useSharedListing } from "./shared-listing.ts";
 import { isStoreFull, SpareSpace } from "./spare-space.ts";
-import { type MemoryDeps, type TaskMemory, withTaskMemory } from "./task-memory.ts";
+import { type MemoryDeps, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface MaintenanceOptions extends MemoryDeps {
   /** At least one location, ordered from the oldest schema period. */
@@ -193,7 +194,7 @@ export class SegmentMaintenance {
   async #reconcileDay(
     locationNumber: number,
     day: Day,
-    memory: TaskMemory,
+    memory: MemoryReservation,
     run: Run,
   ): Promise<SegmentCounts> {
     const { options, policy } = run;
@@ -268,7 +269,12 @@ interface OpenedDay {
 }
 
 /** Brings the segments of one tenant and day in line with the index. */
-async function reconcileTenant(tenant: Tenant, openedDay: OpenedDay, memory: TaskMemory, run: Run) {
+async function reconcileTenant(
+  tenant: Tenant,
+  openedDay: OpenedDay,
+  memory: MemoryReservation,
+  run: Run,
+) {
   const { day, indexLocation, multiTenantFiles, relist } = openedDay;
   const { options, policy } = run;
   const partition = { tenant, day: day.number };
@@ -415,7 +421,7 @@ function daysInTable(table: ListedTable, { schema }: MaintenanceOptions): number
 function openFiles(
   day: Day,
   keys: (table: TableFiles) => readonly string[],
-  memory: TaskMemory,
+  memory: MemoryReservation,
   options: MaintenanceOptions,
 ): Promise<IndexReader[]> {
   const files = day.tables.flatMap((table) =>
@@ -432,14 +438,19 @@ async function* indexedChunks(
     multiTenantFiles,
     tenantFiles,
   }: Record<"multiTenantFiles" | "tenantFiles", readonly IndexReader[]>,
-  memory: TaskMemory,
+  memory: MemoryReservation,
   options: MaintenanceOptions,
 ): AsyncGenerator<SourceChunk> {
   const pacer = new Pacer(options.clock, options.signal, "background");
   for (const reader of [...tenantFiles, ...multiTenantFiles]) {
     const matchers = tenantFiles.includes(reader) ? [] : [tenantMatcher(tenant)];
     for (const series of reader.series(matchers, day * DAY_MS, (day + 1) * DAY_MS)) {
-      await memory.reserve(BYTES_PER_CHUNK * series.chunks.length, "the list of a day's chunks");
+      await reserveForTask(
+        memory,
+        BYTES_PER_CHUNK * series.chunks.length,
+        "the list of a day's chunks",
+        options,
+      );
       const labels = withoutTenant(series.labels);
       for (const ref of series.chunks) {
         const chunk = { tenant, fingerprint: series.fingerprint, ref, labels };

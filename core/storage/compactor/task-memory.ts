@@ -3,7 +3,11 @@
  * that it uses. Work that can be divided, such as merging chunks, sizes its batches with
  * `limitToShare`. CLI commands have no budget, so they are not limited.
  */
-import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
+import {
+  type MemoryHolder,
+  type MemoryReservation,
+  unlimitedMemory,
+} from "../../lib/concurrency/memory-budget.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -31,56 +35,39 @@ export function maxPendingUploadBytes(deps: MemoryDeps): number {
   return limitToShare(16 << 20, 1 / 16, deps);
 }
 
+/** The caller must close it. */
+export function createTaskMemory({ memory }: MemoryDeps): MemoryReservation {
+  return memory?.createReservation() ?? unlimitedMemory();
+}
+
 /** Runs a task, and then releases the memory that it has reserved. */
-export async function withTaskMemory<T>(
+export function withTaskMemory<T>(
   deps: MemoryDeps,
-  task: (memory: TaskMemory) => Promise<T>,
+  task: (memory: MemoryReservation) => Promise<T>,
 ): Promise<T> {
-  const memory = new TaskMemory(deps);
-  try {
-    return await task(memory);
-  } finally {
-    memory.releaseAll();
-  }
+  return createTaskMemory(deps).use(task);
 }
 
 /**
- * The reservations of one task. A reservation may take memory that caches and queries are using,
- * because retention must not starve. It fails if it would exceed the compactor's maximum.
+ * Reserves memory even if caches and queries are using it, because retention must not starve.
+ * Throws Unavailable, with `subject` in its message, if it would exceed the compactor's maximum.
  */
-export class TaskMemory {
-  readonly #deps: MemoryDeps;
-  readonly #reservation: MemoryReservation | undefined;
-
-  constructor(deps: MemoryDeps) {
-    this.#deps = deps;
-    this.#reservation = deps.memory?.createReservation();
-  }
-
-  get reservedBytes(): number {
-    return this.#reservation?.usedBytes ?? 0;
-  }
-
-  /** Throws Unavailable, with `subject` in its message, if the bytes cannot fit. */
-  async reserve(bytes: number, subject: string): Promise<void> {
-    const { memory, clock } = this.#deps;
-    if (memory === undefined) return;
-    const totalBytes = memory.usedBytes + bytes;
-    if (totalBytes > memory.maxBytes) {
-      throw new Unavailable(
-        `not enough memory for ${subject}: at least ${totalBytes} bytes are needed, and the memory limit leaves the compactor ${memory.maxBytes}; raise the limit`,
-      );
-    }
-    // Reserving before the wait keeps the other holders from taking what becomes free.
-    this.#reservation?.forceReserve(bytes);
-    if (bytes < LARGE_RESERVATION_BYTES) return;
-    await memory.waitQueue.wait(
-      { isReady: () => memory.availableBytes >= 0 },
-      { clock, ms: MAX_WAIT_MS },
+export async function reserveForTask(
+  memory: MemoryReservation,
+  bytes: number,
+  subject: string,
+  { clock }: MemoryDeps,
+): Promise<void> {
+  const { holder } = memory;
+  const totalBytes = holder.usedBytes + bytes;
+  if (totalBytes > holder.maxBytes) {
+    throw new Unavailable(
+      `not enough memory for ${subject}: at least ${totalBytes} bytes are needed, and the memory limit leaves the compactor ${holder.maxBytes}; raise the limit`,
     );
   }
-
-  releaseAll(): void {
-    this.#reservation?.resize(0);
-  }
+  // Reserving before the wait keeps the other holders from taking what becomes free.
+  memory.forceReserve(bytes);
+  if (bytes < LARGE_RESERVATION_BYTES) return;
+  const isReady = () => holder.availableBytes >= 0;
+  await holder.waitQueue.wait({ isReady }, { clock, ms: MAX_WAIT_MS });
 }
