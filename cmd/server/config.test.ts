@@ -10,12 +10,12 @@ import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { Config } from "../../core/config/config.ts";
 import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
+import { VolatileObjectStore } from "../../core/lib/in-memory/object-store.ts";
 import { DEFAULT_LIMITS } from "../../core/model/default-limits.ts";
 import { checkTenant } from "../../core/model/tenant.ts";
 import type { LogSource } from "../../core/ports/log-source.ts";
 import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import { querierSources } from "../../core/server/settings/querier-sources.ts";
-import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { memoryLimit } from "../platform/memory.ts";
 import { openBucket, openBuckets } from "../stores/open-buckets.ts";
 import { openStoresFromConfigFile, type PeriodStore } from "../stores/store-config.ts";
@@ -266,17 +266,17 @@ test("object_prefix puts every object of a bucket below a folder", async () => {
     SCHEMA.replace("filesystem", kind) +
     `storage_config: {object_prefix: loki/, aws: {s3: "inmemory:///x"}, filesystem: {directory: d}}\n`;
   const { stores } = await openStoresFromConfigFile(await writeConfig(text("s3")), undefined);
-  const { put } = MemoryObjectStore.prototype;
+  const { put } = VolatileObjectStore.prototype;
   const keys: string[] = [];
   // Record the key that reaches the underlying store.
-  MemoryObjectStore.prototype.put = async (key) => {
+  VolatileObjectStore.prototype.put = async (key) => {
     keys.push(key);
     return true;
   };
   try {
     await stores[0]!.objects.put("a", new Uint8Array());
   } finally {
-    MemoryObjectStore.prototype.put = put;
+    VolatileObjectStore.prototype.put = put;
   }
   assert.deepEqual(keys, ["loki/a"]);
   await assert.rejects(openStoresFromConfigFile(await writeConfig(text("filesystem")), undefined), {
