@@ -129,3 +129,34 @@ test("values that differ only because their service does are left out", async ()
     ["app"],
   );
 });
+
+test("several values of one field are counted separately, whatever its name", async () => {
+  for (const isStored of [false, true]) {
+    for (const [key, name] of [
+      ["disk", "disk"],
+      ["by", "by"],
+      ["app", "app_extracted"],
+      ["a.b", "a_b"],
+    ] as const) {
+      const server = await new InMemoryServer({ indexSegments: isStored }).start();
+      const toLine = (n: number) =>
+        JSON.stringify(
+          n < 300 ? { [key]: n % 3 ? "d1" : "d2", failed: n } : { [key]: `d${n % 30}` },
+        );
+      await server.push(
+        { app: "a" },
+        Array.from({ length: 900 }, (_, n) => [n, toLine(n)]),
+      );
+      if (isStored) await server.flush();
+      const response = await server.get("outliers", { query: `${ALL} |= "failed"` });
+      const { data }: { data: Outliers } = await response.json();
+      assert.deepEqual(
+        data.fields.map((row) => [row.name, row.value, row.lines, row.baselineLines]),
+        [
+          [name, "d1", 200, 20],
+          [name, "d2", 100, 20],
+        ],
+      );
+    }
+  }
+});

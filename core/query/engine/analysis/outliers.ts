@@ -13,13 +13,14 @@ import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { LEVEL_LABELS } from "../../../model/line-level.ts";
+import { groupBy } from "../../../model/maps.ts";
 import { ALL_LABEL } from "../../../model/matcher.ts";
 import { nsToMs } from "../../../model/time.ts";
-import type { AnalyzedRange, Outliers } from "../../../ports/analysis.ts";
+import type { AnalyzedRange, FieldValue, Outliers } from "../../../ports/analysis.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { groupingForLabels } from "../operators/unordered-rows.ts";
 import { countBy, TOTAL_LABEL } from "../plan/counts.ts";
-import { countInIntervals } from "./count-intervals.ts";
+import { countInIntervals, type IntervalCount } from "./count-intervals.ts";
 import { type AnalysisContext, sampleLines } from "./sample-lines.ts";
 
 const PARSERS: readonly Stage[] = [
@@ -63,30 +64,46 @@ function toInterval({ start, end }: AnalyzedRange): Interval {
 
 function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
   const parsing = addParsers(log);
-  async function count(logs: readonly LogExpr[], intervals: readonly Interval[]) {
-    // No line has this label, so grouping by it gives one series.
-    const builders = logs.map(
-      (counted) => (range: bigint) => countBy(counted, [TOTAL_LABEL], range),
-    );
-    return (await countInIntervals(builders, intervals, context)).map((samples) => {
-      const counts = intervals.map(() => 0);
-      for (const { interval, count } of samples) counts[interval]! += count;
-      return counts;
-    });
+  /** The values belong to one field, and share a pipeline so that its column is evaluated once. */
+  function countField(values: readonly FieldValue[]) {
+    const filter = values
+      .map(
+        ({ name, value }): LabelFilter => ({ kind: "string", matcher: { name, op: "=", value } }),
+      )
+      .reduce((left, right) => ({ kind: "or", left, right }));
+    const { stages } = values.every(({ isStreamLabel }) => isStreamLabel) ? log : parsing;
+    const filtered: LogExpr = { ...log, stages: [...stages, { kind: "label-filter", filter }] };
+    return (range: bigint) => countBy(filtered, [values[0]!.name], range);
   }
   return {
-    countLines: async (intervals) => (await count([log], intervals))[0]!,
-    countValues: (values, intervals) =>
-      count(
-        values.map(({ name, value, isStreamLabel }) => {
-          const filter: LabelFilter = { kind: "string", matcher: { name, op: "=", value } };
-          const { stages } = isStreamLabel ? log : parsing;
-          return { ...log, stages: [...stages, { kind: "label-filter", filter }] };
-        }),
+    async countLines(intervals) {
+      // No line has this label, so grouping by it gives one series.
+      const build = (range: bigint) => countBy(log, [TOTAL_LABEL], range);
+      return sumByInterval((await countInIntervals([build], intervals, context))[0]!, intervals);
+    },
+    async countValues(values, intervals) {
+      const byField = groupBy(values, ({ name }) => name);
+      const names = [...byField.keys()];
+      const counts = await countInIntervals(
+        [...byField.values()].map(countField),
         intervals,
-      ),
+        context,
+      );
+      return values.map(({ name, value }) =>
+        sumByInterval(
+          counts[names.indexOf(name)]!.filter(({ labels }) => labelValue(labels, name) === value),
+          intervals,
+        ),
+      );
+    },
     sample: (strata) => sampleLines(parsing, strata, context),
   };
+}
+
+function sumByInterval(counts: readonly IntervalCount[], intervals: readonly Interval[]): number[] {
+  const sums = intervals.map(() => 0);
+  for (const { interval, count } of counts) sums[interval]! += count;
+  return sums;
 }
 
 function addParsers(log: LogExpr): LogExpr {
