@@ -97,12 +97,22 @@ class ProviderClient implements OidcClient {
 
   async finishLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<LoginResult> {
     try {
-      return { ok: true, ...(await this.#verifyLogin(parameters, secrets)) };
+      const login = await this.#verifyLogin(parameters, secrets);
+      return { ok: true, ...login, claims: this.#markUnverified(login.claims) };
     } catch (cause) {
       const why = describeError(cause);
       if (!isOutage(cause)) return { ok: false, why };
       throw new Unavailable(`the identity provider is unavailable: ${why}`, { cause });
     }
+  }
+
+  /** Some providers that support a verification claim omit it instead of sending false. */
+  #markUnverified(claims: Claims): Claims {
+    const supported = this.#provider.serverMetadata().claims_supported;
+    const verdicts = ["email_verified", "phone_number_verified"]
+      .filter((name) => supported?.includes(name))
+      .map((name) => [name, claims[name] ?? false]);
+    return { ...claims, ...Object.fromEntries(verdicts) };
   }
 
   async #verifyLogin(parameters: URLSearchParams, secrets: LoginSecrets): Promise<VerifiedLogin> {

@@ -12,7 +12,7 @@ const MAX_REQUEST_HEADER_BYTES = 8192;
 const createKey = async () => ({ kid: crypto.randomUUID(), ...(await generateKeyPair("ES256")) });
 
 /** Starts a provider and a server, and returns a browser with a cookie jar. */
-async function setUp(oidc: object = {}, groupNames = ["ops"]) {
+async function setUp(oidc: object = {}, groupNames = ["ops"], metadata: object = {}) {
   const behavior = {
     key: await createKey(),
     clientAuth: "post",
@@ -46,6 +46,7 @@ async function setUp(oidc: object = {}, groupNames = ["ops"]) {
         jwks_uri: `${origin}/keys`,
         id_token_signing_alg_values_supported: ["ES256"],
         token_endpoint_auth_methods_supported: ["client_secret_basic", "client_secret_post"],
+        ...metadata,
       });
     },
   });
@@ -119,6 +120,23 @@ test("an unverified address gives no permissions", async () => {
   assert.match(await browser.logIn({ email }), /^403 .*has not verified/);
   assert.match(await browser.logIn({ email_verified: true }), /^403 .*has not verified/);
   assert.equal(await browser.logIn({ email, email_verified: true }), UI_URL);
+});
+
+test("a provider that can report verification must do so", async () => {
+  const email = "admin@example.org";
+  const metadata = { claims_supported: ["email", "email_verified"] };
+  await using browser = await setUp({ groups_claim: "email" }, [email], metadata);
+  assert.match(await browser.logIn({ email }), /^403 .*has not verified/);
+  browser.behavior.userInfo = () => new Response("", { status: 403 });
+  assert.match(await browser.logIn({ email }), /^403 .*has not verified/);
+  browser.behavior.userInfo = () => Response.json({ sub: "u1", email, email_verified: true });
+  assert.equal(await browser.logIn({ email }), UI_URL);
+});
+
+test("a provider that never reports verification is trusted", async () => {
+  const email = "admin@example.org";
+  await using browser = await setUp({ groups_claim: "email" }, [email]);
+  assert.equal(await browser.logIn({ email }), UI_URL);
 });
 
 test("an unverified address is marked in the user's name", async () => {

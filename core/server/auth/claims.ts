@@ -55,7 +55,9 @@ export function groupsFromClaims(
 }
 
 export function nameFromClaims(claims: Claims, claimName: string): string {
-  const name = getClaim(claims, claimName);
+  const name = lacksEntraVerification(claims, claimName)
+    ? claims[claimName]
+    : getClaim(claims, claimName);
   if (typeof name === "string") return name;
   // Anybody can enter another person's address, so it must not pass for the user's identity.
   return isUnverified(claims, claimName) && typeof claims[claimName] === "string"
@@ -78,8 +80,20 @@ export function getVerification(claims: Claims, name: string): boolean | undefin
   return verdicts.every((verdict) => /^(true|1)$/i.test(String(verdict)));
 }
 
+const ENTRA_ISSUER =
+  /^https:\/\/(login\.(partner\.)?microsoftonline\.\w+|sts\.windows\.net|[\w-]+\.ciamlogin\.com)\//;
+
+/** Microsoft Entra ID can send an address that nobody has checked, and by default does not say so. */
+export function lacksEntraVerification(claims: Claims, name: string): boolean {
+  return (
+    name === "email" &&
+    ENTRA_ISSUER.test(String(claims["iss"])) &&
+    getVerification(claims, name) === undefined
+  );
+}
+
 export function isUnverified(claims: Claims, name: string): boolean {
-  return getVerification(claims, name) === false;
+  return getVerification(claims, name) === false || lacksEntraVerification(claims, name);
 }
 
 /**

@@ -1,8 +1,8 @@
 /** Tests which claims count as verified. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { grantsFromClaims } from "./claims.ts";
-import { findDomain } from "./login-claims.ts";
+import { grantsFromClaims, groupsFromClaims, nameFromClaims } from "./claims.ts";
+import { explainMissingGroups, findDomain } from "./login-claims.ts";
 
 const email = "ann@example.org";
 
@@ -21,4 +21,15 @@ test("a bearer token's unverified address gives neither groups nor tenants", () 
     email,
     "shop",
   ]);
+});
+
+test("an address from Entra ID gives groups only with xms_edov, but still names the user", () => {
+  const groups = [{ name: email, read: ["shop"], write: [], admin: [] }];
+  for (const iss of ["https://login.microsoftonline.com/t/v2.0", "https://sts.windows.net/t/"]) {
+    const claims = { iss, email };
+    assert.deepEqual(groupsFromClaims(claims, "email", groups), []);
+    assert.deepEqual(groupsFromClaims({ ...claims, xms_edov: true }, "email", groups), groups);
+    assert.match(explainMissingGroups({ claims, idToken: "" }, "email")!, /xms_edov/);
+    assert.equal(nameFromClaims(claims, "email"), email);
+  }
 });

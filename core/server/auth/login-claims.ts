@@ -1,7 +1,7 @@
 /** Checks the claims of an OpenID Connect login, and explains why they give no groups. */
 import { quote } from "../../lib/go/quote.ts";
 import type { Claims, VerifiedLogin } from "../../ports/authentication.ts";
-import { getClaim, getVerification, isUnverified } from "./claims.ts";
+import { getClaim, getVerification, isUnverified, lacksEntraVerification } from "./claims.ts";
 
 export interface LoginClaimSettings {
   readonly nameClaim: string;
@@ -19,7 +19,7 @@ export function needsUserInfo(
 ): "required" | "optional" | "no" {
   const isIncomplete = (name: string) =>
     (name !== "" && getClaim(claims, name) === undefined) ||
-    (name === "email" && getVerification(claims, name) === undefined);
+    ((name === "email" || name === "phone_number") && getVerification(claims, name) === undefined);
   const lacksDomain = allowedDomains.length > 0 && findDomain(claims) === undefined;
   if (isIncomplete(groupsClaim) || lacksDomain) return "required";
   return isIncomplete(nameClaim) ? "optional" : "no";
@@ -41,6 +41,8 @@ export function explainMissingGroups(
   groupsClaim: string,
 ): string | undefined {
   if (groupsClaim === "" || getClaim(claims, groupsClaim) !== undefined) return undefined;
+  if (lacksEntraVerification(claims, groupsClaim))
+    return "Microsoft Entra ID does not say whether the address is verified; add the optional claim xms_edov to the application's ID token";
   if (isUnverified(claims, groupsClaim))
     return `the provider has not verified the claim ${quote(groupsClaim)}; verify it there`;
   if (getClaim(claims, `_claim_names.${groupsClaim}`) !== undefined || "hasgroups" in claims)
