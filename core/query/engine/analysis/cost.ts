@@ -17,6 +17,7 @@ import { LEVEL_LABELS, normalizeLevel } from "../../../model/line-level.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { CostReport, DropStage } from "../../../ports/analysis.ts";
+import { DETECT_LEVEL } from "../plan/counts.ts";
 import { countInIntervals, type IntervalCount } from "./count-intervals.ts";
 import { type AnalysisContext, sampleLines } from "./sample-lines.ts";
 
@@ -55,13 +56,18 @@ export async function analyzeCost(
   const largestPatterns = (await listPatterns(sample, pacer)).slice(0, MAX_ROWS);
   async function measureDrops(queries: readonly LogExpr[]): Promise<DropStage[]> {
     const builders = queries.map((query) => sumBy(LEVEL_LABELS, "bytes_over_time", query));
-    return (await countInIntervals(builders, [range], context)).map((counts, index) => {
+    const stored = await countInIntervals(builders, [range], context);
+    // Detecting levels reads the text, so it is done only where some were not stored.
+    const unknown = queries.filter((_, index) => stored[index]!.some(lacksLevel));
+    const detected = await countInIntervals(unknown.map(sumByDetectedLevel), [range], context);
+    return stored.map((counts, index) => {
+      const byLevel = detected[unknown.indexOf(queries[index]!)] ?? counts;
       const query = printExpr(queries[index]!);
       return {
         query,
         stage: formatDropStage(query),
         bytes: total(counts),
-        errorBytes: total(counts.filter(isError)),
+        errorBytes: total(byLevel.filter(isError)),
       };
     });
   }
@@ -129,6 +135,14 @@ function sumBy(names: readonly string[], op: RangeOp, log: LogExpr) {
     // The offset makes the range include its start and exclude its end, as a log query does.
     inner: { kind: "range", op, range: { log, range, offset: 1n } },
   });
+}
+
+function sumByDetectedLevel(log: LogExpr) {
+  return sumBy(LEVEL_LABELS, "bytes_over_time", { ...log, stages: [...log.stages, DETECT_LEVEL] });
+}
+
+function lacksLevel({ labels }: IntervalCount): boolean {
+  return LEVEL_LABELS.every((name) => labelValue(labels, name) === "");
 }
 
 function total(counts: readonly IntervalCount[]): number {

@@ -70,7 +70,7 @@ export interface CountQuery {
  */
 export const TOTAL_LABEL = "__total__";
 
-const DETECT_LEVEL: Stage = {
+export const DETECT_LEVEL: Stage = {
   kind: "label-format",
   formats: [{ kind: "template", name: DETECTED_LEVEL, template: DETECT_LEVEL_TEMPLATE }],
 };
