@@ -1,11 +1,11 @@
-/** Checks that docs/architecture.md is consistent with the source tree. */
+/** Checks that docs/design/architecture.md is consistent with the source tree. */
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { test } from "node:test";
 
 const root = resolve(import.meta.dirname, "../..");
-const page = readFileSync(join(root, "docs/architecture.md"), "utf8");
+const page = readFileSync(join(root, "docs/design/architecture.md"), "utf8");
 const list = (folder: string) => readdirSync(join(root, folder), { withFileTypes: true });
 
 test("every path on the architecture page exists", () => {

@@ -1,5 +1,5 @@
 /**
- * Checks the layer order of docs/architecture.md, and that no files import each other in a cycle.
+ * Checks the layer order of docs/design/architecture.md, and that no files import each other in a cycle.
  * Type-only and dynamic imports count too: they also tie files together for a reader.
  */
 import { readdirSync, readFileSync } from "node:fs";

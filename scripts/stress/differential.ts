@@ -1,6 +1,6 @@
 /**
  * The command line of the differential test, which runs random queries through every read path and
- * compares the results with a plain scan. See docs/testing.md.
+ * compares the results with a plain scan. See docs/design/testing.md.
  */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";

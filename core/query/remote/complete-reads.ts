@@ -1,5 +1,5 @@
 /**
- * A querier's part in the rule for complete reads (docs/cluster-design.md). After reading the
+ * A querier's part in the rule for complete reads (docs/design/cluster.md). After reading the
  * ingesters' memory, it gets the status of the same ingesters. That decides whether they were
  * enough, and whether cached listings of the store may lack lines that their memory lacked too.
  */

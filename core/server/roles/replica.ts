@@ -1,5 +1,5 @@
 /**
- * An ingester's part in the rule for complete reads (docs/cluster-design.md). It tells queriers
+ * An ingester's part in the rule for complete reads (docs/design/cluster.md). It tells queriers
  * whether it counts toward a quorum, and who else may hold lines. When a copy of some lines may be
  * lost, it has all ingesters store their lines, after which no query depends on that copy.
  */
