@@ -42,6 +42,8 @@ export interface RebuildJob {
   readonly rows: readonly number[];
 }
 
+type TenantTable = Pick<RebuildJob, "table" | "day" | "tenant">;
+
 /**
  * A compact list of chunks, addressed by row number. Instead of a chunk's object name it stores its
  * "naming", the number of the key format from which the name can be rebuilt.
@@ -146,10 +148,17 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
       `${weekly.table} is a weekly BoltDB table of unknown schema; pass --config.file to rebuild it`,
     );
   needed.sort(compareJobs);
+  // A store without any chunk is more likely the wrong one, or not restored yet.
+  const replaced = options.replace && chunks.count > 0 ? [...indexedTenantTables] : [];
+  const emptyJobs = replaced.flatMap(([name, { table, day, tenant }]) =>
+    jobs.has(name) || options.tenants?.includes(tenant) === false || options.owns?.(table) === false
+      ? []
+      : [{ table, day, tenant, schemaTable: undefined, rows: [] }],
+  );
   return {
     chunks,
     indexedChunks,
-    jobs: needed,
+    jobs: [...needed, ...emptyJobs],
     indexFiles,
     kept: jobs.size - needed.length,
     damagedFiles,
@@ -233,19 +242,20 @@ async function scanExistingIndex(
   options: PlanOptions,
 ): Promise<{
   indexedChunks: ChunkRefTable;
-  indexedTenantTables: Set<string>;
+  indexedTenantTables: Map<string, TenantTable>;
   damagedFiles: number;
 }> {
   const indexedChunks = new ChunkRefTable();
   let damagedFiles = 0;
-  const indexedTenantTables = new Set<string>();
+  const indexedTenantTables = new Map<string, TenantTable>();
   for (const indexFile of indexFiles) {
     options.signal?.throwIfAborted();
     try {
       const reader = await readIndex(indexFile, options);
       if (reader === undefined) continue;
       for (const series of readTenantSeries(reader, indexFile)) {
-        indexedTenantTables.add(`${indexFile.table}/${series.tenant}`);
+        const { table, day } = indexFile;
+        indexedTenantTables.set(`${table}/${series.tenant}`, { table, day, tenant: series.tenant });
         for (const ref of series.chunks) indexedChunks.add({ ...series, ...ref }, ref);
       }
     } catch (error) {

@@ -332,3 +332,19 @@ test("weekly tables are kept without a schema, and rebuilt only with one", async
   assert.equal((await runRebuild(objects, { replace: true, schema })).report.written, 2);
   assert.deepEqual(await queryAll(objects), before);
 });
+
+test("rebuildIndex() with replace drops the entries of a table that has lost all its chunks", async () => {
+  for (const isCompacted of [false, true]) {
+    const { objects: store } = await smallBucket();
+    if (isCompacted) await runRebuild(store, { replace: true });
+    const expected = (await readRefs(store)).filter((ref) => ref.includes("team-a"));
+    for (const key of await listKeys(store, "team-b/")) await store.delete(key);
+    await runRebuild(store, { replace: true });
+    assert.deepEqual(await readRefs(store), expected);
+
+    // Without any chunk, the chunks are more likely elsewhere or not restored yet.
+    for (const key of await listKeys(store, "team-a/")) await store.delete(key);
+    await runRebuild(store, { replace: true });
+    assert.deepEqual(await readRefs(store), expected);
+  }
+});

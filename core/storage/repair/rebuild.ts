@@ -122,7 +122,14 @@ class Rebuild {
   async #write(job: RebuildJob, entries: readonly IndexEntry[]): Promise<void> {
     const { table, tenant } = job;
     const { codecs, clock, indexPrefix, replace, onJob } = this.#options;
-    if (entries.length === 0) return;
+    const oldFiles = this.#plan.indexFiles.filter(
+      (indexFile) => indexFile.table === table && indexFile.tenant === tenant,
+    );
+    if (entries.length === 0) {
+      // Entries without a chunk would fail strict queries for ever.
+      if (replace) for (const indexFile of oldFiles) await this.#remove(indexFile);
+      return;
+    }
     const { schemaTable } = job;
     const version =
       schemaTable === undefined ? inferIndexVersion(entries) : getIndexVersion(schemaTable.period);
@@ -132,9 +139,6 @@ class Rebuild {
     const bytes = writer.finish();
     // Opening the new file validates it and yields the bounds for its name.
     const reader = IndexReader.open(bytes);
-    const oldFiles = this.#plan.indexFiles.filter(
-      (indexFile) => indexFile.table === table && indexFile.tenant === tenant,
-    );
     let seconds = Math.floor(clock.nowMs() / 1000);
     const currentName = () =>
       isBolt(schemaTable?.period) ? boltCompactedName(seconds) : compactedFileName(seconds, reader);
