@@ -127,6 +127,8 @@ export class Testbed {
   async expectIdleHolders(): Promise<void> {
     const deadlineMs = performance.now() + RELEASE_TIMEOUT_MS;
     for (const { name, url, child } of this.#cluster?.members.values() ?? []) {
+      // The gateway only proxies, and has neither a budget nor metrics.
+      if (name === "gateway") continue;
       while (child.isRunning) {
         const holders = await readHolders(url, AbortSignal.timeout(RELEASE_TIMEOUT_MS));
         const held = holders.filter(
