@@ -127,7 +127,7 @@ export class Testbed {
   async expectIdleHolders(): Promise<void> {
     const deadlineMs = performance.now() + RELEASE_TIMEOUT_MS;
     for (const { name, url, child } of this.#cluster?.members.values() ?? []) {
-      // The gateway only proxies, and has neither a budget nor metrics.
+      // The gateway serves no metrics.
       if (name === "gateway") continue;
       while (child.isRunning) {
         const holders = await readHolders(url, AbortSignal.timeout(RELEASE_TIMEOUT_MS));
