@@ -185,7 +185,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "cmd/server/compactor/remote-deletes.ts": {
     common: "compactor_address compactor_grpc_address",
   },
-  "cmd/server/query/frontend.ts": {
+  "core/server/roles/frontend.ts": {
     frontend: "tail_proxy_url",
     query_range:
       "cache_index_stats_results cache_label_results cache_series_results cache_volume_results cache_results max_retries parallelise_shardable_queries",
@@ -194,9 +194,9 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     gateway: "compactor_url distributor_url querier_url query_frontend_url ruler_url",
   },
   "core/server/roles/memory.ts": { querier: "max_inflight_query_bytes memory_wait" },
-  "cmd/server/query/query-queue.ts": {
-    frontend:
-      "address instance_interface_names max_outstanding_per_tenant port scheduler_dns_lookup_period scheduler_worker_concurrency",
+  "cmd/server/modules/query-frontend.ts": { frontend: "address instance_interface_names port" },
+  "core/server/roles/query-queue.ts": {
+    frontend: "max_outstanding_per_tenant scheduler_dns_lookup_period scheduler_worker_concurrency",
     frontend_worker: "dns_lookup_duration id",
     querier: "max_concurrent",
     query_scheduler: "max_outstanding_requests_per_tenant",
@@ -238,12 +238,13 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   "cmd/stores/providers.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
   },
-  "cmd/server/ruler/ruler.ts": { ruler: "enable_api enable_sharding evaluation.mode" },
+  "cmd/server/ruler/ruler-features.ts": { ruler: "evaluation.mode" },
+  "core/server/roles/ruler.ts": { ruler: "enable_api enable_sharding" },
   "cmd/server/ruler/rule-storage.ts": {
     "": "ruler_storage",
     "ruler.storage": "type local.directory local.writable",
   },
-  "cmd/server/ruler/ruler-factory.ts": {
+  "core/server/roles/ruler-evaluator.ts": {
     ruler: "sharding_algo query_stats_enabled wal.dir evaluation.query_frontend.address",
   },
   "core/ruler/settings.ts": {

@@ -26,7 +26,7 @@ import { prepareHttpListener } from "./auth/http-listener.ts";
 import { createRpcCallerResolver, QUERY_QUEUE_CALLER } from "./auth/rpc-caller.ts";
 import type { Deletes } from "./compactor/deletes.ts";
 import type { AppSettings } from "./config.ts";
-import { listRulerFeatures } from "./ruler/ruler.ts";
+import { listRulerFeatures } from "./ruler/ruler-features.ts";
 import { registerServerGauges } from "./telemetry/metrics.ts";
 import { createUiSource } from "./ui-files.ts";
 

@@ -4,8 +4,10 @@
  * requests throw BadRequest with Loki's messages.
  */
 
+import { BadRequest } from "../model/errors.ts";
 import type { LabelPolicy, Selector } from "../model/label-policy.ts";
 import type { Tenant } from "../model/tenant.ts";
+import type { ObjectStore } from "./object-store.ts";
 
 export interface RuleApi {
   /** Lists a tenant's groups by namespace, optionally for some namespaces only. */
@@ -55,4 +57,21 @@ export interface RuleFiles {
   /** Writes atomically: a crash leaves the old file or the new one. */
   write(tenant: string, name: string, bytes: Uint8Array): Promise<void>;
   remove(tenant: string, name: string): Promise<void>;
+}
+
+export type RuleStorage =
+  | { readonly files: RuleFiles; readonly isWritable: boolean }
+  | { readonly objects: ObjectStore };
+
+/**
+ * Imitates the errors of Loki's ruler, which responds 500 even to some bad requests. The body is
+ * JSON, although its content type is text.
+ */
+export class ServerError extends BadRequest {
+  readonly json = JSON.stringify({
+    status: "error",
+    data: null,
+    errorType: "server_error",
+    error: this.message,
+  });
 }

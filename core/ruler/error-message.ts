@@ -1,5 +1,5 @@
+import { redact } from "../config/redact.ts";
 import { BadRequest } from "../model/errors.ts";
-import { redact } from "../server/telemetry/redact.ts";
 
 /** Formats an error for tenants to see in a rule's health or an alert, with secrets redacted. */
 export function publicErrorMessage(error: unknown): string {

@@ -8,10 +8,9 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { lineAt, RulerHarness, type RunningRuler } from "../../fixtures/ruler/harness.ts";
 import { ZERO_MS } from "../../fixtures/ruler/receivers.ts";
-import { MemoryRingStore } from "../cluster/ring/memory-store.ts";
-import { DEFAULT_RING, StoredRing } from "../cluster/ring/ring.ts";
 import { fromUtf8, utf8 } from "../lib/bytes/text.ts";
 import { checkTenant } from "../model/tenant.ts";
+import { RING_KEYS } from "../ports/ring.ts";
 import { Random } from "../sim/random.ts";
 
 const ruler = { webhook_url: "http://hook.test/secret" };
@@ -27,8 +26,8 @@ function createCluster(
   { isByRule = false, shardSize = 0, heartbeatTimeoutMs = 0 } = {},
 ) {
   const harness = new RulerHarness();
-  const store = new MemoryRingStore();
   const random = new Random(seed);
+  harness.random = new Random(seed);
   const groups = [0, 1, 2, 3].map((index) => ({
     name: `${index} group`,
     rules: [
@@ -40,37 +39,23 @@ function createCluster(
   harness.setLines(
     [1, 2, 3, 4, 5, 9, 10, 11, 12].map((second) => lineAt(second, { app: "x" }, "boom")),
   );
-  const ring = new StoredRing({
-    store,
-    key: "r",
-    clock: harness.clock,
-    settings: { ...DEFAULT_RING, heartbeatTimeoutMs },
-  });
+  const settings = {
+    ...ruler,
+    enable_sharding: true,
+    sharding_algo: isByRule ? "by-rule" : "by-group",
+    sharding_strategy: "shuffle-sharding",
+    ring: { heartbeat_period: "1h", heartbeat_timeout: `${heartbeatTimeoutMs}ms` },
+  };
+  const overrides = { ruler_tenant_shard_size: shardSize };
   const rulers = new Map<string, RunningRuler>();
   const join = async (id: string) => {
-    const tokens = Array.from({ length: 32 }, () => random.int(0, 2 ** 31) * 2).sort(
-      (a, b) => a - b,
-    );
-    const member = {
-      id,
-      address: id,
-      zone: "",
-      state: "ACTIVE",
-      tokens,
-      heartbeatSeconds: Math.floor(harness.clock.nowMs() / 1000),
-      registeredSeconds: 0,
-    } as const;
-    await store.update("r", (all) => new Map(all).set(id, member));
-    rulers.set(
-      id,
-      await harness.start({
-        ruler,
-        sharding: { ring, instanceId: id, isByRule, getShardSize: () => shardSize },
-      }),
-    );
+    rulers.set(id, await harness.start({ id, ruler: settings, overrides }));
   };
   const leave = async (id: string, method: "stop" | "kill") => {
-    await store.update("r", (all) => new Map([...all].filter(([other]) => other !== id)));
+    await harness.ringStore.update(
+      `rulers/${RING_KEYS.ruler}`,
+      (all) => new Map([...all].filter(([other]) => other !== id)),
+    );
     await rulers.get(id)![method]();
     rulers.delete(id);
   };

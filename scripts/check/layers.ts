@@ -11,7 +11,7 @@ import { dirname, join, relative, resolve } from "node:path";
  */
 const ORDER: Readonly<Record<string, string>> = {
   "": "core < adapters < cmd < fixtures scripts",
-  core: "model < ports < lib < config logql sim < storage cluster < analysis < ingest < query < server < agent ruler",
+  core: "model < ports < lib < config logql sim < storage cluster < analysis < ingest < query < ruler < server < agent",
   "core/lib":
     "bytes concurrency go < cache compress in-memory log-format net text < regex < labels template",
   "core/logql": "syntax < stages < search",

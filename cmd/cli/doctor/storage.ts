@@ -6,10 +6,11 @@
 
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { hasRules } from "../../../core/server/roles/ruler.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
-import { hasRules, ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
+import { ruleStorageOpener } from "../../server/ruler/rule-storage.ts";
 import { openNamedStore } from "../../stores/named-store.ts";
 import { createServerBuckets } from "../../stores/open-buckets.ts";
 import { openConfigured, type PeriodStore } from "../../stores/store-config.ts";

@@ -4,17 +4,19 @@
  */
 
 import { readFile } from "node:fs/promises";
+import { systemResolver } from "../../../adapters/cluster/dns/resolver.ts";
 import type { Authenticate } from "../../../adapters/cluster/grpc/server.ts";
 import { handleUnary } from "../../../core/cluster/rpc/call.ts";
 import { MEMBER_HEADER } from "../../../core/cluster/rpc/cluster-secret.ts";
 import { HEALTH } from "../../../core/cluster/rpc/methods.ts";
-import { PeerPool, POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
+import type { RoleContext } from "../../../core/server/roles/context.ts";
+import type { NetworkPorts } from "../../../core/server/roles/network.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
 import { meteredHandlers } from "../../platform/request-metrics.ts";
@@ -143,19 +145,10 @@ export async function readGrpcClientTls(config: Config, clientBlock: string) {
   };
 }
 
-/**
- * Opens a connection pool that lives until the signal aborts. `checkIntervalMs` is the health check
- * interval; 0 leaves only gRPC keepalives.
- */
-export async function openPeerPool(
-  config: Config,
-  clientBlock: string,
-  signal: AbortSignal,
-  checkIntervalMs = 0,
-  memory?: MemoryHolder,
-): Promise<PeerPool> {
-  const dialer = await createGrpcDialer(config, clientBlock, memory);
-  const pool = new PeerPool({ dialer, clock: runtime.clock, ...POOL_CHECKS, checkIntervalMs });
-  void pool.run(signal);
-  return pool;
+/** Returns the DNS and gRPC access of the roles. */
+export function createNetworkPorts({ config, memory }: RoleContext): NetworkPorts {
+  return {
+    resolver: systemResolver,
+    openDialer: (clientBlock) => createGrpcDialer(config, clientBlock, memory.holder("grpc")),
+  };
 }

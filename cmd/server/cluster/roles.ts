@@ -10,7 +10,7 @@ import {
   NO_RING_BACKEND,
 } from "../../../core/server/settings/ring-settings.ts";
 import type { CheckedSettings } from "../config.ts";
-import { dropRulerWithoutStorage } from "../ruler/ruler.ts";
+import { dropRulerWithoutStorage } from "../ruler/ruler-features.ts";
 
 /**
  * Returns the target's roles, without those that the configuration disables. Throws if the target

@@ -3,6 +3,8 @@
  * queries from a frontend or scheduler.
  */
 
+import { hostname } from "node:os";
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import {
   defineModule,
@@ -11,9 +13,10 @@ import {
 } from "../../../core/server/lifecycle/module.ts";
 import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
 import { createQuerierRole } from "../../../core/server/roles/querier.ts";
+import { startQuerierWorker } from "../../../core/server/roles/query-queue.ts";
+import { createNetworkPorts } from "../cluster/grpc.ts";
 import { openIndexSource } from "../cluster/index-gateways.ts";
 import type { Server } from "../http-server.ts";
-import { createWorkerModule } from "../query/query-queue.ts";
 import type { ModuleContext } from "./context.ts";
 
 export function querierModule(
@@ -43,15 +46,25 @@ export function querierModule(
   });
 }
 
+/** Pulls queries from a queue. Running queries finish before it stops. */
 export function querierWorkerModule(
-  { settings, cluster, deletes, telemetry, shared }: ModuleContext,
+  { cluster, deletes, shared }: ModuleContext,
   server: InstanceModule<Server>,
 ): Module {
-  return createWorkerModule(settings.loaded.config, {
-    cluster: () => cluster.instance,
-    server: () => server.instance,
-    memory: shared.memory.holder("grpc"),
-    deletes: () => deletes.instance,
-    logger: telemetry.logger,
-  });
+  let worker: Awaited<ReturnType<typeof startQuerierWorker>>;
+  return {
+    name: "querier-worker",
+    needs: ["server", "querier", "grpc"],
+    start: async (signal) => {
+      worker = await startQuerierWorker(shared, {
+        ...createNetworkPorts(shared),
+        rings: cluster.instance.rings,
+        handleRequest: server.instance.handleQueued,
+        generation: deletes.instance.generation,
+        hostname: hostname(),
+        signal,
+      });
+    },
+    stop: (waitMs) => waitAtMost({ clock: shared.clock, ms: waitMs }, worker?.done),
+  };
 }

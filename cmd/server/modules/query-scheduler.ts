@@ -4,17 +4,23 @@
  */
 
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
-import { openScheduler } from "../query/query-queue.ts";
+import { createSchedulerRole } from "../../../core/server/roles/query-queue.ts";
+import { createNetworkPorts } from "../cluster/grpc.ts";
 import type { ModuleContext } from "./context.ts";
 
 /** Creates the scheduler. This module starts before the gRPC server, which needs its handlers. */
-export function schedulerModule({ settings, telemetry }: ModuleContext) {
-  const { limits } = settings;
-  const { config } = settings.loaded;
+export function schedulerModule({ shared, telemetry }: ModuleContext) {
   return defineModule({
     name: "scheduler",
     needs: ["ring", "limits"],
-    open: (signal) => openScheduler(config, { limits, signal, ...telemetry }),
+    open: async (signal) => {
+      const scheduler = await createSchedulerRole(shared, {
+        ...createNetworkPorts(shared),
+        signal,
+      });
+      telemetry.meter.onPrint((meter) => scheduler.gauge(meter));
+      return scheduler;
+    },
   });
 }
 

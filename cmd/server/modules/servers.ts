@@ -14,16 +14,16 @@ import {
   type InstanceModule,
   type Module,
 } from "../../../core/server/lifecycle/module.ts";
+import type { FrontendRole } from "../../../core/server/roles/frontend.ts";
 import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
 import { createTenantLister } from "../../../core/server/roles/querier.ts";
+import type { RulerRole } from "../../../core/server/roles/ruler.ts";
 import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { ringsToJoin } from "../cluster/cluster.ts";
 import { createRingPages } from "../cluster/ring-pages.ts";
 import { createRetentionForecastRoutes } from "../compactor/retention-forecast.ts";
 import { type Server, type ServerDeps, startHttpServer } from "../http-server.ts";
 import { expireIdleEntries, watchMemory } from "../memory-budget.ts";
-import type { OpenedFrontend } from "../query/frontend.ts";
-import type { RulerService } from "../ruler/ruler.ts";
 import { getMemoryCache } from "../storage/caches.ts";
 import { openTracer } from "../telemetry/tracing.ts";
 import type { ModuleContext } from "./context.ts";
@@ -39,9 +39,9 @@ const GRPC_STOP_MS = 1000;
 interface ServedRoles {
   readonly ingester: IngesterRole | undefined;
   readonly querier: InstanceModule<Querier>;
-  readonly frontend: InstanceModule<OpenedFrontend | undefined>;
+  readonly frontend: InstanceModule<FrontendRole | undefined>;
   readonly scheduler: InstanceModule<{ handlers(): RpcHandlers }>;
-  readonly rules: InstanceModule<RulerService>;
+  readonly rules: InstanceModule<RulerRole>;
 }
 
 interface HttpModuleDeps {

@@ -1,12 +1,14 @@
 /** Tests how the ruler's rule storage is configured, and what happens if there is none. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Config } from "../../../core/config/config.ts";
 import type { Value } from "../../../core/config/value.ts";
+import { hasRules } from "../../../core/server/roles/ruler.ts";
 import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
 import { startS3rver } from "../../../scripts/integration/s3rver.ts";
-import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
-import { dropRulerWithoutStorage } from "./ruler.ts";
+import { ruleStorageOpener } from "./rule-storage.ts";
+import { dropRulerWithoutStorage } from "./ruler-features.ts";
 
 function createConfig(keys: Record<string, Value>): Config {
   return new Config([new Map(Object.entries(keys))]);

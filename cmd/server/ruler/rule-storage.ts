@@ -10,15 +10,10 @@ import { KEYS } from "../../../core/config/keys.ts";
 import { toProviderBlock } from "../../../core/config/thanos-objstore.ts";
 import type { Item, Value } from "../../../core/config/value.ts";
 import { parseGoDuration } from "../../../core/lib/go/duration.ts";
-import type { ObjectStore } from "../../../core/ports/object-store.ts";
-import type { RuleFiles } from "../../../core/ports/rules.ts";
+import type { RuleStorage } from "../../../core/ports/rules.ts";
 import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
 import { STORE_PROVIDERS } from "../../stores/providers.ts";
 import type { StoreTelemetry } from "../../stores/remote-opener.ts";
-
-export type RuleStorage =
-  | { readonly files: RuleFiles; readonly isWritable: boolean }
-  | { readonly objects: ObjectStore };
 
 interface RuleStorageOpener {
   (telemetry: StoreTelemetry): Promise<RuleStorage>;
@@ -40,17 +35,6 @@ export function ruleStorageOpener(config: Config): RuleStorageOpener | undefined
   if (loki3Opener !== undefined) return loki3Opener;
   if (type === "local") return folderOpener(config, config.text("ruler.storage.local.directory"));
   return bucketOpener(config, type);
-}
-
-/**
- * Whether the storage contains any rules. This only lists the storage and does not read the rules.
- */
-export async function hasRules(storage: RuleStorage, signal: AbortSignal): Promise<boolean> {
-  if ("files" in storage) return (await storage.files.tenants()).length > 0;
-  // Lists objects rather than prefixes: some S3-compatible stores omit a prefix that has only
-  // prefixes below it.
-  for await (const _ of storage.objects.list("rules/", { signal })) return true;
-  return false;
 }
 
 /**

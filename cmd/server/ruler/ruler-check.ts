@@ -6,7 +6,8 @@ import { rolesOf, splitTargets } from "../../../core/config/targets.ts";
 import { BadRequest } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
-import { hasRules, ruleStorageOpener } from "./rule-storage.ts";
+import { hasRules } from "../../../core/server/roles/ruler.ts";
+import { ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;
 const RECEIVER_KEYS = ["alertmanager_url", "webhook_url", "remote_write.enabled"];

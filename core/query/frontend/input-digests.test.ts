@@ -44,7 +44,7 @@ async function createTestbed(kind: "local" | "remote", options: TestFrontendOpti
     splitMs: 300_000,
     results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
-    frontendOptions: { indexCaches: { labels: cache, series: cache, stats: cache, volume: cache } },
+    cachesMetadata: true,
     ...options,
   });
   let lines = 0;

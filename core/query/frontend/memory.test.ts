@@ -12,13 +12,8 @@ import {
   TENANTS,
 } from "../../../fixtures/http/frontend.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
-import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
-import { NOOP_METER } from "../../ports/meter.ts";
 import { createHttpApp } from "../../server/routes/app.ts";
-import { SimClock } from "../../sim/clock.ts";
-import { QueryMemory } from "../engine/runtime/query-memory.ts";
 import { resultEntries } from "./merge.ts";
-import { QuerierApi } from "./querier-api.ts";
 import type { Queriers } from "./queriers.ts";
 
 const MB = 1 << 20;
@@ -35,14 +30,13 @@ const LONG_LINE_QUERIERS: Queriers = {
   },
 };
 
-/** Creates a frontend with 8 MB that divides a query into about thirty splits. */
+/** Creates a frontend whose queries get 8 MB of its budget, and are divided into about thirty splits. */
 function setUp(queriers = LONG_LINE_QUERIERS) {
-  const pool = new MemoryBudget(8 * MB).holder("frontend");
-  const process = { limit: Infinity, used: () => 0, collect: () => {} };
-  const clock = new SimClock(END);
-  const memory = new QueryMemory({ pool, process, clock, meter: NOOP_METER, waitMs: 1000 });
-  const options = { wrapQueriers: () => queriers, frontendOptions: { memory } };
-  return { pool, memory, frontend: createTestFrontend({ splitMs: 60_000, ...options }).frontend };
+  return createTestFrontend({
+    splitMs: 60_000,
+    wrapQueriers: () => queriers,
+    budgetBytes: 10 * MB,
+  });
 }
 
 test("a query succeeds if its result fits, although all its splits together do not", async () => {
@@ -61,11 +55,10 @@ test("a result that does not fit is rejected with the name of the limit", async 
 test("label, series, count, explain and pattern responses that do not fit are rejected with the name of the limit", async () => {
   const body = utf8(JSON.stringify({ data: [], padding: "x".repeat(3 * MB) }));
   const queriers = { sendRequest: async () => ({ code: 200, headers: [], body }) };
-  const { frontend, pool, memory } = setUp(queriers);
-  const api = new QuerierApi({ queriers, maxAttempts: 1, memory });
+  const { frontend, pool, patterns } = setUp(queriers);
   const request = { start: START, end: END, matchers: [], groups: [], query: QUERY };
   const calls = [
-    () => api.patterns(TENANTS[0]!, { matchers: [], startMs: 0, endMs: 1, stepMs: 1 }),
+    () => patterns.patterns(TENANTS[0]!, { matchers: [], startMs: 0, endMs: 1, stepMs: 1 }),
     () => frontend.explain(TENANTS, rangeRequest(QUERY), { analyze: false, signal }),
     () => frontend.labelNames(TENANTS, request, signal),
     () => frontend.labelValues(TENANTS, "app", request, signal),

@@ -31,11 +31,11 @@ const CACHEABLE_RANGE = { start: START, end: START + msToNs(1_200_000) };
  */
 function createCachingFrontend(getGeneration = () => "") {
   const cache = new EmbeddedCache({ maxBytes: 1 << 24, ttlMs: 0, clock: new SimClock() });
-  const indexCaches = { labels: cache, series: cache, stats: cache, volume: cache };
   return createTestFrontend({
     results: cache,
     limits: { maxMetadataCacheFreshnessMs: 0, splitMetadataQueriesByIntervalMs: 300_000 },
-    frontendOptions: { indexCaches, generation: async () => getGeneration() },
+    cachesMetadata: true,
+    getGeneration: async () => getGeneration(),
   });
 }
 

@@ -69,14 +69,14 @@ test("the number of requests grows with the size of the data", async () => {
   assert.equal(
     await createRequestCounter({
       shardBytes: 0.55 * bytes,
-      frontendOptions: { isSharding: false },
+      config: { "query_range.parallelise_shardable_queries": false },
     })(COUNT_QUERY),
     4,
   );
   // A boltdb-shipper index has no chunk sizes, so splits are never combined.
   assert.equal(
     await createRequestCounter({
-      frontendOptions: { schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }] },
+      schema: [{ ...SIM_SCHEMA[0]!, store: "boltdb-shipper" }],
     })(COUNT_QUERY),
     SPLIT_COUNT,
   );

@@ -10,7 +10,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { RuleFiles } from "../../ports/rules.ts";
-import { ServerError } from "../../server/routes/rule-routes.ts";
+import { ServerError } from "../../ports/rules.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import type { RuleProblem, StoredGroup } from "../rules/group.ts";
 import { formatProblems, readRuleFile } from "../rules/parse.ts";

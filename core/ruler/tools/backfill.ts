@@ -4,12 +4,12 @@
  */
 import { formatV } from "../../lib/go/float.ts";
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
+import { escapeLabelValue } from "../../lib/text/escape-label-value.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { METRIC_NAME } from "../../model/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../model/result.ts";
 import { msToNs } from "../../model/time.ts";
 import type { RangeRequest } from "../../ports/query-service.ts";
-import { escapeValue } from "../../server/telemetry/metrics.ts";
 import { recordedSeries } from "../evaluation/series.ts";
 import type { Rule } from "../rules/group.ts";
 
@@ -94,7 +94,7 @@ export async function* formatOpenMetrics(
   for (const { labels, times, values } of [...bySeries.values()].flat()) {
     const pairs = labels
       .filter(([key]) => key !== METRIC_NAME)
-      .map(([key, value]) => `${key}="${escapeValue(value)}"`);
+      .map(([key, value]) => `${key}="${escapeLabelValue(value)}"`);
     const series = pairs.length === 0 ? name : `${name}{${pairs.join(",")}}`;
     yield times.map((ms, index) => `${series} ${formatV(values[index]!)} ${ms / 1000}\n`).join("");
   }

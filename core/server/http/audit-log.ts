@@ -2,8 +2,9 @@
  * Logs who read or changed what: one `audit` line for each request that has a credential, other
  * than pushes and status pages. Only the parameters listed here are logged, and no header or body.
  */
+
+import { redact } from "../../config/redact.ts";
 import type { Logger } from "../../ports/logger.ts";
-import { redact } from "../telemetry/redact.ts";
 import { getCredential } from "./auth-middleware.ts";
 import { Form } from "./form.ts";
 import { parseRequestUrl } from "./request-url.ts";

@@ -2,9 +2,10 @@
  * Maps errors to HTTP responses. For server errors the response contains only text that cannot hold
  * a secret; the details go to the log.
  */
+
+import { redact } from "../../config/redact.ts";
 import { BadRequest, Bug, Corrupt, LimitExceeded, Unavailable } from "../../model/errors.ts";
 import type { Level } from "../../ports/logger.ts";
-import { redact } from "../telemetry/redact.ts";
 import { sizedResponse } from "./responses.ts";
 
 /** The non-standard status that nginx and Loki use when the client disconnects. */

@@ -7,7 +7,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { RuleApi, RuleFilter } from "../../ports/rules.ts";
+import { type RuleApi, type RuleFilter, ServerError } from "../../ports/rules.ts";
 import { grantedRuleNamespaces } from "../auth/grants.ts";
 import { setAuditDetails } from "../http/audit-log.ts";
 import { getCredential } from "../http/auth-middleware.ts";
@@ -114,19 +114,6 @@ interface RuleCall extends RouteCall {
   readonly tenant: Tenant;
   readonly namespace: string | undefined;
   readonly group: string | undefined;
-}
-
-/**
- * Imitates the errors of Loki's ruler, which responds 500 even to some bad requests. The body is
- * JSON, although its content type is text.
- */
-export class ServerError extends BadRequest {
-  readonly json = JSON.stringify({
-    status: "error",
-    data: null,
-    errorType: "server_error",
-    error: this.message,
-  });
 }
 
 /** Decodes a second time, as Loki does, because Grafana sends a slash as `%252F`. */

@@ -1,9 +1,10 @@
 /** A structured logger that writes one line per message, as logfmt with Loki's keys or as JSON. */
+
+import { redact } from "../../config/redact.ts";
 import { printNanos } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Level, Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
-import { redact } from "./redact.ts";
 
 export interface LoggerOptions {
   readonly clock: Clock;

@@ -2,6 +2,7 @@
  * The metrics registry behind `/metrics`. A family is all the series that share a metric name, one
  * per label set. Families and series are created on first use, which also fixes the family's type.
  */
+import { escapeLabelValue } from "../../lib/text/escape-label-value.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type Family, type Format, printFamilies, type Series } from "./exposition.ts";
@@ -136,11 +137,7 @@ function newSeries(name: string, kind: Kind): Series {
 function printLabels(labels: MetricLabels): string {
   let text = "";
   for (const name in labels) {
-    text += `${text === "" ? "{" : ","}${name}="${escapeValue(labels[name]!)}"`;
+    text += `${text === "" ? "{" : ","}${name}="${escapeLabelValue(labels[name]!)}"`;
   }
   return text === "" ? "" : `${text}}`;
-}
-
-export function escapeValue(value: string): string {
-  return value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n");
 }

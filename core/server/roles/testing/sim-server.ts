@@ -205,7 +205,12 @@ export class SimServer {
   }
 }
 
-function createSimContext(options: SimServerOptions): RoleContext {
+type SimContextOptions = Omit<
+  SimServerOptions,
+  "objects" | "walDisk" | "walWrittenMs" | "indexFolder"
+>;
+
+export function createSimContext(options: SimContextOptions): RoleContext {
   const { roles, budgetBytes, clock, random, codecs, logger, meter } = options;
   const layer: Layer = new Map(
     Object.entries({

@@ -1,5 +1,5 @@
 /** Removes credentials from external text before it reaches a log or a response. */
-import { maskParameters } from "../../config/mask.ts";
+import { maskParameters } from "./mask.ts";
 
 /** The parameter names under which URLs and object store errors carry secrets. */
 const SECRETS =

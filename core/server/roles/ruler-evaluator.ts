@@ -4,45 +4,49 @@
  * ruler.ts imports this file only once there is a rule or a request about rules.
  */
 
-import { join } from "node:path";
-import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
-import { POOL_CHECKS } from "../../../core/cluster/rpc/peer-pool.ts";
-import { readCompatibilityRelease } from "../../../core/config/compatibility.ts";
-import type { Config } from "../../../core/config/config.ts";
-import { assignOwner, RULER_TAG } from "../../../core/lib/concurrency/scheduler.ts";
-import type { Tenant } from "../../../core/model/tenant.ts";
-import type { Logger } from "../../../core/ports/logger.ts";
-import type { Meter } from "../../../core/ports/meter.ts";
-import type { QueryService } from "../../../core/ports/query-service.ts";
-import type { RuleApi } from "../../../core/ports/rules.ts";
-import { createRuleApi } from "../../../core/ruler/api.ts";
-import type { RunQuery } from "../../../core/ruler/evaluation/queries.ts";
-import { buildRulesResponse, collectStatus } from "../../../core/ruler/peer-status.ts";
-import { createRemoteQuerier } from "../../../core/ruler/remote-queries.ts";
-import { Ruler, type RulerDeps } from "../../../core/ruler/ruler.ts";
+import { POOL_CHECKS } from "../../cluster/rpc/peer-pool.ts";
+import { readCompatibilityRelease } from "../../config/compatibility.ts";
+import type { LoadedConfig } from "../../config/load.ts";
+import type { Layer } from "../../config/value.ts";
+import { assignOwner, RULER_TAG } from "../../lib/concurrency/scheduler.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Meter } from "../../ports/meter.ts";
+import type { ObjectStore } from "../../ports/object-store.ts";
+import type { QueryService } from "../../ports/query-service.ts";
+import type { RuleApi, RuleStorage } from "../../ports/rules.ts";
+import { createRuleApi } from "../../ruler/api.ts";
+import type { RunQuery } from "../../ruler/evaluation/queries.ts";
+import { buildRulesResponse, collectStatus } from "../../ruler/peer-status.ts";
+import { createRemoteQuerier } from "../../ruler/remote-queries.ts";
+import { Ruler, type RulerDeps } from "../../ruler/ruler.ts";
 import {
   createTenantSettingsLookup,
   rulerSettings,
   type TenantRulerSettings,
-} from "../../../core/ruler/settings.ts";
-import { BucketRuleStore } from "../../../core/ruler/store/bucket.ts";
-import { FolderRuleStore } from "../../../core/ruler/store/folder.ts";
-import type { Rings } from "../../../core/server/roles/rings.ts";
-import { addressLookup } from "../../platform/address-lookup.ts";
-import { openPeerPool } from "../cluster/grpc.ts";
-import type { AppSettings } from "../config.ts";
-import type { RuleStorage } from "./rule-storage.ts";
-import { rulerNetwork } from "./ruler-network.ts";
+} from "../../ruler/settings.ts";
+import { BucketRuleStore } from "../../ruler/store/bucket.ts";
+import { FolderRuleStore } from "../../ruler/store/folder.ts";
+import type { RoleContext } from "./context.ts";
+import { createAddressLookup, type NetworkPorts, openPeerPool } from "./network.ts";
+import type { Rings } from "./rings.ts";
 
-export interface RulerWiringDeps {
+export type RulerContext = Pick<RoleContext, "config" | "isSet" | "clock" | "logger" | "meter">;
+
+export interface EvaluatorPorts extends NetworkPorts {
   /** Undefined if a frontend evaluates the queries. */
-  readonly querier: QueryService | undefined;
-  readonly deletes?: RulerDeps["deletes"];
+  readonly querier: Pick<QueryService, "prepare"> | undefined;
+  /** Undefined when deletes are off. */
+  readonly deletes: RulerDeps["deletes"];
   readonly rings: Rings;
-  readonly logger: Logger;
-  readonly meter: Meter;
-  /** Cancels queries and closes connections when aborted. */
-  readonly signal: AbortSignal;
+  readonly overridesOf: (tenant: Tenant) => Layer | undefined;
+  readonly withOverrides: LoadedConfig["withOverrides"];
+  /** Where alert state is saved. */
+  readonly objects: ObjectStore;
+  /** Opens the local folder in which samples wait for remote write. */
+  readonly openFolder: (...segments: string[]) => ObjectStore;
+  readonly post: RulerDeps["post"];
+  /** Undefined spreads the groups over their interval, as Loki does. */
+  readonly getOffsetMs: RulerDeps["getOffsetMs"];
 }
 
 export interface RunningRuler {
@@ -56,49 +60,54 @@ export interface RunningRuler {
   ): ReturnType<typeof buildRulesResponse>;
 }
 
-export async function createRuler(
-  { loaded, limits, storage }: AppSettings,
+/** The signal cancels queries and closes connections. */
+export async function createEvaluator(
+  context: RulerContext,
+  ports: EvaluatorPorts,
   ruleStorage: RuleStorage,
-  deps: RulerWiringDeps,
+  signal: AbortSignal,
 ): Promise<RunningRuler> {
-  const { config } = loaded;
-  const { logger, rings } = deps;
+  const { config, clock, logger, meter } = context;
+  const { rings, withOverrides, overridesOf } = ports;
   const store =
     "files" in ruleStorage
       ? new FolderRuleStore(ruleStorage.files, ruleStorage)
       : new BucketRuleStore(ruleStorage.objects);
-  const getTenantSettings = createTenantSettingsLookup(loaded, {
-    overridesOf: (tenant) => limits.overrides.limits.get(tenant),
-    logger,
-  });
+  const getTenantSettings = createTenantSettingsLookup(
+    { config, withOverrides },
+    { overridesOf, logger },
+  );
   const lifecycler = rings.lifecyclers().get("ruler");
   const sharding = lifecycler && {
     ring: rings.ring("ruler"),
     instanceId: lifecycler.id,
     isByRule: config.text("ruler.sharding_algo") === "by-rule",
     getShardSize: (tenant: Tenant) => getTenantSettings(tenant).shardSize,
-    peers: await openPeerPool(
-      config,
-      "ruler.ruler_client",
-      deps.signal,
-      POOL_CHECKS.checkIntervalMs,
-    ),
+    peers: await openPeerPool(context, ports, "ruler.ruler_client", {
+      signal,
+      checkIntervalMs: POOL_CHECKS.checkIntervalMs,
+    }),
   };
   // Only the default WAL directory is placed under `common.path_prefix`.
-  const prefix = loaded.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
+  const prefix = context.isSet("ruler.wal.dir") ? "" : config.text("common.path_prefix");
   const ruler = new Ruler({
-    ...rulerNetwork(),
+    clock,
+    resolver: ports.resolver,
+    post: ports.post,
+    getOffsetMs: ports.getOffsetMs,
     store,
     getTenantSettings,
     sharding,
     logger,
-    deletes: deps.deletes,
+    deletes: ports.deletes,
     settings: rulerSettings(config),
-    meter: readCompatibilityRelease(config) === "3" ? deps.meter : withCortexPrefix(deps.meter),
-    runQuery: await createQueryRunner(config, getTenantSettings, deps),
-    // Alert state is saved in `objects`, and remote write uses `disk`.
-    objects: storage.stores.at(-1)!.objects,
-    disk: new DiskObjectStore(join(prefix, config.text("ruler.wal.dir"), "lokits")),
+    meter: readCompatibilityRelease(config) === "3" ? meter : withCortexPrefix(meter),
+    runQuery: createQueryRunner(
+      context,
+      await createQueryExecutor(context, ports, getTenantSettings, signal),
+    ),
+    objects: ports.objects,
+    disk: ports.openFolder(prefix, config.text("ruler.wal.dir"), "lokits"),
   });
   const status = async (tenant: Tenant, signal: AbortSignal) => {
     const groups = ruler.status(tenant);
@@ -119,13 +128,10 @@ export async function createRuler(
 }
 
 /** Returns a function that runs a rule's query, and logs its warnings and statistics. */
-async function createQueryRunner(
-  config: Config,
-  getTenantSettings: (tenant: Tenant) => TenantRulerSettings,
-  deps: RulerWiringDeps,
-): Promise<RunQuery> {
-  const { logger } = deps;
-  const execute = await createQueryExecutor(config, getTenantSettings, deps);
+function createQueryRunner(
+  { config, logger }: RulerContext,
+  execute: ReturnType<typeof createRemoteQuerier>,
+): RunQuery {
   const logsStats = config.bool("ruler.query_stats_enabled");
   return async (tenant, request) => {
     const { query } = request;
@@ -149,10 +155,12 @@ async function createQueryRunner(
 
 /** Queries run on the local querier if there is one, and otherwise on a query frontend. */
 async function createQueryExecutor(
-  config: Config,
+  context: RulerContext,
+  ports: EvaluatorPorts,
   getTenantSettings: (tenant: Tenant) => TenantRulerSettings,
-  { querier, logger, signal }: RulerWiringDeps,
+  signal: AbortSignal,
 ): Promise<ReturnType<typeof createRemoteQuerier>> {
+  const { querier } = ports;
   if (querier !== undefined) {
     // The scheduler treats each signal as one job, so give every evaluation its own.
     return (tenant, request) =>
@@ -161,8 +169,15 @@ async function createQueryExecutor(
         .run(assignOwner(AbortSignal.any([signal]), [tenant], RULER_TAG));
   }
   const clientBlock = "ruler.evaluation.query_frontend";
-  const peers = await openPeerPool(config, clientBlock, signal, POOL_CHECKS.checkIntervalMs);
-  const frontends = addressLookup(config.text(`${clientBlock}.address`), logger);
+  const peers = await openPeerPool(context, ports, clientBlock, {
+    signal,
+    checkIntervalMs: POOL_CHECKS.checkIntervalMs,
+  });
+  const frontends = createAddressLookup(
+    context,
+    ports,
+    context.config.text(`${clientBlock}.address`),
+  );
   return createRemoteQuerier({ getTenantSettings, signal, peers, frontends });
 }
 
