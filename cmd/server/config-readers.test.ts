@@ -61,7 +61,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "core/server/settings/compactor-settings.ts": {
     compactor:
-      "join_after pack_after delete_batch_size delete_request_cancel_period recover_orphans retention_confirm retention_delete_delay retention_delete_worker_count retention_enabled retention_size retention_table_timeout skip_latest_n_tables tables_to_compact max_compaction_parallelism",
+      "merge_overlaps join_after pack_after delete_batch_size delete_request_cancel_period recover_orphans retention_confirm retention_delete_delay retention_delete_worker_count retention_enabled retention_size retention_table_timeout skip_latest_n_tables tables_to_compact max_compaction_parallelism",
   },
   "core/server/settings/http-settings.ts": {
     "": "auth_enabled no_auth_tenant",

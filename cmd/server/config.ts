@@ -8,13 +8,13 @@ import { unsupportedProblems } from "../../core/config/ignored.ts";
 import { type LoadedConfig, type LoadOptions, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
-import { splitTargets, targetWarnings } from "../../core/config/targets.ts";
+import { rolesOf, splitTargets, targetWarnings } from "../../core/config/targets.ts";
 import type { IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Level } from "../../core/ports/logger.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
 import { readIngesterSettings } from "../../core/server/settings/ingester-settings.ts";
-import { findRingStoreProblem } from "../../core/server/settings/ring-settings.ts";
+import { findRingStoreProblem, sharesRings } from "../../core/server/settings/ring-settings.ts";
 import {
   findUnreadablePeriods,
   readSchemaConfig,
@@ -192,6 +192,18 @@ export function buildCheckedSettings(loaded: LoadedConfig): CheckedSettings {
   };
 }
 
+/** Other processes can use an index file for this long after the compactor has replaced it. */
+const MIN_DELETE_DELAY_MS = { cluster: 20 * 60_000, single: 2 * 60_000 };
+
+/** Loki deletes only expired and deleted lines, so a short delay is harmless in its files. */
+function checkDeleteDelay(config: Config, target: readonly string[]): string | undefined {
+  if (!config.bool("compactor.merge_overlaps") || !rolesOf(target).includes("compactor"))
+    return undefined;
+  const minMs = MIN_DELETE_DELAY_MS[sharesRings(config) ? "cluster" : "single"];
+  if (config.ms("compactor.retention_delete_delay") >= minMs) return undefined;
+  return `compactor.retention_delete_delay is below ${minMs / 60_000}m, so queries may miss chunks that were just merged; raise it, or set compactor.merge_overlaps to false`;
+}
+
 function listWarnings(loaded: LoadedConfig, target: readonly string[]): string[] {
   const { config } = loaded;
   const warnings = [...loaded.warnings, ...targetWarnings(target)];
@@ -208,6 +220,8 @@ function listWarnings(loaded: LoadedConfig, target: readonly string[]): string[]
       `${describeUnsupportedPeriod(period)}; \`lokits compact rebuild\` creates a readable index`,
     );
   }
+  const delayAdvice = checkDeleteDelay(config, target);
+  if (delayAdvice !== undefined) warnings.push(delayAdvice);
   const migrationAdvice = suggestTsdbMigration(config, runtime.clock.nowMs());
   if (migrationAdvice !== undefined) warnings.push(migrationAdvice);
   for (const name of listS3CompatibleStores(config)) {

@@ -55,6 +55,10 @@ const args: ArgsDef = {
     description: "Read chunks to build and merge index segments; --no-index-segments for none",
   },
   "skip-files": { type: "boolean", description: "Former name of --index-segments" },
+  "merge-overlaps": {
+    type: "boolean",
+    description: "Remove duplicate lines from overlapping chunks; --no-merge-overlaps keeps them",
+  },
   "join-after": {
     type: "string",
     description:
@@ -124,7 +128,13 @@ async function compact(rawArgs: readonly string[], signal: AbortSignal): Promise
   const { chunkMerge = DEFAULT_CHUNK_MERGE } = base;
   const options: LeasedOptions = {
     ...base,
-    chunkMerge: { ...chunkMerge, afterMs: joinAfterMs ?? chunkMerge.afterMs },
+    chunkMerge: {
+      ...chunkMerge,
+      afterMs: joinAfterMs ?? chunkMerge.afterMs,
+      mergesOverlaps: flags.wasPassed("merge-overlaps")
+        ? flags.isEnabled("merge-overlaps")
+        : chunkMerge.mergesOverlaps,
+    },
     dryRun: flags.isEnabled("dry-run"),
     verifyAllIndexes: true,
     // Segments are built unless the flag is turned off under either of its names.
@@ -265,7 +275,7 @@ function readDurationFlagMs(flags: Flags, name: string): number | undefined {
 }
 
 function drawMergeProgress(table: string, chunks: number): void {
-  process.stderr.write(`${CLEAR_LINE}joined ${chunks} chunks of ${table}`);
+  process.stderr.write(`${CLEAR_LINE}merged ${chunks} chunks of ${table}`);
 }
 
 function drawTableProgress(done: number, total: number, phase: string): void {

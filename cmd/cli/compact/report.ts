@@ -25,11 +25,12 @@ export function listTableFailures({
   compaction,
   retention,
   joined: chunkMerge,
+  overlaps,
   packed: recompression,
   segments,
   sweep,
 }: PassReport) {
-  const earlier = [compaction, retention, chunkMerge, recompression].flatMap(
+  const earlier = [compaction, retention, chunkMerge, overlaps, recompression].flatMap(
     (step) => step?.failures ?? [],
   );
   const tables = new Set(earlier.map(({ table }) => table));
@@ -61,6 +62,7 @@ export function isUneventful(report: PassReport): boolean {
     sweep?.chunksRestored,
     segments.written + segments.removed,
     chunkMerge?.chunksBefore,
+    report.overlaps?.chunksBefore,
     recompression?.packed,
     listTableFailures(report).length,
   ];
@@ -109,6 +111,7 @@ export function formatJsonReport(report: PassReport, { dryRun, streams }: Report
     ...(missing > 0 && { skipFiles: { made, missing, missingKb } }),
     ...(written + removed > 0 && { segments: { written, removed } }),
     ...(report.joined && { joined: { ...report.joined, failures: undefined } }),
+    ...(report.overlaps?.chunksBefore && { overlaps: { ...report.overlaps, failures: undefined } }),
     ...(recompression && { packed: { ...recompression, failures: undefined } }),
   });
 }
@@ -127,6 +130,7 @@ export function formatTextReport(report: PassReport, options: ReportOptions): st
   if (sweep?.chunksRestored)
     lines.push(`sweep: ${sweep.chunksRestored} marked chunks are needed and were indexed again`);
   if (report.joined?.chunksBefore) lines.push(formatMergeReport(report.joined, options));
+  if (report.overlaps?.chunksBefore) lines.push(formatOverlapReport(report.overlaps, options));
   if (recompression !== undefined && recompression.chunks > 0)
     lines.push(formatRecompressReport(recompression, options));
   if (segments.missing > 0) {
@@ -153,6 +157,15 @@ function formatMergeReport(
 ): string {
   if (dryRun) return `joining: ${pluralize(chunksBefore, "chunk")} would be read`;
   return `joining: ${pluralize(chunksBefore, "chunk")} became ${chunksAfter}, ${duplicates} duplicate lines dropped`;
+}
+
+function formatOverlapReport(
+  { chunksBefore, chunksAfter, duplicates }: ChunkMergeReport,
+  { dryRun }: ReportOptions,
+): string {
+  const chunks = pluralize(chunksBefore, "chunk");
+  if (dryRun) return `overlaps: ${chunks} would be compared with others`;
+  return `overlaps: ${chunks} removed, ${chunksAfter} written, ${pluralize(duplicates, "duplicate line")} dropped`;
 }
 
 function formatRecompressReport(report: RecompressReport, { dryRun }: ReportOptions): string {

@@ -15,8 +15,9 @@ import { runtime } from "../../platform/runtime.ts";
 import { createCompactorCodecs } from "./compression-offload.ts";
 
 export const DEFAULT_CHUNK_MERGE: ChunkMergeSettings = {
-  // Zero disables merging.
+  // Zero disables joining.
   afterMs: 0,
+  mergesOverlaps: true,
   blockSize: DEFAULT_INGESTER.chunkBlockSize,
   targetSize: DEFAULT_INGESTER.chunkTargetSize,
 };

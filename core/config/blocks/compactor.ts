@@ -88,6 +88,13 @@ export const COMPACTOR: readonly KeyDefinition[] = [
       "Indexes chunks that a crash left unindexed. Turn it off if another installation shares the chunk store",
     lokitsOnly: true,
   }),
+  setting("merge_overlaps", "bool", {
+    default: "true",
+    flag: "compactor.merge-overlaps",
+    description:
+      "Removes the copies of lines from overlapping chunks, such as those of replicas, in days of any age",
+    lokitsOnly: true,
+  }),
   setting("join_after", "duration", {
     default: "0s",
     flag: "compactor.join-after",

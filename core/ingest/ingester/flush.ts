@@ -275,15 +275,18 @@ export class Flusher {
   }
 
   /**
-   * A replayed chunk can have the key of one that the compactor has already replaced and marked, so
-   * the compactor may delete it until an index references it again. This uploads such chunks once
-   * more, and returns whether there were any.
+   * A replayed chunk, or a late copy of another replica's, can have the key of one that the compactor
+   * has already replaced and marked. The compactor may delete it until an index references it again.
+   * This uploads such chunks once more, and returns whether there were any.
    */
   async #restoreDeletedChunks(): Promise<boolean> {
     const { sink, settings, clock } = this.#deps;
-    const replayed = this.#unindexed.filter(({ chunk }) => chunk.isReplayed);
+    const lateMs = clock.nowMs() - settings.deleteDelayMs;
+    const atRisk = this.#unindexed.filter(
+      ({ chunk }) => chunk.isReplayed || chunk.storedAs!.throughMs < lateMs,
+    );
     const isMissing = await mapConcurrent(
-      replayed,
+      atRisk,
       settings.concurrentFlushes,
       async ({ instance, stream, chunk }) => {
         const location = {
@@ -295,7 +298,7 @@ export class Flusher {
         return await sink.isMissing?.(location).catch(() => true);
       },
     );
-    const missing = replayed.filter((_, index) => isMissing[index]);
+    const missing = atRisk.filter((_, index) => isMissing[index]);
     for (const stored of missing) await putChunk(stored, sink, clock);
     return missing.length > 0;
   }

@@ -15,6 +15,8 @@ export interface IngesterSettings {
   readonly chunkTargetSize: number;
   readonly chunkBlockSize: number;
   readonly chunkRetainPeriodMs: number;
+  /** `compactor.retention_delete_delay`: no younger chunk can have been replaced and deleted. */
+  readonly deleteDelayMs: number;
   readonly chunkEncoding: EncodingName;
   readonly flushCheckPeriodMs: number;
   readonly concurrentFlushes: number;
@@ -57,6 +59,7 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   chunkTargetSize: 1_572_864,
   chunkBlockSize: 262_144,
   chunkRetainPeriodMs: 0,
+  deleteDelayMs: 2 * 3_600_000,
   // Every runtime can write gzip. The server's configuration defaults to zstd.
   chunkEncoding: "gzip",
   flushCheckPeriodMs: 30_000,

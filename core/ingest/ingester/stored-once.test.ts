@@ -139,28 +139,33 @@ test("entries count once after a shutdown that uploaded the index", async () => 
   });
 });
 
-test("a replayed chunk is stored again if the compactor deletes it before it is indexed", async () => {
-  const deps = {
-    disk: new SimDisk({ seed: 1 }),
-    objects: new MemoryObjectStore(),
-    clock: new SimClock(START),
-  };
-  await push(await boot(deps), 1);
-  deps.disk.crash("process");
-  const server = await boot(deps);
-  const { objects } = deps;
-  const put = objects.put.bind(objects);
-  let sweptKeys: string[] = [];
-  objects.put = async (key, ...rest) => {
-    // The sweep runs just before the first index file arrives.
-    if (key.startsWith("index/") && sweptKeys.length === 0) {
-      sweptKeys = await listKeys(objects, `${SINGLE_TENANT}/`);
-      for (const sweptKey of sweptKeys) await objects.delete(sweptKey);
+for (const kind of ["replayed", "late"])
+  test(`a ${kind} chunk is stored again if the compactor deletes it before it is indexed`, async () => {
+    const deps = {
+      disk: new SimDisk({ seed: 1 }),
+      objects: new MemoryObjectStore(),
+      // Another replica may have stored the late chunk three hours ago.
+      clock: new SimClock(kind === "late" ? START + 3n * 3600n * 1_000_000_000n : START),
+    };
+    let server = await boot(deps);
+    await push(server, 1);
+    if (kind === "replayed") {
+      deps.disk.crash("process");
+      server = await boot(deps);
     }
-    return await put(key, ...rest);
-  };
-  await server.lifecycle.flusher.sweep({ force: true });
-  assert.equal(sweptKeys.length, 1);
-  assert.deepEqual(await listKeys(objects, `${SINGLE_TENANT}/`), sweptKeys);
-  assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
-});
+    const { objects } = deps;
+    const put = objects.put.bind(objects);
+    let sweptKeys: string[] = [];
+    objects.put = async (key, ...rest) => {
+      // The sweep runs just before the first index file arrives.
+      if (key.startsWith("index/") && sweptKeys.length === 0) {
+        sweptKeys = await listKeys(objects, `${SINGLE_TENANT}/`);
+        for (const sweptKey of sweptKeys) await objects.delete(sweptKey);
+      }
+      return await put(key, ...rest);
+    };
+    await server.lifecycle.flusher.sweep({ force: true });
+    assert.equal(sweptKeys.length, 1);
+    assert.deepEqual(await listKeys(objects, `${SINGLE_TENANT}/`), sweptKeys);
+    assert.deepEqual(await countVolume(server), { entries: 1, chunks: 1 });
+  });

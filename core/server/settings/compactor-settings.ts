@@ -52,6 +52,7 @@ export function readRewriteSettings(config: Config, recompressionCodecs: Codecs)
   return {
     chunkMerge: {
       afterMs: config.ms("compactor.join_after"),
+      mergesOverlaps: config.bool("compactor.merge_overlaps"),
       blockSize: config.number("ingester.chunk_block_size"),
       targetSize: config.number("ingester.chunk_target_size") || DEFAULT_INGESTER.chunkTargetSize,
     },

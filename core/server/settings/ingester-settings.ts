@@ -25,6 +25,7 @@ export function readIngesterSettings(config: Config): IngesterSettings {
     chunkTargetSize: number("chunk_target_size"),
     chunkBlockSize: number("chunk_block_size"),
     chunkRetainPeriodMs: ms("chunk_retain_period"),
+    deleteDelayMs: config.ms("compactor.retention_delete_delay"),
     chunkEncoding: parseEncoding(config.text("ingester.chunk_encoding")),
     flushCheckPeriodMs: ms("flush_check_period"),
     concurrentFlushes: number("concurrent_flushes"),

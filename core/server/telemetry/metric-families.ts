@@ -376,6 +376,12 @@ const STORAGE: readonly FamilyDefinition[] = [
 const COMPACTOR: readonly FamilyDefinition[] = [
   ["loki_boltdb_shipper_compactor_running", "gauge", "Whether this process compacts.", UNLABELLED],
   [
+    "lokits_compactor_duplicate_lines_total",
+    "counter",
+    "Copies of lines removed from overlapping chunks.",
+    UNLABELLED,
+  ],
+  [
     "loki_boltdb_shipper_compact_tables_operation_total",
     "counter",
     "Compactions of all tables.",

@@ -30,7 +30,7 @@ async function setUp() {
   const findings: Finding[] = [];
   const options = env.passOptions(
     {},
-    { chunkMerge: { afterMs: 1, blockSize: 64, targetSize: 4096 } },
+    { chunkMerge: { afterMs: 1, mergesOverlaps: true, blockSize: 64, targetSize: 4096 } },
   );
   const run = (overrides: Partial<BackupOptions> = {}) =>
     backUp({

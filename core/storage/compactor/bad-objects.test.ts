@@ -132,7 +132,12 @@ for (const [prefix, chunksBefore] of [
     );
     await runCompaction(env.passOptions());
     await spoil(prefix, "get");
-    const chunkMerge = { afterMs: HOUR_MS, blockSize: 1 << 18, targetSize: 1 << 20 };
+    const chunkMerge = {
+      afterMs: HOUR_MS,
+      mergesOverlaps: true,
+      blockSize: 1 << 18,
+      targetSize: 1 << 20,
+    };
     const { joined } = await runPass(env.passOptions({}, { chunkMerge }));
     assert.equal(joined?.chunksBefore, chunksBefore);
   });

@@ -12,7 +12,9 @@ import type { RetentionSettings } from "./retention.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const DELAY_MS = 2 * HOUR_MS;
-const JOIN = { chunkMerge: { afterMs: 1, blockSize: 64, targetSize: 1 << 20 } };
+const JOIN = {
+  chunkMerge: { afterMs: 1, mergesOverlaps: true, blockSize: 64, targetSize: 1 << 20 },
+};
 
 /** Stores three chunks for each of the tenants `t` and `u`, ten days ago. */
 async function setUp() {

@@ -57,7 +57,7 @@ const CONCURRENT_DELETES = 16;
  * The memory that each use of an index file takes, as a multiple of its uncompressed size. A merge
  * holds the series in arrays and its output. A rewrite holds an object for each series and chunk.
  */
-const MEMORY_FACTORS = { read: 1, merge: 3, rewrite: 6 };
+export const MEMORY_FACTORS = { read: 1, merge: 3, rewrite: 6 };
 
 /** What an index file is fetched for, and the task that is charged for it. */
 interface IndexUse {

@@ -25,6 +25,9 @@ export const RECOMPRESSED_PREFIX = `${STATE_PREFIX}packed/`;
 /** Records, per table, the index files whose chunks have been merged. */
 export const MERGED_PREFIX = `${STATE_PREFIX}joined/`;
 
+/** Records, per table, the index files whose overlapping chunks have been compared. */
+export const OVERLAPS_PREFIX = `${STATE_PREFIX}overlaps/`;
+
 /** When a large store was last scanned for orphaned chunks. */
 export const ORPHAN_SCANS_PREFIX = `${STATE_PREFIX}orphan-scans/`;
 

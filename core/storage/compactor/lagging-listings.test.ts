@@ -53,7 +53,7 @@ async function setUp() {
     {},
     {
       sweepSettings: { delayMs: 60_000, workers: 1 },
-      chunkMerge: { afterMs: 1, blockSize: 1000, targetSize: 1 << 20 },
+      chunkMerge: { afterMs: 1, mergesOverlaps: true, blockSize: 1000, targetSize: 1 << 20 },
     },
   );
   /** Runs `work` under the compactor's lease, and advances the clock until it finishes. */

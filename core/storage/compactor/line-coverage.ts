@@ -18,7 +18,7 @@ import {
 } from "../chunk/decode.ts";
 import { getRowPairs, sameLine, samePairs } from "../chunk/deduplicate.ts";
 import { rowsWithin } from "../chunk/merge.ts";
-import { pickRows } from "../chunk/sort.ts";
+import { identityOrder, pickRows } from "../chunk/sort.ts";
 
 /** Decodes a chunk's blocks on demand, and retains the last one. Throws Corrupt. */
 export class BlockReader {
@@ -34,6 +34,10 @@ export class BlockReader {
     this.#codecs = codecs;
   }
 
+  get rows(): number {
+    return this.table.blocks.reduce((sum, { rows }) => sum + rows, 0);
+  }
+
   async read(meta: BlockMeta): Promise<Block> {
     if (this.#last?.meta === meta) return this.#last.block;
     this.#symbols ??= await readSymbols(this.#chunk, this.table, this.#codecs);
@@ -41,6 +45,12 @@ export class BlockReader {
     this.#last = { meta, block };
     return block;
   }
+}
+
+/** Unix nanoseconds, without `through` itself. */
+export interface TimeWindow {
+  readonly from: bigint;
+  readonly through: bigint;
 }
 
 /** The lines of a chunk that have not been found elsewhere yet. */
@@ -58,6 +68,13 @@ export class UncoveredLines {
 
   get isEmpty(): boolean {
     return this.#blocks.size === 0;
+  }
+
+  get rows(): number {
+    let count = 0;
+    for (const [{ rows }, found] of this.#blocks)
+      count += found?.reduce((left, flag) => left - flag, found.length) ?? rows;
+    return count;
   }
 
   /** Removes the lines that are in an intact block of `other`. */
@@ -81,13 +98,24 @@ export class UncoveredLines {
 
   /** Whether `test` accepts any block of the remaining lines. */
   async some(test: (block: Block) => boolean): Promise<boolean> {
+    for await (const block of this.blocks()) if (test(block)) return true;
+    return false;
+  }
+
+  /** Yields the remaining lines, or those in `window`. No block is empty. */
+  async *blocks(window?: TimeWindow): AsyncGenerator<Block> {
     for (const [meta, found] of this.#blocks) {
+      if (window && (meta.maxTime < window.from || meta.minTime >= window.through)) continue;
       await this.#pacer.step();
       const block = await this.#chunk.read(meta);
-      const rows = found && Uint32Array.from(found.keys()).filter((row) => found[row] === 0);
-      if (test(rows ? pickRows(block, rows) : block)) return true;
+      const { first, end } = window
+        ? rowsWithin(block, window.from, window.through)
+        : { first: 0, end: block.rows };
+      const rows = identityOrder(end)
+        .subarray(first)
+        .filter((row) => !found?.[row]);
+      if (rows.length > 0) yield rows.length === block.rows ? block : pickRows(block, rows);
     }
-    return false;
   }
 }
 

@@ -2,26 +2,27 @@
  * Tests that merging a stream's small chunks preserves query results, also across crashes, deletes
  * and corruption. The `joined` field of a pass report holds the merge's counts.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { portableSearch } from "../../lib/bytes/search.ts";
-import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { DAY_MS } from "../../model/schema.ts";
-import { literalTenant } from "../../model/tenant.ts";
-import { msToNs } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import type { QueryService } from "../../ports/query-service.ts";
-import { Querier } from "../../query/engine/querier.ts";
 import { Random } from "../../sim/random.ts";
 import { planChunkMerges } from "./merge-chunks.ts";
 import type { PassOptions } from "./pass.ts";
 import { runChunkMerge, runCompaction, runPass } from "./pass.ts";
+import { newQuerier, runQueries } from "./testing/queries.ts";
 import { CompactorTestEnv, DAY_0, HOUR_MS, type Line } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + 3 * DAY_MS;
 const SWEEP_DELAY_MS = 2 * HOUR_MS;
-const MERGE_SETTINGS = { afterMs: HOUR_MS, blockSize: 200, targetSize: 1 << 20 };
+const MERGE_SETTINGS = {
+  afterMs: HOUR_MS,
+  mergesOverlaps: false,
+  blockSize: 200,
+  targetSize: 1 << 20,
+};
 
 function createPassOptions(
   env: CompactorTestEnv,
@@ -57,38 +58,6 @@ async function setUp(): Promise<CompactorTestEnv> {
   ]);
   await runCompaction(createPassOptions(env));
   return env;
-}
-
-function newQuerier(env: CompactorTestEnv): Querier {
-  const limits = { forTenant: () => DEFAULT_LIMITS };
-  return new Querier({
-    sources: [env.openSource()],
-    limits,
-    clock: env.clock,
-    search: portableSearch,
-  });
-}
-
-/** Runs a log query and a count query over all streams, and returns both results. */
-async function runQueries(querier: QueryService): Promise<unknown[]> {
-  const results: unknown[] = [];
-  for (const query of ['{app=~".+"}', 'sum(count_over_time({app=~".+"}[1d]))']) {
-    const { result, warnings } = await querier
-      .prepare([literalTenant("t")], {
-        kind: "range",
-        query,
-        start: msToNs(DAY_0),
-        end: msToNs(DAY_0 + 2 * DAY_MS),
-        stepMs: DAY_MS,
-        interval: 0n,
-        limit: 5000,
-        direction: "forward",
-      })
-      .run(new AbortController().signal);
-    assert.deepEqual(warnings, []);
-    results.push(result);
-  }
-  return results;
 }
 
 test("small chunks are merged once if enabled, and the originals are deleted after the delay", async () => {

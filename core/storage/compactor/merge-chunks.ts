@@ -1,49 +1,35 @@
 /**
  * Merges the small chunks of each stream in old tables. Settings and logs call this "joining".
  * Groups of chunks are chosen from the index; each group is then decoded, deduplicated, encoded as
- * fewer chunks and verified. Chunks are not deleted here, only "marked" for a later sweep.
- *
- * The write order is crash-safe: mark the new chunks, upload and read them back, mark the
- * originals, upload the new index file, delete the old one. An index references only existing
- * chunks, and every unreferenced chunk has a mark. While both index files exist, queries
- * deduplicate the entries as they do for replicas.
+ * fewer chunks and verified.
  */
 
-import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getIndexVersion } from "../../model/schema.ts";
-import type { Tenant } from "../../model/tenant.ts";
+import type { Meter } from "../../ports/meter.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import type { ChunkLocation, StoredChunk } from "../store/sink.ts";
+import type { ChunkLocation } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
-import type { Table } from "../tsdb/table.ts";
-import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdIndex, type ColdJobOptions, visitColdIndexes } from "./cold-indexes.ts";
+import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
-import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
+import { type ChunkJobOptions, runIndexJob, type TenantIndex } from "./index-jobs.ts";
 import { MERGED_PREFIX } from "./keys.ts";
-import { CREATED, type Mark, Marker, REPLACED } from "./marks.ts";
 import {
   type DecodedChunk,
   decodeChunk,
   hasDuplicateEntries,
   mergeChunks,
 } from "./merge-entries.ts";
-import type { SpareSpace } from "./spare-space.ts";
-import {
-  limitToShare,
-  maxPendingUploadBytes,
-  reserveForTask,
-  withTaskMemory,
-} from "./task-memory.ts";
+import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface ChunkMergeSettings {
-  /** The minimum time since the end of a table; 0 disables merging. */
+  /** The minimum time since the end of a table; 0 disables joining. */
   readonly afterMs: number;
+  /** Whether overlapping chunks are merged in tables of any age. */
+  readonly mergesOverlaps: boolean;
   /**
    * The sizes of new chunks, as in the ingester. A chunk with fewer uncompressed bytes than
    * `targetSize` is small.
@@ -52,8 +38,9 @@ export interface ChunkMergeSettings {
   readonly targetSize: number;
 }
 
-export interface ChunkMergeOptions extends ColdJobOptions {
+export interface ChunkMergeOptions extends ChunkJobOptions {
   readonly chunkMerge: ChunkMergeSettings;
+  readonly meter: Meter;
   /** Reports how many chunks of a tenant and table have been merged so far. */
   readonly onChunksMerged?: (table: string, chunks: number) => void;
 }
@@ -81,50 +68,44 @@ export async function mergeColdChunks(
   options: ChunkMergeOptions,
   report: ChunkMergeReport,
 ): Promise<void> {
-  const visit = async (index: ColdIndex) =>
-    await new TenantChunkMerger(index.table, index.tenant, options).run(index, report);
+  const visit = async (index: TenantIndex) => ({
+    key: await new TenantChunkMerger(index, options).run(report),
+  });
   const job = {
     verb: "join",
     recordPrefix: MERGED_PREFIX,
     afterMs: options.chunkMerge.afterMs,
     visit,
   };
-  report.failures.push(...(await visitColdIndexes(job, options)));
+  report.failures.push(...(await runIndexJob(job, options)));
 }
 
 class TenantChunkMerger {
-  readonly #table: Table;
-  readonly #tenant: Tenant;
+  readonly #index: TenantIndex;
   readonly #options: ChunkMergeOptions;
-  readonly #marker: Marker;
+  readonly #replacement: ChunkReplacement;
   readonly #pacer: Pacer;
-  readonly #originals: Mark[] = [];
   #written = 0;
   #duplicates = 0;
-  #pending: StoredChunk[] = [];
-  #pendingBytes = 0;
   #lastLogMs: number;
 
-  constructor(table: Table, tenant: Tenant, options: ChunkMergeOptions) {
-    this.#table = table;
-    this.#tenant = tenant;
+  constructor(index: TenantIndex, options: ChunkMergeOptions) {
+    this.#index = index;
     this.#options = options;
-    this.#marker = new Marker({ ...options, store: options.objects });
+    this.#replacement = new ChunkReplacement(index, options);
     this.#pacer = new Pacer(options.clock, options.signal, "background");
     this.#lastLogMs = options.clock.ticksMs();
   }
 
   /** Returns the key of the tenant's index file after the merge. */
-  async run({ key: file, reader, space }: ColdIndex, report: ChunkMergeReport): Promise<string> {
-    const { signal, schema, codecs, dryRun, chunkMerge } = this.#options;
-    const location = { table: this.#table, tenant: this.#tenant };
+  async run(report: ChunkMergeReport): Promise<string> {
+    const { signal, dryRun, chunkMerge } = this.#options;
+    const { reader, space } = this.#index;
     const maxGroupBytes = limitToShare(MAX_GROUP_BYTES, DECODED_MEMORY_SHARE, this.#options);
-    const writer = new IndexWriter({ version: getIndexVersion(location.table.period) });
     const visit = async (series: SeriesRefs) => {
-      const refs = new Set(series.chunks);
       const groups = planChunkMerges(
         series.chunks,
-        this.#table,
+        this.#index.table,
         chunkMerge.targetSize,
         maxGroupBytes,
       );
@@ -141,10 +122,9 @@ class TenantChunkMerger {
             "joining chunks",
             this.#options,
           );
-          await this.#mergeGroup(series, group, refs, space);
+          await this.#mergeGroup(series, group);
         });
       }
-      writer.add(series.labels, series.fingerprint, [...refs]);
     };
     await forEachConcurrent(reader.wholeSeries(), visit, {
       concurrency: CONCURRENT_STREAMS,
@@ -152,31 +132,18 @@ class TenantChunkMerger {
       sizeOf: ({ chunks }) => totalDecodedBytes(chunks),
       signal,
     });
-    signal?.throwIfAborted();
-    if (this.#originals.length === 0) return file;
-    await this.#uploadPending();
-    const compressed = await compressIndexFile(writer.finish(), { ...location, schema }, codecs);
-    await this.#marker.mark(this.#originals);
-    const key = await uploadIndex({ ...location, existingKeys: [file], compressed }, this.#options);
-    await removeIndex({ ...location, keys: [file] }, this.#options);
-    report.chunksBefore += this.#originals.length;
+    const key = await this.#replacement.commit();
+    report.chunksBefore += this.#replacement.originalCount;
     report.chunksAfter += this.#written;
     report.duplicates += this.#duplicates;
     return key;
   }
 
-  /**
-   * Replaces the chunks of `group` in `refs` with merged ones, if that reduces their number or
-   * removes duplicates.
-   */
-  async #mergeGroup(
-    { labels, fingerprint }: SeriesRefs,
-    group: readonly ChunkRef[],
-    refs: Set<ChunkRef>,
-    space: SpareSpace,
-  ): Promise<void> {
+  /** Replaces the chunks with merged ones, if that reduces their number or removes duplicates. */
+  async #mergeGroup(series: SeriesRefs, group: readonly ChunkRef[]): Promise<void> {
     const { chunkMerge, codecs } = this.#options;
-    const tenant = this.#tenant;
+    const { tenant, space } = this.#index;
+    const { fingerprint } = series;
     const read = await mapConcurrent(group, CONCURRENT_REQUESTS, (ref) =>
       this.#read({ tenant, fingerprint, ref }),
     );
@@ -189,18 +156,10 @@ class TenantChunkMerger {
     const duplicates = merged.reduce((left, { ref }) => left - ref.entries, rowsBefore);
     if (merged.length >= inputs.length && duplicates === 0) return;
     if (!space.take(merged.map(({ object }) => object))) return;
-    for (const ref of group.filter((_, index) => read[index] !== undefined)) {
-      refs.delete(ref);
-      this.#originals.push({ tenant, fingerprint, ...ref, reason: REPLACED });
-    }
-    for (const { ref, object } of merged) {
-      refs.add(ref);
-      this.#pending.push({ tenant, labels, fingerprint, ref, object });
-      this.#pendingBytes += object.length;
-    }
+    const originals = group.filter((_, index) => read[index] !== undefined);
+    await this.#replacement.replace(series, originals, merged);
     this.#written += merged.length;
     this.#duplicates += duplicates;
-    if (this.#pendingBytes >= maxPendingUploadBytes(this.#options)) await this.#uploadPending();
     this.#logProgress();
   }
 
@@ -222,39 +181,15 @@ class TenantChunkMerger {
     }
   }
 
-  async #uploadPending(): Promise<void> {
-    const { chunks, signal } = this.#options;
-    const pending = this.#pending;
-    this.#pending = [];
-    this.#pendingBytes = 0;
-    await this.#marker.mark(
-      pending.map(({ tenant, fingerprint, ref }) => ({
-        tenant,
-        fingerprint,
-        ...ref,
-        reason: CREATED,
-      })),
-    );
-    await mapConcurrent(pending, CONCURRENT_REQUESTS, async (chunk) => {
-      await chunks.put(chunk);
-      const stored = await chunks.readRange(chunk, undefined, signal);
-      if (stored === undefined || crc32c(stored) !== chunk.ref.checksum) {
-        throw new Corrupt(
-          `joined chunk ${chunks.formatKey(chunk)} does not read back as it was written`,
-        );
-      }
-    });
-  }
-
   #logProgress(): void {
     const { clock, logger, onChunksMerged } = this.#options;
-    onChunksMerged?.(this.#table.name, this.#originals.length);
+    onChunksMerged?.(this.#index.table.name, this.#replacement.originalCount);
     if (clock.ticksMs() - this.#lastLogMs < PROGRESS_MS) return;
     this.#lastLogMs = clock.ticksMs();
     logger.log("info", "joining small chunks", {
-      "table-name": this.#table.name,
-      user: this.#tenant,
-      chunks: this.#originals.length,
+      "table-name": this.#index.table.name,
+      user: this.#index.tenant,
+      chunks: this.#replacement.originalCount,
     });
   }
 }
@@ -267,7 +202,7 @@ const TARGET_GROUP_BYTES = 12 << 20;
 const MAX_GROUP_BYTES = 48 << 20;
 
 /** Roughly the memory that a decoded chunk takes. */
-function decodedBytes({ kb, entries }: ChunkRef): number {
+export function decodedBytes({ kb, entries }: ChunkRef): number {
   return 1024 * (kb + 1) + 32 * entries;
 }
 

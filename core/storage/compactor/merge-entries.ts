@@ -11,7 +11,7 @@ import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
-import { ChunkBuilder } from "../chunk/builder.ts";
+import { ChunkBuilder, type ChunkOptions } from "../chunk/builder.ts";
 import { type ChunkTable, readBlock, readSymbols, readTable } from "../chunk/decode.ts";
 import { getRowPairs, sameLine, samePairs, withoutDuplicates } from "../chunk/deduplicate.ts";
 import { mergeBlocks, rowsWithin } from "../chunk/merge.ts";
@@ -32,7 +32,7 @@ export interface MergedChunk {
 
 const ROWS_PER_YIELD = 1024;
 
-interface EncodeOptions {
+export interface EncodeOptions {
   readonly blockSize: number;
   readonly targetSize: number;
   readonly codecs: Codecs;
@@ -68,31 +68,62 @@ export async function mergeChunks(
   const blocks = inputs.flatMap((input) => input.blocks);
   const replicaIds = inputs.flatMap((input, index) => input.blocks.map(() => index));
   const { block } = mergeBlocks(blocks, replicaIds);
-  const { object: header, table } = inputs.at(-1)!;
-  const format = inputs.some((input) => input.table.format >= 4) ? 4 : 3;
-  const merged: MergedChunk[] = [];
-  for (let row = 0; row < block.rows; ) {
-    const builder = new ChunkBuilder({ ...options, format, encoding: table.encoding });
-    // Entries with one timestamp stay in one chunk, which keeps their order.
-    do {
-      builder.append(block, row++);
-      if (row % ROWS_PER_YIELD === 0) await options.pacer.step();
-    } while (
-      row < block.rows &&
-      (builder.hasSpaceFor(block, row) || block.times[row] === block.times[row - 1])
-    );
+  const encoder = new ChunkEncoder(inputs, options);
+  await encoder.append(block);
+  const merged = await encoder.finish();
+  await verifySameEntries(blocks, merged, options);
+  return merged;
+}
+
+/** Encodes entries as chunks of the target size, with the encoding of the last original. */
+export class ChunkEncoder {
+  readonly #header: ChunkObject;
+  readonly #options: EncodeOptions & ChunkOptions;
+  readonly #chunks: MergedChunk[] = [];
+  #builder: ChunkBuilder;
+  #lastTime: bigint | undefined;
+
+  constructor(originals: readonly Omit<DecodedChunk, "blocks">[], options: EncodeOptions) {
+    const { object, table } = originals.at(-1)!;
+    const format = originals.some((original) => original.table.format >= 4) ? 4 : 3;
+    this.#header = object;
+    this.#options = { ...options, format, encoding: table.encoding };
+    this.#builder = new ChunkBuilder(this.#options);
+  }
+
+  async append(block: Block): Promise<void> {
+    for (let row = 0; row < block.rows; row++) {
+      // Entries with one timestamp stay in one chunk, which keeps their order.
+      if (
+        !this.#builder.hasSpaceFor(block, row) &&
+        block.times[row] !== (row > 0 ? block.times[row - 1] : this.#lastTime)
+      )
+        await this.#closeChunk();
+      this.#builder.append(block, row);
+      if ((row + 1) % ROWS_PER_YIELD === 0) await this.#options.pacer.step();
+    }
+    this.#lastTime = block.times[block.rows - 1] ?? this.#lastTime;
+  }
+
+  async finish(): Promise<MergedChunk[]> {
+    await this.#closeChunk();
+    return this.#chunks;
+  }
+
+  async #closeChunk(): Promise<void> {
+    const builder = this.#builder;
+    if (builder.rows === 0) return;
+    this.#builder = new ChunkBuilder(this.#options);
     const chunk = await builder.close();
     const { minTime, maxTime } = builder.bounds();
     const bounds = { fromMs: nsToMs(minTime), throughMs: nsToMsCeil(maxTime) };
-    const object = encodeObject({ ...header, ...bounds, chunk });
+    const object = encodeObject({ ...this.#header, ...bounds, chunk });
     const kb = roundToKb(builder.uncompressedSize);
-    merged.push({
+    this.#chunks.push({
       object,
       ref: { ...bounds, checksum: crc32c(object), kb, entries: builder.rows },
     });
   }
-  await verifySameEntries(blocks, merged, options);
-  return merged;
 }
 
 async function verifySameEntries(

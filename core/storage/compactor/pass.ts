@@ -1,7 +1,7 @@
 /**
  * One compactor pass over all configured stores. In order, it recovers unindexed chunks, compacts
- * the index, applies retention and deletes, merges and recompresses old chunks, deletes the chunks
- * marked for deletion (the "sweep"), and updates index segments.
+ * the index, applies retention and deletes, joins old chunks, merges overlapping ones, recompresses,
+ * deletes the chunks marked for deletion (the "sweep"), and updates index segments.
  *
  * A delete request becomes processed once every table has been visited and the replaced chunks are
  * swept.
@@ -42,6 +42,7 @@ import {
   type ChunkMergeSettings,
   mergeColdChunks,
 } from "./merge-chunks.ts";
+import { mergeOverlaps } from "./merge-overlaps.ts";
 import { deleteOrphanSkipFiles } from "./orphan-skip-files.ts";
 import { type OrphanOptions, recoverForDeletes, recoverOrphans } from "./orphans.ts";
 import {
@@ -79,6 +80,7 @@ export interface PassOptions extends MaintenanceOptions {
   readonly sweepSettings: { readonly delayMs: number; readonly workers: number };
   readonly chunkMerge?: ChunkMergeSettings;
   readonly onChunksMerged?: NonNullable<ChunkMergeOptions["onChunksMerged"]>;
+  readonly finishedTables?: NonNullable<ChunkMergeOptions["finishedTables"]>;
   readonly recompression?: RecompressSettings;
   readonly deletes?: {
     readonly requests: DeleteRequests;
@@ -111,6 +113,8 @@ export interface PassReport {
   readonly segments: SegmentReport;
   /** The result of chunk merging, or undefined if it is disabled. */
   readonly joined: ChunkMergeReport | undefined;
+  /** The result of merging overlapping chunks, or undefined if it is disabled. */
+  readonly overlaps: ChunkMergeReport | undefined;
   /** The result of recompression, or undefined if it is disabled. */
   readonly packed: RecompressReport | undefined;
 }
@@ -137,15 +141,17 @@ export async function runPass(passOptions: PassOptions): Promise<PassReport> {
     const compaction = await runCompaction(options);
     const retention = await runRetention(options);
     const joined = await runChunkMerge(options);
+    const overlaps = await runOverlapMerge(options);
     const packed = await runRecompression(options);
     const segments = await updateSegments();
-    return { compaction, retention, joined, packed, sweep: undefined, segments };
+    return { compaction, retention, joined, overlaps, packed, sweep: undefined, segments };
   }
   const { count: orphans } = await runOrphanScan(options, options.clock.ticksMs() + ORPHAN_SCAN_MS);
   const [compaction, retention] = await withSweepOnFullStore(options, async () => {
     return [await runCompaction(options), await runRetention(options)] as const;
   });
   const joined = await runChunkMerge(options);
+  const overlaps = await runOverlapMerge(options);
   const packed = await runRecompression(options);
   const sweep = await runSweep(options);
   await runSkipFileCleanup(options);
@@ -153,6 +159,7 @@ export async function runPass(passOptions: PassOptions): Promise<PassReport> {
     compaction,
     retention,
     joined,
+    overlaps,
     packed,
     sweep,
     orphans,
@@ -304,18 +311,36 @@ export async function runChunkMerge(
   options: PassOptions,
   untilMs = Infinity,
 ): Promise<ChunkMergeReport | undefined> {
-  const { chunkMerge, locations, logger } = options;
+  const { chunkMerge } = options;
   if (chunkMerge === undefined || chunkMerge.afterMs === 0) return undefined;
+  return await mergeInLocations(mergeColdChunks, { ...options, chunkMerge, untilMs });
+}
+
+/** Merges overlapping chunks in every location, until `untilMs` on the monotonic clock. */
+export async function runOverlapMerge(
+  options: PassOptions,
+  untilMs = Infinity,
+): Promise<ChunkMergeReport | undefined> {
+  const { chunkMerge } = options;
+  if (!chunkMerge?.mergesOverlaps) return undefined;
+  // The newest lines come first, so that a long history does not delay them.
+  const locations = options.locations.toReversed();
+  return await mergeInLocations(mergeOverlaps, { ...options, chunkMerge, untilMs }, locations);
+}
+
+async function mergeInLocations(
+  merge: (options: ChunkMergeOptions, report: ChunkMergeReport) => Promise<void>,
+  options: PassOptions & Pick<ChunkMergeOptions, "chunkMerge" | "untilMs">,
+  order = options.locations,
+): Promise<ChunkMergeReport> {
+  const { locations, logger } = options;
   const hasUnfinishedDelete = await hasUnfinishedDeletes({
     store: locations.at(-1)!.objects,
     logger,
   });
   const report: ChunkMergeReport = { chunksBefore: 0, chunksAfter: 0, duplicates: 0, failures: [] };
-  for (const indexLocation of locations.map(useSharedListing))
-    await mergeColdChunks(
-      { ...options, ...indexLocation, chunkMerge, untilMs, hasUnfinishedDelete },
-      report,
-    );
+  for (const indexLocation of order.map(useSharedListing))
+    await merge({ ...options, ...indexLocation, hasUnfinishedDelete }, report);
   return report;
 }
 

@@ -1,36 +1,25 @@
 /**
  * Recompresses the chunks of old tables if that saves enough space. Settings and logs call this
- * "packing". Lines, blocks and timestamps are unchanged. Chunks are not deleted here, only
- * "marked" for a later sweep.
- *
- * The write order is crash-safe: mark the old and new chunks, upload the new chunks, upload the new
- * index file, delete the old one. An index references only existing chunks, and every unreferenced
- * chunk has a mark.
+ * "packing". Lines, blocks and timestamps are unchanged.
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
-import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
-import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getIndexVersion } from "../../model/schema.ts";
-import type { Tenant } from "../../model/tenant.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { encodeObject } from "../chunk/object.ts";
 import { recompressChunk } from "../chunk/recompress.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import type { StoredChunk } from "../store/sink.ts";
+import type { ChunkLocation } from "../store/sink.ts";
 import type { SeriesRefs } from "../tsdb/reader.ts";
 import type { Table } from "../tsdb/table.ts";
-import { IndexWriter } from "../tsdb/writer.ts";
-import { type ColdIndex, type ColdJobOptions, visitColdIndexes } from "./cold-indexes.ts";
+import { ChunkReplacement } from "./chunk-replacement.ts";
 import type { TableFailure } from "./failure.ts";
-import { compressIndexFile, removeIndex, uploadIndex } from "./index-io.ts";
+import { type ChunkJobOptions, runIndexJob, type TenantIndex } from "./index-jobs.ts";
 import { RECOMPRESSED_PREFIX } from "./keys.ts";
-import { CREATED, Marker, REPLACED } from "./marks.ts";
+import type { MergedChunk } from "./merge-entries.ts";
 import type { SpareSpace } from "./spare-space.ts";
-import { maxPendingUploadBytes } from "./task-memory.ts";
 
 export interface RecompressSettings {
   /** The minimum time since the end of a table; 0 disables recompression. */
@@ -39,7 +28,7 @@ export interface RecompressSettings {
   readonly codecs: Codecs;
 }
 
-export interface RecompressOptions extends ColdJobOptions {
+export interface RecompressOptions extends ChunkJobOptions {
   readonly recompression: RecompressSettings;
 }
 
@@ -57,7 +46,6 @@ export interface RecompressReport {
 /** A chunk is replaced only if it shrinks to at most this fraction of its size. */
 const MAX_SIZE_RATIO = 0.95;
 const CONCURRENT_SERIES = 4;
-const CONCURRENT_UPLOADS = 8;
 /**
  * A large day takes several passes, each of which first reads past the chunks that are done. To
  * make progress, a pass continues for this long after its first replacement, whatever its deadline.
@@ -67,12 +55,12 @@ const MIN_WORK_MS = 60_000;
 export async function recompressColdChunks(options: RecompressOptions): Promise<RecompressReport> {
   const run = new RecompressRun(options);
   const { afterMs } = options.recompression;
-  const failures = await visitColdIndexes(
+  const failures = await runIndexJob(
     {
       verb: "pack",
       recordPrefix: RECOMPRESSED_PREFIX,
       afterMs,
-      visit: run.recompressIndex.bind(run),
+      visit: async (index) => ({ key: await run.recompressIndex(index) }),
     },
     options,
   );
@@ -82,16 +70,11 @@ export async function recompressColdChunks(options: RecompressOptions): Promise<
 class RecompressRun {
   readonly report = { chunks: 0, kb: 0, packed: 0, bytesBefore: 0, bytesAfter: 0 };
   readonly #options: RecompressOptions;
-  readonly #marker: Marker;
   readonly #pacer: Pacer;
-  #pending: StoredChunk[] = [];
-  #replaced: { tenant: Tenant; fingerprint: bigint; ref: ChunkRef }[] = [];
-  #pendingBytes = 0;
   #firstReplacementMs: number | undefined;
 
   constructor(options: RecompressOptions) {
     this.#options = options;
-    this.#marker = new Marker({ ...options, store: options.objects });
     this.#pacer = new Pacer(options.clock, options.signal, "background");
   }
 
@@ -99,7 +82,7 @@ class RecompressRun {
    * Recompresses the chunks of one tenant's index file, and returns the key of the resulting index
    * file. If time runs out, it commits the chunks that are done and returns undefined.
    */
-  async recompressIndex(index: ColdIndex): Promise<string | undefined> {
+  async recompressIndex(index: TenantIndex): Promise<string | undefined> {
     const { packed, bytesBefore, bytesAfter } = this.report;
     try {
       return await this.#rewriteIndex(index);
@@ -110,28 +93,19 @@ class RecompressRun {
     }
   }
 
-  async #rewriteIndex({
-    table,
-    tenant,
-    key: file,
-    reader,
-    space,
-  }: ColdIndex): Promise<string | undefined> {
-    const { signal, schema, codecs } = this.#options;
-    const before = this.report.packed;
-    const writer = new IndexWriter({ version: getIndexVersion(table.period) });
+  async #rewriteIndex(index: TenantIndex): Promise<string | undefined> {
+    const { table, tenant, reader, space } = index;
+    const { signal } = this.#options;
+    const replacement = new ChunkReplacement(index, this.#options);
     let isComplete = true;
-    const visit = async ({ labels, fingerprint, chunks }: SeriesRefs) => {
-      const refs: ChunkRef[] = [];
-      for (const ref of chunks) {
+    const visit = async (series: SeriesRefs) => {
+      const { fingerprint } = series;
+      for (const ref of series.chunks) {
         if (this.#isOutOfTime() || space.isExhausted) isComplete = false;
-        refs.push(
-          isComplete
-            ? await this.#recompress(table, { tenant, labels, fingerprint, ref }, space)
-            : ref,
-        );
+        if (!isComplete) return;
+        const packed = await this.#recompress(table, { tenant, fingerprint, ref }, space);
+        if (packed !== undefined) await replacement.replace(series, [ref], [packed]);
       }
-      writer.add(labels, fingerprint, refs);
     };
     const concurrencyLimits = {
       concurrency: CONCURRENT_SERIES,
@@ -140,16 +114,7 @@ class RecompressRun {
       signal,
     };
     await forEachConcurrent(reader.wholeSeries(), visit, concurrencyLimits);
-    signal?.throwIfAborted();
-    await this.#flush();
-    // No chunk was replaced, so the index file stays.
-    if (this.report.packed === before) return isComplete ? file : undefined;
-    const compressed = await compressIndexFile(writer.finish(), { table, schema, tenant }, codecs);
-    const key = await uploadIndex(
-      { table, tenant, existingKeys: [file], compressed },
-      this.#options,
-    );
-    await removeIndex({ table, tenant, keys: [file] }, this.#options);
+    const key = await replacement.commit();
     return isComplete ? key : undefined;
   }
 
@@ -159,40 +124,36 @@ class RecompressRun {
     return clock.ticksMs() >= Math.max(untilMs, this.#firstReplacementMs + MIN_WORK_MS);
   }
 
-  /** Returns the new reference, or the original if the chunk is unchanged. */
+  /** Returns undefined if the chunk stays as it is. */
   async #recompress(
     table: Table,
-    chunk: Omit<StoredChunk, "object">,
+    chunk: ChunkLocation,
     space: SpareSpace,
-  ): Promise<ChunkRef> {
+  ): Promise<MergedChunk | undefined> {
     const { chunks, recompression, signal, dryRun, logger } = this.#options;
     const { ref } = chunk;
     // Another table also references this chunk and would keep using the original.
-    if (ref.fromMs < table.fromMs || ref.throughMs > table.throughMs) return ref;
+    if (ref.fromMs < table.fromMs || ref.throughMs > table.throughMs) return undefined;
     this.report.chunks++;
     this.report.kb += ref.kb;
-    if (dryRun) return ref;
+    if (dryRun) return undefined;
     try {
       const object = await chunks.get(chunk, signal).catch((error) => {
         // Only a refused read is skipped like damage. A refused upload must fail the rewrite.
         throw isObjectRefused(error) ? new Corrupt(error.message) : error;
       });
-      if (object === undefined) return ref;
+      if (object === undefined) return undefined;
       const recompressed = await recompressChunk(object.chunk, recompression.codecs, this.#pacer);
       if (recompressed === undefined || recompressed.length > MAX_SIZE_RATIO * object.chunk.length)
-        return ref;
+        return undefined;
       const bytes = encodeObject({ ...object, chunk: recompressed });
-      if (!space.take([bytes])) return ref;
+      if (!space.take([bytes])) return undefined;
       const newRef = { ...ref, checksum: crc32c(bytes) };
       this.#firstReplacementMs ??= this.#options.clock.ticksMs();
       this.report.packed++;
       this.report.bytesBefore += object.chunk.length;
       this.report.bytesAfter += recompressed.length;
-      this.#replaced.push(chunk);
-      this.#pending.push({ ...chunk, ref: newRef, object: bytes });
-      this.#pendingBytes += bytes.length;
-      if (this.#pendingBytes >= maxPendingUploadBytes(this.#options)) await this.#flush();
-      return newRef;
+      return { ref: newRef, object: bytes };
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       // The corrupt chunk is kept for repair.
@@ -200,23 +161,7 @@ class RecompressRun {
         key: chunks.formatKey(chunk),
         err: error.message,
       });
-      return ref;
+      return undefined;
     }
-  }
-
-  async #flush(): Promise<void> {
-    const pending = this.#pending;
-    const replaced = this.#replaced;
-    this.#pending = [];
-    this.#replaced = [];
-    this.#pendingBytes = 0;
-    const names = [...replaced, ...pending].map(({ tenant, fingerprint, ref }, index) => {
-      const reason = index < replaced.length ? REPLACED : CREATED;
-      const { fromMs, throughMs, checksum } = ref;
-      return { tenant, fingerprint, fromMs, throughMs, checksum, reason };
-    });
-    if (names.length === 0) return;
-    await this.#marker.mark(names);
-    await mapConcurrent(pending, CONCURRENT_UPLOADS, (chunk) => this.#options.chunks.put(chunk));
   }
 }

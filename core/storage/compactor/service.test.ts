@@ -6,6 +6,7 @@ import { DAY_MS } from "../../model/schema.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { Metrics } from "../../server/telemetry/metrics.ts";
+import { settle } from "../../sim/clock.ts";
 import { overrideStore } from "../store/objects/override.ts";
 import { startInlineBuild } from "../store/segments/build.ts";
 import { Compactor, type CompactorOptions } from "./service.ts";
@@ -167,13 +168,23 @@ test("the listings of an idle pass do not grow with tenants and days", async () 
     const { segmentWriter } = env.openBucket("a", { startBuild: () => startInlineBuild(codecs) });
     const compactor = createCompactor("a", {
       locations: [{ ...locations[0]!, segmentWriter }],
-      chunkMerge: { afterMs: HOUR_MS, blockSize: 1 << 18, targetSize: 1 << 20 },
+      chunkMerge: {
+        afterMs: HOUR_MS,
+        mergesOverlaps: true,
+        blockSize: 1 << 18,
+        targetSize: 1 << 20,
+      },
       recompression: { afterMs: HOUR_MS, codecs },
     });
     compactor.start();
-    await env.clock.advance(35 * MINUTE_MS);
+    // A pass must end in the minute in which it starts, or the counted time could have two.
+    const advance = async (minutes: number) => {
+      for (let left = minutes; left > 0; left--)
+        await env.clock.advance(MINUTE_MS).then(() => settle(30_000));
+    };
+    await advance(35);
     const before = listings;
-    await env.clock.advance(10 * MINUTE_MS);
+    await advance(10);
     await compactor.stop();
     return listings - before;
   };

@@ -18,6 +18,7 @@ import {
   runChunkMerge,
   runCompaction,
   runOrphanScan,
+  runOverlapMerge,
   runRecompression,
   runRetention,
   runSkipFileCleanup,
@@ -91,6 +92,7 @@ export class Compactor {
   #hasHeldLease = false;
   #passes = 0;
   readonly #segments = new SegmentMaintenance();
+  readonly #finishedTables = new Map<string, string>();
 
   constructor(options: CompactorOptions) {
     this.#options = options;
@@ -159,7 +161,10 @@ export class Compactor {
         async (options) => {
           this.#hasHeldLease = true;
           meter.gauge(RUNNING_METRIC, 1);
-          if (isPass) return await this.#runFullPass(withSharedListings(options));
+          if (isPass)
+            return await this.#runFullPass(
+              withSharedListings({ ...options, finishedTables: this.#finishedTables }),
+            );
           if (shouldSweep) await this.#sweep(options);
           if (hasSegmentBacklog) await this.#updateSegments(options, { merges: false });
         },
@@ -210,13 +215,20 @@ export class Compactor {
       const { chunksBefore: before, chunksAfter: after, duplicates } = joined;
       logger.log("info", "joined small chunks", { before, after, duplicates });
     }
+    // A backlog of old tables to join must not take all the time from the new chunks.
+    const overlapsUntilMs = Math.max(untilMs, clock.ticksMs() + compactionIntervalMs / 4);
+    const overlaps = await runOverlapMerge(options, overlapsUntilMs);
+    if (overlaps !== undefined && overlaps.chunksBefore > 0) {
+      const { chunksBefore: removed, chunksAfter: written, duplicates } = overlaps;
+      logger.log("info", "merged overlapping chunks", { removed, written, duplicates });
+    }
     const packed = await runRecompression(options, untilMs);
     if (packed !== undefined && packed.packed > 0) {
       const { packed: count, bytesBefore: before, bytesAfter: after } = packed;
       logger.log("info", "packed cold chunks", { count, before, after });
     }
     const segments = await this.#updateSegments(options, { merges: true });
-    const steps = [retention, sweep, joined, packed, segments];
+    const steps = [retention, sweep, joined, overlaps, packed, segments];
     if (this.#failedTables.size === 0 && !steps.some((step) => step?.failures.length))
       meter.gauge(LAST_SUCCESS_METRIC, clock.nowMs() / 1000);
     await this.#scanForOrphans(options, startMs);

@@ -28,7 +28,7 @@ async function setUp(usedShare: number) {
   const options: PassOptions = {
     ...base,
     locations: [{ ...base.locations[0]!, measureDisk, segmentWriter }],
-    chunkMerge: { afterMs: HOUR_MS, blockSize: 1 << 18, targetSize: 1 << 20 },
+    chunkMerge: { afterMs: HOUR_MS, mergesOverlaps: true, blockSize: 1 << 18, targetSize: 1 << 20 },
   };
   return { env, options, measureDisk };
 }

@@ -21,7 +21,7 @@ function setUp(capacityBytes: number) {
   budget.onGrowth = () => {
     usage.peakBytes = Math.max(usage.peakBytes, budget.usedBytes);
   };
-  const chunkMerge = { afterMs: 1, blockSize: MIB, targetSize: MIB };
+  const chunkMerge = { afterMs: 1, mergesOverlaps: true, blockSize: MIB, targetSize: MIB };
   const options = env.passOptions({}, { memory: budget.holder("compactor"), chunkMerge });
   /** Stores one-line chunks of a stream, each with an index file of about twice `labelBytes`. */
   const storeChunks = async (count: number, { labelBytes = 1, lineBytes = 1 }) => {

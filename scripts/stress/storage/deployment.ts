@@ -75,6 +75,7 @@ export const TOPOLOGIES = {
 export interface Setup {
   readonly topology: keyof typeof TOPOLOGIES;
   readonly mergesChunks: boolean;
+  readonly mergesOverlaps: boolean;
   readonly recompressesChunks: boolean;
   /** Whether index segments are enabled. */
   readonly segments: boolean;
@@ -144,6 +145,7 @@ function createConfig(setup: Setup, retention: Retention): Record<string, Value>
     "compactor.retention_delete_delay": msToNs(deleteDelayMs(setup)),
     "compactor.retention_delete_worker_count": 4,
     "compactor.join_after": minutes(setup.mergesChunks ? 1 : 0),
+    "compactor.merge_overlaps": setup.mergesOverlaps,
     "compactor.pack_after": minutes(setup.recompressesChunks ? 1 : 0),
     "compactor.delete_request_cancel_period": minutes(1),
     "compactor.delete_batch_size": 2,
@@ -182,8 +184,13 @@ function openCommandContext(
 /** The simulated servers. They restart by themselves after a kill. */
 export class Deployment {
   readonly servers: readonly Server[];
-  /** The numbers of chunks that `lokits compact` has merged (joined) and recompressed (packed). */
-  readonly counts = { joinedByCommand: 0, packedByCommand: 0 };
+  /** The chunks that were joined or packed, and the duplicate lines that overlaps lost. */
+  readonly counts = {
+    joinedByCommand: 0,
+    packedByCommand: 0,
+    overlapsByCommand: 0,
+    overlapsByServer: 0,
+  };
   readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
   onReady: () => void = () => {};
@@ -314,9 +321,10 @@ export class Deployment {
     };
     let hasFinished = false;
     await withLease(options, async (guarded) => {
-      const { joined, packed } = await runPass(guarded);
+      const { joined, overlaps, packed } = await runPass(guarded);
       this.counts.joinedByCommand += joined?.chunksBefore ?? 0;
       this.counts.packedByCommand += packed?.packed ?? 0;
+      this.counts.overlapsByCommand += overlaps?.duplicates ?? 0;
       hasFinished = true;
     }).catch(logTo(context.logger));
     await endLeaseReservations(options);
@@ -352,7 +360,14 @@ export class Deployment {
       budgetBytes: this.#setup.budgetBytes,
       random: this.#env.random,
       codecs: CODECS,
-      meter: this.usage,
+      meter: {
+        ...NOOP_METER,
+        gauge: (name, value) => this.usage.gauge(name, value),
+        count: (name, add) => {
+          if (name === "lokits_compactor_duplicate_lines_total")
+            this.counts.overlapsByServer += add;
+        },
+      },
       objects: process.store(),
       walDisk: process.disk(server.disk, () => {
         server.walWrittenMs = clock.nowMs();

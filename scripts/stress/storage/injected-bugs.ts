@@ -7,6 +7,7 @@ import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { patch } from "../../../core/server/roles/testing/patch.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
+import { ChunkReplacement } from "../../../core/storage/compactor/chunk-replacement.ts";
 import { ConsistentListingStore } from "../../../core/storage/compactor/consistent-listing.ts";
 import { Evidence } from "../../../core/storage/compactor/evidence.ts";
 import { SpaceReclaimer } from "../../../core/storage/compactor/full-store.ts";
@@ -128,6 +129,21 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
         acquireLease: (deps) => Lease.acquire(deps),
       }),
     ],
+  },
+  {
+    name: "an overlapping chunk leaves the index, although only it has some lines",
+    violates: "incomplete result",
+    setup: { mergesOverlaps: true, mergesChunks: false, recompressesChunks: false },
+    install() {
+      const { replace } = ChunkReplacement.prototype;
+      return [
+        patch(ChunkReplacement.prototype, {
+          replace(series, originals) {
+            return replace.call(this, series, originals, []);
+          },
+        }),
+      ];
+    },
   },
   {
     name: "merging chunks ignores the free space",

@@ -6,6 +6,7 @@
 
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
+import { DAY_MS } from "../../../core/model/schema.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
@@ -135,6 +136,7 @@ class StorageRun {
     this.#setup = {
       topology: random.pick(["single", "cron", "cluster"] as const),
       mergesChunks: random.chance(0.7),
+      mergesOverlaps: random.chance(0.8),
       recompressesChunks: random.chance(0.5),
       segments: random.chance(0.3),
       budgetBytes: random.pick([SMALL_BUDGET_BYTES, 32 << 20, AMPLE_BUDGET_BYTES]),
@@ -163,6 +165,7 @@ class StorageRun {
     const { clock, random, counts } = this.#env;
     const { servers } = this.#deployment;
     this.#scheduleRandomly(32, () => this.#push());
+    this.#scheduleRandomly(3, () => this.#pushCopies());
     this.#scheduleRandomly(20, () => this.#queryServer());
     this.#scheduleRandomly(3, () => this.#delete());
     this.#scheduleRandomly(this.#setup.topology === "cron" ? 6 : 2, () =>
@@ -273,36 +276,64 @@ class StorageRun {
    * replica.
    */
   #push(paddingBytes = 0, tenant = this.#env.random.pick(TENANTS)): void {
-    const { clock, random, trace } = this.#env;
+    const { clock, random } = this.#env;
     const { app, ageMs } = random.pick(STREAMS);
+    // The lines of a push are a millisecond apart. Subtracting 5 keeps them all in the past.
+    const firstMs = clock.nowMs() - ageMs - 5;
+    const lines = this.#createLines(tenant, random.int(1, 4), (index) => firstMs + index);
+    const send = () => this.#send(app, lines, " ".repeat(paddingBytes / lines.length));
+    void send();
+    if (random.chance(0.2)) clock.after(random.int(1, MINUTE_MS), send);
+  }
+
+  /**
+   * Pushes parts of the same lines at different times, so that they end in overlapping chunks, as
+   * those of replicas do. The lines are recent or cross midnight, and a part may come twice.
+   */
+  #pushCopies(): void {
+    const { clock, random } = this.#env;
+    const nowMs = clock.nowMs();
+    const firstMs = random.pick([nowMs - 8000, nowMs - (nowMs % DAY_MS) - 3500]);
+    const lines = this.#createLines(random.pick(TENANTS), 8, (index) => firstMs + 1000 * index);
+    const app = `copied${this.#lines.size}`;
+    let part = lines;
+    for (let copy = 0; copy < 4; copy++) {
+      if (random.chance(0.7)) part = lines.toSpliced(random.int(0, 8), random.int(0, 5));
+      const sent = part;
+      const delayMs = random.int(1, copy * 7 * MINUTE_MS + 2);
+      if (clock.ticksMs() + delayMs < FAULT_PHASE_MS)
+        clock.after(delayMs, () => this.#send(app, sent));
+    }
+  }
+
+  #createLines(tenant: Tenant, count: number, getTimeMs: (index: number) => number): Line[] {
     const users = this.#activeUsers().filter((user) => user.tenant === tenant);
-    const lines = Array.from({ length: random.int(1, 4) }, (_, index) => {
-      const user = random.pick(users);
+    return Array.from({ length: count }, (_, index) => {
+      const user = this.#env.random.pick(users);
       const text = `line${this.#lines.size} ${user.name};`;
-      // The lines of a push are a millisecond apart. Subtracting 5 keeps them all in the past.
-      const line = { text, user, timeMs: clock.nowMs() - ageMs - 5 + index, isAcknowledged: false };
+      const line = { text, user, timeMs: getTimeMs(index), isAcknowledged: false };
       this.#lines.set(text, line);
       return line;
     });
-    const padding = " ".repeat(paddingBytes / lines.length);
-    const send = async () => {
-      const { running, name } = random.pick(this.#deployment.withRole("ingester"));
-      if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
-      const labels = createLabels({ app });
-      const rows = blockOf(
-        lines.map(({ timeMs, text }) => ({ time: msToNs(timeMs), line: text + padding })),
-      );
-      try {
-        await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
-      } catch (error) {
-        return trace?.(`${name} refused a push: ${error}`);
-      }
-      if (!running.process.isAlive) return;
-      trace?.(`${name} acknowledged ${tenant} ${app}: ${formatLines(lines)}`);
-      for (const line of lines) line.isAcknowledged = true;
-    };
-    void send();
-    if (random.chance(0.2)) clock.after(random.int(1, MINUTE_MS), send);
+  }
+
+  async #send(app: string, lines: readonly Line[], padding = ""): Promise<void> {
+    const { random, trace } = this.#env;
+    const { running, name } = random.pick(this.#deployment.withRole("ingester"));
+    if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
+    const { tenant } = lines[0]!.user;
+    const labels = createLabels({ app });
+    const rows = blockOf(
+      lines.map(({ timeMs, text }) => ({ time: msToNs(timeMs), line: text + padding })),
+    );
+    try {
+      await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
+    } catch (error) {
+      return trace?.(`${name} refused a push: ${error}`);
+    }
+    if (!running.process.isAlive) return;
+    trace?.(`${name} acknowledged ${tenant} ${app}: ${formatLines(lines)}`);
+    for (const line of lines) line.isAcknowledged = true;
   }
 
   #squeezeMemory(): void {

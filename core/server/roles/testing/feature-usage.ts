@@ -44,6 +44,7 @@ export class FeatureUsage implements Meter {
 export function listUnusedFeatures(
   totals: Readonly<Record<string, number>>,
   seeds: number,
+  others: readonly string[] = [],
 ): string[] {
-  return seeds < MIN_BATCH_SEEDS ? [] : FEATURES.filter((name) => !totals[name]);
+  return seeds < MIN_BATCH_SEEDS ? [] : [...FEATURES, ...others].filter((name) => !totals[name]);
 }
