@@ -1,4 +1,5 @@
 /** Starts the processes of tests and benchmarks, and measures them on Linux. */
+import { dlopen } from "bun:ffi";
 import { closeSync, openSync, readFileSync } from "node:fs";
 import type { Subprocess } from "bun";
 
@@ -84,6 +85,21 @@ export function cpuMs(pid: number): number {
   // Indexes 11 and 12 are then `utime` and `stime`.
   const fields = readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
   return (Number(fields[11]) + Number(fields[12])) * 10;
+}
+
+let libc: ReturnType<typeof openLibc> | undefined;
+
+function openLibc() {
+  return dlopen("libc.so.6", { clock_gettime: { args: ["i32", "ptr"], returns: "i32" } }).symbols;
+}
+
+/** Like `cpuMs`, but to the nanosecond, for the time of a single query. */
+export function exactCpuMs(pid: number): number {
+  libc ??= openLibc();
+  const time = new BigInt64Array(2);
+  // This is the clock that `clock_getcpuclockid` returns for the process.
+  if (libc.clock_gettime((~pid << 3) | 2, time) !== 0) throw new Error(`process ${pid} has exited`);
+  return 1000 * Number(time[0]) + Number(time[1]) / 1e6;
 }
 
 /** Returns the CPU milliseconds that `work` costs a process, including work in the background. */

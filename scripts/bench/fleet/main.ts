@@ -8,6 +8,14 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { createStealMeter, formatStealTime } from "../steal-time.ts";
+import {
+  createHourPlan,
+  createRefreshPlan,
+  type DashboardOptions,
+  measureRefreshes,
+  measureSearches,
+  measureShapes,
+} from "./dashboards.ts";
 import { measureLive } from "./live.ts";
 import { createLivePlan } from "./live-plan.ts";
 import { encodePushes, type PushBody } from "./pushes.ts";
@@ -51,7 +59,12 @@ stored: queries after a restart, and again after joining and packing
 
 wide: many tenants, and many streams in memory
   --tenants N      default: 200
-  --streams N      default: 50000`;
+  --streams N      default: 50000
+
+shapes: the queries of public dashboards, on recent and on stored lines
+searches: searches as they are typed, and the LogQL that an expert would write
+refresh: instant queries over 6 hours, asked again every 30 seconds
+  --lines N        default: a million`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
 
@@ -102,12 +115,20 @@ const workloads = (flags.workload?.split(",") ?? WORKLOADS).map(parseWorkloadNam
 const subjects = await openSubjects();
 const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
 const readStealTime = createStealMeter();
-const results: Results = { live: [], stored: [], wide: [] };
-const runners = { live: runLive, stored: runStored, wide: runWide };
+const results: Partial<Results> = {};
+const runners = {
+  live: runLive,
+  stored: runStored,
+  wide: runWide,
+  shapes: createDashboardRunner(createHourPlan, measureShapes),
+  searches: createDashboardRunner(createHourPlan, measureSearches),
+  refresh: createDashboardRunner(createRefreshPlan, measureRefreshes),
+};
 
 console.log(`Seed ${seed}. In parentheses: the first column divided by this one.`);
 for (const workload of workloads) {
-  const columns = results[workload];
+  const columns: Column[] = [];
+  results[workload] = columns;
   for await (const column of runners[workload](join(folder, workload))) {
     columns.push(column);
     if (flags.out) writeFileSync(flags.out, JSON.stringify({ seed, flags, ...results }));
@@ -145,6 +166,18 @@ async function* runStored(folder: string): AsyncGenerator<Column> {
 async function* runWide(folder: string): AsyncGenerator<Column> {
   const plan = createWidePlan({ seed, tenants, streams, nowMs: Date.now() });
   for (const [name, subject] of subjects) yield await measureWide(name, subject, plan, folder);
+}
+
+function createDashboardRunner<Plan>(
+  createPlan: (options: DashboardOptions) => Plan,
+  measure: (name: string, subject: Subject, plan: Plan, folder: string) => Promise<Column>,
+) {
+  return async function* (folder: string): AsyncGenerator<Column> {
+    const lineCount = integerFlag("lines", 1e6, 1e8);
+    console.error(`seed ${seed}: generating ${lineCount} lines`);
+    const plan = createPlan({ seed, lines: lineCount, only, nowMs: Date.now() });
+    for (const [name, subject] of subjects) yield await measure(name, subject, plan, folder);
+  };
 }
 
 function createStoredPlan(): StoredPlan {

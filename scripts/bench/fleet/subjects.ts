@@ -21,6 +21,8 @@ export const NO_RESULTS_CACHE: Settings = { query_range: { cache_results: false 
 
 /** A program to measure. */
 export interface Subject {
+  /** Whether it runs the LogQL that a search is translated to, which has additions. */
+  readonly runsSearches?: boolean;
   /** `overrides` are settings in Loki's form, which VictoriaLogs does not need. */
   start(storage: Storage, overrides?: Settings): Promise<Server>;
 }
@@ -109,6 +111,7 @@ export class Loki implements Subject {
 }
 
 export class Lokits implements Subject {
+  readonly runsSearches = true;
   readonly #program: Program;
 
   private constructor(program: Program) {

@@ -2,9 +2,10 @@
  * Condenses the results of all workloads into one table of ratios between lokits and each of the
  * other servers (peers).
  */
-import { type Column, formatMarkdown } from "./report.ts";
+import { median } from "../../harness/statistics.ts";
+import { type Column, formatMarkdown, type Rows } from "./report.ts";
 
-export const WORKLOADS = ["live", "stored", "wide"] as const;
+export const WORKLOADS = ["live", "stored", "wide", "shapes", "searches", "refresh"] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 export type Results = Record<WorkloadName, Column[]>;
 
@@ -50,13 +51,23 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
       compare: compareRow("tenants: ingest and flush CPU ms"),
     },
   ],
+  shapes: ["recent, first", "stored, first", "recent, again", "stored, again"].map(compareGroup),
+  searches: ["recent, written", "stored, written"].map(compareGroup),
+  refresh: ["first", "refreshed"].map(compareGroup),
 };
 
+/** Pairs of row groups that compare lokits with itself. */
+const OWN_RATIOS = [
+  ["searches", "recent, typed", "recent, written"],
+  ["searches", "stored, typed", "stored, written"],
+  ["refresh", "refreshed", "first"],
+] as const;
+
 /** Formats the figures that were measured. `peers` are column names. */
-export function formatSummary(results: Results, peers: readonly string[]): string {
+export function formatSummary(results: Partial<Results>, peers: readonly string[]): string {
   const body: string[][] = [];
   for (const workload of WORKLOADS) {
-    const findColumn = (name: string) => results[workload].find((column) => column.name === name);
+    const findColumn = (name: string) => results[workload]?.find((column) => column.name === name);
     for (const { title, compare, ourColumn = "lokits" } of FIGURES[workload]) {
       const ours = findColumn(ourColumn);
       const cells = peers.map(findColumn).map((theirs) => ours && theirs && compare(ours, theirs));
@@ -65,18 +76,46 @@ export function formatSummary(results: Results, peers: readonly string[]): strin
     }
   }
   const parts = body.length > 0 ? [formatMarkdown(["lokits divided by", ...peers], body)] : [];
-  const storedRows = results.stored[0]?.rows ?? {};
+  const storedRows = results.stored?.[0]?.rows ?? {};
   const countsRatio = divide(storedRows["field_counts ms"], storedRows["line_counts ms"]);
   if (countsRatio !== undefined)
     parts.push(`stored: field_counts divided by line_counts: ${countsRatio.toFixed(2)}`);
   const outliersRatio = divide(storedRows["outliers ms"], storedRows["field_counts ms"]);
   if (outliersRatio !== undefined)
     parts.push(`stored: outliers divided by field_counts: ${outliersRatio.toFixed(2)}`);
+  for (const [workload, group, base] of OWN_RATIOS) {
+    const rows = results[workload]?.[0]?.rows ?? {};
+    const ratios = summarizeRatios(getGroup(rows, group), getGroup(rows, base));
+    if (ratios !== undefined) parts.push(`${workload}: ${group} divided by ${base}: ${ratios}`);
+  }
   return parts.join("\n\n");
 }
 
 function compareRow(row: string): Figure["compare"] {
   return (ours, theirs) => divide(ours.rows[row], theirs.rows[row])?.toFixed(2);
+}
+
+function compareGroup(group: string): Figure {
+  return {
+    title: `${group}, CPU`,
+    compare: (ours, theirs) =>
+      summarizeRatios(getGroup(ours.rows, group), getGroup(theirs.rows, group)),
+  };
+}
+
+/** Returns the values of the rows that are titled `GROUP: FAMILY CPU ms`, by family. */
+function getGroup(rows: Rows, group: string): Map<string, number> {
+  const entries = Object.entries(rows).filter(([title]) => title.startsWith(`${group}: `));
+  return new Map(entries.map(([title, ms]) => [title.split(" ").at(-3)!, ms]));
+}
+
+function summarizeRatios(ours: Map<string, number>, theirs: Map<string, number>) {
+  const ratios = [...ours]
+    .map(([family, ms]) => ({ family, ratio: divide(ms, theirs.get(family)) ?? 0 }))
+    .sort((a, b) => b.ratio - a.ratio);
+  const [worst] = ratios;
+  const middle = worst && median(ratios.map(({ ratio }) => ratio)).toFixed(2);
+  return worst && `median ${middle}, worst ${worst.ratio.toFixed(2)} (${worst.family})`;
 }
 
 function compareWorstFamily(ours: Column, theirs: Column): string | undefined {
