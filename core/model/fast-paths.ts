@@ -61,6 +61,11 @@ export const FAST_PATHS = {
   /** An instant `topk` counts dictionary codes, and builds only the series that may rank. */
   topValues: new FastPath({}),
 
+  /** Kernels parse a block's lines into columns. For fewer rows, the stages are faster. */
+  textColumns: new FastPath({ minRows: 48 }),
+  /** Columns that were parsed from indexed lines are cached, if the query reads this part of a group. */
+  cachedColumns: new FastPath({ minRowFraction: 1 / 64 }),
+
   /** Metadata is not decoded if a chunk has none of the names in use. Each costs a search. */
   unusedMetadata: new FastPath({ maxNames: 16 }),
   /** Rows that lack a rare required literal are dropped before their block is parsed. */
@@ -77,12 +82,6 @@ export const FAST_PATHS = {
   sharedStreamState: new FastPath({}),
   /** A count whose stages read only stream labels runs them once for a block. */
   uniformSamples: new FastPath({}),
-  /** A count runs its stages once for each metadata value in a block. */
-  metadataGroups: new FastPath({}),
-  /** A count runs its stages once for each capture of `regexp` or `pattern` in a block. */
-  captureGroups: new FastPath({}),
-  /** A `regexp` that is a sequence of characters and classes is matched on bytes. */
-  regexpSequence: new FastPath({}),
 };
 
 export type FastPathName = keyof typeof FAST_PATHS;

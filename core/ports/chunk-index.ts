@@ -151,20 +151,20 @@ export interface Shapes<Shape> {
  * if it has whitespace before its opening brace, a repeated path, an error inside a nested object,
  * or a number with characters other than `0-9 + - . e E`.
  */
-export interface JsonShape {
+export interface JsonShape<Key = string> {
   /** The kind of line, judged by its first byte. Only an object has fields or an error. */
   readonly start: "object" | "array" | "string" | "empty" | "other";
   /**
    * The fields in line order, with each object before its members. Array elements are not listed.
    */
-  readonly fields: readonly JsonField[];
+  readonly fields: readonly JsonField<Key>[];
   /** The error details with which the stage fails after these fields, as on a truncated line. */
   readonly error: string | undefined;
 }
 
-export interface JsonField {
+export interface JsonField<Key = string> {
   /** Unescaped keys, outermost first. */
-  readonly path: readonly string[];
+  readonly path: readonly Key[];
   readonly type: "scalar" | "null" | "object" | "array";
   /** The column to pass to `RowGroup.field`, or -1 if the field is not a scalar. */
   readonly column: number;

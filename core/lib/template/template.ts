@@ -54,6 +54,13 @@ export function compileTemplate(
   };
 }
 
+/** Returns the label if the template is just `{{.label}}`. Throws TemplateError for invalid syntax. */
+export function findSelectedLabel(text: string): string | undefined {
+  const [part, ...others] =
+    toSimpleParts(parseTemplate("line", text, hasFunction).get("line")!) ?? [];
+  return part !== undefined && "label" in part && others.length === 0 ? part.label : undefined;
+}
+
 /** Literal text, or the name of a label. */
 type Part = { readonly text: string } | { readonly label: string };
 

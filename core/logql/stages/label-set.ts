@@ -18,8 +18,6 @@ export function sourceName(category: number): FieldSource {
 export class LabelSet {
   /** Sorted by name; values may be empty. */
   readonly labels: Labels;
-  /** The sets of one pipeline are numbered from 0. */
-  readonly id: number;
   /**
    * The category of each label: STREAM, METADATA or PARSED. Unless the interner's `categorize`
    * option is set, the categories are those of the first row that had these labels.
@@ -29,9 +27,8 @@ export class LabelSet {
   #metadata: Labels | undefined;
   #parsed: Labels | undefined;
 
-  constructor(labels: Labels, categories: Uint8Array, id = 0) {
+  constructor(labels: Labels, categories: Uint8Array) {
     this.labels = labels;
-    this.id = id;
     this.#categories = categories;
   }
 
@@ -99,7 +96,6 @@ export class LabelSetInterner {
   readonly #maxBytes: number;
   readonly #categorize: boolean;
   #bytes = 0;
-  #count = 0;
   #lookups = 0;
 
   constructor(options: { maxBytes: number; categorize: boolean }) {
@@ -127,7 +123,7 @@ export class LabelSetInterner {
     const existing = bucket?.find((set) => set.equals(labels, comparedCategories));
     if (existing !== undefined) return existing;
     this.#accountMemory(labels);
-    const set = new LabelSet(labels, categories, this.#count++);
+    const set = new LabelSet(labels, categories);
     if (bucket === undefined) this.#buckets.set(hash, [set]);
     else bucket.push(set);
     return set;

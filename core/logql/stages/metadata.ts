@@ -22,18 +22,6 @@ const IGNORED_NAME = -2;
 const ERROR_NAME = -3;
 const ERROR_DETAILS_NAME = -4;
 
-/** The most groups in a `RowGroups`. `group()` stores each group's number plus one in a byte. */
-export const MAX_GROUPS = 255;
-
-/**
- * Selected rows, divided into groups that a pipeline treats alike. `groups[i]` is the group of the
- * i-th selected row, and `firstRows[g]` is the first row of group g.
- */
-export interface RowGroups {
-  readonly groups: Uint8Array;
-  readonly firstRows: readonly number[];
-}
-
 export class MetadataReader {
   #symbols: readonly string[] = [];
   #generation = 0;
@@ -69,48 +57,6 @@ export class MetadataReader {
       if (!this.#isRenamed(pairs[2 * pair]!, labels))
         this.#add(pairs[2 * pair]!, pairs[2 * pair + 1]!, labels);
     }
-  }
-
-  /**
-   * Groups rows by the value of their only relevant metadata label, so that the caller can process
-   * one row per group. Rows without the label form a group too. Returns undefined if more than
-   * one name is relevant or there are too many values.
-   */
-  group(
-    { symbols, pairStarts, pairs }: MetadataColumn,
-    rows: Uint32Array,
-    labels: LabelBuilder,
-  ): RowGroups | undefined {
-    if (symbols !== this.#symbols || labels.names.generation !== this.#generation)
-      this.#resetCaches(symbols, labels.names.generation);
-    const groups = new Uint8Array(rows.length);
-    const firstRows: number[] = [];
-    // Maps a value's symbol to its group + 1, or to 0 if it is new. The last element is for rows
-    // without the label.
-    const groupByValue = new Uint8Array(symbols.length + 1);
-    let onlyName = -1;
-    for (let index = 0; index < rows.length; index++) {
-      const row = rows[index]!;
-      let value = symbols.length;
-      for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
-        const name = pairs[2 * pair]!;
-        if (name !== onlyName) {
-          if (this.#resolveId(name, labels) === IGNORED_NAME) continue;
-          if (onlyName >= 0) return undefined;
-          onlyName = name;
-        }
-        // Give up if the row has the label twice, or if the value's index is out of range.
-        if (value < symbols.length || pairs[2 * pair + 1]! >= symbols.length) return undefined;
-        value = pairs[2 * pair + 1]!;
-      }
-      if (groupByValue[value] === 0) {
-        if (firstRows.length === MAX_GROUPS) return undefined;
-        // `push` returns the new length, which is the group's number plus one.
-        groupByValue[value] = firstRows.push(row);
-      }
-      groups[index] = groupByValue[value]! - 1;
-    }
-    return { groups, firstRows };
   }
 
   #isRenamed(name: number, labels: LabelBuilder): boolean {

@@ -4,9 +4,7 @@
  */
 
 import { RAW_VERBATIM } from "./added-labels.ts";
-import { ValueCache } from "./decode-text.ts";
 import { findBytes, matchesAt } from "./find-bytes.ts";
-import { extendLineKey } from "./line-grouper.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
 import { wantsName } from "./parser-hints.ts";
@@ -28,7 +26,6 @@ export class PatternStage implements RowStage {
   readonly #steps: readonly Step[];
   /** Steps after the last needed capture are skipped. */
   readonly #neededStepCount: number;
-  readonly #values = new ValueCache();
 
   /** The query parser has already rejected adjacent captures. */
   constructor(pattern: string, hints: ParserHints, names: NameTable) {
@@ -37,21 +34,6 @@ export class PatternStage implements RowStage {
     this.#prefix = first?.kind === "literal" ? first.bytes : new Uint8Array(0);
     this.#steps = compileSteps(parts, (name) => (wantsName(hints, name) ? names.id(name) : -1));
     this.#neededStepCount = this.#steps.findLastIndex((step) => step.id >= 0) + 1;
-  }
-
-  getLineKey(text: Uint8Array, start: number, end: number): string | undefined {
-    if (start === end || !startsWith(text, start, end, this.#prefix)) return undefined;
-    let key: string | undefined;
-    let offset = start + this.#prefix.length;
-    for (let index = 0; index < this.#neededStepCount; index++) {
-      const { id, terminator } = this.#steps[index]!;
-      const found = terminator === undefined ? -1 : findBytes(text, terminator, offset, end);
-      if (id >= 0)
-        key = extendLineKey(key, this.#values.getVerbatim(text, offset, found < 0 ? end : found));
-      if (found < 0) break;
-      offset = found + terminator!.length;
-    }
-    return key;
   }
 
   run(row: Row): boolean {

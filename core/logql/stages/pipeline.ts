@@ -19,6 +19,7 @@ import { MatchedRows, NO_ROWS } from "./matched-rows.ts";
 import { NameTable } from "./name-table.ts";
 import { logHints } from "./parser-hints.ts";
 import { isExtensionStage, type LokiStage } from "./reorder.ts";
+import type { BlockPredicate } from "./selection.ts";
 import {
   type RowRange,
   StageRunner,
@@ -31,7 +32,19 @@ export type { MatchedRows } from "./matched-rows.ts";
 export interface PipelineOptions extends StageRunnerOptions {
   /** If set, rows keep only these labels, unless they have an error. */
   readonly output?: Grouping | undefined;
+  readonly markDropped?: MarkDropped | undefined;
 }
+
+/**
+ * A faster way to drop rows that have passed the line filters. It sets `marks[i]` to 1 if the other
+ * stages would certainly drop `rows[i]`.
+ */
+export type MarkDropped = (
+  stream: StreamId,
+  block: Block,
+  rows: Uint32Array,
+  marks: Uint8Array,
+) => void;
 
 /**
  * Label sets and stream states are dropped when they exceed these sizes. A log query shares them
@@ -55,7 +68,7 @@ export function compilePipeline(log: LogExpr, options: PipelineOptions): Pipelin
   const names = new NameTable();
   const projection = createProjection(options.output, names);
   const runner = new StageRunner(names, stages, logHints(stages), options);
-  return new Pipeline(runner, projection, tail);
+  return new Pipeline(runner, projection, tail, options.markDropped);
 }
 
 export class Pipeline {
@@ -63,12 +76,19 @@ export class Pipeline {
   readonly tail: readonly ExtensionStage[];
   readonly #runner: StageRunner;
   readonly #projection: Projection;
+  readonly #markDropped: MarkDropped | undefined;
   readonly #streams = new Map<StreamId, StreamPipeline>();
 
-  constructor(runner: StageRunner, projection: Projection, tail: readonly ExtensionStage[]) {
+  constructor(
+    runner: StageRunner,
+    projection: Projection,
+    tail: readonly ExtensionStage[],
+    markDropped?: MarkDropped,
+  ) {
     this.#runner = runner;
     this.#projection = projection;
     this.tail = tail;
+    this.#markDropped = markDropped;
   }
 
   forStream(stream: StreamId): StreamPipeline {
@@ -79,7 +99,7 @@ export class Pipeline {
     }
     let pipeline = this.#streams.get(stream);
     if (pipeline === undefined) {
-      pipeline = new StreamPipeline(this.#runner, stream, this.#projection);
+      pipeline = new StreamPipeline(this.#runner, stream, this.#projection, this.#markDropped);
       this.#streams.set(stream, pipeline);
     }
     return pipeline;
@@ -89,9 +109,16 @@ export class Pipeline {
 class StreamPipeline {
   readonly #runner: StageRunner;
   readonly #state: StreamState;
+  readonly #dropped: BlockPredicate | undefined;
 
-  constructor(runner: StageRunner, stream: StreamId, projection: Projection) {
+  constructor(
+    runner: StageRunner,
+    stream: StreamId,
+    projection: Projection,
+    markDropped?: MarkDropped,
+  ) {
     this.#runner = runner;
+    this.#dropped = markDropped && { mark: (...args) => markDropped(stream, ...args) };
     this.#state = new StreamState(runner, stream, projection);
   }
 
@@ -104,6 +131,7 @@ class StreamPipeline {
     this.#runner.trim();
     this.#state.refresh();
     const selection = this.#runner.select(block, range, this.#state.base);
+    if (this.#dropped !== undefined) selection.narrow(block, this.#dropped, false);
     if (selection.count === 0) return new MatchedRows(block, NO_ROWS, []);
     const { limit = selection.count, backward = false } = options;
     const { row } = this.#runner;

@@ -15,11 +15,6 @@ export interface RowStage {
   run(row: Row): boolean;
   /** True if the stage reads only labels, so that rows with equal labels get the same result. */
   readonly labelsOnly: boolean;
-  /**
-   * A stage that only extracts labels from the line may offer this. The stage has the same effect
-   * on lines with equal keys.
-   */
-  getLineKey?(text: Uint8Array, start: number, end: number): string | undefined;
   /** Called when the IDs of parsed names have been invalidated. */
   clearNameCache?(): void;
 }

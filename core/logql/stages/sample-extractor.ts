@@ -21,6 +21,7 @@ import { PipelineError } from "./pipeline-error.ts";
 import type { LokiStage } from "./reorder.ts";
 import { dropUnusedLineFormats } from "./reorder.ts";
 import type { Row } from "./row.ts";
+import type { KnownSamples } from "./samples.ts";
 import { lineSizes, NO_SAMPLES, ones, type Samples } from "./samples.ts";
 import type { Selection } from "./selection.ts";
 import {
@@ -56,7 +57,11 @@ export interface ExtractorOptions extends StageRunnerOptions {
    * Restricts parsers to these fields, for an aggregation that would otherwise extract all of them.
    */
   readonly usedFields?: UsedFields | undefined;
+  /** A faster way to the samples of rows that have passed the line filters. */
+  readonly precompute?: Precompute | undefined;
 }
+
+type Precompute = (stream: StreamId, block: Block, rows: Uint32Array) => KnownSamples | undefined;
 
 const PUSHDOWN_OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
   "rate",
@@ -97,6 +102,7 @@ export class Extractor {
   readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
+  readonly #precompute: Precompute | undefined;
   readonly #metadataReader: MetadataReader | undefined;
   readonly #sharedStates: StreamClasses<StreamState> | undefined;
   readonly #streams = new WeakMap<StreamId, StreamExtractor>();
@@ -118,6 +124,7 @@ export class Extractor {
     this.#metadataReader = options.metadataNames && new MetadataReader(options.metadataNames);
     this.#isInWindow = options.isInWindow ?? (() => true);
     this.#keepsFailures = options.keepsFailures ?? false;
+    this.#precompute = options.precompute;
     if (options.metadataNames !== undefined && FAST_PATHS.sharedStreamState.take()) {
       // A wanted name matters even if the result lacks it, since it decides when a parser stops.
       const used = [
@@ -146,6 +153,7 @@ export class Extractor {
         metadataReader: this.#metadataReader,
         isInWindow: this.#isInWindow,
         keepsFailures: this.#keepsFailures,
+        precompute: (block, rows) => this.#precompute?.(stream, block, rows),
       });
       this.#streams.set(stream, extractor);
     }
@@ -162,12 +170,12 @@ interface ExtractorDeps {
   readonly metadataReader: MetadataReader | undefined;
   readonly isInWindow: InWindow;
   readonly keepsFailures: boolean;
+  readonly precompute: (block: Block, rows: Uint32Array) => KnownSamples | undefined;
 }
 
 /**
- * Turns a stream's blocks into samples. In general the stages run on every row. If they read only
- * labels, they run just once per block, or once per distinct value of the structured metadata. With
- * `regexp` or `pattern`, they run once per distinct capture.
+ * Turns a stream's blocks into samples. In general the stages run on every row whose sample is not
+ * precomputed. If they read only stream labels, they run just once per block.
  */
 export class StreamExtractor {
   readonly #runner: StageRunner;
@@ -179,6 +187,7 @@ export class StreamExtractor {
   readonly #metadataRelevance: MetadataRelevance;
   readonly #isInWindow: InWindow;
   readonly #keepsFailures: boolean;
+  readonly #precompute: ExtractorDeps["precompute"];
 
   constructor(
     runner: StageRunner,
@@ -190,6 +199,7 @@ export class StreamExtractor {
       metadataReader,
       isInWindow,
       keepsFailures,
+      precompute,
     }: ExtractorDeps,
   ) {
     this.#runner = runner;
@@ -200,6 +210,7 @@ export class StreamExtractor {
     this.#metadataRelevance = metadataRelevance;
     this.#isInWindow = isInWindow;
     this.#keepsFailures = keepsFailures;
+    this.#precompute = precompute;
   }
 
   /** The approximate number of operations per row. */
@@ -217,35 +228,10 @@ export class StreamExtractor {
     const value = this.#valueSource;
     const isUniform =
       this.#runner.labelsOnly && !this.#metadataRelevance.isRelevant(block.metadata);
-    // A source that is not a string is an `unwrap`, which has no fast path.
-    if (typeof value !== "string") return this.#runPerRow(block, selection, value);
-    if (isUniform && FAST_PATHS.uniformSamples.take())
+    // A source that is not a string is an `unwrap`.
+    if (typeof value === "string" && isUniform && FAST_PATHS.uniformSamples.take())
       return this.#runPerBlock(block, selection, value);
-    return this.#runPerGroup(block, selection, value) ?? this.#runPerRow(block, selection, value);
-  }
-
-  /**
-   * Fast path for queries such as a count by level: runs the stages on one row per distinct
-   * metadata value or capture, and applies the result to the other rows with that value. Returns
-   * undefined if the fast path does not apply.
-   */
-  #runPerGroup(block: Block, selection: Selection, value: "one" | "bytes"): Samples | undefined {
-    const reader = this.#metadataReader;
-    const builder = this.#runner.row.labels;
-    const grouped = reader && this.#runner.groupRows(block, selection, reader);
-    if (grouped === undefined) return undefined;
-    const sets: (LabelSet | undefined)[] = [];
-    for (const index of grouped.firstRows) {
-      const passes = this.#runner.process(block, index, this.#state.base, reader);
-      // Errors are left to the per-row path.
-      if (builder.error !== "") return undefined;
-      sets.push(passes ? this.#state.sets.resolve(builder) : undefined);
-    }
-    const kept = selection.copy();
-    const labels = compactPassingRows(kept, grouped.groups, sets);
-    const count = labels.length;
-    const rows = truncateArray(kept, count);
-    return { count, rows, labels, values: value === "one" ? ones(count) : lineSizes(block, rows) };
+    return this.#runPerRow(block, selection, value, this.#precompute(block, selection.view()));
   }
 
   /** Fast path: if the stages read only stream labels, the result of one row applies to all. */
@@ -260,32 +246,28 @@ export class StreamExtractor {
     return { count: rows.length, rows, labels, values };
   }
 
-  #runPerRow(block: Block, selection: Selection, value: ValueSource): Samples {
-    const { row } = this.#runner;
+  #runPerRow(
+    block: Block,
+    selection: Selection,
+    value: ValueSource,
+    known?: KnownSamples,
+  ): Samples {
     const rows = new Uint32Array(selection.count);
     const values = new Float64Array(selection.count);
     const labels: LabelSet[] = [];
     for (let step = 0; step < selection.count; step++) {
       const index = selection.row(step);
-      if (!this.#runner.process(block, index, this.#state.base, this.#metadataReader)) continue;
-      const number = sampleValue(row, value);
-      if (number === undefined) continue;
-      let state = this.#state;
-      if (row.labels.error !== "" && this.#metadataReader !== undefined) {
-        // A row with an error keeps all its labels, so process it again with the unused ones.
-        this.#fullState ??= this.#createFullState();
-        state = this.#fullState;
-        this.#runner.process(block, index, state.base);
-        // The value is already known. This call restores any error that `unwrap` sets on the row.
-        sampleValue(row, value);
-      }
-      if (hasFailed(row) && !this.#keepsFailures) {
-        if (!this.#isInWindow(block, index)) continue;
-        throw new PipelineError(row.labels.error, state.sets.resolve(row.labels).key);
-      }
+      const outcome = known === undefined ? "" : known.outcomes[known.tuples[step]!];
+      if (outcome === undefined) continue;
       rows[labels.length] = index;
-      values[labels.length] = number;
-      labels.push(state.sets.resolve(row.labels));
+      if (typeof outcome === "string") {
+        this.#addRow(block, index, labels, values);
+        continue;
+      }
+      const { source } = outcome;
+      if (value === "bytes") values[labels.length] = block.ends[index]! - block.starts[index]!;
+      else values[labels.length] = source ? source.numbers![source.codes[step]!]! : outcome.value;
+      labels.push(outcome.series);
     }
     const count = labels.length;
     return {
@@ -295,27 +277,29 @@ export class StreamExtractor {
       values: truncateArray(values, count),
     };
   }
-}
 
-/**
- * Compacts `rows` in place to those that passed, and returns their label sets. `groups[i]` is the
- * group of `rows[i]`, and `sets[g]` is undefined if group g was dropped.
- */
-function compactPassingRows(
-  rows: Uint32Array,
-  groups: Uint8Array,
-  sets: readonly (LabelSet | undefined)[],
-): LabelSet[] {
-  const labels = new Array<LabelSet>(rows.length);
-  let count = 0;
-  for (let index = 0; index < rows.length; index++) {
-    const set = sets[groups[index]!];
-    if (set === undefined) continue;
-    rows[count] = rows[index]!;
-    labels[count++] = set;
+  /** Runs the stages on a row, and appends its sample if it has one. */
+  #addRow(block: Block, index: number, labels: LabelSet[], values: Float64Array): void {
+    const { row } = this.#runner;
+    if (!this.#runner.process(block, index, this.#state.base, this.#metadataReader)) return;
+    const number = sampleValue(row, this.#valueSource);
+    if (number === undefined) return;
+    let state = this.#state;
+    if (row.labels.error !== "" && this.#metadataReader !== undefined) {
+      // A row with an error keeps all its labels, so process it again with the unused ones.
+      this.#fullState ??= this.#createFullState();
+      state = this.#fullState;
+      this.#runner.process(block, index, state.base);
+      // The value is already known. This call restores any error that `unwrap` sets on the row.
+      sampleValue(row, this.#valueSource);
+    }
+    if (hasFailed(row) && !this.#keepsFailures) {
+      if (!this.#isInWindow(block, index)) return;
+      throw new PipelineError(row.labels.error, state.sets.resolve(row.labels).key);
+    }
+    values[labels.length] = number;
+    labels.push(state.sets.resolve(row.labels));
   }
-  labels.length = count;
-  return labels;
 }
 
 /** Whether the row has an error that the query does not explicitly preserve. */

@@ -17,6 +17,24 @@ export interface Samples {
   readonly values: Float64Array;
 }
 
+/**
+ * Samples that were computed for many rows at once. Row i of a selection has the outcome
+ * `outcomes[tuples[i]]`: a sample, undefined if it is dropped, or a string if the stages must decide.
+ */
+export interface KnownSamples {
+  readonly tuples: Int32Array;
+  readonly outcomes: readonly (KnownSample | string | undefined)[];
+}
+
+export interface KnownSample {
+  readonly series: LabelSet;
+  readonly value: number;
+  /** If set, row i has the value `numbers[codes[i]]` instead. */
+  readonly source:
+    | { readonly codes: ArrayLike<number>; readonly numbers: Float64Array | undefined }
+    | undefined;
+}
+
 let ONES = new Float64Array(1024).fill(1);
 
 /** Returns `count` ones, as a view of a shared array that must not be modified. */

@@ -6,7 +6,6 @@
  */
 import { TemplateBudget } from "../../lib/template/limits.ts";
 import type { Block, StreamId } from "../../model/block.ts";
-import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import type { LabelFilter } from "../syntax/ast-stages.ts";
 import { BaseLabels } from "./base-labels.ts";
@@ -17,8 +16,7 @@ import { LabelSetInterner } from "./label-set.ts";
 import type { Projection } from "./label-set-cache.ts";
 import { LabelSetCache } from "./label-set-cache.ts";
 import type { LineFilter } from "./line-filter.ts";
-import { LineGrouper } from "./line-grouper.ts";
-import type { MetadataReader, RowGroups } from "./metadata.ts";
+import type { MetadataReader } from "./metadata.ts";
 import { findRequiredPairs, MetadataPrefilter } from "./metadata-prefilter.ts";
 import { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
@@ -63,7 +61,6 @@ export class StageRunner {
   readonly steps: number;
   /** True if rows with equal labels get the same result. */
   readonly labelsOnly: boolean;
-  readonly #lineGrouper: LineGrouper | undefined;
   readonly #filters: readonly LineFilter[];
   readonly #prefilters: readonly (Prefilter | MetadataPrefilter)[];
   readonly #selection = new Selection();
@@ -91,7 +88,6 @@ export class StageRunner {
     this.work = rowStages;
     this.steps = stages.reduce((sum, stage) => sum + estimateStageCost(stage), 0);
     this.labelsOnly = rowStages.every((stage) => stage.labelsOnly);
-    this.#lineGrouper = LineGrouper.tryCreate(rowStages);
     this.#filters = filters;
     this.#prefilters = [
       ...findRequiredPairs(stages).map((pairs) => new MetadataPrefilter(pairs, names)),
@@ -124,21 +120,6 @@ export class StageRunner {
       prefilter.narrow(block, selection, base);
     }
     return selection;
-  }
-
-  /**
-   * Groups the selected rows so that the stages have one result per group. The rows may differ
-   * either in one metadata label or in a parser's captures. Otherwise this returns undefined.
-   */
-  groupRows(block: Block, selection: Selection, reader: MetadataReader): RowGroups | undefined {
-    if (!this.labelsOnly && this.#lineGrouper === undefined) return undefined;
-    if (!(this.labelsOnly ? FAST_PATHS.metadataGroups : FAST_PATHS.captureGroups).take())
-      return undefined;
-    const rows = selection.view();
-    const byMetadata = block.metadata && reader.group(block.metadata, rows, this.row.labels);
-    if (this.#lineGrouper === undefined) return byMetadata;
-    const hasEqualMetadata = block.metadata === undefined || byMetadata?.firstRows.length === 1;
-    return hasEqualMetadata ? this.#lineGrouper.group(block, rows) : undefined;
   }
 
   /** Runs the per-row stages on one row. Returns false if a stage drops it. */

@@ -30,13 +30,13 @@ import { wantsName } from "./parser-hints.ts";
 import type { Row, RowStage } from "./row.ts";
 import { sanitizeName } from "./sanitize.ts";
 
-const ENTRY_KEY = "_entry";
+export const ENTRY_KEY = "_entry";
 /**
  * Used in place of a name ID for the exact key `_entry`. A key such as `@entry` is an ordinary
  * label, even though it is sanitized to the same name.
  */
 const ENTRY_ID = -2;
-const NOT_AN_OBJECT_ERROR = "expecting json object(6), but it is not";
+export const NOT_AN_OBJECT_ERROR = "expecting json object(6), but it is not";
 
 export class UnpackStage implements RowStage {
   readonly labelsOnly = false;

@@ -20,7 +20,8 @@ import type {
   TailRequest,
   TailSelect,
 } from "../../ports/tail.ts";
-import { LinePipeline, type PipelineContext } from "./operators/pipeline.ts";
+import { LinePipeline } from "./operators/pipeline.ts";
+import type { PipelineContext } from "./runtime/context.ts";
 
 /** Subscribes to the incoming lines of matching streams. */
 export type SubscribeToTail = (tenant: Tenant, select: TailSelect) => TailSubscription;

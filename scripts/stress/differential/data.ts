@@ -5,7 +5,7 @@
 import { Random } from "../../../core/sim/random.ts";
 
 export type StringMap = Readonly<Record<string, string>>;
-export type Format = "json" | "logfmt" | "access" | "packed" | "text";
+export type Format = "json" | "logfmt" | "access" | "packed" | "text" | "docker" | "cri";
 
 export interface Entry {
   readonly time: bigint;
@@ -158,7 +158,7 @@ export function generateData(seed: number, maxLines = Infinity): Dataset {
     // Enough bytes to be handed to worker threads.
     addStream("bulk", { formats, lines: 1000, quirks: someQuirks(), fillerWords: 700 });
   }
-  for (const format of ["access", "packed", "text"] as const) {
+  for (const format of ["access", "packed", "text", "docker", "cri"] as const) {
     addStream(format, { formats: [format], lines: 600, quirks: [] });
     addStream(format, { formats: [format], lines: 400, quirks: ["unicode", ...someQuirks()] });
   }
@@ -381,6 +381,16 @@ const LINE_FORMATTERS: Record<
       _entry: LINE_FORMATTERS.logfmt(pairs.slice(3), random, isOdd),
     });
   },
+  // Docker's JSON around a JSON or logfmt line, and the same behind the prefix of CRI.
+  docker(pairs, random, isOdd) {
+    const log = `${printApplicationLine(pairs, random, isOdd)}\n`;
+    const stream = random.pick(["stdout", "stdout", "stderr"]);
+    return JSON.stringify(isOdd && random.chance(0.2) ? { stream } : { log, stream });
+  },
+  cri(pairs, random, isOdd) {
+    const line = printApplicationLine(pairs, random, isOdd);
+    return `2024-03-05T22:30:00.${random.int(0, 1e9)}Z stdout ${isOdd ? "P" : "F"} ${line}`;
+  },
   text(pairs, random, isOdd) {
     const { level, msg, user, addr, ms, id } = Object.fromEntries(pairs);
     if (isOdd) return random.pick(["", " ", "\tat Main.run(Main.java:12)", "[1,2]"]);
@@ -388,6 +398,10 @@ const LINE_FORMATTERS: Record<
     return `${levelText}: ${msg} for ${user} from ${addr} in ${ms} ms (${id})`;
   },
 };
+
+function printApplicationLine(pairs: readonly Field[], random: Random, isOdd: boolean): string {
+  return LINE_FORMATTERS[random.chance(0.8) ? "json" : "logfmt"](pairs, random, isOdd);
+}
 
 function hex(random: Random, digits: number): string {
   return Buffer.from(random.bytes(digits / 2)).toString("hex");

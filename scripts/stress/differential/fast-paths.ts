@@ -63,9 +63,8 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   metadataPrefilter: ["threads", lines('{app="small"} | zone="z1"')],
   sharedStreamState: ["threads", COUNT],
   uniformSamples: ["threads", COUNT],
-  metadataGroups: ["threads", instant('sum by (zone) (count_over_time({app="odd-json"} [3h]))')],
-  captureGroups: ["threads", CAPTURES],
-  regexpSequence: ["threads", CAPTURES],
+  textColumns: ["threads", CAPTURES],
+  cachedColumns: ["indexed", CAPTURES],
 };
 
 /** Returns the paths that a setup must take, and the requests that take them. */

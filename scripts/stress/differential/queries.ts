@@ -7,6 +7,7 @@
  * produce one construct of the grammar; `#chooseWeighted` picks among `[weight, generator]` pairs. A query
  * is built as a QueryTree, so that it can be shrunk if it fails.
  */
+import { compileSearch } from "../../../core/logql/search/translate.ts";
 import { Random } from "../../../core/sim/random.ts";
 import {
   type Dataset,
@@ -52,7 +53,9 @@ const APP_WEIGHTS = {
   "odd-json": 14,
   "odd-logfmt": 14,
   access: 7,
-  packed: 3,
+  packed: 5,
+  docker: 8,
+  cri: 6,
   text: 4,
   mixed: 4,
   small: 6,
@@ -81,7 +84,22 @@ const EXTRACTION_REGEXES = [
   "(?P<user>u\\d+).*?(?P<ms>\\d+)",
   "(?P<method>GET|POST)?.*?(?P<status>[245]0\\d)",
   "(?i)(?P<level>error|warn|info)",
+  '^(?P<addr>\\S+) .*?"(?P<method>[A-Z]+) (?P<path>.*?) HTTP/.*?" (?P<status>\\d+)',
 ];
+/** Stages that replace the line of a container runtime with the application's. */
+const UNWRAPPING_STAGES = {
+  docker: [
+    '| json | line_format "{{.log}}"',
+    '| json | line_format "{{.log}}"',
+    '| json | stream="stdout" | line_format "{{ .log }}"',
+    '| json body="log" | line_format "{{.body}}"',
+  ],
+  cri: [
+    '| pattern "<_> <_> <_> <body>" | line_format "{{.body}}"',
+    '| pattern "<_> <stream> F <msg>" | line_format "{{.msg}}" | drop msg',
+    '| regexp `^\\S+ (?P<stream>stdout|stderr) [FP] (?P<body>.*)$` | line_format "{{.body}}"',
+  ],
+};
 const PATTERNS = {
   access: [
     '<addr> - <user> [<level>] "<method> <path> <_>" <status> <ms> "<id>"',
@@ -249,6 +267,7 @@ class QueryGenerator {
       [4, () => ` |~ ${quote(this.#regex(word(), random.pick(WORDS)))}`],
       [isEscaped ? 12 : 1, () => parsed(` | ${name}=${value}`)],
       [1, () => parsed(sequence(" | ", this.#condition()))],
+      [3, () => this.#search(name)],
       [
         1,
         () =>
@@ -263,6 +282,24 @@ class QueryGenerator {
     );
     const end = random.pick([time, time - 1n, START + BigInt(SPAN_SECONDS) * SECOND]);
     return { tree, request: { query: printQuery(tree), time: `${end}` } };
+  }
+
+  /** Returns the stages that a typed search is translated to. */
+  #search(name: string): string {
+    const compare = (field: string) => {
+      const value = this.#pickLabelValue(field).replace(/[^\w./-]/g, "") || "none";
+      return `${field}${this.#random.pick(["=", "=", "!=", ":"])}${value}`;
+    };
+    const level = `level${this.#random.pick(["=info", "=error", ">=warn", "!=debug"])}`;
+    const terms = [
+      compare(name),
+      compare(name),
+      level,
+      `${level} ${compare(name)}`,
+      `${compare(name)} OR ${compare("status")}`,
+    ];
+    const logql = '{app="any"}';
+    return compileSearch({ logql, words: this.#random.pick(terms) }).slice(logql.length);
   }
 
   #chooseWeighted<T>(...options: (readonly [weight: number, make: () => T])[]): T {
@@ -483,8 +520,18 @@ class QueryGenerator {
           " | unpack",
           this.#maybe(0.6, () => " | logfmt"),
         );
+      case "docker":
+      case "cri":
+        return sequence(
+          ` ${random.pick(UNWRAPPING_STAGES[format])}`,
+          this.#maybe(0.15, () => sequence(' |= ""', this.#lineFilter())),
+          optional(this.#parser(this.#entry.line.includes("level=") ? "logfmt" : "json")),
+        );
       default:
-        return ` | pattern ${quote(random.pick(PATTERNS[format]))}`;
+        return sequence(
+          this.#maybe(format === "text" ? 0.4 : 0, () => " | decolorize"),
+          ` | pattern ${quote(random.pick(PATTERNS[format]))}`,
+        );
     }
   }
 
@@ -693,6 +740,14 @@ class QueryGenerator {
       [30, statistic],
       [15, () => sum(random.pick(["sum_over_time", "sum_over_time", "rate"]))],
       [1, () => sum("rate_counter")],
+      [
+        4,
+        () =>
+          this.#aggregate(
+            this.#aggregate(this.#countAggregation(), random.pick(["count", "sum", "max"])),
+            "count",
+          ),
+      ],
       [
         2,
         () => ({

@@ -33,6 +33,7 @@ import {
   type ScanWindow,
 } from "../scan/scan-order.ts";
 import { createMetadataNeedTest } from "../scan/unused-metadata.ts";
+import { runExtractTask } from "./extract-task.ts";
 import {
   type FilterResult,
   type FilterTask,
@@ -65,6 +66,7 @@ export function runTask(task: QueryTask, deps: TaskDeps, signal: AbortSignal): P
   // The caller has reserved the memory for reading the chunks.
   const context = { ...deps, stats: newScanStats(), signal, memory: unlimitedMemory() };
   if (task.kind === "text") return runTextTask(task, context);
+  if (task.kind === "extract") return runExtractTask(task, context);
   return task.kind === "metric" ? runMetricTask(task, context) : runFilterTask(task, context);
 }
 

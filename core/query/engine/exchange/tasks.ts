@@ -12,11 +12,13 @@ import type { ScanStats } from "../../../model/stats.ts";
 import type { MemorySpan, SpanData } from "../../../ports/log-source.ts";
 import type { Workers } from "../../../ports/workers.ts";
 import type { PartialResult } from "../operators/partial-aggregate.ts";
+import type { PackedColumns } from "../operators/text/extracted-columns.ts";
+import type { ExtractionStep } from "../operators/text/extractor.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { LiteralSet } from "../plan/predicate.ts";
 
-export type QueryTask = MetricTask | FilterTask | TextTask;
-export type TaskResult = PartialResult | FilterResult | TextResult;
+export type QueryTask = MetricTask | FilterTask | TextTask | ExtractTask;
+export type TaskResult = PartialResult | FilterResult | TextResult | ExtractResult;
 export type TaskWorkers = Workers<QueryTask, TaskResult>;
 
 /**
@@ -107,4 +109,23 @@ export interface TextResult extends PartialResult {
    * The time range of the lines. Undefined if a timestamp was missing or had to be partly guessed.
    */
   readonly span: TimeSpan | undefined;
+}
+
+/** Parses the leading rows of some spans into columns, which the main thread caches. */
+export interface ExtractTask {
+  readonly kind: "extract";
+  readonly steps: readonly ExtractionStep[];
+  /** Each element has at most one span. */
+  readonly streams: readonly TaskStream[];
+  /** The number of rows to read from each. They follow each other in the columns. */
+  readonly rowCounts: readonly number[];
+  readonly lineBytes: number;
+}
+
+export interface ExtractResult {
+  /** One element for each step that reads. Undefined if most lines were left undecided. */
+  readonly columns: readonly PackedColumns[] | undefined;
+  /** For each span, whether all its rows could be read. */
+  readonly isComplete: readonly boolean[];
+  readonly stats: ScanStats;
 }

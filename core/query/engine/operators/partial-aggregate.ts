@@ -17,6 +17,7 @@ import type { ScanContext } from "../runtime/context.ts";
 import { SamplePipeline } from "./pipeline.ts";
 import { LeafRun } from "./range/leaf.ts";
 import type { PackedSeries } from "./range/packed-series.ts";
+import { BlockPipeline } from "./text/block-pipeline.ts";
 
 /**
  * A serializable partial result: the accumulated state of each leaf, with the leaf's index in the
@@ -42,10 +43,12 @@ export async function aggregateBlocks(
   const consumers = plan.consumers.map((consumer) => {
     const { aggregation, output, metadataNames, usedFields, from, through } = consumer;
     const leaves = consumer.leaves.map((leaf) => allLeaves[leaf]!);
+    const columns = new BlockPipeline(consumer, context);
     const pipeline = new SamplePipeline(aggregation, context, {
       output,
       metadataNames,
       usedFields,
+      precompute: (stream, block, rows) => columns.run(stream, block, rows),
       isInWindow: (block, row) => leaves.some((leaf) => leaf.isInWindow(block, row)),
     });
     return { pipeline, leaves, from, through };

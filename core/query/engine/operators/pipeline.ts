@@ -2,28 +2,22 @@
  * Adapts compiled LogQL pipelines to the query engine. The wrappers run a pipeline over a block in
  * short batches, so that a slow pipeline does not block the event loop.
  */
-import type { Substitute } from "../../../logql/stages/compile.ts";
+
 import { concatMatchedRows, type MatchedRows } from "../../../logql/stages/matched-rows.ts";
-import { NameTable } from "../../../logql/stages/name-table.ts";
-import { logHints } from "../../../logql/stages/parser-hints.ts";
-import { compilePipeline, type Pipeline, splitTail } from "../../../logql/stages/pipeline.ts";
+import { compilePipeline, type Pipeline } from "../../../logql/stages/pipeline.ts";
 import {
   compileExtractor,
   type Extractor,
   type ExtractorOptions,
-  sampleHints,
-  sampleStages,
 } from "../../../logql/stages/sample-extractor.ts";
 import { concatSamples, type Samples } from "../../../logql/stages/samples.ts";
-import { type RowRange, StageRunner } from "../../../logql/stages/stage-runner.ts";
+import type { RowRange } from "../../../logql/stages/stage-runner.ts";
 import type { Grouping, LogExpr, RangeAggregation } from "../../../logql/syntax/ast.ts";
 import type { ExtensionStage } from "../../../logql/syntax/ast-stages.ts";
 import type { StreamBlock } from "../../../model/block.ts";
-import type { Consumer } from "../plan/physical.ts";
-import type { ScanContext } from "../runtime/context.ts";
+import type { PipelineContext } from "../runtime/context.ts";
+import { createRowFilter } from "./text/block-pipeline.ts";
 import { TimeSlicer } from "./time-slices.ts";
-
-export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
 
 /**
  * Runs the stages of a log query over blocks. The constructor throws BadRequest for an invalid
@@ -36,9 +30,11 @@ export class LinePipeline {
   readonly #slicer: TimeSlicer;
 
   /** With `output`, the rows may lack the labels that it does not keep. */
-  constructor(log: LogExpr, { search, clock, signal }: PipelineContext, output?: Grouping) {
+  constructor(log: LogExpr, context: PipelineContext, output?: Grouping) {
+    const { search, clock, signal } = context;
+    const markDropped = createRowFilter(log, context);
     const now = () => clock.now();
-    this.#pipeline = compilePipeline(log, { search, now, output, categorize: true });
+    this.#pipeline = compilePipeline(log, { search, now, output, categorize: true, markDropped });
     this.#slicer = new TimeSlicer(clock, signal);
     this.globalStages = this.#pipeline.tail;
   }
@@ -71,7 +67,7 @@ export class SamplePipeline {
     { search, clock, signal }: PipelineContext,
     options: Pick<
       ExtractorOptions,
-      "isInWindow" | "keepsFailures" | "output" | "metadataNames" | "usedFields"
+      "isInWindow" | "keepsFailures" | "output" | "metadataNames" | "usedFields" | "precompute"
     >,
   ) {
     this.#extractor = compileExtractor(aggregation, { ...options, search, now: () => clock.now() });
@@ -89,23 +85,4 @@ export class SamplePipeline {
   runBatches({ stream, block }: StreamBlock, rows: RowRange): Promise<Samples[]> {
     return this.#slicer.run(this.#extractor.forStream(stream), block, rows);
   }
-}
-
-/**
- * Compiles a pipeline to run over index columns. `substitute` replaces the stages that would read
- * the line's text.
- */
-export function compileForColumns(
-  consumer: Consumer,
-  { search, clock }: PipelineContext,
-  substitute: Substitute,
-): StageRunner {
-  const isLog = consumer.kind === "log";
-  const stages = isLog ? splitTail(consumer.log.stages).stages : sampleStages(consumer.aggregation);
-  const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
-  return new StageRunner(new NameTable(), stages, hints, {
-    search,
-    substitute,
-    now: () => clock.now(),
-  });
 }

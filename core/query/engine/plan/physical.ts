@@ -65,6 +65,8 @@ export interface MetricConsumer extends PruningHints {
    * be read.
    */
   readonly textReason: string | undefined;
+  /** Whether an aggregation depends on the order of lines within a millisecond. */
+  readonly needsExactTimes: boolean;
   readonly ranking?: Ranking;
 }
 
@@ -176,6 +178,7 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
     textReason: textStage
       ? describeTextNeed(textStage)
       : orderedOp && `${orderedOp} needs exact timestamps`,
+    needsExactTimes: orderedOp !== undefined,
   };
 }
 

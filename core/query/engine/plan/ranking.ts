@@ -4,11 +4,12 @@
  * to the plan. The scan can then count the values without creating a series for each (see
  * ../operators/columns/top-values.ts).
  */
+
 import type { Grouping } from "../../../logql/syntax/ast.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { labelUsage } from "./label-usage.ts";
 import type { Node } from "./nodes.ts";
-import type { MetricScan, Ranking } from "./physical.ts";
+import type { MetricConsumer, MetricScan, Ranking } from "./physical.ts";
 import { ONE_GROUP } from "./scans.ts";
 
 /**
@@ -23,6 +24,13 @@ export function withRanking(scan: MetricScan, root: Node): MetricScan {
   const { verbatim } = labelUsage(consumer.aggregation.range.log.stages, ONE_GROUP);
   const usage = { ...consumer.usage, verbatim };
   return { ...scan, consumers: [{ ...consumer, usage, ranking }] };
+}
+
+/** Undoes `withRanking`, for a reader that needs a series for each sample. */
+export function withoutRanking(ranked: MetricConsumer): MetricConsumer {
+  const { ranking, ...consumer } = ranked;
+  if (ranking === undefined) return ranked;
+  return { ...consumer, usage: labelUsage(consumer.aggregation.range.log.stages, consumer.output) };
 }
 
 /**

@@ -29,6 +29,8 @@ export interface ScanContext {
   readonly bypassesCache?: boolean;
 }
 
+export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;
+
 export interface QueryContext extends ScanContext {
   readonly scanner: Scanner;
   /** Past the series limit, the first series are returned with a warning in place of an error. */

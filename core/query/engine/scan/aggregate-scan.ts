@@ -5,7 +5,7 @@
  * 1. Time ranges whose spans are unchanged since an earlier query are taken from the cache.
  * 2. Duplicate data from replicas is dropped, by comparing digests.
  * 3. Ingesters aggregate the rows that only they hold.
- * 4. Indexed rows are aggregated from the index's columns.
+ * 4. Indexed rows are aggregated from the index's columns, or from cached columns of their text.
  * 5. Workers decode and aggregate the remaining lines.
  *
  * Direct runs (see direct-runs.ts) start at phase 4.
@@ -31,7 +31,8 @@ import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { splitOffDirectRuns } from "./direct-runs.ts";
-import { IndexScan, isIndexFailure, locateChunks } from "./index-scan.ts";
+import { isIndexFailure } from "./index-failure.ts";
+import { IndexScan, locateChunks } from "./index-scan.ts";
 import { aggregateLargePartition } from "./large-partition.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
 import { worstCaseBytes } from "./prefetch.ts";
@@ -77,7 +78,7 @@ export async function aggregateSources(
   context: ScanContext,
   options: AggregateOptions,
 ): Promise<void> {
-  const index = new IndexScan(plan.consumers, leaves, context);
+  const index = createIndexScan(plan, leaves, context, options);
   const { direct, others: inputs, directOnlyStreams } = splitOffDirectRuns(found);
   let streams = index.bypassReason ? await groupByStream(inputs, plan, context) : undefined;
   // If the query must read every line anyway, look up the index only when there are replicas to
@@ -93,7 +94,7 @@ export async function aggregateSources(
   await aggregateSpans(streams, plan, leaves, context, options, index);
   if (direct.length === 0) return;
   // The cache has now stored the state of the leaves, which must not include direct runs.
-  const directIndex = new IndexScan(plan.consumers, leaves, context);
+  const directIndex = createIndexScan(plan, leaves, context, options);
   await scanSpans([], plan, leaves, context, options, directIndex, direct);
 }
 
@@ -107,11 +108,21 @@ export async function aggregateSpans(
   leaves: readonly LeafRun[],
   context: ScanContext,
   options: AggregateOptions,
-  index = new IndexScan(plan.consumers, leaves, context),
+  index = createIndexScan(plan, leaves, context, options),
 ): Promise<void> {
   const scan = (streams: readonly SpansInOrder[]) =>
     scanSpans(streams, plan, leaves, context, options, index);
   await aggregateWithCache(streamSpans, { plan, leaves, cache: options.cache, scan }, context);
+}
+
+function createIndexScan(
+  { consumers }: MetricScan,
+  leaves: readonly LeafRun[],
+  context: ScanContext,
+  { cache, workers, permits }: AggregateOptions,
+): IndexScan {
+  const region = context.bypassesCache ? undefined : cache?.region.columns;
+  return new IndexScan(consumers, leaves, context, region && { region, workers, permits });
 }
 
 async function scanSpans(

@@ -10,7 +10,7 @@ import type { IndexAccess } from "../../../ports/chunk-index.ts";
 import type { GroupFilter } from "../../../ports/log-source.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate } from "../plan/predicate.ts";
-import { isIndexFailure } from "./index-scan.ts";
+import { isIndexFailure } from "./index-failure.ts";
 import { matchRows } from "./match-rows.ts";
 
 /** An ID has a digit in a long run of letters and digits, as hashes and UUIDs do. */

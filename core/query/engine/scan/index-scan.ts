@@ -8,26 +8,31 @@
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import { type StreamId, sumRows } from "../../../model/block.ts";
-import { Corrupt, StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import { addTextReason } from "../../../model/stats.ts";
 import type {
   ChunkIndex,
   ChunkKey,
+  Codes,
   IndexedRows,
   RowGroup,
   RowMatch,
   RowSet,
+  Timestamps,
 } from "../../../ports/chunk-index.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
 import { countRows, hasRow, intersect, union } from "../../../storage/segment/row-set.ts";
 import { ColumnAggregator } from "../operators/columns/aggregate.ts";
-import { ColumnPipeline } from "../operators/columns/column-pipeline.ts";
+import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
+import { IndexPipeline } from "../operators/columns/index-pipeline.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { type Candidates, type GroupRuns, RowMarker, selectRows, TextRows } from "./batch-rows.ts";
+import type { ColumnCacheOptions } from "./column-cache.ts";
 import { getDirectIndex } from "./direct-runs.ts";
+import { type Evaluation, ExtractedScan, mayExtract } from "./extracted-scan.ts";
+import { isIndexFailure } from "./index-failure.ts";
 import { matchRows } from "./match-rows.ts";
 import { SpanNarrower } from "./narrow-spans.ts";
 import type { ScanBounds, ScanTarget, SourceSpan } from "./scan-order.ts";
@@ -39,6 +44,16 @@ import type { ScanBounds, ScanTarget, SourceSpan } from "./scan-order.ts";
 interface SearchUnit extends GroupRuns {
   /** One element per consumer. */
   readonly labelPredicates: readonly Predicate[];
+}
+
+/** The rows of one group that were evaluated, but not yet aggregated. */
+interface EvaluatedRows {
+  readonly candidates: Candidates;
+  readonly batch: ColumnBatch;
+  readonly timestamps: Timestamps | undefined;
+  readonly lengths: Codes | undefined;
+  /** One element per consumer. */
+  readonly evaluations: readonly Evaluation[];
 }
 
 /**
@@ -54,16 +69,6 @@ const MAX_BATCH_ROWS = 1 << 19;
 const CONSUMERS_PER_FULL_BATCH = 8;
 const MAX_BATCH_GROUPS = 48;
 const DIRECT_BATCH = 256;
-
-/**
- * Whether an error means that the index cannot be read, so that the scan should read the chunks
- * instead.
- */
-export function isIndexFailure(error: unknown): boolean {
-  return (
-    error instanceof Corrupt || error instanceof Unavailable || error instanceof StoreUnreachable
-  );
-}
 
 /** Looks up stored chunks in their index, and sets `chunk` on each target that is found. */
 export async function locateChunks(targets: readonly ScanTarget[], context: ScanContext) {
@@ -97,8 +102,9 @@ function groupByIndex(targets: readonly ScanTarget[]) {
  *
  * For each group, the scan first searches for the rows that may pass the query's filters. It then
  * runs each of the query's pipelines (consumers) over the columns of those rows. A row is dropped,
- * aggregated from its columns, or left in its target to be read as text afterwards. If one pipeline
- * needs a row's text, all pipelines get that row as text.
+ * aggregated from its columns or from columns that are extracted from its text, or left in its
+ * target to be read as text afterwards. If one pipeline needs a row's text, all pipelines get that
+ * row as text.
  */
 export class IndexScan {
   /** Set if the index cannot help this query at all: the reason why every line must be read. */
@@ -106,19 +112,30 @@ export class IndexScan {
   readonly #consumers: readonly Consumer[];
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
-  readonly #pipelines: readonly ColumnPipeline[];
+  readonly #pipelines: readonly IndexPipeline[];
+  readonly #extractedScans: readonly (ExtractedScan | undefined)[];
   readonly #aggregators: readonly ColumnAggregator[];
   readonly #ambiguousMs: Float64Array;
   readonly #maxConcurrentGroups: number;
   readonly #needsLengths: readonly boolean[];
 
-  /** Throws BadRequest for an invalid stage. */
-  constructor(consumers: readonly Consumer[], leaves: readonly LeafRun[], context: ScanContext) {
+  /** Throws BadRequest for an invalid stage. Without `columnCache`, no text is read here. */
+  constructor(
+    consumers: readonly Consumer[],
+    leaves: readonly LeafRun[],
+    context: ScanContext,
+    columnCache?: ColumnCacheOptions,
+  ) {
     const metrics = consumers.filter((consumer) => consumer.kind === "metric");
     this.#consumers = consumers;
     this.#context = context;
     this.#pacer = new Pacer(context.clock, context.signal);
-    this.#pipelines = consumers.map((consumer) => new ColumnPipeline(consumer, context));
+    this.#pipelines = consumers.map((consumer) => new IndexPipeline(consumer, context));
+    this.#extractedScans = metrics.map((consumer) =>
+      columnCache && mayExtract(consumer)
+        ? new ExtractedScan(consumer, context, columnCache)
+        : undefined,
+    );
     this.#aggregators = metrics.map((consumer) => new ColumnAggregator(consumer, leaves));
     this.#ambiguousMs = Float64Array.from(
       this.#aggregators.flatMap(({ ambiguousMs }) => ambiguousMs),
@@ -133,7 +150,8 @@ export class IndexScan {
     // skip any.
     this.bypassReason = this.#pipelines.find(({ fixedOutcome }, position) => {
       const { linePredicate, labelPredicates } = consumers[position]!;
-      return fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
+      const needsAllRows = fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
+      return needsAllRows && !this.#extractedScans[position]?.yieldsSamples;
     })?.fixedOutcome;
   }
 
@@ -164,15 +182,16 @@ export class IndexScan {
         .map((unit) => this.#search(unit).catch((error) => fallBackToText(unit, error, narrower)));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
-        const evaluations = this.#takeBatch(found).map((unit) =>
-          this.#evaluate(unit, narrower, timeRange).catch((error) =>
-            fallBackToText(unit, error, narrower),
-          ),
+        const evaluating = this.#takeBatch(found).map((unit) =>
+          this.#evaluate(unit, timeRange).catch((error) => fallBackToText(unit, error, narrower)),
         );
+        const evaluated = (await Promise.all(evaluating)).filter((rows) => rows !== undefined);
+        for (const [position, scan] of this.#extractedScans.entries())
+          await scan?.complete(evaluated.map(({ evaluations }) => evaluations[position]!));
         // Apply the results in a fixed order, so that floating-point sums are deterministic.
-        for (const commit of await Promise.all(evaluations)) {
+        for (const rows of evaluated) {
           await this.#pacer.step();
-          commit?.();
+          this.#commit(rows, narrower);
         }
       }
     }
@@ -211,16 +230,12 @@ export class IndexScan {
     return findCandidates(unit, matches);
   }
 
-  /**
-   * Reads and evaluates the columns, and returns a function that commits the result. A failed read
-   * therefore changes nothing.
-   */
+  /** Reads and evaluates the columns. It changes nothing, so a read may fail. */
   async #evaluate(
     candidates: Candidates,
-    narrower: SpanNarrower,
     timeRange: ScanBounds | undefined,
-  ): Promise<() => void> {
-    const { group, targets, runs, matches, possible } = candidates;
+  ): Promise<EvaluatedRows> {
+    const { group, targets, matches } = candidates;
     const context = this.#context;
     const isMetricQuery = this.#aggregators.length > 0;
     // A log query uses the timestamps only where they cost no read.
@@ -231,34 +246,49 @@ export class IndexScan {
     ]);
     await this.#pacer.step();
     const batch = selectRows(candidates, timestamps, timeRange);
-    const { rows } = batch;
     const marker = isMetricQuery ? new RowMarker(candidates, batch, timestamps!) : undefined;
     const marks = await marker?.mark(this.#ambiguousMs, context, this.#pacer);
     const results = await Promise.all(this.#pipelines.map((pipeline) => pipeline.run(batch)));
-    return () => {
-      const textRows = new TextRows(batch);
-      const { flags } = textRows;
-      for (const [position, result] of results.entries())
-        textRows.add(result, matches[position]!, marks);
-      for (const [position, aggregator] of this.#aggregators.entries()) {
-        const { tuples, outcomes } = results[position]!;
-        const accepted = matches[position]!.possible;
-        context.stats.postFilterLines += aggregator.add({
-          tuples,
-          outcomes,
-          rows,
-          excluded: accepted === possible ? flags : flagOtherRows(flags, rows, accepted),
-          timestamps: timestamps!,
-          lengths: this.#needsLengths[position] ? lengths : undefined,
-        });
-      }
-      context.stats.indexedLines += rows.length;
-      for (const [index, reason] of textRows.reasons) {
-        const unread = textRows.listRun(index, runs[index]!.firstRow);
-        context.stats.indexedLines -= unread.length;
-        narrower.keepForTextScan(targets[index]!, runs[index]!, unread, reason);
-      }
-    };
+    const evaluations = results.map((result, position) => ({
+      runs: candidates,
+      batch,
+      marks,
+      match: matches[position]!,
+      result,
+      readRows: 0,
+    }));
+    return { candidates, batch, timestamps, lengths, evaluations };
+  }
+
+  #commit(
+    { candidates, batch, timestamps, lengths, evaluations }: EvaluatedRows,
+    narrower: SpanNarrower,
+  ): void {
+    const { targets, runs, possible } = candidates;
+    const { stats } = this.#context;
+    const { rows } = batch;
+    const textRows = new TextRows(batch);
+    const { flags } = textRows;
+    for (const { result, match, marks } of evaluations) textRows.add(result, match, marks);
+    for (const [position, aggregator] of this.#aggregators.entries()) {
+      const { result, match } = evaluations[position]!;
+      stats.postFilterLines += aggregator.add({
+        tuples: result.tuples,
+        outcomes: result.outcomes,
+        rows,
+        excluded: match.possible === possible ? flags : flagOtherRows(flags, rows, match.possible),
+        timestamps: timestamps!,
+        lengths: this.#needsLengths[position] ? lengths : undefined,
+      });
+    }
+    // Lines whose text was read are counted where that happens.
+    let indexedLines = rows.length - Math.max(...evaluations.map(({ readRows }) => readRows));
+    for (const [index, reason] of textRows.reasons) {
+      const unread = textRows.listRun(index, runs[index]!.firstRow);
+      indexedLines -= unread.length;
+      narrower.keepForTextScan(targets[index]!, runs[index]!, unread, reason);
+    }
+    stats.indexedLines += Math.max(0, indexedLines);
   }
 }
 

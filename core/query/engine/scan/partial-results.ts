@@ -12,13 +12,13 @@
  * has no immutable identity: unindexed lines in memory, remote lines, or a chunk with a pending
  * delete.
  */
+
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
-import type { RowGroup } from "../../../ports/chunk-index.ts";
 import type { MemoryIndex } from "../../../ports/log-source.ts";
 import type { SpansInOrder } from "../exchange/partition.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
@@ -33,10 +33,13 @@ import { readsClock } from "../plan/label-usage.ts";
 import { type MetricScan, ORDER_DEPENDENT_OPS } from "../plan/physical.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
+import type { CachedColumns } from "./column-cache.ts";
+import { getGroupId } from "./group-ids.ts";
 import { RangeDigests } from "./range-digests.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
 
 const REGION_BYTES = 32 << 20;
+const COLUMNS_REGION_BYTES = 128 << 20;
 /** Larger states are not cached, because copying them would block the event loop. */
 const MAX_STATE_BYTES = 8 << 20;
 const ENTRY_OVERHEAD_BYTES = 1024;
@@ -53,7 +56,11 @@ interface CachedScan {
   readonly states: readonly PackedSeries[];
 }
 
-export type PartialResultRegion = CacheRegion<CachedScan>;
+export interface PartialResultRegion {
+  readonly panes: CacheRegion<CachedScan>;
+  /** See column-cache.ts. */
+  readonly columns: CacheRegion<CachedColumns>;
+}
 
 export interface PartialResultCache {
   readonly region: PartialResultRegion;
@@ -62,7 +69,10 @@ export interface PartialResultCache {
 }
 
 export function createPartialResultRegion(cache: MemoryCache): PartialResultRegion {
-  return cache.region("partial_results", { maxBytes: REGION_BYTES });
+  return {
+    panes: cache.region("partial_results", { maxBytes: REGION_BYTES }),
+    columns: cache.region("extracted_columns", { maxBytes: COLUMNS_REGION_BYTES }),
+  };
 }
 
 interface CachedAggregation {
@@ -92,7 +102,7 @@ export async function aggregateWithCache(
   const pacer = new Pacer(context.clock, context.signal);
   const key = createKey(plan, cache.scope);
   const inputs = await PaneInputs.from(streams, panes, pacer);
-  const cached = cache.region.get(key);
+  const cached = cache.region.panes.get(key);
   const unchanged = cached && inputs.findUnchanged(cached.inputs);
   if (cached === undefined || unchanged === undefined) {
     await scan(streams);
@@ -109,7 +119,7 @@ export async function aggregateWithCache(
   const states = leaves.map((leaf) => leaf.pack());
   const fixedBytes = ENTRY_OVERHEAD_BYTES + 2 * key.length + inputs.bytes;
   const bytes = states.reduce((sum, state) => sum + packedBytes(state), fixedBytes);
-  cache.region.set(key, { inputs, states }, bytes);
+  cache.region.panes.set(key, { inputs, states }, bytes);
 }
 
 /**
@@ -274,16 +284,4 @@ class PaneInputs {
     const sinceBase = Number(time) - this.#roundedBaseTime + marginNs;
     return lowerBound(this.#edges, sinceBase, 0, this.#edges.length);
   }
-}
-
-const groupIds = new WeakMap<RowGroup, number>();
-let groupCount = 0;
-
-function getGroupId(group: RowGroup): number {
-  let id = groupIds.get(group);
-  if (id === undefined) {
-    id = groupCount++;
-    groupIds.set(group, id);
-  }
-  return id;
 }

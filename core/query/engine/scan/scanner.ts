@@ -21,6 +21,7 @@ import type { MetricScan } from "../plan/physical.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
 import { getDirectRunLimits } from "./direct-runs.ts";
+import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
@@ -93,18 +94,19 @@ export class SourceScanner implements Scanner {
     const { context, cancel } = createCancellableContext(parentContext);
     const deps = { codecs: portableCodecs, search: context.search, clock: context.clock };
     const { workers = inlineExchange(deps), maxMemoryBytes = 0 } = this.#options;
-    // An instant query is never cached.
-    const cache = plan.steps.count > 1 ? this.#options.cache : undefined;
+    const { cache } = this.#options;
     const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
     const select = { matchers, from, through, lease: new BufferLease() };
     const hints = {
       literals: plan.literals,
       byStream: true,
-      locatesChunks: !needsText,
+      locatesChunks: !needsText || (cache !== undefined && plan.consumers.every(mayExtract)),
       allowsPushdown: allowsPushdown && FAST_PATHS.pushdown.isEnabled,
       directRuns:
-        allowsPushdown && !needsText ? getDirectRunLimits(cache !== undefined) : undefined,
+        allowsPushdown && !needsText
+          ? getDirectRunLimits(cache !== undefined && plan.steps.count > 1)
+          : undefined,
     };
     try {
       const options = { ...this.#options, workers, maxMemoryBytes, cache };

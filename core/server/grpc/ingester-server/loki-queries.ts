@@ -31,8 +31,9 @@ import {
   type OrderedLine,
   readOrderedSamples,
 } from "../../../query/engine/operators/ordered-rows.ts";
-import { LinePipeline, type PipelineContext } from "../../../query/engine/operators/pipeline.ts";
+import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { logPlan } from "../../../query/engine/plan/plan.ts";
+import type { PipelineContext } from "../../../query/engine/runtime/context.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
 import { createTailFilter, type SubscribeToTail } from "../../../query/engine/tail.ts";
 import { entryMessage } from "../../../query/frontend/protobuf.ts";

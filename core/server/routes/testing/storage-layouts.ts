@@ -9,6 +9,7 @@ import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { DEFAULT_INGESTER } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
+import { MemoryCache } from "../../../lib/cache/cache.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../../lib/labels/labels.ts";
@@ -24,6 +25,7 @@ import type { TaskWorkers } from "../../../query/engine/exchange/tasks.ts";
 import { Querier } from "../../../query/engine/querier.ts";
 import { QueryMemory } from "../../../query/engine/runtime/query-memory.ts";
 import { blockOf, type TestEntry } from "../../../query/engine/scan/memory-scanner.ts";
+import { createPartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
 import { isClose } from "../../../query/engine/testing/float-equality.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SIM_SCHEMA } from "../../../sim/schema.ts";
@@ -70,6 +72,8 @@ export interface StorageLayout {
   readonly retainsFlushedChunks?: boolean;
   /** The memory for queries. By default it is unlimited. */
   readonly queryMemoryBytes?: number;
+  /** Whether queries share partial results and extracted columns. */
+  readonly cachesResults?: boolean;
 }
 
 /** The simplest layout: large blocks, with all lines still in the ingester's memory. */
@@ -149,6 +153,7 @@ export async function createLayoutQuerier(
     clock,
     search: portableSearch,
     ...taskOptions,
+    ...(layout.cachesResults && { partialResults: createPartialResultRegion(new MemoryCache()) }),
     ...(queryMemoryBytes && { memory: createQueryMemory(queryMemoryBytes, clock) }),
   });
 }

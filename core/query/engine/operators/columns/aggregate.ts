@@ -86,8 +86,7 @@ class LeafWriter {
   readonly #leaf: LeafRun;
   /** The edges in Unix milliseconds, rounded up. */
   readonly #edgesMs: Float64Array;
-  /** Indexed by `LabelSet.id`. */
-  readonly #slotBySeries: number[] = [];
+  readonly #slotBySeries = new Map<LabelSet, number>();
   readonly #accumulators: Accumulator[] = [];
   /** The number of slots for which the table has room. */
   readonly #maxTableSlots: number;
@@ -199,9 +198,8 @@ class LeafWriter {
   }
 
   #getSlot(series: LabelSet): number {
-    const slots = this.#slotBySeries;
-    while (slots.length <= series.id) slots.push(UNASSIGNED);
-    if (slots[series.id] !== UNASSIGNED) return slots[series.id]!;
+    const known = this.#slotBySeries.get(series);
+    if (known !== undefined) return known;
     const slot = this.#accumulators.push(this.#leaf.accumulator(series)) - 1;
     const paneCount = this.#edgesMs.length;
     // Grow the table if the new slot starts just past its end.
@@ -210,7 +208,7 @@ class LeafWriter {
         this.#table,
         Math.min(2 * (slot + 1), this.#maxTableSlots) * paneCount,
       );
-    slots[series.id] = slot;
+    this.#slotBySeries.set(series, slot);
     return slot;
   }
 }

@@ -1,26 +1,31 @@
 /**
- * Runs a LogQL pipeline over index columns instead of line text. The index stores the metadata and
- * parsed fields of log lines (rows) as columns, in units called row groups. Columns are
- * dictionary-encoded: each row has an integer code that identifies its value. A shape column
- * records which fields a parser would find in each line.
+ * Runs a LogQL pipeline over columns instead of line text. The columns hold the metadata and parsed
+ * fields of log lines (rows), and are dictionary-encoded: each row has an integer code that
+ * identifies its value. A shape column records which fields a parser finds in each line. They come
+ * from the index (index-pipeline.ts) or from a pass over the text (../text/text-pipeline.ts).
  *
- * `run` loads the columns that the pipeline needs, and puts rows with equivalent values in one
- * group, called a tuple. The ordinary label stages then run on one representative row per tuple. If
- * the index lacks something that a row needs, the row is left for the text scan, which reads the
- * line from its chunk.
+ * Rows with equivalent values form a group, called a tuple. The ordinary label stages run on one
+ * representative row per tuple. If the columns lack something that a row needs, the row is left for
+ * the stages that read its line.
  */
 
 import { toDataView } from "../../../../lib/bytes/copy.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
-import { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import type { Steps } from "../../../../lib/concurrency/steps.ts";
 import type { Substitute } from "../../../../logql/stages/compile.ts";
 import { hashText, ValueCache } from "../../../../logql/stages/decode-text.ts";
 import { DETAILS, ERROR } from "../../../../logql/stages/error-labels.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
 import type { LabelSet } from "../../../../logql/stages/label-set.ts";
 import { createProjection } from "../../../../logql/stages/label-set-cache.ts";
-import { type StageRunner, StreamState } from "../../../../logql/stages/stage-runner.ts";
+import { NameTable } from "../../../../logql/stages/name-table.ts";
+import { logHints } from "../../../../logql/stages/parser-hints.ts";
+import { splitTail } from "../../../../logql/stages/pipeline.ts";
+import type { LokiStage } from "../../../../logql/stages/reorder.ts";
+import { sampleHints, sampleStages } from "../../../../logql/stages/sample-extractor.ts";
+import { StageRunner, StreamState } from "../../../../logql/stages/stage-runner.ts";
 import { PLACEHOLDER_VALUE, StreamClasses } from "../../../../logql/stages/stream-classes.ts";
+import { TRAITS } from "../../../../logql/stages/traits.ts";
 import { UnwrapValue } from "../../../../logql/stages/unwrap.ts";
 import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
@@ -28,20 +33,25 @@ import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
 import {
   ABSENT,
+  type Codes,
   type Column,
   FIRST_VALUE,
   type RowGroup,
   readCode,
 } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
-import { type Consumer, describeTextNeed, needsText } from "../../plan/physical.ts";
-import type { ScanContext } from "../../runtime/context.ts";
-import { compileForColumns } from "../pipeline.ts";
+import {
+  describeTextNeed,
+  type LogConsumer,
+  type MetricConsumer,
+  needsText,
+} from "../../plan/physical.ts";
+import type { PipelineContext } from "../../runtime/context.ts";
 import {
   type ColumnParser,
-  createColumnParser,
+  EMPTY_VALUE,
   type FieldReader,
-  NOT_EMPTY,
+  type ParserContext,
   type ShapePlan,
 } from "./parsers.ts";
 import { ColumnRegexp } from "./regexp.ts";
@@ -54,15 +64,52 @@ import {
 } from "./tuples.ts";
 import { type ClassifiedColumn, classifyColumn, type LabelRequirements } from "./value-classes.ts";
 
-/**
- * Selected rows of an index row group. The rows of `streams[i]` are `rows.subarray(bounds[i],
- * bounds[i + 1])`.
- */
-export interface ColumnBatch {
-  readonly group: RowGroup;
+/** Selected rows. Those of `streams[i]` are `rows.subarray(bounds[i], bounds[i + 1])`. */
+export interface StreamRows {
   readonly rows: Uint32Array;
   readonly streams: readonly StreamId[];
   readonly bounds: readonly number[];
+}
+
+/** Selected rows of an index row group. */
+export interface ColumnBatch extends StreamRows {
+  readonly group: RowGroup;
+}
+
+/** What the pipeline needs of a consumer. */
+export type ColumnConsumer = MetricConsumer | Pick<LogConsumer, "kind" | "log" | "usage">;
+
+/**
+ * Returns what stands in for a stage that may read the line: a parser on columns, a `regexp` that
+ * is decided without its captures, "nothing", or undefined to keep the stage. A kept stage that
+ * needs the line's text ends the evaluation. It is called in the order of execution.
+ */
+export type CompileLineStage = (
+  stage: LokiStage,
+  context: ParserContext,
+) => Pick<ColumnParser, "apply"> | ColumnRegexp | "nothing" | undefined;
+
+/** The shape codes that one parser reads, from 0 to `size - 1`. */
+export interface ShapeCodes {
+  readonly codes: Codes;
+  readonly size: number;
+  /** Returns undefined for a shape that must be parsed from the line's text. */
+  plan(code: number): ShapePlan | undefined;
+}
+
+/** How the parsers treat some rows, and the field columns that this takes, with their labels. */
+export interface FieldPlan {
+  readonly shapes: readonly ShapeColumn[];
+  readonly labelsByColumn: ReadonlyMap<number, ReadonlySet<string>>;
+}
+
+export interface LoadedColumns extends FieldPlan {
+  /** Only the names that some row has. */
+  readonly metadata: ReadonlyMap<string, Column>;
+  /** A column that is left out reads as a placeholder, for a label whose value does not matter. */
+  readonly fields: ReadonlyMap<number, Column>;
+  /** For each `regexp` stage, the rows that may match it. Empty until a row depends on one. */
+  readonly candidates?: readonly Dimension[];
 }
 
 export interface Sample {
@@ -86,11 +133,11 @@ export interface BatchResult {
   readonly outcomes: readonly Outcome[];
 }
 
-/** This constant and the next two are reasons why a row needs its text. */
+/** This constant and the next three are reasons why a row needs its text. */
 export const REASON_RETURNS_LINES = "the query returns lines";
 const REASON_NOT_INDEXED = "a value is not indexed";
 const REASON_IRREGULAR = "a line has an irregular format";
-const REASON_REGEXP = "regexp reads the line";
+export const REASON_REGEXP = "regexp reads the line";
 
 /** Each presence test doubles the evaluations of a tuple. */
 const MAX_PRESENCE_TESTS = 4;
@@ -127,18 +174,19 @@ interface Columns {
 
 /** One pipeline of a query, compiled to read its labels from columns. */
 export class ColumnPipeline implements FieldReader {
-  readonly #context: ScanContext;
-  readonly #pacer: Pacer;
+  /** The metadata that the stages may read, or "all". */
+  readonly metadataNames: readonly string[] | "all";
+  readonly regexps: ColumnRegexp[] = [];
+  readonly #compileLineStage: CompileLineStage;
   readonly #runner: StageRunner;
-  readonly #parsers: ColumnParser[] = [];
-  readonly #regexps: ColumnRegexp[] = [];
+  #parserCount = 0;
   #presenceTestCount = 0;
   readonly #labelRequirements: LabelRequirements;
   /**
    * If set, the reason why every row that passes needs its text. The columns are then used only to
    * filter rows out.
    */
-  readonly #textReason: string | undefined;
+  #textReason: string | undefined;
   readonly #unwrap: UnwrapValue | undefined;
   /** The unwrapped or ranked label, whose values are later read from its column; otherwise -1. */
   readonly #trackedId: number;
@@ -157,7 +205,7 @@ export class ColumnPipeline implements FieldReader {
    * never run.
    */
   #isReachable = true;
-  #hasLabelFilter = false;
+  #hasFilter = false;
 
   // The row being evaluated.
   #columns!: Columns;
@@ -167,16 +215,34 @@ export class ColumnPipeline implements FieldReader {
   #assumedMatches = 0;
   #usedAssumption = false;
   #trackedColumn: ClassifiedColumn | undefined;
+  /** Pairs of a label and the column that it was set from. */
+  readonly #assignments: number[] = [];
 
-  /** Throws BadRequest for an invalid stage. */
-  constructor(consumer: Consumer, context: ScanContext) {
+  /** Throws BadRequest for an invalid stage. With a `textReason`, no row yields a sample. */
+  constructor(
+    consumer: ColumnConsumer,
+    context: PipelineContext,
+    compileLineStage: CompileLineStage,
+    textReason?: string,
+  ) {
     const metric = consumer.kind === "metric" ? consumer : undefined;
     const unwrap = metric?.aggregation.range.unwrap;
-    this.#context = context;
-    this.#pacer = new Pacer(context.clock, context.signal);
+    const { required } = consumer.usage;
+    this.metadataNames =
+      required === "all" ? required : [...new Set([...required, ERROR, DETAILS])];
+    this.#compileLineStage = compileLineStage;
     this.#labelRequirements = { usage: consumer.usage, unwrap };
-    this.#textReason = metric ? metric.textReason : REASON_RETURNS_LINES;
-    this.#runner = compileForColumns(consumer, context, this.#substitute);
+    this.#textReason = metric ? textReason : REASON_RETURNS_LINES;
+    const isLog = consumer.kind === "log";
+    const stages = isLog
+      ? splitTail(consumer.log.stages).stages
+      : sampleStages(consumer.aggregation);
+    const hints = isLog ? logHints(stages) : sampleHints(consumer.aggregation);
+    this.#runner = new StageRunner(new NameTable(), stages, hints, {
+      search: context.search,
+      substitute: this.#substitute,
+      now: () => context.clock.now(),
+    });
     const { names } = this.#runner;
     const projection = createProjection(metric?.output, names);
     this.#stateIds = new StreamClasses(
@@ -191,28 +257,71 @@ export class ColumnPipeline implements FieldReader {
 
   /** The outcome of all rows, if it is known without any column. */
   get fixedOutcome(): string | undefined {
-    return this.#hasLabelFilter ? undefined : this.#textReason;
+    return this.#hasFilter ? undefined : this.#textReason;
+  }
+
+  /** Whether the columns can give rows their samples, rather than only drop some. */
+  get yieldsSamples(): boolean {
+    return this.#textReason === undefined;
   }
 
   /**
-   * Computes each row's outcome. The caller must apply line filters separately. Concurrent calls
-   * are safe.
+   * Plans the shapes that the rows have, given the codes of each parser. Returns undefined if they
+   * take too many columns. With `hasStableColumns`, a column has the same number in every call.
    */
-  async run(batch: ColumnBatch): Promise<BatchResult> {
-    const { rows } = batch;
-    const columns = this.fixedOutcome ?? (await this.#loadColumns(batch));
-    // A string is the reason why every row needs its text, so all rows form one tuple.
-    if (typeof columns === "string")
-      return { tuples: new Int32Array(rows.length), outcomes: [columns] };
-    const result = await this.#evaluateBatch(batch, columns);
-    if (this.#regexps.length === 0 || !result.outcomes.includes(REASON_REGEXP)) return result;
-    const candidates = await Promise.all(
-      this.#regexps.map((regexp) => regexp.findCandidates(batch.group, rows, this.#context)),
-    );
-    return await this.#evaluateBatch(batch, { ...columns, candidates });
+  planFields(
+    parsers: readonly ShapeCodes[],
+    rows: Uint32Array,
+    { hasStableColumns = false } = {},
+  ): FieldPlan | undefined {
+    const labelsByColumn = new Map<number, Set<string>>();
+    const shapes = parsers.map(({ codes, size, plan }): ShapeColumn => {
+      const plans = new Array<ShapePlan | undefined>(size);
+      const used = flagUsedCodes({ codes }, size, rows);
+      const keys = new Int32Array(size);
+      const signatures = new Int32Array(size);
+      const distinct = new Map<string, number>();
+      for (let code = used.indexOf(1); code >= 0; code = used.indexOf(1, code + 1)) {
+        const shapePlan = plan(code);
+        plans[code] = shapePlan;
+        for (const { id, column } of shapePlan?.fields ?? []) {
+          if (column >= 0)
+            getOrInsert(labelsByColumn, column, () => new Set()).add(this.#runner.names.text(id));
+        }
+        const text = printPlan(shapePlan);
+        // Row groups share only the negative, special column numbers.
+        const signature = hasStableColumns ? text : printPlan(shapePlan, 0);
+        signatures[code] = internKey(this.#signatures, signature);
+        keys[code] = internKey(distinct, text);
+      }
+      return { ...makeDimension({ codes }, used, keys), plans, signatures };
+    });
+    const isTooMany = labelsByColumn.size > FAST_PATHS.columns.thresholds.maxColumns;
+    return isTooMany ? undefined : { shapes, labelsByColumn };
   }
 
-  async #evaluateBatch(batch: ColumnBatch, columns: Columns): Promise<BatchResult> {
+  /**
+   * Computes each row's outcome. The caller must apply the filters of the stored line separately.
+   * Several evaluations may be under way.
+   */
+  *evaluate(batch: StreamRows, loaded: LoadedColumns): Steps<BatchResult> {
+    const classify = (column: Column, labels: Iterable<string>) =>
+      classifyColumn(column, [...labels], batch.rows, this.#labelRequirements);
+    const metadata = [];
+    for (const [name, column] of loaded.metadata) {
+      yield;
+      metadata.push({ name, column: classify(column, [name]) });
+    }
+    const fields = new Map<number, ClassifiedColumn>();
+    for (const [number, column] of loaded.fields) {
+      yield;
+      fields.set(number, classify(column, loaded.labelsByColumn.get(number)!));
+    }
+    const { shapes, candidates = [] } = loaded;
+    return yield* this.#evaluateTuples(batch, { metadata, shapes, fields, candidates });
+  }
+
+  *#evaluateTuples(batch: StreamRows, columns: Columns): Steps<BatchResult> {
     const { rows } = batch;
     const tuples = new Int32Array(rows.length);
     const states = batch.streams.map((stream) => this.#stateIds.get(stream));
@@ -231,43 +340,46 @@ export class ColumnPipeline implements FieldReader {
       outcomes.push(this.#getOutcome(columns, rows[position]!, states[streamIndex]!));
     };
     for (let first = 0; first < count; first += tuplesPerCheck) {
-      await this.#pacer.step();
+      yield;
       positions.subarray(first, first + tuplesPerCheck).forEach(evaluate);
     }
     return { tuples, outcomes };
   }
 
   readField(column: number): string | undefined {
-    if (column === NOT_EMPTY) return PLACEHOLDER_VALUE;
-    return this.#readValue(this.#columns.fields.get(column)!);
+    if (column === EMPTY_VALUE) return "";
+    const values = this.#columns.fields.get(column);
+    return values === undefined ? PLACEHOLDER_VALUE : this.#readValue(values);
   }
 
   onAssigned(id: number, column: number): void {
     if (id === this.#trackedId) this.#trackedColumn = this.#columns.fields.get(column);
+    this.#assignments.push(id, column);
   }
 
-  /**
-   * Replaces `json` and `logfmt` with column parsers, and any stage that needs the line's text with
-   * one that stops evaluation.
-   */
+  getAssignedColumn(id: number): number | undefined {
+    for (let index = this.#assignments.length - 2; index >= 0; index -= 2)
+      if (this.#assignments[index] === id) return this.#assignments[index + 1];
+    return undefined;
+  }
+
+  /** Replaces each stage that reads the line, if need be with one that stops the evaluation. */
   readonly #substitute: Substitute = (stage, { hints, names }) => {
-    const followsParser = this.#isReachable && this.#parsers.length > 0;
-    if (
-      stage.kind === "regexp" &&
-      followsParser &&
-      this.#regexps.length < FAST_PATHS.columns.thresholds.maxColumns
-    )
-      return this.#addRegexp(new ColumnRegexp(stage.pattern, names, this.#labelRequirements));
-    if (!this.#isReachable || needsText(stage)) {
+    const { required } = this.#labelRequirements.usage;
+    const parser = this.#isReachable
+      ? this.#compileLineStage(stage, { hints, names, required })
+      : undefined;
+    if (!this.#isReachable || (parser === undefined && needsText(stage))) {
       const reason = describeTextNeed(stage);
       this.#isReachable = false;
+      this.#textReason ??= reason;
       return { labelsOnly: true, run: () => this.#deferToText(reason) };
     }
-    this.#hasLabelFilter ||= stage.kind === "label-filter";
-    if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
-    const { required, inspected } = this.#labelRequirements.usage;
-    const parser = createColumnParser(stage, { hints, names, required, inspected });
-    const index = this.#parsers.push(parser) - 1;
+    this.#hasFilter ||= TRAITS[stage.kind].isFilter === true;
+    if (parser === undefined) return undefined;
+    if (parser === "nothing") return { labelsOnly: true, run: () => true };
+    if (parser instanceof ColumnRegexp) return this.#addRegexp(parser);
+    const index = this.#parserCount++;
     return {
       labelsOnly: true,
       run: ({ labels }) => {
@@ -279,7 +391,7 @@ export class ColumnPipeline implements FieldReader {
   };
 
   #addRegexp(regexp: ColumnRegexp): ReturnType<Substitute> {
-    const index = this.#regexps.push(regexp) - 1;
+    const index = this.regexps.push(regexp) - 1;
     const canAssume = regexp.isPresenceTest && this.#presenceTestCount < MAX_PRESENCE_TESTS;
     const bit = canAssume ? 1 << this.#presenceTestCount++ : 0;
     return {
@@ -306,76 +418,6 @@ export class ColumnPipeline implements FieldReader {
       return this.#strings.getVerbatim(text, offsets[code]!, offsets[code + 1]!);
     this.#deferToText(REASON_NOT_INDEXED);
     return undefined;
-  }
-
-  async #loadColumns(batch: ColumnBatch): Promise<Columns | string> {
-    if (!FAST_PATHS.columns.take()) return "columns are switched off";
-    const [metadata, parsed] = await Promise.all([
-      this.#loadMetadata(batch),
-      this.#loadFields(batch),
-    ]);
-    return metadata && parsed
-      ? { metadata, ...parsed, candidates: [] }
-      : "the query needs too many columns";
-  }
-
-  async #loadMetadata({ group, rows }: ColumnBatch): Promise<Columns["metadata"] | undefined> {
-    const { required } = this.#labelRequirements.usage;
-    const names =
-      required === "all"
-        ? await group.metadataNames(this.#context)
-        : [...new Set([...required, ERROR, DETAILS])];
-    if (names === undefined || names.length > FAST_PATHS.columns.thresholds.maxColumns)
-      return undefined;
-    const found = await Promise.all(names.map((name) => group.metadata(name, this.#context, rows)));
-    const columns = [];
-    for (const [index, name] of names.entries()) {
-      const column = found[index];
-      if (column === undefined || name === "") continue;
-      await this.#pacer.step();
-      columns.push({ name, column: classifyColumn(column, [name], rows, this.#labelRequirements) });
-    }
-    return columns;
-  }
-
-  async #loadFields({
-    group,
-    rows,
-  }: ColumnBatch): Promise<Pick<Columns, "shapes" | "fields"> | undefined> {
-    const labelsByColumn = new Map<number, Set<string>>();
-    const shapes: ShapeColumn[] = [];
-    const loading = this.#parsers.map((parser) => parser.load(group, this.#context));
-    for (const { codes, size, plan } of await Promise.all(loading)) {
-      await this.#pacer.step();
-      const plans = new Array<ShapePlan | undefined>(size);
-      const used = flagUsedCodes({ codes }, size, rows);
-      const keys = new Int32Array(size);
-      const signatures = new Int32Array(size);
-      const distinct = new Map<string, number>();
-      for (let code = used.indexOf(1); code >= 0; code = used.indexOf(1, code + 1)) {
-        const shapePlan = plan(code);
-        plans[code] = shapePlan;
-        for (const { id, column } of shapePlan?.fields ?? []) {
-          if (column >= 0)
-            getOrInsert(labelsByColumn, column, () => new Set()).add(this.#runner.names.text(id));
-        }
-        // A signature keeps only the negative, special column numbers, which all row groups share.
-        signatures[code] = internKey(this.#signatures, printPlan(shapePlan, 0));
-        keys[code] = internKey(distinct, printPlan(shapePlan));
-      }
-      shapes.push({ ...makeDimension({ codes }, used, keys), plans, signatures });
-    }
-    if (labelsByColumn.size > FAST_PATHS.columns.thresholds.maxColumns) return undefined;
-    const requested = [...labelsByColumn];
-    const found = await Promise.all(
-      requested.map(([column]) => group.field(column, this.#context, rows)),
-    );
-    const fields = new Map<number, ClassifiedColumn>();
-    for (const [index, [column, labels]] of requested.entries()) {
-      await this.#pacer.step();
-      fields.set(column, classifyColumn(found[index]!, [...labels], rows, this.#labelRequirements));
-    }
-    return { shapes, fields };
   }
 
   /**
@@ -413,13 +455,15 @@ export class ColumnPipeline implements FieldReader {
     state: number,
   ): number {
     let size = this.#appendNumber(0, state);
-    for (let regexp = 0; regexp < this.#regexps.length; regexp++)
+    for (let regexp = 0; regexp < this.regexps.length; regexp++)
       size = this.#appendNumber(size, candidates[regexp]?.codes[row] ?? 1);
     for (let parser = 0; parser < shapes.length; parser++) {
       const { codes, plans, signatures } = shapes[parser]!;
       size = this.#appendNumber(size, signatures[codes[row]!]!);
-      for (const { column } of plans[codes[row]!]?.fields ?? [])
-        if (column >= 0) size = this.#appendValue(size, fields.get(column)!, row);
+      for (const { column } of plans[codes[row]!]?.fields ?? []) {
+        const values = fields.get(column);
+        if (values !== undefined) size = this.#appendValue(size, values, row);
+      }
     }
     for (const { name, column } of metadata) {
       if (column.codes[row] === ABSENT) continue;
@@ -491,6 +535,7 @@ export class ColumnPipeline implements FieldReader {
     this.#row = row;
     this.#stopReason = undefined;
     this.#trackedColumn = undefined;
+    this.#assignments.length = 0;
   }
 
   /** Adds the current row's metadata to `labels`. Returns false if the line's text is needed. */
@@ -522,7 +567,8 @@ function isSameOutcome(a: Outcome, b: Outcome): boolean {
 /** Returns a text that identifies the plan. Column numbers are capped at `maxColumn`. */
 function printPlan(plan: ShapePlan | undefined, maxColumn = Infinity): string {
   if (plan === undefined) return "";
-  let text = plan.isLoose ? "loose" : "exact";
+  if (plan.isDropped) return "dropped";
+  let text = `${plan.isLoose ? "loose" : "exact"} ${plan.lineColumn}`;
   for (const { id, column } of plan.fields) text += ` ${id}=${Math.min(column, maxColumn)}`;
   return plan.error === undefined ? text : `${text}:${plan.error}`;
 }

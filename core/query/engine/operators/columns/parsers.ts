@@ -1,11 +1,11 @@
 /**
- * Implements the `json` and `logfmt` stages over index columns, without reading line text. For each
- * row (log line), the index stores the integer code of its shape: the list of fields in the line,
- * and the column that holds each value.
+ * Implements the parser stages over columns, without reading line text. Each row (log line) has the
+ * integer code of its shape: the list of fields in the line, and the column that holds each value.
+ * The columns come from the index, or from ../text/extractor.ts.
  *
  * A parser first turns each shape into a `ShapePlan`, which lists the labels to set. Applying the
  * plan to a row makes the same calls on the label builder, in the same order, as the text parser
- * would. Both steps return undefined when the index is not sufficient and the line's text must be
+ * would. Both steps return undefined when the columns are not sufficient and the line's text must be
  * parsed.
  */
 
@@ -20,26 +20,20 @@ import {
   parseLogfmtKey,
 } from "../../../../logql/stages/path-parser.ts";
 import { nestedLabelName, sanitizeName } from "../../../../logql/stages/sanitize.ts";
+import { ENTRY_KEY, NOT_AN_OBJECT_ERROR } from "../../../../logql/stages/unpack.ts";
 import type { ParserStage } from "../../../../logql/syntax/ast-stages.ts";
-import type {
-  Codes,
-  IndexAccess,
-  JsonShape,
-  LogfmtShape,
-  RowGroup,
-  Shapes,
-} from "../../../../ports/chunk-index.ts";
+import type { JsonShape, LogfmtShape } from "../../../../ports/chunk-index.ts";
 import { hasName, type NameSet } from "../../plan/label-usage.ts";
 
 type JsonStage = Extract<ParserStage, { kind: "json" }>;
 type LogfmtStage = Extract<ParserStage, { kind: "logfmt" }>;
 
 /**
- * Special column numbers, for a JSON path that is missing from the line and for one whose value is
- * `null`.
+ * Special column numbers, for a JSON path that is missing from the line and for a value that is
+ * `null` or known to be empty.
  */
 const MISSING_PATH = -1;
-const NULL_VALUE = -2;
+export const EMPTY_VALUE = -2;
 /**
  * Stands in for a column number when the query only needs to know that a field is not empty. That
  * column is then not read.
@@ -53,6 +47,19 @@ export interface ShapePlan {
   readonly error?: string | undefined;
   /** True if the logfmt line may also contain keys without values, or syntax errors. */
   readonly isLoose?: boolean;
+  /** For a stage that replaces the line with a label: the column that was taken for the line. */
+  readonly lineColumn?: number | undefined;
+  /** Set if a line filter drops the rows. */
+  readonly isDropped?: boolean;
+}
+
+/** The captures that `pattern` or `regexp` has found in a line, in their order. */
+export type CaptureShape = Pick<LogfmtShape, "fields">;
+
+/** A JSON shape that may list the elements of arrays, like members of objects. */
+export interface PackedShape extends JsonShape<PathStep> {
+  /** The top-level members that are strings, which `unpack` reads. */
+  readonly strings: readonly { readonly key: string; readonly column: number }[];
 }
 
 /** Gives a parser access to the fields of the row being evaluated. */
@@ -61,17 +68,13 @@ export interface FieldReader {
   readField(column: number): string | undefined;
   /** Reports that a label takes its value from a column. */
   onAssigned(id: number, column: number): void;
+  /** Returns the column that was last reported for a label of this row. */
+  getAssignedColumn(id: number): number | undefined;
 }
 
-export interface ColumnParser {
-  /**
-   * Loads each row's shape code. `plan` returns undefined for a shape that must be parsed from the
-   * line's text.
-   */
-  load(
-    group: RowGroup,
-    access: IndexAccess,
-  ): Promise<{ codes: Codes; size: number; plan(code: number): ShapePlan | undefined }>;
+export interface ColumnParser<Shape = never> {
+  /** Returns undefined for a shape that must be parsed from the line's text. */
+  plan(shape: Shape): ShapePlan | undefined;
   /**
    * Sets the row's labels. Returns whether the row passes, or undefined if the line's text is
    * needed.
@@ -79,49 +82,43 @@ export interface ColumnParser {
   apply(plan: ShapePlan, labels: LabelBuilder, row: FieldReader): boolean | undefined;
 }
 
-interface ParserContext {
+export interface ParserContext {
   readonly hints: ParserHints;
   readonly names: NameTable;
   readonly required: NameSet;
-  readonly inspected: NameSet;
 }
 
-export function createColumnParser(
-  stage: JsonStage | LogfmtStage,
-  context: ParserContext,
-): ColumnParser {
-  const hasPaths = stage.extractions.length > 0;
-  if (stage.kind === "json")
-    return hasPaths ? createJsonPathParser(stage, context) : createJsonParser(stage, context);
-  return hasPaths ? createLogfmtKeyParser(stage, context) : createLogfmtParser(stage, context);
+export function createColumnParser(stage: ParserStage, context: ParserContext): ColumnParser {
+  switch (stage.kind) {
+    case "json":
+      return (stage.extractions.length > 0 ? createJsonPathParser : createJsonParser)(
+        stage,
+        context,
+      );
+    case "logfmt":
+      return (stage.extractions.length > 0 ? createLogfmtKeyParser : createLogfmtParser)(
+        stage,
+        context,
+      );
+    case "unpack":
+      return createUnpackParser(context);
+    default:
+      return createCaptureParser(stage.kind, context);
+  }
 }
 
-function planShapes<Shape>(
-  { codes, shapes, columnsWithEmptyValues }: Shapes<Shape>,
-  plan: (shape: Shape) => ShapePlan | undefined,
-  { names, required, inspected }: ParserContext,
-) {
-  // A column can stay unread if it has no empty values and the query only tests for the label's
-  // presence.
-  const canSkip = ({ id, column }: ShapePlan["fields"][number]) =>
-    column >= 0 &&
-    columnsWithEmptyValues?.includes(column) === false &&
-    !hasName(inspected, names.text(id));
-  const planCode = (code: number) => {
-    const shapePlan = shapes[code] === undefined ? undefined : plan(shapes[code]);
-    if (shapePlan === undefined || inspected === required) return shapePlan;
-    const fields = shapePlan.fields.map((field) =>
-      canSkip(field) ? { id: field.id, column: NOT_EMPTY } : field,
-    );
-    return { ...shapePlan, fields };
-  };
-  return { codes, size: shapes.length, plan: planCode };
+export function isUsedLabel(name: string, { hints, required }: ParserContext): boolean {
+  return name !== "" && wantsName(hints, name) && hasName(required, name);
+}
+
+/** Returns the name that `json` gives to the field with this path. */
+export function flattenPath(path: readonly PathStep[]): string {
+  return path.reduce<string>((prefix, key) => nestedLabelName(prefix, `${key}`), "");
 }
 
 /** Returns the field as a one-element list if the query uses it, and otherwise an empty list. */
-function fieldIfUsed(name: string, column: number, { hints, names, required }: ParserContext) {
-  const isUsed = name !== "" && wantsName(hints, name) && hasName(required, name);
-  return isUsed ? [{ id: names.id(name), column }] : [];
+function fieldIfUsed(name: string, column: number, context: ParserContext) {
+  return isUsedLabel(name, context) ? [{ id: context.names.id(name), column }] : [];
 }
 
 /**
@@ -132,7 +129,7 @@ function setLabelsFirstWins(
   plan: ShapePlan,
   labels: LabelBuilder,
   row: FieldReader,
-  keepsEmpty: boolean,
+  { keepsEmpty = true, stopsEarly = true } = {},
 ) {
   for (const { id, column } of plan.fields) {
     const value = row.readField(column);
@@ -141,7 +138,7 @@ function setLabelsFirstWins(
     const target = labels.resolveName(id);
     if (!labels.isParsed(target)) row.onAssigned(target, column);
     if (!labels.extractText(id, value)) return false;
-    if (labels.isComplete) return true;
+    if (stopsEarly && labels.isComplete) return true;
   }
   if (plan.error !== undefined) labels.fail(JSON_ERROR, plan.error);
   return true;
@@ -154,7 +151,7 @@ function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldRead
       if (labels.get(id) === undefined) labels.set(id, "");
       continue;
     }
-    const value = column === NULL_VALUE ? "" : row.readField(column);
+    const value = row.readField(column);
     if (value === undefined) return undefined;
     const target = labels.resolveName(id);
     row.onAssigned(target, column);
@@ -165,27 +162,30 @@ function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldRead
 }
 
 /** Implements `| json` without explicit extractions. */
-function createJsonParser({ arrays }: JsonStage, context: ParserContext): ColumnParser {
-  const plan = ({ start, fields, error }: JsonShape): ShapePlan | undefined => {
+function createJsonParser(
+  { arrays }: JsonStage,
+  context: ParserContext,
+): ColumnParser<JsonShape<PathStep>> {
+  const plan = ({ start, fields, error }: JsonShape<PathStep>): ShapePlan | undefined => {
     if (start !== "object") return { fields: [], error: JSON_ERROR_DETAILS.object };
     if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= MAX_DEPTH))
       return undefined;
     const usedFields = fields.flatMap(({ type, path, column }) =>
-      type === "scalar" ? fieldIfUsed(path.reduce(nestedLabelName, ""), column, context) : [],
+      type === "scalar" ? fieldIfUsed(flattenPath(path), column, context) : [],
     );
     return { fields: usedFields, error };
   };
-  return {
-    load: async (group, access) => planShapes(await group.jsonShapes(access), plan, context),
-    apply: (shape, labels, row) => setLabelsFirstWins(shape, labels, row, true),
-  };
+  return { plan, apply: setLabelsFirstWins };
 }
 
 /** Implements `| json label="path"`. */
-function createJsonPathParser({ extractions }: JsonStage, context: ParserContext): ColumnParser {
+function createJsonPathParser(
+  { extractions }: JsonStage,
+  context: ParserContext,
+): ColumnParser<JsonShape<PathStep>> {
   const { names, required } = context;
   const paths = extractions.map(({ name, path }) => ({ name, steps: parseJsonPath(path) }));
-  const plan = (shape: JsonShape): ShapePlan | undefined => {
+  const plan = (shape: JsonShape<PathStep>): ShapePlan | undefined => {
     if (shape.start === "empty") return { fields: [] };
     if (shape.start === "other") return { fields: [], error: "" };
     // Shapes record the errors of plain `json`. Path extraction is more lenient, so it needs the
@@ -199,17 +199,17 @@ function createJsonPathParser({ extractions }: JsonStage, context: ParserContext
     }
     return { fields };
   };
-  return {
-    load: async (group, access) => planShapes(await group.jsonShapes(access), plan, context),
-    apply: setLabelsLastWins,
-  };
+  return { plan, apply: setLabelsLastWins };
 }
 
 /**
- * Returns the column of a JSON path, or MISSING_PATH or NULL_VALUE. Returns undefined if the text
+ * Returns the column of a JSON path, or MISSING_PATH or EMPTY_VALUE. Returns undefined if the text
  * is needed, because the path enters an array or ends at an array or object.
  */
-function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): number | undefined {
+function findPath(
+  { start, fields }: JsonShape<PathStep>,
+  steps: readonly PathStep[],
+): number | undefined {
   if (start === "array" && typeof steps[0] === "number") return undefined;
   for (const { path, type, column } of fields) {
     // Consider only fields whose path is a prefix of the requested path, or equal to it.
@@ -217,7 +217,7 @@ function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): num
     if (type === "array") return undefined;
     if (path.length < steps.length) continue;
     if (type === "object") return undefined;
-    return type === "null" ? NULL_VALUE : column;
+    return type === "null" ? EMPTY_VALUE : column;
   }
   return MISSING_PATH;
 }
@@ -226,32 +226,33 @@ function findPath({ start, fields }: JsonShape, steps: readonly PathStep[]): num
 function createLogfmtParser(
   { strict, keepEmpty }: LogfmtStage,
   context: ParserContext,
-): ColumnParser {
+): ColumnParser<LogfmtShape> {
   const plan = ({ fields, isLoose }: LogfmtShape): ShapePlan | undefined =>
     isLoose && (strict || keepEmpty)
       ? undefined
       : { fields: fields.flatMap(({ name, column }) => fieldIfUsed(name, column, context)) };
   return {
-    load: async (group, access) => planShapes(await group.logfmtShapes(access), plan, context),
+    plan,
     apply(shape, labels, row) {
       // If all required labels are already set, the text parser stops after one token. The shape
       // does not say which token that is, so the text is needed.
       if (labels.isComplete && shape.fields.length > 0) return undefined;
-      return setLabelsFirstWins(shape, labels, row, keepEmpty);
+      return setLabelsFirstWins(shape, labels, row, { keepsEmpty: keepEmpty });
     },
   };
 }
 
 /** Implements `| logfmt label="key"`. */
-function createLogfmtKeyParser(stage: LogfmtStage, context: ParserContext): ColumnParser {
+function createLogfmtKeyParser(
+  stage: LogfmtStage,
+  context: ParserContext,
+): ColumnParser<LogfmtShape> {
   const { names, required } = context;
   const { strict, extractions } = stage;
-  // Maps each logfmt key to the label that it sets. A label's own name also counts as a key.
-  const targets = new Map(extractions.map(({ name }) => [name, name]));
-  const ids = [...targets.keys()]
+  const targets = getLogfmtTargets(stage);
+  const ids = [...new Set(extractions.map(({ name }) => name))]
     .filter((name) => hasName(required, name))
     .map((name) => names.id(name));
-  for (const { name, path } of extractions) targets.set(sanitizeName(parseLogfmtKey(path)), name);
   const hasRenames = [...targets].some(([key, name]) => key !== name);
   const plan = ({ fields: all, isLoose }: LogfmtShape): ShapePlan | undefined => {
     const fields = all.flatMap(({ name: key, column }) => {
@@ -264,7 +265,7 @@ function createLogfmtKeyParser(stage: LogfmtStage, context: ParserContext): Colu
     return targets.has("") ? undefined : { fields, isLoose };
   };
   return {
-    load: async (group, access) => planShapes(await group.logfmtShapes(access), plan, context),
+    plan,
     apply(shape, labels, row) {
       for (const id of ids) {
         if (labels.resolveName(id) === id) labels.set(id, "");
@@ -274,4 +275,55 @@ function createLogfmtKeyParser(stage: LogfmtStage, context: ParserContext): Colu
       return setLabelsLastWins(shape, labels, row);
     },
   };
+}
+
+/** Maps each logfmt key to the label that it sets. A label's own name also counts as a key. */
+export function getLogfmtTargets({ extractions }: LogfmtStage): Map<string, string> {
+  const targets = new Map(extractions.map(({ name }) => [name, name]));
+  for (const { name, path } of extractions) targets.set(sanitizeName(parseLogfmtKey(path)), name);
+  return targets;
+}
+
+function createCaptureParser(
+  kind: "pattern" | "regexp",
+  context: ParserContext,
+): ColumnParser<CaptureShape> {
+  const options = { stopsEarly: kind === "pattern" };
+  return {
+    plan: ({ fields }) => ({
+      fields: fields.flatMap(({ name, column }) => fieldIfUsed(name, column, context)),
+    }),
+    apply: (plan, labels, row) => setLabelsFirstWins(plan, labels, row, options),
+  };
+}
+
+function createUnpackParser(context: ParserContext): ColumnParser<PackedShape> {
+  return {
+    plan(shape) {
+      if (shape.start !== "object" && shape.start !== "empty")
+        return { fields: [], error: NOT_AN_OBJECT_ERROR };
+      if (findPackedEntry(shape) === undefined) return { fields: [] };
+      const members = shape.strings.filter(({ key }) => key !== ENTRY_KEY);
+      return {
+        fields: members.flatMap(({ key, column }) =>
+          fieldIfUsed(sanitizeName(key), column, context),
+        ),
+      };
+    },
+    apply({ fields, error }, labels, row) {
+      if (error !== undefined) labels.fail(JSON_ERROR, error);
+      for (const { id, column } of fields) {
+        const value = row.readField(column);
+        if (value === undefined) return undefined;
+        row.onAssigned(labels.resolveName(id), column);
+        if (!labels.replaceText(id, value)) return false;
+      }
+      return true;
+    },
+  };
+}
+
+/** Returns the column of the line that `unpack` finds, if there is one. */
+export function findPackedEntry({ strings }: PackedShape): number | undefined {
+  return strings.findLast(({ key }) => key === ENTRY_KEY)?.column;
 }

@@ -1,0 +1,136 @@
+/** Loads the columns of an index row group that a pipeline needs, and runs it on them. */
+import { Pacer } from "../../../../lib/concurrency/pacer.ts";
+import { runStepsPaced } from "../../../../lib/concurrency/steps.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
+import type { Column, Shapes } from "../../../../ports/chunk-index.ts";
+import { hasName } from "../../plan/label-usage.ts";
+import type { Consumer } from "../../plan/physical.ts";
+import type { ScanContext } from "../../runtime/context.ts";
+import {
+  type BatchResult,
+  type ColumnBatch,
+  ColumnPipeline,
+  type CompileLineStage,
+  type LoadedColumns,
+  REASON_REGEXP,
+  type ShapeCodes,
+} from "./column-pipeline.ts";
+import { createColumnParser, NOT_EMPTY, type ShapePlan } from "./parsers.ts";
+import { ColumnRegexp } from "./regexp.ts";
+
+interface IndexParser {
+  readonly kind: "json" | "logfmt";
+  readonly planShapes: (shapes: Shapes<unknown>) => ShapeCodes;
+}
+
+export class IndexPipeline {
+  readonly #consumer: Consumer;
+  readonly #context: ScanContext;
+  readonly #pacer: Pacer;
+  readonly #pipeline: ColumnPipeline;
+  readonly #parsers: IndexParser[] = [];
+  #regexpCount = 0;
+
+  /** Throws BadRequest for an invalid stage. */
+  constructor(consumer: Consumer, context: ScanContext) {
+    this.#consumer = consumer;
+    this.#context = context;
+    this.#pacer = new Pacer(context.clock, context.signal);
+    const textReason = consumer.kind === "metric" ? consumer.textReason : undefined;
+    this.#pipeline = new ColumnPipeline(consumer, context, this.#compileLineStage, textReason);
+  }
+
+  /** The outcome of all rows, if it is known without any column. */
+  get fixedOutcome(): string | undefined {
+    return this.#pipeline.fixedOutcome;
+  }
+
+  /**
+   * Computes each row's outcome. The caller must apply line filters separately. Concurrent calls
+   * are safe.
+   */
+  async run(batch: ColumnBatch): Promise<BatchResult> {
+    const { group, rows } = batch;
+    const pipeline = this.#pipeline;
+    const columns = this.fixedOutcome ?? (await this.#loadColumns(batch));
+    // A string is the reason why every row needs its text, so all rows form one tuple.
+    if (typeof columns === "string")
+      return { tuples: new Int32Array(rows.length), outcomes: [columns] };
+    const result = await runStepsPaced(pipeline.evaluate(batch, columns), this.#pacer);
+    if (this.#regexpCount === 0 || !result.outcomes.includes(REASON_REGEXP)) return result;
+    const candidates = await Promise.all(
+      pipeline.regexps.map((regexp) => regexp.findCandidates(group, rows, this.#context)),
+    );
+    return await runStepsPaced(pipeline.evaluate(batch, { ...columns, candidates }), this.#pacer);
+  }
+
+  readonly #compileLineStage: CompileLineStage = (stage, context) => {
+    const consumer = this.#consumer;
+    const { usage } = consumer;
+    if (stage.kind === "regexp" && this.#parsers.length > 0) {
+      if (this.#regexpCount++ >= FAST_PATHS.columns.thresholds.maxColumns) return undefined;
+      const unwrap = consumer.kind === "metric" ? consumer.aggregation.range.unwrap : undefined;
+      return new ColumnRegexp(stage.pattern, context.names, { usage, unwrap });
+    }
+    if (stage.kind !== "json" && stage.kind !== "logfmt") return undefined;
+    const parser = createColumnParser(stage, context);
+    const planShapes = ({ codes, shapes, columnsWithEmptyValues }: Shapes<unknown>) => {
+      // A column can stay unread if it has no empty values and the query only tests for the
+      // label's presence.
+      const canSkip = ({ id, column }: ShapePlan["fields"][number]) =>
+        column >= 0 &&
+        columnsWithEmptyValues?.includes(column) === false &&
+        !hasName(usage.inspected, context.names.text(id));
+      const plan = (code: number) => {
+        const found = shapes[code] === undefined ? undefined : parser.plan(shapes[code] as never);
+        if (found === undefined || usage.inspected === usage.required) return found;
+        const fields = found.fields.map((field) =>
+          canSkip(field) ? { id: field.id, column: NOT_EMPTY } : field,
+        );
+        return { ...found, fields };
+      };
+      return { codes, size: shapes.length, plan };
+    };
+    this.#parsers.push({ kind: stage.kind, planShapes });
+    return parser;
+  };
+
+  async #loadColumns(batch: ColumnBatch): Promise<LoadedColumns | string> {
+    if (!FAST_PATHS.columns.take()) return "columns are switched off";
+    const [metadata, parsed] = await Promise.all([
+      loadMetadata(this.#pipeline, batch, this.#context),
+      this.#loadFields(batch),
+    ]);
+    return metadata && parsed ? { metadata, ...parsed } : "the query needs too many columns";
+  }
+
+  async #loadFields({ group, rows }: ColumnBatch) {
+    const context = this.#context;
+    const loading = this.#parsers.map(async ({ kind, planShapes }) =>
+      planShapes(await (kind === "json" ? group.jsonShapes(context) : group.logfmtShapes(context))),
+    );
+    const shapes = await Promise.all(loading);
+    await this.#pacer.step();
+    const plan = this.#pipeline.planFields(shapes, rows);
+    if (plan === undefined) return undefined;
+    const numbers = [...plan.labelsByColumn.keys()];
+    const found = await Promise.all(numbers.map((column) => group.field(column, context, rows)));
+    return { ...plan, fields: new Map(numbers.map((column, index) => [column, found[index]!])) };
+  }
+}
+
+/** Returns the metadata columns that the pipeline may read, or undefined if they are too many. */
+export async function loadMetadata(
+  { metadataNames }: ColumnPipeline,
+  { group, rows }: ColumnBatch,
+  context: ScanContext,
+): Promise<Map<string, Column> | undefined> {
+  const names = metadataNames === "all" ? await group.metadataNames(context) : metadataNames;
+  if (names === undefined || names.length > FAST_PATHS.columns.thresholds.maxColumns)
+    return undefined;
+  const found = await Promise.all(names.map((name) => group.metadata(name, context, rows)));
+  const columns = new Map<string, Column>();
+  for (const [index, name] of names.entries())
+    if (found[index] !== undefined && name !== "") columns.set(name, found[index]);
+  return columns;
+}

@@ -1,0 +1,186 @@
+/** Tests on random lines that the kernels and columns give what the stages give row by row. */
+
+import assert from "node:assert/strict";
+import { afterEach, test } from "node:test";
+import { rounds } from "../../../../../fixtures/rounds.ts";
+import { portableSearch } from "../../../../lib/bytes/search.ts";
+import { LabelSet } from "../../../../logql/stages/label-set.ts";
+import {
+  compileExtractor,
+  type ExtractorOptions,
+} from "../../../../logql/stages/sample-extractor.ts";
+import type { LogExpr } from "../../../../logql/syntax/ast.ts";
+import { parseQuery } from "../../../../logql/syntax/parse.ts";
+import type { Block, StreamBlock } from "../../../../model/block.ts";
+import { DEFAULT_LIMITS } from "../../../../model/default-limits.ts";
+import { configureFastPaths } from "../../../../model/fast-paths.ts";
+import type { Labels } from "../../../../model/labels.ts";
+import { Random } from "../../../../sim/random.ts";
+import { planMetricScan } from "../../plan/physical.ts";
+import { type MetricPlan, makePlan } from "../../plan/plan.ts";
+import { withRanking } from "../../plan/ranking.ts";
+import { blockOf } from "../../scan/memory-scanner.ts";
+import { createStoppedClock } from "../../testing/evaluate.ts";
+import { LinePipeline } from "../pipeline.ts";
+import { BlockPipeline } from "./block-pipeline.ts";
+import { WrappedLogs } from "./testing/wrapped-logs.ts";
+
+const CONTEXT = { search: portableSearch, clock: createStoppedClock(0n) };
+const STREAM = { labels: [], fingerprint: 0n };
+const INVALID_BYTES = new Map([
+  ["~".charCodeAt(0), 0xff],
+  ["^".charCodeAt(0), 0xc3],
+]);
+
+afterEach(() => configureFastPaths(""));
+
+function createBlock(lines: readonly string[], getMetadata = (): Labels => []): Block {
+  const block = blockOf(
+    lines.map((line, row) => ({ time: BigInt(row), line, metadata: getMetadata() })),
+  );
+  return { ...block, text: block.text.map((byte) => INVALID_BYTES.get(byte) ?? byte) };
+}
+
+/** Returns the samples with and without the columns, and the rows that those decided. */
+function extractBothWays(query: string, inputs: readonly StreamBlock[]) {
+  const params = { start: 0n, end: 0n, step: 1n, interval: 0n, limit: 1, instant: true };
+  const expr = parseQuery(query);
+  const { scans, leaves, steps, root } = makePlan(expr, {
+    ...params,
+    direction: "forward",
+    limits: DEFAULT_LIMITS,
+  }) as MetricPlan;
+  const consumer = withRanking(planMetricScan({ scan: scans[0]!, leaves, steps }), root)
+    .consumers[0]!;
+  const extract = (precompute?: ExtractorOptions["precompute"]) => {
+    const options = { ...consumer, ...CONTEXT, keepsFailures: true, precompute };
+    const extractor = compileExtractor(consumer.aggregation, options);
+    return inputs.flatMap(({ stream, block }) => {
+      const { rows, labels, values } = extractor
+        .forStream(stream)
+        .run(block, { first: 0, end: block.rows });
+      return Array.from(rows, (row, index) => {
+        const { key } = labels instanceof LabelSet ? labels : labels[index]!;
+        return `${row} ${key} ${values[index]}`;
+      });
+    });
+  };
+  const columns = new BlockPipeline(consumer, CONTEXT);
+  let decided = 0;
+  const actual = extract((stream, block, rows) => {
+    const result = columns.run(stream, block, rows);
+    for (const tuple of result?.tuples ?? [])
+      if (typeof result!.outcomes[tuple] === "object") decided++;
+    return result;
+  });
+  return { actual, expected: extract(), decided };
+}
+
+function listLines(log: string, input: StreamBlock): string[] {
+  const matched = new LinePipeline(parseQuery(log) as LogExpr, CONTEXT).runSync(input);
+  return Array.from(matched.rows, (row, index) => `${row} ${matched.labelsOf(index).key}`);
+}
+
+test("any pipeline has the same samples and lines from columns as row by row", () => {
+  let samples = 0;
+  let decidedSamples = 0;
+  for (let seed = 0; seed < rounds(20); seed++) {
+    const random = new WrappedLogs(seed);
+    const format = random.format();
+    const lines = random.arrayOf(60, 60, () => random.line(format));
+    const inputs = random.arrayOf(2, 2, () => ({
+      stream: { labels: random.labels(), fingerprint: 0n },
+      block: createBlock(
+        random.arrayOf(60, 60, () => random.pick(lines)),
+        () => random.labels(),
+      ),
+    }));
+    for (let count = 0; count < 10; count++) {
+      const log = `{app="x"} ${random.pipeline(format)}`;
+      const query = random.metric(log, "[1m]");
+      configureFastPaths("textColumns.minRows=1");
+      const { actual, expected, decided } = extractBothWays(query, inputs);
+      assert.deepEqual(actual, expected, `seed ${seed}: ${query}`);
+      samples += expected.length;
+      decidedSamples += decided;
+      const filtered = listLines(log, inputs[0]!);
+      configureFastPaths("textColumns=off");
+      assert.deepEqual(filtered, listLines(log, inputs[0]!), `seed ${seed}: ${log}`);
+    }
+  }
+  assert.ok(decidedSamples > samples / 4, `${decidedSamples} of ${samples} samples`);
+});
+
+const CHARACTERS = [
+  "a",
+  "b",
+  " ",
+  "é",
+  "(?i:k)",
+  ".",
+  "\\d",
+  "\\w",
+  "\\S",
+  "[^a]",
+  "[ab]",
+  "(?s:.)",
+  "\\pL",
+];
+const REPEATS = ["", "", "", "*", "*", "+", "?", "{2}", "{1,2}", "{2,}", "{0}", "+?", "*?", "??"];
+const ASSERTIONS = ["^", "$", "\\b", "\\B", "(?m:$)", "(?m:^)", "()"];
+/** The Kelvin sign equals "k" if case is ignored. */
+const OTHER_TEXT = ["é", "😀", "\u212a", "~", "^", "a".repeat(20), " ".repeat(17)];
+
+test("a regex has the same groups in the kernel as in the stage", () => {
+  const random = new Random(1);
+  const generate = (depth: number, names: string[]): string => {
+    const parts = Array.from({ length: random.int(1, 4) }, () => {
+      if (random.chance(0.12)) return random.pick(ASSERTIONS);
+      if (depth === 3 || random.chance(0.65)) return random.pick(CHARACTERS) + random.pick(REPEATS);
+      const name = random.chance(0.7) ? `?P<g${names.push("")}>` : "";
+      const other = random.chance(0.3) ? `|${generate(depth + 1, names)}` : "";
+      return `(${name}${generate(depth + 1, names)}${other})${random.pick(["", ...REPEATS])}`;
+    });
+    return parts.join("");
+  };
+  const character = () => random.pick(random.chance(0.08) ? OTHER_TEXT : [..."aabb  1kK\n"]);
+  configureFastPaths("textColumns.minRows=1");
+  let decidedRows = 0;
+  for (let round = 0; round < rounds(250); round++) {
+    const names: string[] = [];
+    const pattern = `${generate(1, names)}(?P<g0>${generate(1, names)})`;
+    const lines = Array.from({ length: 30 }, () =>
+      Array.from({ length: random.int(0, 12) }, character).join(""),
+    );
+    const by = ["g0", ...names.map((_, index) => `g${index + 1}`)];
+    const query = `sum by (${by}) (count_over_time({app="x"} | regexp \`${pattern}\` [1m]))`;
+    const { actual, expected, decided } = extractBothWays(query, [
+      { stream: STREAM, block: createBlock(lines) },
+    ]);
+    assert.deepEqual(actual, expected, JSON.stringify({ pattern, lines }));
+    decidedRows += decided;
+  }
+  assert.ok(decidedRows > 15 * rounds(250), `${decidedRows} rows`);
+});
+
+test("lines beyond a window's size, depth or steps are left to the stages", () => {
+  const wrap = (line: string) => JSON.stringify({ log: line });
+  const usual = Array.from({ length: 9000 }, (_, row) =>
+    wrap(`a=${row % 3} b=${"x".repeat(row % 200)}`),
+  );
+  const deep = `{"b":${'{"c":'.repeat(40)}1${"}".repeat(40)},"log":"a=deep"}`;
+  const lines = usual.toSpliced(5000, 0, wrap(`b=${"y".repeat(600_000)} a=long`), deep);
+  const cases = [
+    ['| json | line_format "{{.log}}" | logfmt', lines, usual.length],
+    ["| regexp `(?:x|xx)+(?P<a>y)`", Array(60).fill("x".repeat(60)), 0],
+    [`| pattern "<_>${"x".repeat(30)}yx<a>"`, Array(60).fill("x".repeat(500)), 0],
+  ] as const;
+  for (const [stages, text, decidedRows] of cases) {
+    const query = `sum by (a) (count_over_time({app="x"} ${stages} [1m]))`;
+    const { actual, expected, decided } = extractBothWays(query, [
+      { stream: STREAM, block: createBlock(text) },
+    ]);
+    assert.deepEqual(actual, expected);
+    assert.equal(decided, decidedRows, stages);
+  }
+});

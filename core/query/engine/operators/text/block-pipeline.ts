@@ -1,0 +1,162 @@
+/**
+ * Runs a pipeline on the rows of a block as columns: the kernels parse all lines at once, and the
+ * label stages run once for each combination of values that matters. It serves lines that no index
+ * describes, and keeps nothing from one block to the next but the outcomes.
+ */
+
+import { toDataView } from "../../../../lib/bytes/copy.ts";
+import { getExtractKernel } from "../../../../lib/bytes/extract-kernel.ts";
+import { utf8 } from "../../../../lib/bytes/text.ts";
+import { runStepsSync } from "../../../../lib/concurrency/steps.ts";
+import { metadataName } from "../../../../lib/labels/metadata-name.ts";
+import { type MarkDropped, splitTail } from "../../../../logql/stages/pipeline.ts";
+import { TRAITS } from "../../../../logql/stages/traits.ts";
+import type { LogExpr } from "../../../../logql/syntax/ast.ts";
+import type { Block, MetadataColumn, StreamId } from "../../../../model/block.ts";
+import { FAST_PATHS } from "../../../../model/fast-paths.ts";
+import { ABSENT, type Column, UNKNOWN } from "../../../../ports/chunk-index.ts";
+import { labelUsage } from "../../plan/label-usage.ts";
+import { withoutRanking } from "../../plan/ranking.ts";
+import { splitLineFilters } from "../../plan/rewrite.ts";
+import { ONE_GROUP } from "../../plan/scans.ts";
+import type { PipelineContext } from "../../runtime/context.ts";
+import type { BatchResult, ColumnConsumer } from "../columns/column-pipeline.ts";
+import { GrowingColumn } from "./extracted-columns.ts";
+import { Extractor, listPositions } from "./extractor.ts";
+import { TextPipeline } from "./text-pipeline.ts";
+
+/** After this many rows, the path is given up if the stages ran for too many of them anyway. */
+const TRIAL_ROWS = 4096;
+const MAX_EVALUATED_FRACTION = 0.7;
+
+/** Returns a filter for the rows of a log query, unless no stage after its line filters drops any. */
+export function createRowFilter(log: LogExpr, context: PipelineContext): MarkDropped | undefined {
+  const { rest } = splitLineFilters(splitTail(log.stages).stages);
+  const stages = rest.slice(0, rest.findLastIndex(({ kind }) => TRAITS[kind].isFilter) + 1);
+  if (stages.length === 0) return undefined;
+  const usage = labelUsage(stages, ONE_GROUP);
+  const pipeline = new BlockPipeline({ kind: "log", log: { ...log, stages }, usage }, context);
+  return (stream, block, rows, marks) => {
+    const { tuples, outcomes = [] } = pipeline.run(stream, block, rows) ?? {};
+    if (tuples === undefined) return;
+    for (let index = 0; index < rows.length; index++)
+      if (outcomes[tuples[index]!] === undefined) marks[index] = 1;
+  };
+}
+
+export class BlockPipeline {
+  readonly #consumer: ColumnConsumer;
+  readonly #context: PipelineContext;
+  /** Compiled for the first large batch, since many pipelines never see one. Null if it is no use. */
+  #compiled:
+    | { text: TextPipeline; extractor: Extractor; metadata: MetadataColumns }
+    | null
+    | undefined;
+  #rows = 0;
+  #evaluatedRows = 0;
+
+  constructor(consumer: ColumnConsumer, context: PipelineContext) {
+    this.#consumer = consumer.kind === "metric" ? withoutRanking(consumer) : consumer;
+    this.#context = context;
+  }
+
+  /**
+   * Computes the outcomes of rows that have passed the filters of the stored line. The result
+   * numbers them from 0. It is undefined if the ordinary stages should take them all.
+   */
+  run(stream: StreamId, block: Block, rows: Uint32Array): BatchResult | undefined {
+    const path = FAST_PATHS.textColumns;
+    if (rows.length < Math.max(1, path.thresholds.minRows) || !path.isEnabled) return undefined;
+    if (this.#compiled === undefined) this.#compiled = this.#compile();
+    if (this.#compiled === null) return undefined;
+    path.uses++;
+    const { text, extractor, metadata } = this.#compiled;
+    const columns = extractor.createColumns(rows.length);
+    if (columns.length > 0) extractor.extract([{ block, rows }], columns, 0);
+    const batch = { rows: listPositions(rows.length), streams: [stream], bounds: [0, rows.length] };
+    const result = runStepsSync(text.evaluate(batch, columns, metadata.read(block.metadata, rows)));
+    this.#rows += rows.length;
+    this.#evaluatedRows += result === undefined ? rows.length : countEvaluations(result);
+    if (this.#rows > TRIAL_ROWS && this.#evaluatedRows > MAX_EVALUATED_FRACTION * this.#rows)
+      this.#compiled = null;
+    return result;
+  }
+
+  #compile() {
+    const kernel = getExtractKernel();
+    if (kernel === null) return null;
+    const text = new TextPipeline(this.#consumer, this.#context);
+    const { fixedOutcome, metadataNames } = text.pipeline;
+    if (fixedOutcome !== undefined || metadataNames === "all") return null;
+    if (metadataNames.length > FAST_PATHS.columns.thresholds.maxColumns) return null;
+    const extractor = new Extractor(kernel, text.steps, this.#context.search);
+    return { text, extractor, metadata: new MetadataColumns(metadataNames) };
+  }
+}
+
+/** Counts the runs of the stages: one for each tuple, and one for each row that needs its text. */
+function countEvaluations({ tuples, outcomes }: BatchResult): number {
+  let count = outcomes.length;
+  if (outcomes.some((outcome) => typeof outcome === "string"))
+    for (const tuple of tuples) if (typeof outcomes[tuple] === "string") count++;
+  return count;
+}
+
+const UNRESOLVED = -2;
+
+/** Turns some names of a block's structured metadata into columns. */
+class MetadataColumns {
+  readonly #names: readonly string[];
+  #symbols: readonly string[] | undefined;
+  /** For each symbol, the index of the name that it spells, or -1. */
+  #nameBySymbol = new Int8Array(0);
+
+  constructor(names: readonly string[]) {
+    this.#names = names;
+  }
+
+  read(metadata: MetadataColumn | undefined, rows: Uint32Array): Map<string, Column> {
+    const found = new Map<string, Column>();
+    if (metadata === undefined) return found;
+    if (metadata.symbols !== this.#symbols) {
+      this.#symbols = metadata.symbols;
+      this.#nameBySymbol = new Int8Array(metadata.symbols.length).fill(UNRESOLVED);
+    }
+    for (const [index, writer] of this.#fill(metadata, rows).entries())
+      if (writer !== undefined) found.set(this.#names[index]!, writer.column.snapshot());
+    return found;
+  }
+
+  #fill({ symbols, pairStarts, pairs }: MetadataColumn, rows: Uint32Array) {
+    const nameBySymbol = this.#nameBySymbol;
+    const writers: ({ column: GrowingColumn; codes: Map<number, number> } | undefined)[] = [];
+    for (let position = 0; position < rows.length; position++) {
+      const row = rows[position]!;
+      for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
+        const symbol = pairs[2 * pair]!;
+        if (nameBySymbol[symbol] === UNRESOLVED)
+          nameBySymbol[symbol] =
+            symbols[symbol] === "" ? -1 : this.#names.indexOf(metadataName(symbols[symbol]!));
+        // A symbol past the table reads as "", which is not a name.
+        const name = nameBySymbol[symbol] ?? -1;
+        if (name < 0) continue;
+        writers[name] ??= { column: new GrowingColumn(rows.length), codes: new Map() };
+        const { column, codes } = writers[name];
+        const value = pairs[2 * pair + 1]!;
+        let code = codes.get(value);
+        if (code === undefined) {
+          code = internText(column, symbols[value] ?? "");
+          codes.set(value, code);
+        }
+        // As in the index, a row that has a name twice is left to the stages.
+        column.codes[position] = column.codes[position] === ABSENT ? code : UNKNOWN;
+      }
+    }
+    return writers;
+  }
+}
+
+function internText(column: GrowingColumn, text: string): number {
+  const bytes = utf8(text);
+  return text.isWellFormed() ? column.intern(toDataView(bytes), 0, bytes.length) : UNKNOWN;
+}
