@@ -3,7 +3,7 @@
  * written to a temporary file, synced and then moved into place atomically, so a crash leaves
  * either the old or the new object.
  */
-import { link, mkdir, readdir, rm, rmdir, stat, statfs } from "node:fs/promises";
+import { link, mkdir, readdir, rm, rmdir, stat, statfs, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { compareText } from "../../core/lib/bytes/text.ts";
 import { mapConcurrent } from "../../core/lib/concurrency/map-concurrent.ts";
@@ -49,12 +49,15 @@ const UNSAFE_PART = /(?:^|\/)\.{0,2}(?:\/|$)/;
 
 export class DiskObjectStore implements ObjectStore {
   readonly #root: string;
+  readonly #isDurable: boolean;
   readonly #inlineReader = new InlineReader();
   /** Checked after the first successful read, when the root is certain to exist. */
   #isLocal: boolean | undefined;
 
-  constructor(root: string) {
+  /** Without `isDurable`, nothing is synced, and a crash may lose or damage recent objects. */
+  constructor(root: string, { isDurable = true } = {}) {
     this.#root = root;
+    this.#isDurable = isDurable;
   }
 
   async get(key: string, options: GetOptions = {}): Promise<Uint8Array | undefined> {
@@ -76,7 +79,8 @@ export class DiskObjectStore implements ObjectStore {
   async put(key: string, bytes: Uint8Array, options: PutOptions = {}): Promise<boolean> {
     options.signal?.throwIfAborted();
     const target = this.#path(key);
-    return wrapDiskErrors(target, writeObject(target, bytes, options.ifAbsent === true));
+    const mode = { ifAbsent: options.ifAbsent === true, isDurable: this.#isDurable };
+    return wrapDiskErrors(target, writeObject(target, bytes, mode));
   }
 
   async *list(prefix: string, options: ListOptions = {}): AsyncGenerator<ObjectInfo> {
@@ -117,12 +121,8 @@ export class DiskObjectStore implements ObjectStore {
     }
   }
 
-  readonly measureDisk: MeasureDisk = async () => {
-    // The root does not exist before the first write, and some network mounts report no blocks.
-    const disk = await statfs(this.#root).catch(() => undefined);
-    if (!disk?.blocks) return undefined;
-    return { total: disk.blocks * disk.bsize, free: disk.bavail * disk.bsize };
-  };
+  /** The root does not exist before the first write. */
+  readonly measureDisk: MeasureDisk = () => measureDiskAt(this.#root);
 
   /** The objects of a folder ("" or ending in "/") and those below it, in key order. */
   async *#walk(folder: string, prefix: string, options: ListOptions): AsyncGenerator<ObjectInfo> {
@@ -186,11 +186,28 @@ export class DiskObjectStore implements ObjectStore {
   }
 }
 
-async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean): Promise<boolean> {
+async function measureDiskAt(path: string): ReturnType<MeasureDisk> {
+  const disk = await statfs(path).catch(() => undefined);
+  // Some network mounts report no blocks.
+  if (!disk?.blocks) return undefined;
+  return { total: disk.blocks * disk.bsize, free: disk.bavail * disk.bsize };
+}
+
+/** Measures the disk on which a folder is, or will be created. */
+export async function measureDiskAbove(path: string): ReturnType<MeasureDisk> {
+  const exists = (await stat(path).catch(() => undefined)) !== undefined;
+  return exists || dirname(path) === path ? measureDiskAt(path) : measureDiskAbove(dirname(path));
+}
+
+async function writeObject(
+  target: string,
+  bytes: Uint8Array,
+  { ifAbsent, isDurable }: { ifAbsent: boolean; isDurable: boolean },
+): Promise<boolean> {
   const folder = dirname(target);
   const tempPath = join(folder, `.${crypto.randomUUID()}${TEMP_SUFFIX}`);
   try {
-    await writeSynced(tempPath, bytes);
+    await createFile(tempPath, bytes, isDurable);
     // link() fails if the target exists, which implements `ifAbsent`. rename() overwrites the
     // target.
     if (ifAbsent) {
@@ -209,7 +226,7 @@ async function writeObject(target: string, bytes: Uint8Array, ifAbsent: boolean)
     if (ifAbsent && (await stat(target).catch(() => undefined))?.isFile()) return false;
     throw error;
   }
-  await syncFolder(folder);
+  if (isDurable) await syncFolder(folder);
   return true;
 }
 
@@ -220,14 +237,15 @@ async function removeTempFile(path: string): Promise<void> {
 /**
  * Creates a file and its directory. Retries if a concurrent delete prunes the directory in between.
  */
-async function writeSynced(path: string, bytes: Uint8Array): Promise<void> {
+async function createFile(path: string, bytes: Uint8Array, isDurable: boolean): Promise<void> {
   const folder = dirname(path);
   for (let tries = 1; ; tries++) {
-    const created = createSyncedFile(path, bytes).then(() => true);
+    const written = isDurable ? createSyncedFile(path, bytes) : writeFile(path, bytes);
+    const created = written.then(() => true);
     // On the tenth try, a missing directory is thrown as an error.
     if (await ignoreErrorCodes(tries < 10 ? ["ENOENT"] : [], created)) return;
     const firstCreatedDir = await mkdir(folder, { recursive: true });
-    await ignoreErrorCodes(["ENOENT"], syncNewFolders(folder, firstCreatedDir));
+    if (isDurable) await ignoreErrorCodes(["ENOENT"], syncNewFolders(folder, firstCreatedDir));
   }
 }
 

@@ -40,8 +40,12 @@ let lastBuildId = 0;
 
 function listDisposableBuffers(task: BackgroundTask): ArrayBuffer[] {
   if (task.kind !== "add") return [];
-  const disposable = task.inputs.filter(({ isDisposable }) => isDisposable);
-  return disposable.map(({ chunk }) => chunk.buffer as ArrayBuffer);
+  return task.inputs.flatMap((input) => {
+    const bytes = "chunk" in input ? input.isDisposable && input.chunk : input.sourceBytes;
+    // A store may return a view into a buffer that it shares with other responses.
+    const ownsBuffer = bytes && bytes.length === bytes.buffer.byteLength;
+    return ownsBuffer ? [bytes.buffer as ArrayBuffer] : [];
+  });
 }
 
 /**

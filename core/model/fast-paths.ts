@@ -29,6 +29,14 @@ class FastPath<Threshold extends string> {
 export const FAST_PATHS = {
   /** A search for an ID rules out row groups before any chunk is listed. */
   idFilter: new FastPath({ maxSearches: 8 }),
+  /** That search asks one summary of a day's segments. The compactor writes it if there are enough. */
+  idSummary: new FastPath({ minSegments: 4 }),
+  /** Consecutive chunks of a stream, whose rows are adjacent in a segment, are scanned as one. */
+  chunkRuns: new FastPath({ minRangeMs: 12 * 3_600_000 }),
+  /** A log query with a limit lists its first days before it looks at further ones. */
+  dayWindows: new FastPath({ windowMs: 86_400_000 }),
+  /** Only the blocks that have selected rows are fetched from a large chunk. */
+  blockReads: new FastPath({ minSavedBytes: 64 << 10 }),
   /**
    * Small in-memory chunks go straight to the index scan. Their results are not cached, so a query
    * that could use the cache takes this path only for very many tiny chunks.

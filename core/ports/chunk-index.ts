@@ -95,6 +95,12 @@ export interface RowGroup {
   escapedRows(access: IndexAccess): Promise<RowSet>;
 }
 
+/** The part of a row group that a predicate is evaluated on. */
+export type RowSearch = Pick<
+  RowGroup,
+  "rows" | "searchLines" | "searchMetadata" | "metadataNames" | "metadata" | "escapedRows"
+>;
+
 /** Row r is at `baseMs + offsets[r]` Unix milliseconds, rounded up. */
 export interface Timestamps {
   readonly baseMs: number;

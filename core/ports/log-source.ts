@@ -12,7 +12,14 @@ import type { Matcher } from "../model/matcher.ts";
 import type { ReadLease } from "../model/read-lease.ts";
 import type { ScanStats } from "../model/stats.ts";
 import type { Tenant } from "../model/tenant.ts";
-import type { ChunkIndex, ChunkKey, IndexedRows, RowGroup, RowSet } from "./chunk-index.ts";
+import type {
+  ChunkIndex,
+  ChunkKey,
+  IndexedChunk,
+  IndexedRows,
+  RowSearch,
+  RowSet,
+} from "./chunk-index.ts";
 import type { Encoding } from "./codecs.ts";
 
 /** A request to a source: which streams and time range to read, and the query's resources. */
@@ -76,6 +83,8 @@ export interface ReadHints {
   readonly listsOnly?: boolean | undefined;
   /** The caller will look up all stored chunks in the index segments. */
   readonly locatesChunks?: boolean | undefined;
+  /** Allows stored spans that stand for several chunks, and have `split`. */
+  readonly allowsRuns?: boolean | undefined;
   /** Streams are read one after another, not interleaved by time. */
   readonly byStream?: boolean | undefined;
   /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
@@ -88,7 +97,7 @@ export interface ReadHints {
  */
 export type GroupFilter = (
   streamLabelNames: ReadonlySet<string>,
-) => (group: RowGroup) => Promise<RowSet | "unreadable">;
+) => (group: RowSearch) => Promise<RowSet | "unreadable">;
 
 export interface LogSource {
   /**
@@ -136,6 +145,13 @@ export interface StoredSpan extends BaseSpan {
   readonly kind: "stored";
   /** The chunk's key, and the index that may cover it. */
   readonly chunk: ChunkKey & { readonly index?: ChunkIndex | undefined };
+  /** The span's rows in an index segment, if the source has looked them up. */
+  readonly located?: IndexedChunk | undefined;
+  /**
+   * Set if the span is a run: consecutive chunks that are scanned in the index as one. Returns them,
+   * each `located`. A run can be read like a chunk, but its chunks are read much more efficiently.
+   */
+  split?(): readonly StoredSpan[];
   /** Whether pending delete requests hide rows that the index still contains. */
   readonly hasDeletes: boolean;
   /** Returns the memory that the span uses once it is open. */
@@ -215,7 +231,7 @@ export interface RemoteSpan extends BaseSpan {
 
 /**
  * Copies a span with some members replaced. Object spread would lose the methods of a class
- * instance.
+ * instance. The copy of a run cannot be split, since its chunks would lack the changes.
  */
 export function deriveStoredSpan(span: StoredSpan, changes: Partial<StoredSpan>): StoredSpan {
   return {
@@ -225,6 +241,7 @@ export function deriveStoredSpan(span: StoredSpan, changes: Partial<StoredSpan>)
     bytes: span.bytes,
     lineBytes: span.lineBytes,
     chunk: span.chunk,
+    located: span.located,
     hasDeletes: span.hasDeletes,
     heldBytes: span.heldBytes.bind(span),
     open: span.open.bind(span),
@@ -249,9 +266,14 @@ export function deriveMemorySpan(span: MemorySpan, changes: Partial<MemorySpan>)
   };
 }
 
+/** Returns the chunks of a run, or else the span itself. */
+export function splitRun(span: Span): readonly Span[] {
+  return (span.kind === "stored" ? span.split?.() : undefined) ?? [span];
+}
+
 /** Returns the chunk keys of the spans that are stored. */
 export function storedChunks(spans: readonly Span[]): StoredSpan["chunk"][] {
-  return spans.filter((span) => span.kind === "stored").map(({ chunk }) => chunk);
+  return spans.flatMap(splitRun).flatMap((span) => (span.kind === "stored" ? span.chunk : []));
 }
 
 /** Whether the span may still be appended to, so that its blocks may share duplicates. */

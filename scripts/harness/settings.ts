@@ -9,10 +9,10 @@ export interface Storage {
   readonly s3Url?: string | undefined;
 }
 
-/** Returns a mostly default configuration, with limits lifted. */
-export function baseSettings({ folder, s3Url }: Storage, port: number): Settings {
-  const s3 = {
-    endpoint: s3Url,
+/** The client settings for the S3 stand-in. */
+export function s3Settings(url: string): Settings {
+  return {
+    endpoint: url,
     bucketnames: "logs",
     region: "us-east-1",
     access_key_id: "test",
@@ -20,6 +20,10 @@ export function baseSettings({ folder, s3Url }: Storage, port: number): Settings
     s3forcepathstyle: true,
     insecure: true,
   };
+}
+
+/** Returns a mostly default configuration, with limits lifted. */
+export function baseSettings({ folder, s3Url }: Storage, port: number): Settings {
   const filesystem = { chunks_directory: `${folder}/bucket`, rules_directory: `${folder}/rules` };
   return {
     auth_enabled: false,
@@ -39,7 +43,7 @@ export function baseSettings({ folder, s3Url }: Storage, port: number): Settings
       path_prefix: folder,
       replication_factor: 1,
       ring: { kvstore: { store: "inmemory" } },
-      storage: s3Url ? { s3 } : { filesystem },
+      storage: s3Url ? { s3: s3Settings(s3Url) } : { filesystem },
     },
     ingester: {
       wal: { dir: `${folder}/wal`, flush_on_shutdown: true },

@@ -103,7 +103,12 @@ export async function createContext(settings: AppSettings): Promise<ModuleContex
           config.bytes("storage_config.local_segments_size"),
         );
   const storage = localSegments ? wrapStores(metered, localSegments) : metered;
-  const store = new ServerStorage({ ...shared, storage, limits });
+  const store = new ServerStorage({
+    ...shared,
+    storage,
+    limits,
+    hasLocalSegments: !!localSegments,
+  });
   const cluster = defineModule({
     name: "ring",
     needs: [],

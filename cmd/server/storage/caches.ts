@@ -24,7 +24,6 @@ const MAX_EXPIRATION_SECONDS = 30 * 86_400;
 /** The retry interval after a failed server lookup. */
 const LOOKUP_RETRY_MS = 5000;
 
-const MAX_DEFAULT_BUDGET_BYTES = 512 << 20;
 /** The keys under `storage_config` that set the size of one part of the in-process cache. */
 const CACHE_SIZE_KEYS = [
   "chunk_cache_bytes",
@@ -53,11 +52,11 @@ export function getMemoryCache(config: Config): MemoryCache {
 }
 
 /**
- * Returns the default size of the in-process cache: a quarter of the memory limit, at most 512 MiB,
- * plus every individual cache size that is configured explicitly.
+ * Returns the default size of the in-process cache: a quarter of the memory limit, plus
+ * every individual cache size that is configured explicitly.
  */
 function defaultBudget(config: Config): number {
-  let bytes = Math.min(MAX_DEFAULT_BUDGET_BYTES, Math.floor(memoryLimit() / 4));
+  let bytes = Math.floor(memoryLimit() / 4);
   for (const name of CACHE_SIZE_KEYS) {
     const key = `storage_config.${name}`;
     if (!config.isDefault(key)) bytes += config.bytes(key);

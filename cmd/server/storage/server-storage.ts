@@ -1,31 +1,31 @@
 /**
  * Gives a running server its access to stored logs. It adds chunk and index caches and request
- * metrics to the configured buckets. Index files of a remote bucket are cached on the local disk,
- * and a background task keeps them current.
+ * metrics to the configured buckets. Index files and segments of a remote bucket are cached on the
+ * local disk, and a background task keeps them current.
  */
 
 import { resolve } from "node:path";
-import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
+import { DiskObjectStore, measureDiskAbove } from "../../../adapters/disk/object-store.ts";
 import type { Config } from "../../../core/config/config.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
-import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import type { RoleContext } from "../../../core/server/roles/context.ts";
+import { DiskCaches } from "../../../core/server/roles/disk-caches.ts";
 import { createRoleBuckets, getIndexConfigBlock } from "../../../core/server/roles/store.ts";
 import type { TenantLimits } from "../../../core/server/settings/tenant-limits.ts";
-import { IndexCache } from "../../../core/storage/store/index/index-cache.ts";
-import { IndexSync, type PrefetchDays } from "../../../core/storage/store/index/index-sync.ts";
+import type { IndexSync, PrefetchDays } from "../../../core/storage/store/index/index-sync.ts";
 import { LocalIndexFiles } from "../../../core/storage/store/index/local-index-files.ts";
 import type { Buckets } from "../../../core/storage/store/objects/buckets.ts";
-import { prefixedStore } from "../../../core/storage/store/objects/prefixed.ts";
 import { startSegmentBuild } from "../../platform/background.ts";
 import { runtime } from "../../platform/runtime.ts";
-import type { ConfiguredStore, PeriodStore } from "../../stores/store-config.ts";
+import type { ConfiguredStore } from "../../stores/store-config.ts";
 import { withMemcached } from "./caches.ts";
 
 export interface ServerStorageDeps extends RoleContext {
   readonly storage: ConfiguredStore;
   readonly limits: TenantLimits;
+  /** Set if `storage` keeps index segments on the local disk. */
+  readonly hasLocalSegments: boolean;
 }
 
 /** Roles that use the shared memcached caches. */
@@ -43,6 +43,7 @@ const SEGMENT_DRAIN_MS = 5000;
  */
 export class ServerStorage {
   readonly buckets: Buckets;
+  readonly #diskCaches: DiskCaches;
   readonly #syncs: readonly IndexSync[];
   readonly #deps: ServerStorageDeps;
   readonly localIndexFiles: LocalIndexFiles;
@@ -57,7 +58,6 @@ export class ServerStorage {
     this.localIndexFiles = openLocalIndexFiles(config, logger);
 
     const indexConfigBlock = getIndexConfigBlock(storage.stores.at(-1)!);
-    const resyncMs = config.ms(`${indexConfigBlock}.resync_interval`);
     const days = config.number(`${indexConfigBlock}.query_ready_num_days`);
     this.#prefetchDays = {
       forTenant: (tenant) => Math.max(days, limits.forTenant(tenant as Tenant).queryReadyIndexDays),
@@ -72,10 +72,16 @@ export class ServerStorage {
     };
     const isCached = deps.roles.some((role) => CACHING_ROLES.includes(role));
     const cached = isCached ? withMemcached(config, storage, cacheDeps) : storage;
-    const stores = cached.stores.map((store) => ({
-      ...store,
-      indexCache: this.#openIndexCache(store),
-    }));
+    this.#diskCaches = new DiskCaches(deps, {
+      stores: cached.stores,
+      hasLocalSegments: deps.hasLocalSegments,
+      openFolder(location) {
+        const folder = new DiskObjectStore(resolve(location), { isDurable: false });
+        return { folder, measureDisk: () => measureDiskAbove(resolve(location)) };
+      },
+    });
+    const caches = this.#diskCaches.byStore;
+    const stores = cached.stores.map((store, index) => ({ ...store, ...caches[index]! }));
     this.buckets = createRoleBuckets(deps, {
       stores,
       schema: storage.schema,
@@ -83,20 +89,7 @@ export class ServerStorage {
       localIndexFiles: this.localIndexFiles,
       startBuild: startSegmentBuild,
     });
-    this.#syncs = this.buckets.all.flatMap(({ files }, index) => {
-      const cache = stores[index]!.indexCache;
-      if (cache === undefined) return [];
-      const deps = { files, cache, clock: runtime.clock, logger, meter };
-      return [new IndexSync({ ...deps, resyncMs, ready: this.#prefetchDays })];
-    });
-  }
-
-  #openIndexCache(store: PeriodStore): IndexCache | undefined {
-    const { config, storage, clock, logger } = this.#deps;
-    const location = config.text(`${getIndexConfigBlock(store)}.cache_location`);
-    const folder = openIndexCacheFolder(location, store, storage);
-    const ttlMs = config.ms(`${getIndexConfigBlock(store)}.cache_ttl`);
-    return folder && new IndexCache({ folder, clock, logger, ttlMs });
+    this.#syncs = this.#diskCaches.createSyncs(this.buckets.all, this.#prefetchDays);
   }
 
   /** Downloads the index of the recent days, then keeps syncing in the background. */
@@ -104,7 +97,7 @@ export class ServerStorage {
     await this.localIndexFiles.uploadLeftovers(this.buckets);
     if (this.#prefetchDays.max() > 0) await Promise.all(this.#syncs.map((sync) => sync.sync()));
     const { signal } = this.#shutdown;
-    const loops = this.#syncs.map((sync) => sync.run(signal));
+    const loops = [this.#diskCaches, ...this.#syncs].map((task) => task.run(signal));
     if (this.#deps.roles.includes("ingester"))
       loops.push(this.localIndexFiles.runExpiryLoop(signal));
     this.#backgroundTasks = Promise.all(loops);
@@ -118,26 +111,6 @@ export class ServerStorage {
     this.#shutdown.abort();
     await this.#backgroundTasks;
   }
-}
-
-/**
- * Opens the local folder that caches a store's index files. Returns undefined if no location is
- * configured or the store is already local.
- */
-function openIndexCacheFolder(
-  location: string,
-  store: PeriodStore,
-  { stores }: ConfiguredStore,
-): ObjectStore | undefined {
-  const isLocal = store.indexObjects === undefined && store.form === "filesystem";
-  if (location === "" || isLocal) return undefined;
-  const folder = new DiskObjectStore(resolve(location));
-  if (stores.length === 1) return folder;
-  // Two stores may have tables with the same name, so each store gets its own subfolder, named as
-  // in Loki.
-  const [first] = [...(store.periods ?? [])];
-  const day = new Date(first?.fromMs ?? 0).toISOString().slice(0, 10);
-  return prefixedStore(folder, `${first?.objectStore ?? "store"}_${day}/`);
 }
 
 export function openLocalIndexFiles(config: Config, logger: Logger): LocalIndexFiles {

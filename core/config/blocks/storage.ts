@@ -134,21 +134,27 @@ export const STORAGE: readonly KeyDefinition[] = [
     default: "0",
     flag: "store.memory-cache-bytes",
     description:
-      "Total size of all in-process caches; 0 for 1/4 of the memory limit (up to 512MB) plus the cache sizes that are set explicitly",
+      "Total size of all in-process caches; 0 for 1/4 of the memory limit plus the cache sizes that are set explicitly",
     lokitsOnly: true,
   }),
   setting("chunk_cache_bytes", "size", {
     default: "32MB",
     flag: "store.chunk-cache-bytes",
     description:
-      "Size of the cache of compressed chunks. Unless set, at most 1/16 of the memory limit, and 8MB on a local disk",
+      "Size of the cache of compressed chunks. Unless set, between 1/32 and 1/16 of the memory limit, and at most 8MB on a local disk",
     lokitsOnly: true,
   }),
   setting("index_segment_cache_bytes", "size", {
     default: "0",
     flag: "store.index-segment-cache-bytes",
+    description: "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit",
+    lokitsOnly: true,
+  }),
+  setting("disk_cache_bytes", "size", {
+    default: "0",
+    flag: "store.disk-cache-bytes",
     description:
-      "Size of the cache of decoded index segments; 0 for 1/12 of the memory limit, up to 64MB",
+      "Size of the index files and index segments in `cache_location`; 0 for 1/4 of the disk, up to 10GB. The cache shrinks as the disk fills",
     lokitsOnly: true,
   }),
   setting("local_segments_size", "size", {

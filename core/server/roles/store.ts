@@ -11,20 +11,24 @@ import type { UnsupportedPeriod } from "../../storage/store/index/unsupported-pe
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { withMemoryBudget } from "../../storage/store/segments/budgeted-build.ts";
 import type { StartBuild } from "../../storage/store/segments/build.ts";
+import type { SegmentCache } from "../../storage/store/segments/segment-cache.ts";
 import { sharesRings } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 
-const MAX_DEFAULT_SEGMENT_CACHE_BYTES = 64 << 20;
+/** The caches of one store on the local disk, which a local store does not need. */
+export interface StoreCaches {
+  readonly indexCache: IndexCache | undefined;
+  readonly segmentCache?: SegmentCache | undefined;
+  readonly hasLocalSegments?: boolean;
+}
 
 /** One object store of the schema. */
 interface StorePort
   extends Pick<
-    BucketOptions,
-    "objects" | "indexObjects" | "form" | "periods" | "indexPrefix" | "measureDisk"
-  > {
-  /** The cache of index files on the local disk, which a local store does not need. */
-  readonly indexCache: IndexCache | undefined;
-}
+      BucketOptions,
+      "objects" | "indexObjects" | "form" | "periods" | "indexPrefix" | "measureDisk"
+    >,
+    StoreCaches {}
 
 export interface StorePorts {
   /** The stores, starting with that of the oldest period. */
@@ -51,7 +55,7 @@ export function createRoleBuckets(context: RoleContext, ports: StorePorts): Buck
     readersBytes: config.bytes("storage_config.tsdb_shipper.open_files_bytes") / stores.length,
   };
   const buckets = stores.map(
-    ({ indexCache, ...store }) =>
+    ({ indexCache, segmentCache, hasLocalSegments = false, ...store }) =>
       new Bucket({
         ...store,
         schema,
@@ -62,7 +66,11 @@ export function createRoleBuckets(context: RoleContext, ports: StorePorts): Buck
         meter,
         uploader,
         keeping: { ...indexSettings, ...(indexCache && { cache: indexCache }) },
-        segments: createSegmentSettings(context, ports),
+        segments: {
+          ...createSegmentSettings(context, ports),
+          diskCache: segmentCache,
+          areLocal: hasLocalSegments,
+        },
         memory: context.cache,
         cacheBytes: chunkCacheBytes(context, stores) / stores.length,
         failFast: true,
@@ -77,8 +85,7 @@ function createSegmentSettings(
 ): SegmentSettings {
   const buildMemory = memory.holder("segment_builds");
   const cacheBytes =
-    config.bytes("storage_config.index_segment_cache_bytes") ||
-    Math.min(MAX_DEFAULT_SEGMENT_CACHE_BYTES, processMemory.limit / 12);
+    config.bytes("storage_config.index_segment_cache_bytes") || processMemory.limit / 12;
   return {
     enabled: config.bool("storage_config.index_segments"),
     cacheBytes: cacheBytes / stores.length,
@@ -90,7 +97,7 @@ function createSegmentSettings(
 }
 
 /**
- * Returns the chunk cache size. The default is reduced if memory is scarce, or if chunks are on
+ * Returns the chunk cache size. The default follows the memory limit, but is small if chunks are on
  * local disk, where the OS page cache already holds them.
  */
 function chunkCacheBytes(
@@ -101,7 +108,8 @@ function chunkCacheBytes(
   const bytes = config.bytes(key);
   if (!config.isDefault(key)) return bytes;
   const isLocal = stores.every(({ form }) => form === "filesystem");
-  return Math.min(isLocal ? bytes / 4 : bytes, processMemory.limit / 16);
+  const maxBytes = isLocal ? bytes / 4 : Math.max(bytes, processMemory.limit / 32);
+  return Math.min(maxBytes, processMemory.limit / 16);
 }
 
 /** Returns the path of the configuration block for the index type of a store. */

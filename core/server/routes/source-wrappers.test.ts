@@ -70,6 +70,7 @@ const ALL_HINTS: Required<ReadHints> = {
   directRuns: { minStreams: 0, maxChunkRows: 1000 },
   listsOnly: true,
   locatesChunks: true,
+  allowsRuns: true,
   byStream: true,
   limitDirection: "forward",
 };

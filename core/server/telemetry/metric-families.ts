@@ -370,6 +370,17 @@ const STORAGE: readonly FamilyDefinition[] = [
   ["lokits_segment_written_bytes_total", "counter", "Bytes of index segments written."],
   ["lokits_segments_written_total", "counter", "Index segments written."],
   ["lokits_segments_damaged_total", "counter", "Index segments found damaged.", UNLABELLED],
+  [
+    "lokits_disk_cache_bytes",
+    "gauge",
+    "Size of the cached index files and index segments on disk.",
+  ],
+  ["lokits_disk_cache_evictions_total", "counter", "Files evicted from the disk cache for space."],
+  [
+    "lokits_disk_cache_segment_reads_total",
+    "counter",
+    "Reads of index segments that asked the disk cache.",
+  ],
   ["lokits_index_open_bytes", "gauge", "Decompressed size of open index files."],
 ];
 

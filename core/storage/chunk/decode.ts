@@ -253,7 +253,7 @@ function readMeta(cursor: ByteCursor, format: number): BlockMeta {
   return { rows, minTime, maxTime, offset, uncompressedSize, size: cursor.uvarint() };
 }
 
-function parseEncoding(byte: number): Encoding {
+export function parseEncoding(byte: number): Encoding {
   const encoding = Object.values(ENCODINGS).find((candidate) => candidate === byte);
   if (encoding === undefined) throw new Corrupt(`chunk encoding is ${byte}`);
   return encoding;
@@ -270,7 +270,11 @@ function readVerified(chunk: Uint8Array, { offset, size }: Section, name: string
  * Returns the byte range, or undefined if it is out of bounds or does not match the checksum that
  * follows it.
  */
-function tryReadVerified(chunk: Uint8Array, offset: number, size: number): Uint8Array | undefined {
+export function tryReadVerified(
+  chunk: Uint8Array,
+  offset: number,
+  size: number,
+): Uint8Array | undefined {
   const end = offset + size;
   if (offset < 0 || size < 0 || end + CHECKSUM_SIZE > chunk.length) return undefined;
   const stored = new ByteCursor(chunk, end).u32();

@@ -52,3 +52,7 @@ export const MAX_SYMBOL_BYTES = 64 * 1024 * 1024;
 export const LAST_ORDERED_HEAD_FORMAT = 3;
 export const HEAD_UNORDERED = 4;
 export const HEAD_WITH_METADATA = 5;
+
+export function isWrittenFormat(format: number): format is WrittenFormat {
+  return format === 3 || format === 4;
+}

@@ -22,6 +22,9 @@ import { CompactorTestEnv, DAY_0, HOUR_MS } from "./testing/test-env.ts";
 
 const NOW = DAY_0 + DAY_MS + 12 * HOUR_MS;
 
+/** Without a cache, a reader does not fetch a small segment whole when it opens it. */
+const UNCACHED = { marksDamage: true, cacheBytes: 0 };
+
 /** Returns a four-line chunk whose first two lines contain `app`. `day` counts from `DAY_0`. */
 function fourLineChunk(app: string, day = 0, tenant = "t") {
   const lines = [0, 1, 2, 3].map((i) => ({
@@ -89,7 +92,7 @@ test("an index upload writes one segment per tenant and day, found with two requ
 
 test("a reader notices segments that another process adds and merges", async () => {
   const { env, flush, coveredRows, locate, maintain, access, listSegmentKeys } = setUp();
-  const reader = env.openBucket("reader", { marksDamage: true });
+  const reader = env.openBucket("reader", UNCACHED);
   await flush(fourLineChunk("a"));
   const [before] = await locate(reader);
   await flush(fourLineChunk("b"));
@@ -108,7 +111,7 @@ test("a damaged section is noticed by a query and repaired by another process", 
   const { env, flush, coveredRows, locate, maintain, access, listSegmentKeys } = setUp();
   await flush(fourLineChunk("a"));
   await maintain();
-  const reader = env.openBucket("reader", { marksDamage: true });
+  const reader = env.openBucket("reader", UNCACHED);
   const [found] = await locate(reader);
   const key = (await listSegmentKeys())[0]!;
   // The key holds the footer's size. Everything before the footer is overwritten.

@@ -306,7 +306,11 @@ async function reconcileTenant(
       indexedChunks: () =>
         indexedChunks(partition, { multiTenantFiles, tenantFiles }, memory, options),
       relistIndex,
+      buildMemory: indexLocation.segmentWriter?.buildMemory,
       pending: indexLocation.segmentWriter?.pending(partition) ?? new Set(),
+      onRemoved: async (file) => {
+        for (const { segments } of options.locations) await segments?.forget(file);
+      },
       onWritten: () => {
         invalidate();
         run.isOutOfTime = options.clock.ticksMs() >= (policy.untilMs ?? Number.POSITIVE_INFINITY);

@@ -18,7 +18,7 @@ import type {
   StreamSpans,
   StreamVolume,
 } from "../../ports/log-source.ts";
-import { deriveMemorySpan, deriveStoredSpan } from "../../ports/log-source.ts";
+import { deriveMemorySpan, deriveStoredSpan, splitRun } from "../../ports/log-source.ts";
 import type { DeleteFilter, StreamDeletes } from "./filter.ts";
 
 /** Provides each tenant's filter, or undefined if it has no active requests. */
@@ -55,7 +55,7 @@ export class FilteredSource implements LogSource {
       const deletes = filter.forStream(stream.labels, select.from, lastTime);
       if (deletes === undefined) return [{ stream, spans }];
       const view = new SpanDeleteFilter(deletes, select, filter.requests);
-      const remaining = spans.flatMap((span) => view.filterSpan(span) ?? []);
+      const remaining = spans.flatMap(splitRun).flatMap((span) => view.filterSpan(span) ?? []);
       return remaining.length === 0 ? [] : [{ stream, spans: remaining }];
     });
   }

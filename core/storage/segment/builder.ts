@@ -9,6 +9,7 @@ import type { Block } from "../../model/block.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
+import { encodeBlockRanges } from "./block-ranges.ts";
 import {
   type ChunkEntry,
   type ChunkLocation,
@@ -16,10 +17,11 @@ import {
   type SegmentChunkRef,
 } from "./chunk-table.ts";
 import { encodeFooter, type GroupEntry, MAX_GROUP_ROWS } from "./footer.ts";
-import { type DecodedChunk, GroupBuilder } from "./group-builder.ts";
+import { type ChunkExtent, type DecodedChunk, GroupBuilder } from "./group-builder.ts";
 import { IdIndexBuilder } from "./id-index-builder.ts";
 import type { ParsedLines, Pause } from "./line-parser.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";
+import { type CopiedChunk, SegmentCopier } from "./segment-copier.ts";
 import { blockTimestamps } from "./timestamps.ts";
 
 /**
@@ -42,8 +44,22 @@ export interface SegmentInput {
   readonly ref: SegmentChunkRef;
   /** The encoded chunk, without its object header (`ChunkObject.chunk`). */
   readonly chunk: Uint8Array;
+  /** The size of that header. Without it, queries always fetch the whole chunk. */
+  readonly chunkOffset?: number | undefined;
   /** The leading lines of the chunk, if an ingester has already parsed them. */
   readonly parsed?: readonly ParsedLines[] | undefined;
+}
+
+/** A chunk that is taken from another segment, in whose directory its group is `isCopyable`. */
+export interface CopyInput {
+  readonly fingerprint: bigint;
+  readonly ref: SegmentChunkRef;
+  /** Names that segment within this build. */
+  readonly source: number;
+  /** The whole segment. Only the first input from it needs this. */
+  readonly sourceBytes?: Uint8Array | undefined;
+  /** Set if no later input is from the same row group, which can then be freed. */
+  readonly isLastOfGroup: boolean;
 }
 
 export interface BuiltSegment {
@@ -51,7 +67,7 @@ export interface BuiltSegment {
   readonly footerSize: number;
   readonly rows: number;
   /**
-   * The chunks that could not be decoded, numbered from 0 in the order of the `add` calls. The
+   * The chunks that could not be decoded, numbered from 0 in the order of the inputs. The
    * segment does not list them.
    */
   readonly damaged: number[];
@@ -70,6 +86,7 @@ export class SegmentBuilder {
   readonly #groups: GroupEntry<Section>[] = [];
   readonly #chunks: ChunkEntry[] = [];
   readonly #damaged: number[] = [];
+  readonly #copiers = new Map<number, SegmentCopier>();
   #group: GroupBuilder | undefined;
   #inputCount = 0;
   #rows = 0;
@@ -91,11 +108,12 @@ export class SegmentBuilder {
     );
   }
 
-  async add({ fingerprint, ref, chunk, parsed = [] }: SegmentInput): Promise<void> {
+  async add(input: SegmentInput): Promise<void> {
+    const { fingerprint, ref, chunk, parsed = [] } = input;
     const position = this.#inputCount++;
     let decoded: DecodedChunk | undefined;
     try {
-      decoded = await decodeChunk(chunk, this.#codecs, this.#maxChunkBytes);
+      decoded = await decodeChunk(input, this.#codecs, this.#maxChunkBytes);
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       this.#damaged.push(position);
@@ -106,28 +124,50 @@ export class SegmentBuilder {
       return;
     }
     if (!this.#group?.hasRoomFor(decoded)) await this.#finishGroup();
-    this.#chunks.push({ fingerprint, ref, location: await this.#indexChunk(decoded, parsed) });
+    const nonEmpty = decoded.blocks.filter(({ rows }) => rows > 0);
+    const last = nonEmpty.at(-1)!;
+    const group = this.#beginChunk(input, {
+      rows: decoded.timestamps.offsets.length,
+      blocks: decoded.blocks.length,
+      minTime: nonEmpty[0]!.times[0]!,
+      maxTime: last.times[last.rows - 1]!,
+    });
+    await group.add(decoded, parsed);
     // Free the decompressed text, unless it is a view of the caller's chunk.
     for (const { text } of decoded.blocks) if (text.buffer !== chunk.buffer) release(text);
   }
 
-  async #indexChunk(chunk: DecodedChunk, parsed: readonly ParsedLines[]): Promise<ChunkLocation> {
+  /** Throws Corrupt if the source is damaged, after which the builder must not be used. */
+  async copy(input: CopyInput): Promise<void> {
+    const { fingerprint, ref, source, sourceBytes, isLastOfGroup } = input;
+    this.#inputCount++;
+    if (sourceBytes !== undefined)
+      this.#copiers.set(source, await SegmentCopier.open(sourceBytes, this.#codecs, this.#pause));
+    const chunk = await this.#copiers.get(source)!.copy(fingerprint, ref, isLastOfGroup);
+    const extent = measureCopy(chunk);
+    if (!(this.#group?.hasRoomFor(extent) && this.#group.hasRoomForNames(chunk)))
+      await this.#finishGroup();
+    const { rows, minTime, maxTime } = chunk;
+    const group = this.#beginChunk(input, { rows, blocks: chunk.blocks.length, minTime, maxTime });
+    await group.copy(chunk, extent);
+  }
+
+  /** Lists a chunk, and returns the group that must receive its rows. */
+  #beginChunk(
+    { fingerprint, ref }: Pick<SegmentInput, "fingerprint" | "ref">,
+    size: Pick<ChunkLocation, "rows" | "blocks" | "minTime" | "maxTime">,
+  ): GroupBuilder {
     this.#group ??= new GroupBuilder(this.#idIndex, this.#pause);
-    const nonEmpty = chunk.blocks.filter(({ rows }) => rows > 0);
-    const last = nonEmpty.at(-1)!;
     const location = {
       group: this.#groups.length,
       ordinal: this.#group.chunks,
       firstRow: this.#group.rows,
-      rows: chunk.timestamps.offsets.length,
       firstBlock: this.#idIndex.blockRows.length,
-      blocks: chunk.blocks.length,
-      minTime: nonEmpty[0]!.times[0]!,
-      maxTime: last.times[last.rows - 1]!,
+      ...size,
     };
-    await this.#group.add(chunk, parsed);
-    this.#rows += location.rows;
-    return location;
+    this.#chunks.push({ fingerprint, ref, location });
+    this.#rows += size.rows;
+    return this.#group;
   }
 
   async #finishGroup(): Promise<void> {
@@ -138,13 +178,14 @@ export class SegmentBuilder {
 
   async finish(): Promise<BuiltSegment> {
     await this.#finishGroup();
-    const { pages, slotsPerPage } = await this.#idIndex.finish(this.#rows, this.#pause);
+    this.#copiers.clear();
+    const { pages, slotsPerPage } = await this.#idIndex.finish(this.#pause);
     const [firstPage] = pages.map((page) => this.#sections.add("ids", page));
     const offsets = this.#sections.layOut();
     const ids = { firstPage: firstPage?.number ?? 0, pages: pages.length, slotsPerPage };
     const footer = await encodeFooter(
       {
-        directory: { groups: this.#groups, ids },
+        directory: { groups: this.#groups, ids: { ...ids, isMergeable: true } },
         offsets,
         blockRows: new Uint32Array(this.#idIndex.blockRows.view()),
         coverage: new Uint8Array(this.#idIndex.coverage.view()),
@@ -157,12 +198,24 @@ export class SegmentBuilder {
   }
 }
 
+function measureCopy({ group, firstRow, rows }: CopiedChunk): ChunkExtent {
+  const { baseMs, offsets } = group.timestamps;
+  const firstMs = offsets[firstRow]!;
+  const chunkOffsets = new Uint32Array(rows);
+  let bytes = 0;
+  for (let row = 0; row < rows; row++) {
+    chunkOffsets[row] = offsets[firstRow + row]! - firstMs;
+    bytes += group.lengths[firstRow + row]!;
+  }
+  return { timestamps: { baseMs: baseMs + firstMs, offsets: chunkOffsets }, bytes };
+}
+
 /**
  * Decodes all blocks of a chunk. Returns undefined if the chunk is valid but cannot be indexed; the
  * segment then lists it without a `location`. Throws Corrupt if it is damaged.
  */
 async function decodeChunk(
-  chunk: Uint8Array,
+  { chunk, chunkOffset }: SegmentInput,
   codecs: Codecs,
   maxBytes: number,
 ): Promise<DecodedChunk | undefined> {
@@ -182,5 +235,6 @@ async function decodeChunk(
     if (bytes > maxBytes || rows > MAX_GROUP_ROWS) return undefined;
   }
   const timestamps = blockTimestamps(blocks);
-  return timestamps && { blocks, timestamps, bytes };
+  const blockRanges = encodeBlockRanges({ table, symbolCount: symbols.length, chunkOffset });
+  return timestamps && { blocks, timestamps, bytes, blockRanges };
 }

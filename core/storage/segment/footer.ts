@@ -35,6 +35,8 @@ export interface GroupEntry<SectionRef = number> {
   readonly timestamps: SectionRef;
   readonly lengths: SectionRef;
   readonly digests: SectionRef;
+  /** The section that locates the blocks of large chunks, if the group has any. */
+  readonly blockRanges?: SectionRef;
   /** The sections that list the fields which each parser finds in each row. */
   readonly json: SectionRef;
   readonly logfmt: SectionRef;
@@ -55,6 +57,8 @@ export interface GroupEntry<SectionRef = number> {
   readonly gramFilter: SectionRef | null;
   /** Bit m is set if any row has marker term m (see `MARKERS` in terms.ts). */
   readonly markers: number;
+  /** Set if the sections have all that is needed to move the group's chunks to another segment. */
+  readonly isCopyable?: true;
 }
 
 export interface MetadataEntry<SectionRef = number> {
@@ -64,6 +68,15 @@ export interface MetadataEntry<SectionRef = number> {
   readonly hasValues: boolean;
   /** Whether any values were left out of the column. Those are hashed into the ID index instead. */
   readonly hasKeys: boolean;
+}
+
+/** Describes an ID summary (see id-summary.ts). Objects are named by the end of their keys. */
+export interface SummaryEntry {
+  readonly members: readonly string[];
+  readonly parts: readonly string[];
+  readonly pagesPerPart: number;
+  /** As the chunks spell them. */
+  readonly metadataNames: readonly string[];
 }
 
 export interface Footer<SectionRef = number> {
@@ -77,7 +90,13 @@ export interface Footer<SectionRef = number> {
       readonly firstPage: number;
       readonly pages: number;
       readonly slotsPerPage: number;
+      /**
+       * Set if the pages follow id-pages.ts, and have every metadata pair whose value has a long
+       * ID, whether or not its column stores it.
+       */
+      readonly isMergeable?: true;
     };
+    readonly summary?: SummaryEntry;
   };
   /** Section s is the bytes `[offsets[s], offsets[s + 1])`, ending with its checksum. */
   readonly offsets: Uint32Array;
@@ -86,6 +105,8 @@ export interface Footer<SectionRef = number> {
   /** For each block, a bit set of the kinds of ID that are fully indexed. */
   readonly coverage: Uint8Array;
   readonly chunks: ChunkTable;
+  /** In the head of an ID summary: the flags of its row groups, and its chunks. */
+  readonly summaryParts?: readonly Uint8Array[];
 }
 
 export async function encodeFooter(
@@ -96,7 +117,8 @@ export async function encodeFooter(
   const parts = arrays.map(
     (array) => new Uint8Array(array.buffer, array.byteOffset, array.byteLength),
   );
-  const body = await encodeParts([utf8(JSON.stringify(footer.directory)), ...parts], codecs);
+  const directory = utf8(JSON.stringify(footer.directory));
+  const body = await encodeParts([directory, ...parts, ...(footer.summaryParts ?? [])], codecs);
   const out = new ByteWriter(body.length + CHECKSUM_BYTES + TRAILER_BYTES);
   out.raw(body);
   out.u32(crc32c(body));
@@ -141,6 +163,7 @@ export async function decodeFooter(
     blockRows: new Uint32Array(aligned(2)),
     coverage: parts[3]!,
     chunks: new ChunkTable(aligned(4)),
+    summaryParts: parts.slice(5),
   };
   if (footer.offsets.at(-1) !== segmentSize - stored.length)
     throw new Corrupt("sections do not end at the footer");

@@ -4,11 +4,11 @@
  * sections. See FORMAT.md.
  */
 
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { type Block, lineBytes } from "../../model/block.ts";
 import type { Timestamps } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { splitPlanes } from "./byte-planes.ts";
+import { ChunkRecordsWriter } from "./chunk-records.ts";
 import { NO_VALUE } from "./column-builder.ts";
 import { computeDigests, encodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
@@ -18,6 +18,7 @@ import { LineParser, type ParsedLines, type Pause } from "./line-parser.ts";
 import { MetadataBuilder } from "./metadata-builder.ts";
 import { encodeParts } from "./section-codec.ts";
 import type { Section, SectionKind, SectionWriter } from "./section-writer.ts";
+import type { CopiedChunk } from "./segment-copier.ts";
 import { MAX_SPAN_MS } from "./timestamps.ts";
 
 const TARGET_ROWS = 1 << 16;
@@ -30,14 +31,18 @@ const TARGET_BYTES = 32 << 20;
 const MAX_FIELD_BYTES_RATIO = 1 / 8;
 const FIELD_ALLOWANCE_BYTES = 64 << 10;
 
-export interface DecodedChunk {
-  readonly blocks: readonly Block[];
+export interface ChunkExtent {
   readonly timestamps: Timestamps;
   /** Uncompressed size of blocks and symbols. */
   readonly bytes: number;
 }
 
-/** Collects decoded chunks. Call `add` while `hasRoomFor` allows, then `finish`. */
+export interface DecodedChunk extends ChunkExtent {
+  readonly blocks: readonly Block[];
+  readonly blockRanges: Uint8Array;
+}
+
+/** Collects chunks. Call `add` or `copy` while `hasRoomFor` allows, then `finish`. */
 export class GroupBuilder {
   readonly #idIndex: IdIndexBuilder;
   readonly #pause: Pause;
@@ -47,9 +52,8 @@ export class GroupBuilder {
   readonly #lineLengths = new IntList();
   readonly #timestamps: Timestamps[] = [];
   readonly #chunkEndRows: number[] = [];
-  readonly #digests = new ByteWriter();
-  /** The leading 0 makes the running sums of these sizes the offsets of each chunk's digests. */
-  readonly #digestSizes = [0];
+  readonly #digests = new ChunkRecordsWriter();
+  readonly #blockRanges = new ChunkRecordsWriter();
   #minMs = Number.POSITIVE_INFINITY;
   #maxMs = Number.NEGATIVE_INFINITY;
   #bytes = 0;
@@ -70,7 +74,7 @@ export class GroupBuilder {
     return this.#chunkEndRows.length;
   }
 
-  hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: DecodedChunk): boolean {
+  hasRoomFor({ timestamps: { baseMs, offsets }, bytes }: ChunkExtent): boolean {
     const spanMs = Math.max(this.#maxMs, baseMs + offsets.at(-1)!) - Math.min(this.#minMs, baseMs);
     // End the group early if a parser has reached its key limit, so that one stream with unbounded
     // keys does not keep later streams' fields from being indexed.
@@ -84,11 +88,14 @@ export class GroupBuilder {
     );
   }
 
+  /** A copied value has no other place than its column, so each name must get one. */
+  hasRoomForNames({ group }: CopiedChunk): boolean {
+    return this.#metadata.hasRoomFor(group.metadata.keys());
+  }
+
   /** `parsed` has the leading rows of the chunk that need not be parsed again. */
-  async add(
-    { blocks, timestamps, bytes }: DecodedChunk,
-    parsed: readonly ParsedLines[],
-  ): Promise<void> {
+  async add(chunk: DecodedChunk, parsed: readonly ParsedLines[]): Promise<void> {
+    const { blocks, timestamps, blockRanges } = chunk;
     let copiedEnd = this.rows;
     for (const lines of parsed) {
       this.#lines.copyRows(lines, 0, lines.rows);
@@ -104,9 +111,31 @@ export class GroupBuilder {
       this.#metadata.addBlock(block, this.#idIndex.addBlock(block, size));
       await this.#pause();
     }
-    const digests = encodeDigests(computeDigests(blocks, timestamps)!);
-    this.#digests.raw(digests);
-    this.#digestSizes.push(digests.length);
+    this.#digests.add(encodeDigests(computeDigests(blocks, timestamps)!));
+    this.#blockRanges.add(blockRanges);
+    this.#endChunk(chunk);
+  }
+
+  /** Takes over a chunk of another segment. */
+  async copy(chunk: CopiedChunk, extent: ChunkExtent): Promise<void> {
+    const { lines, lengths, metadata, digests, blockRanges } = chunk.group;
+    let first = chunk.firstRow;
+    for (const block of chunk.blocks) {
+      const end = first + block.rows;
+      this.#lines.copyRows(lines, first, end);
+      this.#metadata.copyBlock(metadata, first, end, this.#idIndex.copyBlock(block));
+      for (; first < end; first++) {
+        this.#lineLengths.push(lengths[first]!);
+        this.#lineBytes += lengths[first]!;
+      }
+      await this.#pause();
+    }
+    this.#digests.add(digests.get(chunk.ordinal));
+    this.#blockRanges.add(blockRanges?.get(chunk.ordinal) ?? new Uint8Array(0));
+    this.#endChunk(extent);
+  }
+
+  #endChunk({ timestamps, bytes }: ChunkExtent): void {
     this.#timestamps.push(timestamps);
     this.#chunkEndRows.push(this.rows);
     this.#minMs = Math.min(this.#minMs, timestamps.baseMs);
@@ -124,6 +153,7 @@ export class GroupBuilder {
       out.add(kind, await encodeParts(parts, codecs));
     const terms = this.#lines.terms.finish(this.#lineBytes);
     const coverage = this.#idIndex.coverage.view().subarray(this.#firstBlock);
+    const fields = await this.#writeFields(out, codecs);
     return {
       rows: this.rows,
       baseMs: this.#minMs,
@@ -131,13 +161,13 @@ export class GroupBuilder {
       coverage: coverage.reduce((all, flags) => all & flags),
       timestamps: await write("timestamps", splitPlanes(this.#timeDeltas())),
       lengths: await write("lengths", splitPlanes(this.#lineLengths.view())),
-      digests: await write("digests", [
-        this.#digests.view(),
-        ...splitPlanes(Int32Array.from(this.#digestSizes)),
-      ]),
+      digests: await write("digests", this.#digests.toParts()),
+      ...(!this.#blockRanges.isEmpty && {
+        blockRanges: await write("blockRanges", this.#blockRanges.toParts()),
+      }),
       json: await write("json", this.#lines.json.shapes.encode()),
       logfmt: await write("logfmt", this.#lines.logfmt.shapes.encode()),
-      fields: await this.#writeFields(out, codecs),
+      fields,
       metadata: await this.#writeMetadata(out, codecs),
       hasAllMetadata: this.#metadata.isComplete,
       ...(!this.#metadata.isComplete &&
@@ -146,7 +176,20 @@ export class GroupBuilder {
       postings: terms.pages.map((page) => out.add("postings", page)),
       gramFilter: terms.filter.length === 0 ? null : out.add("gramFilter", terms.filter),
       markers: terms.markers,
+      ...(this.#isCopyable(fields) && { isCopyable: true }),
     };
+  }
+
+  /**
+   * A copy would lose the filter of dropped words, the shapes and names that limits left out, and
+   * which rows of a dropped column are empty.
+   */
+  #isCopyable(fields: readonly (Section | null)[]): boolean {
+    const { terms, isSaturated, fields: columns } = this.#lines;
+    const losesEmptyValues = columns.builders.some(
+      (builder, column) => fields[column] === null && builder.hasEmptyValue,
+    );
+    return this.#metadata.isComplete && !terms.hasDroppedTerms && !isSaturated && !losesEmptyValues;
   }
 
   /** Returns the millisecond differences between consecutive rows, modulo 2^32. */
@@ -187,7 +230,7 @@ export class GroupBuilder {
       await this.#pause();
       const ids = builder.selectIdsWithinBudget(this.#chunkEndRows);
       const hasKeys = ids.includes(NO_VALUE);
-      if (hasKeys) this.#metadata.indexDroppedValues(name, ids);
+      this.#metadata.indexValues(name, ids);
       const column = out.add("metadata", await encodeParts(builder.encode(ids), codecs), name);
       entries.push({ name, column, hasValues: hasValues(ids), hasKeys });
     }

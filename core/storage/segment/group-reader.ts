@@ -23,11 +23,14 @@ import type {
   Shapes,
   Timestamps,
 } from "../../ports/chunk-index.ts";
+import { type BlockRanges, decodeBlockRanges } from "./block-ranges.ts";
 import { joinPlanes, sumPlanes } from "./byte-planes.ts";
+import { ChunkRecords } from "./chunk-records.ts";
 import { decodeColumn, expandColumn, rowsWithValue, unknownColumn } from "./column.ts";
 import { decodeDigests } from "./digests.ts";
 import type { GroupEntry, MetadataEntry } from "./footer.ts";
 import type { IdIndex } from "./id-index.ts";
+import { hasLongId } from "./id-keys.ts";
 import { union } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 import { decodeShapes } from "./shapes.ts";
@@ -69,15 +72,21 @@ export class GroupReader implements RowGroup {
   }
 
   async digests(chunkOrdinal: number, access: IndexAccess): Promise<Digests> {
-    const { encoded, offsets } = await this.#sections.readDecoded(
-      this.#entry.digests,
-      access,
-      (parts) => {
-        const value = { encoded: parts[0]!, offsets: sumPlanes(parts, 1) };
-        return { value, bytes: value.encoded.length + value.offsets.byteLength };
-      },
-    );
-    return decodeDigests(encoded.subarray(offsets[chunkOrdinal], offsets[chunkOrdinal + 1]));
+    const records = await this.#readRecords(this.#entry.digests, access);
+    return decodeDigests(records.get(chunkOrdinal));
+  }
+
+  async blockRanges(chunkOrdinal: number, access: IndexAccess): Promise<BlockRanges | undefined> {
+    const section = this.#entry.blockRanges;
+    if (section === undefined) return undefined;
+    return decodeBlockRanges((await this.#readRecords(section, access)).get(chunkOrdinal));
+  }
+
+  #readRecords(section: number, access: IndexAccess): Promise<ChunkRecords> {
+    return this.#sections.readDecoded(section, access, (parts) => {
+      const value = new ChunkRecords(parts);
+      return { value, bytes: value.memoryBytes };
+    });
   }
 
   async metadataNames(): Promise<readonly string[] | undefined> {
@@ -137,15 +146,21 @@ export class GroupReader implements RowGroup {
     // A name that got no column has all its pairs in the ID index.
     if (!this.#entry.hasAllMetadata && !entries.some((entry) => entry.name === name))
       lookups.push(this.#idIndex.searchPair(this.#entry, name, value, access));
-    for (const entry of entries) {
-      if (entry.hasKeys)
-        lookups.push(this.#idIndex.searchPair(this.#entry, entry.name, value, access));
-      if (!entry.hasValues) continue;
-      lookups.push(
-        this.#readColumn(entry.column, access).then((column) => rowsWithValue(column, utf8(value))),
-      );
-    }
+    for (const entry of entries) lookups.push(this.#searchEntry(entry, value, access));
     return (await Promise.all(lookups)).reduce(union, "none");
+  }
+
+  async #searchEntry(entry: MetadataEntry, value: string, access: IndexAccess): Promise<RowSet> {
+    const bytes = utf8(value);
+    const searchKeys = () => this.#idIndex.searchPair(this.#entry, entry.name, value, access);
+    // A long ID has a key even if it is in the column, which then need not be read to rule it out.
+    if (this.#idIndex.hasAllLongIds && hasLongId(bytes) && (await searchKeys()) === "none")
+      return "none";
+    const [keyed, column] = await Promise.all([
+      entry.hasKeys ? searchKeys() : ("none" as const),
+      entry.hasValues ? this.#readColumn(entry.column, access) : undefined,
+    ]);
+    return union(keyed, column ? rowsWithValue(column, bytes) : "none");
   }
 
   escapedRows(access: IndexAccess): Promise<RowSet> {

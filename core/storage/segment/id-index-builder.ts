@@ -5,27 +5,18 @@
  * A "scheme" is a rule for recognizing identifiers and hashing substrings of them to keys (see
  * id-keys.ts). If a block has more keys under a scheme than its budget allows, they are discarded,
  * and searches must always read that block.
- *
- * Each key is scaled to a slot number, and the slots are divided into pages. A page stores its
- * entries, `slot in page * block count + block`, sorted and delta-encoded.
  */
 
-import { ByteWriter } from "../../lib/bytes/writer.ts";
 import type { Block } from "../../model/block.ts";
-import { chooseOrder, GolombWriter } from "./golomb.ts";
-import { findRowKeys, keySlot, SCHEMES, type Scheme } from "./id-keys.ts";
+import { findRowKeys, SCHEMES, type Scheme } from "./id-keys.ts";
+import { choosePageCount, encodeIdPage, SLOT_BITS, SLOT_COUNT } from "./id-pages.ts";
 import { IntList } from "./int-list.ts";
 import { LIST_ITEMS } from "./line-kernel.ts";
 import type { Pause } from "./line-parser.ts";
+import type { CopiedBlock } from "./segment-copier.ts";
 
-/**
- * The false positive target: a lookup of an absent key returns about one block per this many rows.
- */
-const ROWS_PER_FALSE_BLOCK = 20_000_000;
-const TARGET_ENTRIES_PER_PAGE = 512;
+const MAX_ENTRIES_PER_PAGE = 768;
 const PAGES_BETWEEN_PAUSES = 64;
-/** This keeps a page's entries within the range of the Golomb codes. */
-const MAX_ENTRY_VALUE = 2 ** 29;
 /** The number of keys that a block may have on top of its size-based budget. */
 const KEY_ALLOWANCE = 8;
 /**
@@ -87,6 +78,18 @@ export class IdIndexBuilder {
     return this.blockRows.length - 1;
   }
 
+  /** Takes over a block of another segment and returns its number. */
+  copyBlock({ rows, coverage, keys }: CopiedBlock): number {
+    const block = this.blockRows.length;
+    for (let index = 0; index < keys.length; index++) {
+      this.#keys.push(keys[index]!);
+      this.#blocks.push(block);
+    }
+    this.coverage.push(coverage);
+    this.blockRows.push(rows);
+    return block;
+  }
+
   #tryAddLines(scheme: Scheme, block: Block, budget: number): boolean {
     const baseline = this.entries + KEY_ALLOWANCE;
     // The current block is not yet in `blockRows`, so that list's length is its number.
@@ -112,51 +115,35 @@ export class IdIndexBuilder {
     return true;
   }
 
-  /** Encodes the pages. `rows` is the number of lines in the segment. */
-  async finish(rows: number, pause: Pause): Promise<{ slotsPerPage: number; pages: Uint8Array[] }> {
+  async finish(pause: Pause): Promise<{ slotsPerPage: number; pages: Uint8Array[] }> {
     if (this.entries === 0) return { slotsPerPage: 0, pages: [] };
-    const blocks = this.blockRows.length;
-    const slots = Math.min((ROWS_PER_FALSE_BLOCK * this.entries) / rows, 2 ** 30);
-    const pagesForEntries = this.entries / TARGET_ENTRIES_PER_PAGE;
-    const pagesForValueRange = (slots * blocks) / MAX_ENTRY_VALUE;
-    const pageCount = Math.ceil(Math.max(pagesForEntries, pagesForValueRange)) | 0;
-    const slotsPerPage = Math.ceil(slots / pageCount) | 0;
-    const lists = Array.from({ length: pageCount }, () => new IntList());
-    this.#distributeToPages(lists, slotsPerPage);
+    const pageCount = choosePageCount(this.entries, MAX_ENTRIES_PER_PAGE);
+    const { entries, ends } = this.#groupByPage(pageCount);
+    const gaps = new IntList();
     const pages: Uint8Array[] = [];
-    for (const list of lists) {
-      if (pages.length % PAGES_BETWEEN_PAUSES === 0) await pause();
-      pages.push(encodePage(list.view().sort()));
+    for (let page = 0; page < pageCount; page++) {
+      if (page % PAGES_BETWEEN_PAUSES === 0) await pause();
+      pages.push(encodeIdPage(entries.subarray(ends[page - 1] ?? 0, ends[page]).sort(), gaps));
     }
-    return { slotsPerPage, pages };
+    return { slotsPerPage: SLOT_COUNT / pageCount, pages };
   }
 
-  #distributeToPages(pages: readonly IntList[], slotsPerPage: number): void {
-    for (let index = 0; index < this.entries; index++) {
-      const slot = keySlot(this.#keys.values[index]!, pages.length * slotsPerPage);
-      const page = (slot / slotsPerPage) | 0;
-      pages[page]!.push(
-        (slot - page * slotsPerPage) * this.blockRows.length + this.#blocks.values[index]!,
-      );
+  #groupByPage(pageCount: number): { entries: Float64Array; ends: Int32Array } {
+    const keys = this.#keys.view();
+    const blocks = this.#blocks.values;
+    const blockCount = this.blockRows.length;
+    const pageShift = SLOT_BITS - Math.log2(pageCount);
+    const slotMask = (1 << pageShift) - 1;
+    const ends = new Int32Array(pageCount + 1);
+    for (let index = 0; index < keys.length; index++)
+      ends[((keys[index]! >>> (32 - SLOT_BITS)) >> pageShift) + 1]!++;
+    for (let page = 1; page < pageCount; page++) ends[page]! += ends[page - 1]!;
+    const entries = new Float64Array(keys.length);
+    for (let index = 0; index < keys.length; index++) {
+      const slot = keys[index]! >>> (32 - SLOT_BITS);
+      // Each start offset advances to the end of its page.
+      entries[ends[slot >> pageShift]!++] = (slot & slotMask) * blockCount + blocks[index]!;
     }
+    return { entries, ends };
   }
-}
-
-/** Encodes a page as Golomb-coded gaps between the sorted entries. The input is overwritten. */
-function encodePage(entries: Int32Array): Uint8Array {
-  let count = 0;
-  for (let index = 0, previous = -1; index < entries.length; index++) {
-    const entry = entries[index]!;
-    // Duplicate entries are skipped.
-    if (entry > previous) entries[count++] = entry - previous - 1;
-    previous = entry;
-  }
-  const { order } = chooseOrder(entries, count);
-  const out = new ByteWriter(16 + 3 * count);
-  out.uvarint(count);
-  out.u8(order);
-  const codes = new GolombWriter(out);
-  for (let index = 0; index < count; index++) codes.write(entries[index]!, order);
-  codes.finish();
-  return out.view();
 }

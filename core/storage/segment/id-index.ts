@@ -7,12 +7,11 @@
  * slot in one of the index's pages, which lists the blocks for that slot. A block's coverage flags
  * say under which schemes it was indexed.
  */
-import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { IndexAccess, RowSet } from "../../ports/chunk-index.ts";
 import type { Footer, GroupEntry } from "./footer.ts";
-import { GolombReader } from "./golomb.ts";
 import { hashString } from "./hash.ts";
 import { keySlot, literalKeys, pairKey, SCHEMES } from "./id-keys.ts";
+import { findBlocks } from "./id-pages.ts";
 import { addRange, intersect, newBitmap } from "./row-set.ts";
 import type { SectionReader } from "./section-reader.ts";
 
@@ -23,6 +22,11 @@ export class IdIndex {
   constructor(footer: Footer, sections: SectionReader) {
     this.#footer = footer;
     this.#sections = sections;
+  }
+
+  /** Whether metadata pairs with a long ID have a key even where their column stores them. */
+  get hasAllLongIds(): boolean {
+    return this.#footer.directory.ids.isMergeable === true;
   }
 
   /**
@@ -107,24 +111,4 @@ export class IdIndex {
     }
     return blocks;
   }
-}
-
-/**
- * Returns the blocks listed for a slot. A page stores the gaps between its sorted entries, each of
- * which is `slot * blockCount + block`.
- */
-function findBlocks(page: Uint8Array, slot: number, blockCount: number): number[] {
-  const cursor = new ByteCursor(page);
-  const count = cursor.uvarint();
-  const order = cursor.u8();
-  const codes = new GolombReader(page, cursor.offset);
-  const blocks: number[] = [];
-  // `block` is the entry minus the slot's first possible entry, so it is negative for earlier
-  // slots.
-  for (let entryIndex = 0, block = -1 - slot * blockCount; entryIndex < count; entryIndex++) {
-    block += codes.read(order) + 1;
-    if (block >= blockCount) break;
-    if (block >= 0) blocks.push(block);
-  }
-  return blocks;
 }

@@ -46,6 +46,15 @@ export function pairKey(nameHash: number, valueHash: number): number {
   return mix(mix(nameHash, valueHash), 0);
 }
 
+/** Whether the text has a token of the first scheme, as a UUID or a trace ID does. */
+export function hasLongId(text: Uint8Array, start = 0, end = text.length): boolean {
+  scratchTokens.length = 0;
+  findTokens(SCHEMES[0]!, text, start, end, scratchTokens);
+  return scratchTokens.length > 0;
+}
+
+const scratchTokens = new IntList();
+
 /** The keys of consecutive rows, as one list for each row in the layout of line-kernel.ts. */
 interface KeyLists {
   readonly rows: number;

@@ -4,18 +4,22 @@
  * its hash goes into the ID index, which maps hashes to blocks, so that it can still be searched.
  * Incoming names and values are "symbols": indexes into their chunk's string table.
  */
+import { toDataView } from "../../lib/bytes/copy.ts";
 import { metadataName } from "../../lib/labels/metadata-name.ts";
 import type { Block } from "../../model/block.ts";
+import { ABSENT, type Column, UNKNOWN } from "../../ports/chunk-index.ts";
 import { ColumnBuilder, NO_VALUE, VERBATIM } from "./column-builder.ts";
 import { hashBytes, hashString } from "./hash.ts";
 import type { IdIndexBuilder } from "./id-index-builder.ts";
-import { pairKey } from "./id-keys.ts";
+import { hasLongId, pairKey } from "./id-keys.ts";
 import { IntList } from "./int-list.ts";
 import { TextBuffer } from "./text-buffer.ts";
 
 /** A metadata name beyond either limit gets no column in its row group. */
 export const MAX_NAMES = 512;
 export const MAX_NAME_LENGTH = 256;
+
+const NOT_INTERNED = -2;
 
 interface NameEntry {
   readonly column: ColumnBuilder | undefined;
@@ -41,6 +45,9 @@ export class MetadataBuilder {
    */
   #symbolValues = new Int32Array(0);
 
+  /** For each column that rows were copied from, the value ID of each of its codes. */
+  readonly #copiedIds = new Map<Column, Int32Array>();
+
   constructor(ids: IdIndexBuilder) {
     this.#idIndex = ids;
   }
@@ -65,14 +72,64 @@ export class MetadataBuilder {
     }
   }
 
-  /** Moves the values that `keptIds` leaves out of a column to the id index. */
-  indexDroppedValues(name: string, keptIds: Int32Array): void {
+  /** Whether the names would all get a column. */
+  hasRoomFor(names: Iterable<string>): boolean {
+    let count = this.columns.size;
+    for (const name of names) if (!this.columns.has(name)) count++;
+    return count <= MAX_NAMES;
+  }
+
+  /**
+   * Appends the rows [first, end) of another group's columns as one block. The ID index must get
+   * that block's keys, which stand for its UNKNOWN values.
+   */
+  copyBlock(source: ReadonlyMap<string, Column>, first: number, end: number, block: number): void {
+    const shift = this.#blockByRow.length - first;
+    for (let row = first; row < end; row++) this.#blockByRow.push(block);
+    for (const [name, column] of source) this.#copyColumn(name, column, first, end, shift);
+  }
+
+  #copyColumn(name: string, source: Column, first: number, end: number, shift: number): void {
+    const { codes, firstRow = 0, text, offsets } = source;
+    const endIndex = Math.min(codes.length, end - firstRow);
+    let index = Math.max(0, first - firstRow);
+    while (index < endIndex && codes[index] === ABSENT) index++;
+    if (index >= endIndex) return;
+    const column = this.columns.get(name) ?? this.#resolveName(name).column!;
+    let idByCode = this.#copiedIds.get(source);
+    if (idByCode === undefined) {
+      idByCode = new Int32Array(offsets.length).fill(NOT_INTERNED);
+      idByCode[UNKNOWN] = NO_VALUE;
+      this.#copiedIds.set(source, idByCode);
+    }
+    column.hasExactPresence &&= source.hasExactPresence === true;
+    for (; index < endIndex; index++) {
+      const code = codes[index]!;
+      if (code === ABSENT) continue;
+      if (idByCode[code] === NOT_INTERNED) {
+        const view = toDataView(text);
+        idByCode[code] = column.values.intern(view, offsets[code]!, offsets[code + 1]!, VERBATIM);
+      }
+      column.add(firstRow + index + shift, idByCode[code]!);
+    }
+  }
+
+  /**
+   * Adds to the ID index the values that `keptIds` leaves out of a column, and those that have a
+   * long ID. A search for one then needs no column to rule out a block.
+   */
+  indexValues(name: string, keptIds: Int32Array): void {
     const { rows, ids, values } = this.columns.get(name)!;
+    const { bytes, offsets, hashes } = values;
+    const isId = new Uint8Array(values.count);
+    for (let id = 0; id < isId.length; id++)
+      if (hasLongId(bytes, offsets[id]!, offsets[id + 1]!)) isId[id] = 1;
+    if (!isId.includes(1) && !keptIds.includes(NO_VALUE)) return;
     const nameHash = hashString(name);
     for (let index = 0; index < keptIds.length; index++) {
       const id = ids.values[index]!;
-      if (id === keptIds[index]) continue;
-      this.#addToIdIndex(nameHash, values.hashes[id]!, rows.values[index]!);
+      if (id === NO_VALUE || (id === keptIds[index] && isId[id] === 0)) continue;
+      this.#addToIdIndex(nameHash, hashes[id]!, rows.values[index]!);
     }
   }
 

@@ -11,6 +11,7 @@ import { ByteCursor } from "../../lib/bytes/cursor.ts";
 import type { ByteWriter } from "../../lib/bytes/writer.ts";
 import { Corrupt } from "../../model/errors.ts";
 import { chooseOrder, GolombReader, GolombWriter } from "./golomb.ts";
+import type { IntList } from "./int-list.ts";
 import { addRange } from "./row-set.ts";
 
 const GAPS = 0;
@@ -126,5 +127,34 @@ export function addPostings(bitmap: Int32Array, page: Uint8Array, offset: number
     if (row < 0 || end > 32 * bitmap.length) throw new Corrupt(`postings reach row ${end}`);
     addRange(bitmap, row, end);
     row = end;
+  }
+}
+
+/** Appends the rows of the list at `offset`. */
+export function appendPostings(rows: IntList, page: Uint8Array, offset: number): void {
+  const cursor = new ByteCursor(page, offset);
+  let row = cursor.uvarint() | 0;
+  const header = cursor.uvarint();
+  const count = header >>> 2;
+  const mode = header & 3;
+  if (mode === BITMAP) {
+    for (let index = 0, first = row & ~31; index < count; index++, first += 32) {
+      for (let word = cursor.u32le() | 0; word !== 0; word &= word - 1)
+        rows.push(first + 31 - Math.clz32(word & -word));
+    }
+  } else if (mode === GAPS) {
+    rows.push(row);
+    if (count === 0) return;
+    const order = cursor.u8();
+    const codes = new GolombReader(page, cursor.offset);
+    for (let index = 0; index < count; index++) rows.push((row += codes.read(order) + 1));
+  } else {
+    const gapOrder = cursor.u8();
+    const lengthOrder = cursor.u8();
+    const codes = new GolombReader(page, cursor.offset);
+    for (let run = 0; run < count; run++) {
+      if (run > 0) row += codes.read(gapOrder) + 1;
+      for (const end = row + codes.read(lengthOrder) + 1; row < end; row++) rows.push(row);
+    }
   }
 }

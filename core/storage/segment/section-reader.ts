@@ -117,6 +117,20 @@ export class SectionReader {
     }
   }
 
+  /** Reads the uncompressed sections [first, end) with one request, bypassing the cache. */
+  async readAll(first: number, end: number, access: IndexAccess): Promise<Uint8Array[]> {
+    const offsets = this.#offsets;
+    const start = offsets[first]!;
+    const bytes = await readExactly(this.#source, start, offsets[end]! - start, access);
+    return Array.from(offsets.subarray(first, end), (offset, index) => {
+      try {
+        return checkSection(bytes.subarray(offset - start, offsets[first + index + 1]! - start));
+      } catch (error) {
+        throw this.#reportDamage(offset, error);
+      }
+    });
+  }
+
   #read(section: number, access: IndexAccess): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const start = this.#offsets[section]!;

@@ -11,6 +11,7 @@ import { CHECKSUM_BYTES } from "./footer.ts";
 /** The kinds of section, in file order. Kinds that a query tends to read together are adjacent. */
 const KINDS = [
   "digests",
+  "blockRanges",
   "lengths",
   "field",
   "json",

@@ -309,7 +309,11 @@ export class ShapesBuilder<Shape extends AnyShape> {
 
 /** The inverse of `ShapesBuilder.encode`. */
 export function decodeShapes<Shape>(parts: readonly Uint8Array[], rows: number): Shapes<Shape> {
-  return expandShapes(JSON.parse(fromUtf8(parts[0]!)), joinPlanes(parts, 1, rows));
+  return expandShapes(parseStoredShapes(parts), joinPlanes(parts, 1, rows));
+}
+
+export function parseStoredShapes(parts: readonly Uint8Array[]): StoredShapes {
+  return JSON.parse(fromUtf8(parts[0]!));
 }
 
 /** Turns the numeric descriptions of shapes into objects, indexed by shape code. */

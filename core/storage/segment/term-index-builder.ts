@@ -55,6 +55,11 @@ const FILTER_SHARE = 1 / 32;
 const POSTINGS_SHARE = 1 / 8;
 /** The dictionary of an in-memory row group may be larger, because it is never downloaded. */
 const MEMORY_DICTIONARY_SHARE = 1 / 4;
+/**
+ * Up to this size, so may that of a small stored group, for the sake of phrases. A merge cannot
+ * restore split terms, although the larger group would have room for them.
+ */
+const SMALL_GROUP_DICTIONARY_BYTES = 256 << 10;
 /** The dictionary and the postings may each exceed their share by this much. */
 const ALLOWANCE_BYTES = 32 << 10;
 /** The estimated dictionary bytes per term, besides its text. */
@@ -249,7 +254,11 @@ export class TermIndexBuilder implements TermSink {
 
   /** Ends the build of a stored row group. The size of all its lines determines the budgets. */
   finish(lineBytes: number): EncodedTerms {
-    const dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
+    let dictionaryBudget = ALLOWANCE_BYTES + DICTIONARY_SHARE * lineBytes;
+    const smallBudget = Math.min(SMALL_GROUP_DICTIONARY_BYTES, MEMORY_DICTIONARY_SHARE * lineBytes);
+    // Many terms of a single word are random text, which no group has room for.
+    if (smallBudget > dictionaryBudget && this.#measureWords() <= dictionaryBudget / 2)
+      dictionaryBudget = smallBudget;
     const postingsBudget = ALLOWANCE_BYTES + POSTINGS_SHARE * lineBytes;
     let filter: Uint8Array = new Uint8Array(0);
     if (this.#findRareThreshold(dictionaryBudget, postingsBudget) > 0) {
@@ -264,6 +273,19 @@ export class TermIndexBuilder implements TermSink {
       }
     }
     return { ...this.#encode(), filter };
+  }
+
+  /** Returns the dictionary bytes of the terms that are a single word. */
+  #measureWords(): number {
+    const { bytes, offsets, count } = this.#terms;
+    let total = 0;
+    for (let term = MARKER_COUNT; term < count; term++) {
+      const end = offsets[term + 1]!;
+      let offset = offsets[term]!;
+      while (offset < end && (CLASSES[bytes[offset]!]! & LETTER) !== 0) offset++;
+      if (offset === end) total += end - offsets[term]! + TERM_OVERHEAD;
+    }
+    return total;
   }
 
   /**

@@ -229,13 +229,16 @@ export class StoredPostings implements TermPostings {
 
   #loadDictionary(access: IndexAccess): Promise<StoredDictionary> {
     return this.#sections.readDecoded(this.#group.terms, access, (parts) => {
-      const text = fromUtf8(parts[0]!);
-      const ends = sumPlanes(parts, 1);
-      const addresses = sumPlanes(parts, 1 + PLANES, ends.length);
+      const value = decodeDictionary(parts);
       // The size allows for a lower-case copy of the text and two 32-bit numbers per term.
-      return { value: { text, ends, addresses }, bytes: 2 * text.length + 8 * ends.length };
+      return { value, bytes: 2 * value.text.length + 8 * value.ends.length };
     });
   }
+}
+
+export function decodeDictionary(parts: readonly Uint8Array[]): StoredDictionary {
+  const ends = sumPlanes(parts, 1);
+  return { text: fromUtf8(parts[0]!), ends, addresses: sumPlanes(parts, 1 + PLANES, ends.length) };
 }
 
 /** Returns the numbers of the terms that contain the needle. */

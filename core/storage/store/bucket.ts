@@ -51,6 +51,8 @@ import { StoreSource } from "./store-source.ts";
 export interface SegmentSettings extends CatalogSettings {
   /** Starts building an index segment. If omitted, segments are read but never written. */
   readonly startBuild?: StartBuild;
+  /** Set if segments are kept on the local disk although the store is remote. */
+  readonly areLocal?: boolean;
   /** Builds segments in the background, so that chunk and index uploads do not wait for them. */
   readonly inBackground?: boolean;
   /** The part of the memory budget for the chunks that wait to be indexed. */
@@ -123,16 +125,21 @@ export class Bucket implements ChunkSink {
 
     const forQueries = (store: ObjectStore) => (options.failFast ? failFastStore(store) : store);
     const sharedDeps = { objects: forQueries(objects), codecs, clock, logger, meter, memory };
+    const isLocal = form === "filesystem";
     const name = "loki_boltdb_shipper_request_duration_seconds";
     this.files = new IndexFiles({
       ...sharedDeps,
       ...options.keeping,
       objects: meteredStore(forQueries(this.indexObjects), { meter, clock, name }),
       prefix: this.indexPrefix,
+      batchedPrefix: isLocal ? undefined : this.indexPrefix,
     });
     this.chunks = new ChunkStore({ ...sharedDeps, form, schema, cacheBytes });
-    const isLocal = form === "filesystem";
-    this.segments = new SegmentCatalog({ ...sharedDeps, ...options.segments, isLocal });
+    this.segments = new SegmentCatalog({
+      ...sharedDeps,
+      ...options.segments,
+      isLocal: isLocal || options.segments?.areLocal === true,
+    });
 
     const { files, chunks, segments } = this;
     const { enabled = true, startBuild, inBackground = false } = options.segments ?? {};

@@ -6,20 +6,16 @@
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { Corrupt, LimitExceeded } from "../../model/errors.ts";
+import { LimitExceeded } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import type { LimitsProvider } from "../../model/limits.ts";
-import { msToNs } from "../../model/time.ts";
-import type { ChunkIndex } from "../../ports/chunk-index.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type {
-  BlockHandle,
   LogSource,
   ReadHints,
-  RowSelection,
   Select,
   Span,
-  SpanData,
   StoredSpan,
   StreamSpans,
   StreamVolume,
@@ -28,19 +24,22 @@ import type { Meter } from "../../ports/meter.ts";
 import type { IndexedSeries } from "../tsdb/series-cache.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { estimateVolume, SMALL_BYTES } from "./index/estimate-volume.ts";
-import { type Indexes, indexWindow } from "./index/index-lookup.ts";
-import { openSpan } from "./open-span.ts";
-import type { SegmentCatalog } from "./segments/catalog.ts";
+import { type Indexes, indexWindow, type SeriesSelect } from "./index/index-lookup.ts";
+import type { Lookup, SegmentCatalog } from "./segments/catalog.ts";
 import { ChunkPruner } from "./segments/chunk-pruner.ts";
-import type { ChunkLocation } from "./sink.ts";
-import { warnUnreadable } from "./unreadable.ts";
+import type { SegmentFinder } from "./segments/finder.ts";
+import {
+  type ChunkReadContext,
+  ChunkRunSpan,
+  StoredChunkSpan,
+  TYPICAL_KB,
+} from "./stored-spans.ts";
 
-/** The estimated compressed size of one KiB of lines, used to limit prefetching. */
-const COMPRESSED_BYTES_PER_KB = 300;
-/** The initial size estimate for chunks whose index records no size. */
-const TYPICAL_KB = 1024;
-/** The weight of the latest chunk in the moving average of sizes. */
-const NEWEST_SIZE_WEIGHT = 1 / 8;
+/**
+ * A log query looks up its chunks in the segments as it goes, because it may end early. Only this
+ * much, in KiB of lines, is looked up at once for the sake of runs.
+ */
+const MAX_EARLY_LOOKUP_KB = 1 << 20;
 /** The number of streams that are listed between chances to yield to the event loop. */
 const STREAMS_PER_STEP = 256;
 /**
@@ -88,13 +87,48 @@ export class StoreSource implements LogSource {
     const pacer = new Pacer(clock, select.signal);
     const streams: StreamSpans[] = [];
     const context = this.#createReadContext(select);
+    if (this.#joinsChunks(found, select, hints)) return await this.#joinChunks(found, context);
     for (const { stream, chunks } of found) {
+      const { fingerprint } = stream;
       streams.push({
         stream,
-        spans: chunks.map((ref) => new StoredChunkSpan(context, stream, ref)),
+        spans: chunks.map((ref) => new StoredChunkSpan(context, fingerprint, ref)),
       });
       if (streams.length % STREAMS_PER_STEP === 0) await pacer.step();
     }
+    return streams;
+  }
+
+  #joinsChunks(found: readonly IndexedSeries[], select: Select, hints: ReadHints = {}): boolean {
+    const { isEnabled, thresholds } = FAST_PATHS.chunkRuns;
+    const { fromMs, throughMs } = indexWindow(select);
+    if (!isEnabled || !hints.allowsRuns || throughMs - fromMs < thresholds.minRangeMs) return false;
+    if (select.stats === undefined || !this.#options.segments.isEnabled) return false;
+    if (hints.locatesChunks) return true;
+    let kb = 0;
+    for (const { chunks } of found) for (const ref of chunks) kb += ref.kb;
+    return kb <= MAX_EARLY_LOOKUP_KB;
+  }
+
+  /** Returns spans that are located in the segments, and as few as possible. */
+  async #joinChunks(found: readonly IndexedSeries[], context: ChunkReadContext) {
+    const { segments, select } = context;
+    const { tenant, stats, signal, wants } = select;
+    const wanted = wants ? found.filter(({ stream }) => wants(stream)) : found;
+    const streams = new Array<StreamSpans>(wanted.length);
+    let incomplete = Array.from(wanted.keys());
+    await segments.search({ tenant, stats: stats!, signal, purpose: "columns" }, (finder) => {
+      incomplete = incomplete.filter((position) => {
+        const spans: Span[] = [];
+        streams[position] = { stream: wanted[position]!.stream, spans };
+        return !addLocatedSpans(wanted[position]!, finder, context, spans);
+      });
+    });
+    // The caller looks up the other chunks again, which counts them.
+    let unlocated = 0;
+    for (const position of incomplete)
+      for (const span of streams[position]!.spans) if (!(span as StoredSpan).located) unlocated++;
+    segments.countLookups(countChunks(wanted) - unlocated, 0);
     return streams;
   }
 
@@ -105,9 +139,14 @@ export class StoreSource implements LogSource {
     const { indexes, segments } = this.#options;
     const { wants, tenant, stats, signal } = select;
     if (stats === undefined) return indexes.series(select);
-    const onSample = (ref: ChunkRef) => segments.prefetch({ tenant, ref }, { stats, signal });
-    const prefetching = { ...select, onSample };
-    if (groupFilter === undefined) return indexes.series(locatesChunks ? prefetching : select);
+    if (groupFilter === undefined && !locatesChunks) return indexes.series(select);
+    const lookup: Lookup = { tenant, stats, signal, purpose: groupFilter ? "ids" : "columns" };
+    const prefetching: SeriesSelect = {
+      ...select,
+      onDays: (days) => segments.prefetchListings(days, lookup),
+      onSample: (fingerprint, ref) => segments.prefetch({ fingerprint, ref }, lookup),
+    };
+    if (groupFilter === undefined || !segments.isEnabled) return indexes.series(prefetching);
     const request = { groupFilter, wants, tenant, stats, signal, window: indexWindow(select) };
     return indexes.chosenSeries(prefetching, (selections) =>
       this.#pruner.prune(selections, request),
@@ -141,7 +180,7 @@ export class StoreSource implements LogSource {
   /** Creates a span for a chunk, which need not be indexed yet. */
   span(select: Select, stream: StreamId, ref: ChunkRef): Span {
     if (select.stats !== undefined) select.stats.chunksRef++;
-    return new StoredChunkSpan(this.#createReadContext(select), stream, ref);
+    return new StoredChunkSpan(this.#createReadContext(select), stream.fingerprint, ref);
   }
 
   #createReadContext(select: Select): ChunkReadContext {
@@ -167,94 +206,36 @@ function countChunks(found: readonly IndexedSeries[]): number {
   return found.reduce((sum, { chunks }) => sum + chunks.length, 0);
 }
 
-interface ChunkReadContext extends StoreSourceOptions {
-  readonly select: Select;
-  /** A moving average of chunk size, used for chunks whose index records no size. */
-  readonly averageSize: { kb: number };
-  /** The moving average when the query began. It is fixed because a span's size must not change. */
-  readonly defaultKb: number;
-}
-
 /**
- * The span of one stored chunk. A query creates thousands and prunes most, so properties are
- * computed lazily. `declare` avoids emitting field initializers, which are slow before the JIT
- * compiles them.
+ * Appends the spans of a series, and returns whether all are located. A chunk that overlaps another
+ * stays by itself, because replicas are recognized by the digests of single chunks.
  */
-class StoredChunkSpan implements StoredSpan, ChunkLocation {
-  declare readonly tenant: string;
-  declare readonly fingerprint: bigint;
-  declare readonly ref: ChunkRef;
-  declare readonly index: ChunkIndex;
-  declare private readonly context: ChunkReadContext;
-  declare private fetchedBytes: number;
-
-  constructor(context: ChunkReadContext, stream: StreamId, ref: ChunkRef) {
-    this.tenant = context.select.tenant;
-    this.fingerprint = stream.fingerprint;
-    this.ref = ref;
-    this.index = context.segments;
-    this.context = context;
-    this.fetchedBytes = 0;
-  }
-
-  /** The estimated uncompressed size. */
-  get lineBytes(): number {
-    // An entry count of 0 means that the index records no sizes.
-    return 1024 * (this.ref.entries === 0 ? this.context.defaultKb : this.ref.kb);
-  }
-
-  /** The estimated compressed size. */
-  get bytes(): number {
-    return (this.lineBytes / 1024) * COMPRESSED_BYTES_PER_KB;
-  }
-
-  get kind(): "stored" {
-    return "stored";
-  }
-
-  get hasDeletes(): boolean {
-    return false;
-  }
-
-  get chunk(): this {
-    return this;
-  }
-
-  get minTime(): bigint {
-    return msToNs(this.ref.fromMs);
-  }
-
-  /** The index rounds up to the millisecond, so this bound is never too early. */
-  get maxTime(): bigint {
-    return msToNs(this.ref.throughMs);
-  }
-
-  heldBytes(): number {
-    return this.fetchedBytes;
-  }
-
-  async open(selection?: RowSelection): Promise<BlockHandle[]> {
-    const { codecs, select } = this.context;
-    const data = await this.data(selection);
-    return data === undefined ? [] : await openSpan(data, { codecs, stats: select.stats });
-  }
-
-  /** Fetches the chunk. An unreadable one yields a warning instead of failing the query. */
-  async data(selection?: RowSelection): Promise<SpanData | undefined> {
-    const { chunks, clock, averageSize, select } = this.context;
-    const { stats, signal } = select;
-    const startMs = clock.ticksMs();
-    try {
-      const object = await chunks.get(this, signal, stats);
-      if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - startMs;
-      if (object === undefined) throw new Corrupt("no such object");
-      this.fetchedBytes = object.chunk.length;
-      const estimatedKb = Math.max(TYPICAL_KB, this.fetchedBytes / COMPRESSED_BYTES_PER_KB);
-      averageSize.kb += NEWEST_SIZE_WEIGHT * (estimatedKb - averageSize.kb);
-      return { kind: "chunk", name: chunks.formatKey(this), chunk: object.chunk, selection };
-    } catch (error) {
-      warnUnreadable(stats, `chunk ${chunks.formatKey(this)}`, error);
-      return undefined;
+function addLocatedSpans(
+  { stream: { fingerprint }, chunks }: IndexedSeries,
+  finder: SegmentFinder,
+  context: ChunkReadContext,
+  spans: Span[],
+): boolean {
+  let isComplete = true;
+  let latestEndMs = -Infinity;
+  /** The chunks from the current one to before this one overlap no other. */
+  let isolatedEnd = 0;
+  for (let index = 0; index < chunks.length; ) {
+    if (isolatedEnd <= index && chunks[index]!.fromMs > latestEndMs) {
+      isolatedEnd = index;
+      while (chunks[isolatedEnd]!.throughMs < (chunks[isolatedEnd + 1]?.fromMs ?? Infinity))
+        if (++isolatedEnd === chunks.length) break;
     }
+    const located = finder.findRun(fingerprint, chunks, index, isolatedEnd);
+    if (located === undefined || located.count === 1) {
+      spans.push(new StoredChunkSpan(context, fingerprint, chunks[index]!, located));
+    } else {
+      spans.push(new ChunkRunSpan(context, fingerprint, chunks, index, located));
+      FAST_PATHS.chunkRuns.uses++;
+    }
+    isComplete &&= located !== undefined;
+    index += located?.count ?? 1;
+    latestEndMs = Math.max(latestEndMs, chunks[index - 1]!.throughMs);
   }
+  return isComplete;
 }

@@ -35,11 +35,16 @@ const BULK_COUNT = instant('sum(count_over_time({app="bulk"} [3h]))');
 const CAPTURES = instant(
   'sum by (user) (count_over_time({app="access"} | regexp `- (?P<user>u\\d+) ` [3h]))',
 );
+const ABSENT_ID = lines('{app="json"} |= "0123456789abcdef"');
 const RARE_VALUE = lines('{app="json"} | json | user="u13" | ms > 4000');
 
 /** For each path, a setup that must take it, and a request that does so for any seed. */
 const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
-  idFilter: ["indexed", lines('{app="json"} |= "0123456789abcdef"')],
+  idFilter: ["indexed", ABSENT_ID],
+  idSummary: ["long-range", ABSENT_ID],
+  chunkRuns: ["long-range", graph('sum(count_over_time({app="small"} [30m]))')],
+  dayWindows: ["long-range", RARE_VALUE],
+  blockReads: ["long-range", lines('{app="bulk"} |= "panic disk"')],
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],
   replicaDigests: ["replicas", COUNT],

@@ -21,6 +21,7 @@ import { Random } from "../../../core/sim/random.ts";
 import { BucketDeleteRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { DELETES_PREFIX } from "../../../core/storage/deletes/request-objects.ts";
 import { SEGMENTS_PREFIX } from "../../../core/storage/store/segments/keys.ts";
+import { SlowS3 } from "../../bench/fleet/slow-s3.ts";
 import { applyDeletions, SECOND, SPAN_SECONDS, START, type Stream, timeSlice } from "./data.ts";
 import { drawFastPaths, NO_FAST_PATHS } from "./fast-paths.ts";
 import { type ComparedOutcome, queryLibrary, queryServer, type TestRequest } from "./results.ts";
@@ -56,6 +57,8 @@ const KEEPS_CHUNKS = { ingester: { flush_check_period: "24h" } };
 const CLUSTER_ROLES = ["write-0", "write-1", "write-2", "querier", "compactor"];
 const LOW_MEMORY_BYTES = 4 << 20;
 const REPLICATED = { common: { replication_factor: 3 } };
+const LONG_RANGE_PATHS =
+  "chunkRuns.minRangeMs=0,dayWindows.windowMs=300000,blockReads.minSavedBytes=0";
 const indexUsage = async ({ pruned, aggregated }: OptimizationCounts) => ({ pruned, aggregated });
 
 export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<QueryTarget>>> = {
@@ -259,6 +262,51 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
       pathUsage: async (optimizations) => ({
         ...(await indexUsage(optimizations)),
         "merged segments": segmentsRemoved,
+      }),
+    };
+  },
+
+  /**
+   * What a query over weeks meets, at this scale: merged segments with runs of chunks, ID summaries,
+   * and large chunks that are fetched in part. The last lines are in memory.
+   */
+  async "long-range"(testbed) {
+    const bucket = testbed.createFolder();
+    const configFile = await storeMerged(testbed, bucket);
+    await testbed.commandWith("idSummary.minSegments=1", "compact", "--config.file", configFile);
+    // A chunk that is cached whole is not fetched in part.
+    const settings = { ...KEEPS_CHUNKS, storage_config: { chunk_cache_bytes: "512KB" } };
+    const { url } = await testbed.serve(bucket, settings, { fastPaths: LONG_RANGE_PATHS });
+    await push(url, timeSlice(testbed.data.streams, 0.88, 1));
+    await testbed.requestDeletions(url);
+    return { ...queryOnce({ url }), pathUsage: indexUsage };
+  },
+
+  /** The same on S3, after a restart, with small caches in memory and on disk. */
+  async "disk-cache"(testbed) {
+    const s3 = new SlowS3();
+    testbed.onClose(() => void s3.stop());
+    const settings = {
+      storage_config: {
+        tsdb_shipper: { cache_location: testbed.createFolder() },
+        index_segment_cache_bytes: "1MB",
+        disk_cache_bytes: "2MB",
+      },
+    };
+    const configFile = await storeMerged(testbed, s3.url, settings, 1);
+    await testbed.commandWith("idSummary.minSegments=1", "compact", "--config.file", configFile);
+    const start = () => testbed.serve(s3.url, settings, { fastPaths: LONG_RANGE_PATHS });
+    const first = await start();
+    await countLines(first.url, "json");
+    await first.stop();
+    const { url } = await start();
+    await testbed.requestDeletions(url);
+    const hits = 'lokits_disk_cache_segment_reads_total{result="hit"}'.replace(/[{}]/g, "\\$&");
+    return {
+      ...queryOnce({ url }),
+      pathUsage: async (optimizations) => ({
+        ...(await indexUsage(optimizations)),
+        "disk cache hits": await readMetric(url, hits),
       }),
     };
   },
@@ -543,6 +591,22 @@ async function flushedBucket(testbed: Testbed): Promise<{ bucket: string; config
   }
   await stop();
   return { bucket, configFile };
+}
+
+/** Stores the lines up to `end` in several flushes of large chunks. Returns the configuration file. */
+async function storeMerged(testbed: Testbed, bucket: string, settings: Settings = {}, end = 0.9) {
+  const ingester = { chunk_encoding: "none", chunk_target_size: 1 << 20 };
+  const { url, stop, configFile } = await testbed.serve(bucket, { ...settings, ingester });
+  const flushes = 6;
+  for (let index = 0; index < flushes; index++) {
+    await push(
+      url,
+      timeSlice(testbed.data.streams, (end * index) / flushes, (end * (index + 1)) / flushes),
+    );
+    await flush(url);
+  }
+  await stop();
+  return configFile;
 }
 
 function countSegments(bucket: string): number {

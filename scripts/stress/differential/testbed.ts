@@ -16,6 +16,7 @@ import { eventually } from "../../../cmd/testing/external-programs.ts";
 import { mergeSettings, type Settings } from "../../../cmd/testing/member-settings.ts";
 import { program } from "../../../cmd/testing/process.ts";
 import { ProtoWriter } from "../../../core/lib/bytes/proto.ts";
+import { s3Settings } from "../../harness/settings.ts";
 import {
   type Dataset,
   type Entry,
@@ -85,6 +86,7 @@ export class Testbed {
   readonly #root = mkdtempSync(join(tmpdir(), "lokits-differential-"));
   readonly #children: ChildProcess[] = [];
   readonly #clusters: TestCluster[] = [];
+  readonly #cleanups: (() => void)[] = [];
   readonly #shared = new Map<unknown, unknown>();
 
   constructor(data: Dataset, seed: number, clusterPort?: number) {
@@ -105,7 +107,7 @@ export class Testbed {
     return this.#shared.get(make) as T;
   }
 
-  /** Starts a single-process server that stores its data in the folder `bucket`. */
+  /** Starts a single-process server that stores its data in `bucket`: a folder, or the URL of an S3 server. */
   async serve(
     bucket: string,
     settings: Settings = {},
@@ -113,10 +115,12 @@ export class Testbed {
   ): Promise<Server> {
     const [command, ...args] = commandLine;
     const cwd = this.createFolder();
+    const isS3 = bucket.startsWith("http:");
+    const objectStore = isS3 ? "s3" : "filesystem";
     const period = {
       from: "2020-01-01",
       store: "tsdb",
-      object_store: "filesystem",
+      object_store: objectStore,
       schema: "v13",
       index: { prefix: "index_", period: "24h" },
     };
@@ -132,8 +136,9 @@ export class Testbed {
         path_prefix: cwd,
         replication_factor: 1,
         ring: { kvstore: { store: "inmemory" } },
-        storage: { filesystem: { chunks_directory: bucket } },
+        storage: isS3 ? { s3: s3Settings(bucket) } : { filesystem: { chunks_directory: bucket } },
       },
+      compactor: { delete_request_store: objectStore },
       schema_config: { configs: [period] },
     };
     writeFileSync(
@@ -182,10 +187,16 @@ export class Testbed {
   }
 
   /** Runs a lokits command, and throws when it fails. */
-  async command(...words: string[]): Promise<void> {
+  command(...words: string[]): Promise<void> {
+    return this.commandWith("", ...words);
+  }
+
+  /** The same with a value for LOKITS_FAST_PATHS. */
+  async commandWith(fastPaths: string, ...words: string[]): Promise<void> {
     const [command, ...args] = program();
     const running = promisify(execFile)(command!, [...args, ...words], {
       cwd: this.createFolder(),
+      env: { ...process.env, ...(fastPaths && { LOKITS_FAST_PATHS: fastPaths }) },
     });
     this.#children.push(running.child);
     await running;
@@ -207,11 +218,16 @@ export class Testbed {
     }
   }
 
+  onClose(cleanup: () => void): void {
+    this.#cleanups.push(cleanup);
+  }
+
   readonly close = (): void => {
     process.off("exit", this.close);
     const members = this.#clusters.flatMap((cluster) => [...cluster.members.values()]);
     for (const child of [...this.#children, ...members.map((member) => member.child)])
       child.kill("SIGKILL");
+    for (const cleanup of this.#cleanups.splice(0)) cleanup();
     rmSync(this.#root, { recursive: true, force: true, maxRetries: 5 });
   };
 }

@@ -18,6 +18,7 @@ import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { TENANT_ID } from "../multi-tenant.ts";
 import { scanMatchers } from "../plan/stream-matchers.ts";
 import type { QueryContext, ScanRequest } from "../runtime/context.ts";
+import { listDayWindows } from "../scan/day-windows.ts";
 import { mergeRuns, type Run, type SortedBatch } from "./merge.ts";
 import { type LinePipeline, SamplePipeline } from "./pipeline.ts";
 
@@ -104,6 +105,17 @@ export function lineAt(rows: MatchedRows, index: number, stream: StreamId): Orde
  * Yields batches of the lines that pass the pipeline, in the request's direction, up to the limit.
  */
 export async function* readOrderedLines(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+  let found = 0;
+  for (const window of listDayWindows(input.request, input.limit, () => found)) {
+    const request = { ...input.request, ...window };
+    for await (const lines of readWindow({ ...input, request, limit: input.limit - found })) {
+      found += lines.length;
+      yield lines;
+    }
+  }
+}
+
+async function* readWindow(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
   const lease = new BufferLease();

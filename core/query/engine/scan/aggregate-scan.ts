@@ -38,7 +38,14 @@ import { aggregateWithCache, type PartialResultCache } from "./partial-results.t
 import { worstCaseBytes } from "./prefetch.ts";
 import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
 import type { ScanTarget, SourceSpan } from "./scan-order.ts";
-import { areDisjoint, byLow, type OrderedSpan, widenToWholeMs } from "./scan-order.ts";
+import {
+  areDisjoint,
+  byLow,
+  clipSpan,
+  listParts,
+  type OrderedSpan,
+  widenToWholeMs,
+} from "./scan-order.ts";
 
 export interface AggregateOptions {
   readonly workers: TaskWorkers;
@@ -280,9 +287,18 @@ function listUnreadSpans(streams: readonly SpansInOrder[], targets: readonly Sca
   for (const { stream, spans: streamSpans } of streams) {
     const spans: OrderedSpan[] = [];
     for (const { age, low, high } of streamSpans) {
-      const { span, chunk } = targets[position++]!;
-      if (span !== undefined) spans.push({ span, age, low, high, chunk });
+      const target = targets[position++]!;
+      const { span, chunk } = target;
+      if (span === undefined) continue;
+      const parts = listParts(target);
+      if (parts === undefined) spans.push({ span, age, low, high, chunk });
+      for (const part of parts ?? []) {
+        const { minTime, maxTime } = part.chunk;
+        const whole = { span: part.span, age, low: minTime, high: maxTime, chunk: part.chunk };
+        spans.push(...clipSpan(whole, { low, high }));
+      }
     }
+    if (!areDisjoint(spans)) spans.sort(byLow);
     if (spans.length > 0) unread.push({ stream, spans });
   }
   return unread;

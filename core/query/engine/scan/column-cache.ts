@@ -40,7 +40,7 @@ import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 import { getGroupId } from "./group-ids.ts";
 import { worstCaseBytes } from "./prefetch.ts";
-import { estimateLineBytes, type ScanTarget } from "./scan-order.ts";
+import { estimateLineBytes, listParts, type ScanTarget } from "./scan-order.ts";
 
 export interface CachedColumns {
   readonly columns: ExtractedColumns;
@@ -290,9 +290,19 @@ function addPieces(
   pieces: Map<ScanTarget, Piece[]>,
 ): void {
   for (const [index, run] of runs.entries()) {
+    const target = targets[index]!;
     const missing = listMissing(rows, states, bounds[index]!, bounds[index + 1]!);
-    if (missing.length > 0)
-      getOrInsert(pieces, targets[index]!, () => []).push({ run, rows: missing, found });
+    if (missing.length === 0) continue;
+    const parts = listParts(target);
+    if (parts === undefined)
+      getOrInsert(pieces, target, () => []).push({ run, rows: missing, found });
+    // The chunks of a run are fetched one by one.
+    for (const { span, chunk } of parts ?? []) {
+      const first = lowerBound(missing, chunk.firstRow, 0, missing.length);
+      const end = lowerBound(missing, chunk.firstRow + chunk.rows, first, missing.length);
+      const piece = { run: chunk, rows: missing.subarray(first, end), found };
+      if (end > first) pieces.set({ stream: target.stream, span, chunk }, [piece]);
+    }
   }
 }
 

@@ -16,6 +16,13 @@ import { matchRows } from "./match-rows.ts";
 /** An ID has a digit in a long run of letters and digits, as hashes and UUIDs do. */
 const LONG_TOKENS = /[a-z\d]{12,}/gi;
 
+/** Whether every match of the pipeline must contain an ID. */
+export function searchesForId({ linePredicate, labelPredicates }: Consumer): boolean {
+  return (
+    requiresId(linePredicate) || labelPredicates.some(({ predicate }) => requiresId(predicate))
+  );
+}
+
 /** Builds the filter for a pipeline. Returns undefined unless every match must contain an ID. */
 export function createIdFilter(consumer: Consumer, access: IndexAccess): GroupFilter | undefined {
   const conditions = [

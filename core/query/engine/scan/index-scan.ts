@@ -83,7 +83,8 @@ export async function locateChunks(targets: readonly ScanTarget[], context: Scan
 function groupByIndex(targets: readonly ScanTarget[]) {
   const lookups = new Map<ChunkIndex, { targets: ScanTarget[]; keys: ChunkKey[] }>();
   for (const target of targets) {
-    const key = target.span?.kind === "stored" ? target.span.chunk : undefined;
+    const { span, chunk } = target;
+    const key = chunk === undefined && span?.kind === "stored" ? span.chunk : undefined;
     if (key?.index === undefined) continue;
     let lookup = lookups.get(key.index);
     if (lookup === undefined) {

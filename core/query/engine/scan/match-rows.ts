@@ -6,7 +6,7 @@
 
 import { rawBytes } from "../../../lib/bytes/raw-text.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
-import type { IndexAccess, RowGroup, RowMatch, RowSet } from "../../../ports/chunk-index.ts";
+import type { IndexAccess, RowMatch, RowSearch, RowSet } from "../../../ports/chunk-index.ts";
 import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
 import { type Predicate, TRUE } from "../plan/predicate.ts";
 
@@ -16,7 +16,7 @@ import { type Predicate, TRUE } from "../plan/predicate.ts";
  */
 export async function matchRows(
   predicate: Predicate,
-  group: RowGroup,
+  group: RowSearch,
   access: IndexAccess,
 ): Promise<RowMatch> {
   switch (predicate.kind) {
@@ -56,7 +56,7 @@ export async function matchRows(
 
 async function searchMetadata(
   { name, value }: { name: string; value: string },
-  group: RowGroup,
+  group: RowSearch,
   access: IndexAccess,
 ): Promise<RowSet> {
   const names = name === ANY_METADATA ? await group.metadataNames(access) : [name];

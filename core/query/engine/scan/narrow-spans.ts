@@ -20,7 +20,7 @@ import {
 import { countRows, listRows, newBitmap } from "../../../storage/segment/row-set.ts";
 import { REASON_RETURNS_LINES } from "../operators/columns/column-pipeline.ts";
 import { getDirectIndex, toNewestSpan } from "./direct-runs.ts";
-import type { ScanTarget, SourceSpan } from "./scan-order.ts";
+import type { RunPart, ScanTarget, SourceSpan } from "./scan-order.ts";
 import { estimateLineBytes } from "./scan-order.ts";
 
 /**
@@ -103,11 +103,40 @@ export class SpanNarrower {
       this.#stats.blocksSkipped += chunk.blocks;
       return undefined;
     }
-    return selected === "all" ? span : this.#selectRows(span, chunk, selected);
+    if (selected === "all") return span;
+    if (span.split === undefined) return this.#selectRows(span, chunk, selected);
+    target.parts = this.#selectParts(span.split(), chunk, selected, target);
+    return withSelection(span, chunk, selected);
+  }
+
+  #selectParts(
+    spans: readonly StoredSpan[],
+    run: IndexedChunk,
+    selected: RowSet,
+    { selectedRows }: ScanTarget,
+  ): RunPart[] {
+    const parts: RunPart[] = [];
+    for (const span of spans) {
+      const chunk = span.located!;
+      const first = chunk.firstRow - run.firstRow;
+      const rows: number[] = [];
+      if (listRows(selected, first, first + chunk.rows, rows, 0) === 0) {
+        this.#stats.blocksSkipped += chunk.blocks;
+        continue;
+      }
+      const bitmap = toBitmap(rows, chunk.rows, first);
+      parts.push({
+        span: rows.length === chunk.rows ? span : this.#selectRows(span, chunk, bitmap),
+        chunk,
+        selectedRows: selectedRows === undefined ? undefined : rows.length,
+      });
+    }
+    return parts;
   }
 
   /** Returns a span that reads only the selected rows, with a correspondingly lower cost. */
-  #selectRows(span: StoredSpan, { rows, blockRows }: IndexedChunk, selected: RowSet): Span {
+  #selectRows(span: StoredSpan, chunk: IndexedChunk, selected: RowSet): Span {
+    const { rows, blockRows } = chunk;
     let work = 0;
     let first = 0;
     for (let block = 0; block < blockRows.length; block++) {
@@ -117,17 +146,27 @@ export class SpanNarrower {
       else work += DECOMPRESSION_FRACTION * size + (1 - DECOMPRESSION_FRACTION) * count;
       first += size;
     }
-    return deriveStoredSpan(span, {
-      lineBytes: (work / rows) * estimateLineBytes(span),
-      open: () => span.open(splitByBlock(selected, blockRows)),
-      data: () => span.data(splitByBlock(selected, blockRows)),
-    });
+    return withSelection(span, chunk, selected, (work / rows) * estimateLineBytes(span));
   }
 }
 
-function toBitmap(rows: readonly number[], size: number): Int32Array {
+function withSelection(
+  span: StoredSpan,
+  chunk: IndexedChunk,
+  selected: RowSet,
+  lineBytes = span.lineBytes,
+): Span {
+  return deriveStoredSpan(span, {
+    lineBytes,
+    open: () => span.open(splitByBlock(selected, chunk.blockRows)),
+    data: () => span.data(splitByBlock(selected, chunk.blockRows)),
+  });
+}
+
+/** Row `first` becomes bit 0. */
+function toBitmap(rows: readonly number[], size: number, first = 0): Int32Array {
   const bitmap = newBitmap(size);
-  for (const row of rows) bitmap[row >> 5]! |= 1 << (row & 31);
+  for (const row of rows) bitmap[(row - first) >> 5]! |= 1 << ((row - first) & 31);
   return bitmap;
 }
 

@@ -10,7 +10,7 @@
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
-import type { Span } from "../../../ports/log-source.ts";
+import type { Span, StoredSpan } from "../../../ports/log-source.ts";
 import { getSliceNumber, groupIntoScanRanges } from "../exchange/partition.ts";
 import { Heap } from "../operators/heap.ts";
 import type { ScanContext, ScannedBlock, ScanRequest } from "../runtime/context.ts";
@@ -20,6 +20,7 @@ import {
   byLow,
   bytesAtStart,
   estimateLineBytes,
+  listParts,
   nextPosition,
   type OrderedSpan,
   orderSpan,
@@ -66,8 +67,9 @@ interface QueuedSpan {
  * The size of the first wave, in bytes of lines. A wave is looked up in the index at once, but its
  * chunks are still fetched on demand. Each lookup costs round trips, so later waves are larger.
  */
-const FIRST_WAVE_BYTES = 4 * 2 ** 30;
-const WAVE_GROWTH = 2;
+const FIRST_WAVE_BYTES = 256 << 20;
+const WAVE_GROWTH = 4;
+const BISECTION_STEPS = 24;
 /** The estimated heap size of an unopened span and its scan state. */
 const QUEUED_SPAN_BYTES = 512;
 /** Draining starts when open spans take this much memory. It costs no requests, so this is low. */
@@ -137,8 +139,7 @@ class OrderedScan {
     for (let bytes = narrow ? FIRST_WAVE_BYTES : Infinity; queue.length > 0; bytes *= WAVE_GROWTH) {
       const wave = await this.#prepareWave(takeWave(queue, bytes, request));
       this.#enqueue(wave);
-      const spans = wave.map(({ ordered }) => ordered);
-      const requiredBytes = endsSoon ? bytesAtStart(spans, request) : bytesUpToLimit(wave, request);
+      const requiredBytes = estimateRequiredBytes(wave, request, endsSoon);
       if (requiredBytes !== undefined) this.#prefetcher.expectEarlyEnd(requiredBytes);
       this.#nextWaveStart = queue[0] && scanBounds(queue[0].span!, request).low;
       yield* this.#interleave(this.#streamTable.streams);
@@ -175,13 +176,11 @@ class OrderedScan {
     await this.#pacer.step();
     const wave: QueuedSpan[] = [];
     for (const input of inputs) {
-      const ordered = orderSpan(input, this.#request);
-      if (ordered !== undefined)
-        wave.push({
-          progress: this.#streamTable.get(input.stream),
-          ordered,
-          selectedRows: input.selectedRows,
-        });
+      for (const { span, selectedRows } of listParts(input) ?? [input]) {
+        const ordered = orderSpan(span, input.age, this.#request);
+        if (ordered !== undefined)
+          wave.push({ progress: this.#streamTable.get(input.stream), ordered, selectedRows });
+      }
     }
     wave.sort(
       (a, b) => compareBigInts(a.ordered.low, b.ordered.low) || a.progress.index - b.progress.index,
@@ -197,7 +196,12 @@ class OrderedScan {
     );
     wave.forEach(({ progress, ordered }, index) => {
       const span = wrapped?.[index] ?? ordered.span;
-      progress.spans.push(wrapped ? { ...ordered, span, unwrapped: ordered.span } : ordered);
+      // The last chunks of a run from an earlier wave may begin after this span.
+      let position = progress.spans.length;
+      while (position > progress.next && progress.spans[position - 1]!.low > ordered.low)
+        position--;
+      const queued = wrapped ? { ...ordered, span, unwrapped: ordered.span } : ordered;
+      progress.spans.splice(position, 0, queued);
       this.#fetchOrder.push(span);
     });
   }
@@ -315,20 +319,49 @@ function takeWave(queue: SourceSpan[], bytes: number, window: ScanWindow): Sourc
 }
 
 /**
- * Returns the bytes of the spans that the scan opens if every row that the index has selected is a
- * match. Returns undefined if those rows do not reach the limit.
+ * Estimates the bytes of the spans that the scan opens before it reaches its limit. Returns
+ * undefined if it will probably open them all.
  */
+function estimateRequiredBytes(
+  wave: readonly QueuedSpan[],
+  request: OrderedScanRequest,
+  acceptsAllRows = false,
+): number | undefined {
+  if (!acceptsAllRows) return bytesUpToLimit(wave, request, (span) => span.selectedRows ?? 0);
+  const spans = wave.map(({ ordered }) => ordered);
+  // Lines in memory are of unknown number, and usually reach the limit by themselves.
+  if (request.limit === undefined || spans.some(({ span }) => span.kind !== "stored"))
+    return bytesAtStart(spans, request);
+  const countRows = ({ ordered }: QueuedSpan) => (ordered.span as StoredSpan).chunk.ref.entries;
+  if (wave.some((span) => countRows(span) === 0)) return bytesAtStart(spans, request);
+  return bytesUpToLimit(wave, request, countRows);
+}
+
+/** Assumes that each span has `countRows` matches, spread evenly over its time. */
 function bytesUpToLimit(
   wave: readonly QueuedSpan[],
   { limit = Infinity }: OrderedScanRequest,
+  countRows: (span: QueuedSpan) => number,
 ): number | undefined {
-  const byEnd = wave.toSorted((a, b) => compareBigInts(a.ordered.high, b.ordered.high));
-  let rows = 0;
-  for (const { ordered: last, selectedRows = 0 } of byEnd) {
-    rows += selectedRows;
-    if (rows < limit) continue;
-    const opened = wave.filter(({ ordered }) => ordered.low <= last.high);
-    return opened.reduce((sum, { ordered }) => sum + ordered.span.bytes, 0);
+  if (wave.reduce((sum, span) => sum + countRows(span), 0) < limit) return undefined;
+  const origin = wave[0]!.ordered.low;
+  const spans = wave.map((queued) => {
+    const { span, low, high } = queued.ordered;
+    const rowsPerNs = countRows(queued) / (Number(span.maxTime - span.minTime) + 1);
+    const start = Number(low - origin);
+    return { start, length: Number(high - low) + 1, rowsPerNs, bytes: span.bytes };
+  });
+  let early = 0;
+  let late = spans.reduce((end, { start, length }) => Math.max(end, start + length), 0);
+  for (let step = 0; step < BISECTION_STEPS; step++) {
+    const middle = (early + late) / 2;
+    let rows = 0;
+    for (const { start, length, rowsPerNs } of spans) {
+      if (start > middle) break;
+      rows += rowsPerNs * Math.min(length, middle - start);
+    }
+    if (rows < limit) early = middle;
+    else late = middle;
   }
-  return undefined;
+  return spans.reduce((sum, { start, bytes }) => sum + (start <= late ? bytes : 0), 0);
 }

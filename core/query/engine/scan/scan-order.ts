@@ -81,6 +81,8 @@ export interface ScanTarget {
   span?: Span | undefined;
   /** For log queries: the number of rows that the index has selected as likely matches. */
   selectedRows?: number;
+  /** If `span` is what is left of a run: the same, chunk by chunk. */
+  parts?: readonly RunPart[];
   /** For metric queries: the span clipped to the time range to aggregate. */
   readonly extent?: OrderedSpan | undefined;
   /**
@@ -88,6 +90,19 @@ export interface ScanTarget {
    * there are too many to track.
    */
   overlaps?: OrderedSpan[] | "many" | undefined;
+}
+
+/** One chunk of a run. */
+export interface RunPart {
+  readonly span: Span;
+  readonly chunk: IndexedChunk;
+  readonly selectedRows?: number | undefined;
+}
+
+/** Returns the chunks to read instead of a target's span, or undefined if it is not a run. */
+export function listParts({ span, parts }: ScanTarget): readonly RunPart[] | undefined {
+  if (parts !== undefined || span?.kind !== "stored") return parts;
+  return span.split?.().map((part) => ({ span: part, chunk: part.located! }));
 }
 
 /** A span as a source returned it. */
@@ -98,25 +113,50 @@ export interface SourceSpan extends ScanTarget {
 /**
  * Lists the spans of all sources with the oldest data first, which is the reverse of the sources'
  * order. A flushed chunk stays in its ingester's memory for a while; in that case only the
- * in-memory copy is listed.
+ * in-memory copy is listed. Runs that may overlap lines in memory are split, since copies are
+ * recognized chunk by chunk.
  */
 export function listSpans(sources: readonly (readonly StreamSpans[])[]): SourceSpan[] {
-  const all: SourceSpan[] = [];
+  let all: SourceSpan[] = [];
   const inMemory = new Set<string>();
+  let unstoredFrom: bigint | undefined;
+  let hasRuns = false;
   for (const found of sources.toReversed()) {
     for (const { stream, spans } of found) {
       for (const span of spans) {
+        if (span.kind === "stored") {
+          all.push({ stream, span, age: all.length, chunk: span.located });
+          hasRuns ||= span.split !== undefined;
+          continue;
+        }
         all.push({ stream, span, age: all.length, chunk: undefined });
-        if (span.kind !== "stored" && span.storedAs !== undefined)
-          inMemory.add(getChunkKey(stream, span.storedAs));
+        if (span.storedAs !== undefined) inMemory.add(getChunkKey(stream, span.storedAs));
       }
     }
   }
+  if (hasRuns) {
+    for (const { span } of all) {
+      if (span!.kind !== "stored")
+        unstoredFrom = minBigInt(unstoredFrom ?? span!.minTime, span!.minTime);
+    }
+  }
+  if (unstoredFrom !== undefined) all = splitRunsFrom(all, unstoredFrom);
   if (inMemory.size === 0) return all;
   return all.filter(
     ({ stream, span }) =>
       span?.kind !== "stored" || !inMemory.has(getChunkKey(stream, span.chunk.ref)),
   );
+}
+
+function splitRunsFrom(inputs: readonly SourceSpan[], time: bigint): SourceSpan[] {
+  const all: SourceSpan[] = [];
+  for (const input of inputs) {
+    const { stream, chunk, age } = input;
+    const parts = chunk !== undefined && chunk.maxTime >= time ? listParts(input) : undefined;
+    if (parts === undefined) all.push(input);
+    else for (const { span, chunk } of parts) all.push({ stream, span, age, chunk });
+  }
+  return all;
 }
 
 /** Returns a unique key for a chunk. The checksum already covers the tenant and the labels. */
@@ -154,7 +194,11 @@ export class StreamTable {
  * Adds scan positions to a span. Returns undefined if the span was pruned or lies outside the
  * window.
  */
-export function orderSpan({ span, age }: SourceSpan, window: ScanWindow): OrderedSpan | undefined {
+export function orderSpan(
+  span: Span | undefined,
+  age: number,
+  window: ScanWindow,
+): OrderedSpan | undefined {
   return span && overlapsWindow(span, window)
     ? { span, age, ...scanBounds(span, window) }
     : undefined;

@@ -69,7 +69,14 @@ export class SourceScanner implements Scanner {
       const { literals } = consumer;
       const log = getDistributableStages(consumer.log);
       const groupFilter = createIdFilter(consumer, context);
-      const hints = { literals, groupFilter, encodedPipeline: () => encodeMessage(log) };
+      const index = new IndexScan([consumer], [], context);
+      const allowsRuns = index.bypassReason === undefined;
+      const hints = {
+        literals,
+        groupFilter,
+        allowsRuns,
+        encodedPipeline: () => encodeMessage(log),
+      };
       const spans = await this.#findSpans(select, { ...order, ...hints }, context);
       const { from, through } = request;
       const batcher =
@@ -77,7 +84,7 @@ export class SourceScanner implements Scanner {
         new FilterTaskBatcher({ log, literals, from, through }, workers, taskBytes, context);
       yield* readInOrder(listSpans(spans), request, context, {
         fetch,
-        narrow: narrowByIndex(new IndexScan([consumer], [], context), request, context),
+        narrow: narrowByIndex(index, request, context),
         wrap: batcher && ((inputs) => batcher.wrapSpans(inputs)),
       });
     } finally {
@@ -97,11 +104,13 @@ export class SourceScanner implements Scanner {
     const { cache } = this.#options;
     const { allowsPushdown } = context;
     const needsText = plan.consumers.some(({ textReason }) => textReason !== undefined);
+    const locatesChunks = !needsText || (cache !== undefined && plan.consumers.every(mayExtract));
     const select = { matchers, from, through, lease: new BufferLease() };
     const hints = {
       literals: plan.literals,
       byStream: true,
-      locatesChunks: !needsText || (cache !== undefined && plan.consumers.every(mayExtract)),
+      locatesChunks,
+      allowsRuns: locatesChunks,
       allowsPushdown: allowsPushdown && FAST_PATHS.pushdown.isEnabled,
       directRuns:
         allowsPushdown && !needsText

@@ -9,7 +9,7 @@ import { blockOf, type TestEntry } from "../../../logql/stages/testing/blocks.ts
 import type { Corrupt } from "../../../model/errors.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { nsToMs, nsToMsCeil } from "../../../model/time.ts";
-import type { IndexAccess, RowGroup } from "../../../ports/chunk-index.ts";
+import type { IndexAccess, IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
 import { ENCODINGS } from "../../../ports/codecs.ts";
 import { writeChunk } from "../../chunk/encode.ts";
 import { SymbolTable } from "../../chunk/symbols.ts";
@@ -115,7 +115,9 @@ export async function indexInputs(inputs: SegmentInput[]) {
   const built = await builder.finish();
   const source = memorySource(built.bytes);
   const segment = await openSegment(source, access);
-  const located = inputs.map(({ fingerprint, ref }) => segment.find(fingerprint, ref)!);
+  const located = inputs.map(
+    ({ fingerprint, ref }): IndexedChunk => segment.find(fingerprint, ref)!,
+  );
   return { inputs, built, source, segment, located, group: located[0]!.group };
 }
 

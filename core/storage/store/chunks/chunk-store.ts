@@ -8,18 +8,22 @@
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
 import { type CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { Corrupt, StoreUnreachable } from "../../../model/errors.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../model/maps.ts";
 import { periodAt, type Schema, type SchemaVersion } from "../../../model/schema.ts";
 import type { ScanStats } from "../../../model/stats.ts";
+import type { IndexAccess } from "../../../ports/chunk-index.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../../ports/object-store.ts";
 import { readTable } from "../../chunk/decode.ts";
 import { chunkKey, filesystemKey, hasStreamFolders } from "../../chunk/keys.ts";
 import { type ChunkObject, openObject } from "../../chunk/object.ts";
+import type { BlockRanges } from "../../segment/block-ranges.ts";
 import { objectExists } from "../objects/visibility.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
 import type { ChunkLocation, StoredChunk } from "../sink.ts";
 import { asUnreadableError } from "../unreadable.ts";
+import { assembleChunk, planBlockReads } from "./read-blocks.ts";
 
 /** How keys map to object names: base64-encoded, as by Loki's filesystem client, or unchanged. */
 export type KeyForm = "filesystem" | "plain";
@@ -71,7 +75,7 @@ const SIZE_ENTRY_BYTES = 128;
 export class ChunkStore {
   readonly #options: ChunkStoreOptions;
   readonly #sizes: CacheRegion<number>;
-  readonly #cache: CacheRegion<ChunkObject>;
+  readonly #cache: CacheRegion<ChunkObject | Uint8Array>;
   /**
    * For each schema version, the naming schemes to try, starting with the last one that succeeded.
    */
@@ -130,7 +134,7 @@ export class ChunkStore {
     signal?.throwIfAborted();
     if (this.#cache.maxBytes === 0) return await this.#fetch(location, signal, stats);
     const key = chunkCacheKey(location);
-    const cached = this.#cache.get(key);
+    const cached = this.#cache.get(key) as ChunkObject | undefined;
     if (cached !== undefined) {
       if (stats !== undefined) stats.chunkCacheHits++;
       return cached;
@@ -139,7 +143,41 @@ export class ChunkStore {
       const value = await this.#fetch(location, signal, stats);
       return value && { value, bytes: value.chunk.length + ENTRY_OVERHEAD_BYTES };
     };
-    return await this.#cache.load(key, loader, signal);
+    return (await this.#cache.load(key, loader, signal)) as ChunkObject | undefined;
+  }
+
+  /**
+   * Returns a chunk that has only the `wanted` blocks. Returns undefined if the caller should `get`
+   * the whole chunk: it is cached, little would be saved, or a piece is missing or damaged.
+   */
+  async getBlocks(
+    location: ChunkLocation,
+    table: BlockRanges,
+    wanted: readonly number[],
+    { stats, signal }: IndexAccess,
+  ): Promise<Uint8Array | undefined> {
+    const { form, meter } = this.#options;
+    const ranges = planBlockReads(table, wanted, form === "filesystem");
+    if (ranges === undefined || this.#cache.peek(chunkCacheKey(location))) return undefined;
+    const key = `${chunkCacheKey(location)} ${wanted}`;
+    const cached = this.#cache.get(key) as Uint8Array | undefined;
+    if (cached !== undefined) {
+      stats.chunkCacheHits++;
+      return cached;
+    }
+    const fetched = await Promise.all(
+      ranges.map((range) => this.#read(location, { range, ...(signal && { signal }) }, stats)),
+    );
+    if (!fetched.every((bytes) => bytes !== undefined)) return undefined;
+    const size = fetched.reduce((sum, { length }) => sum + length, 0);
+    stats.chunkRequestBytes += size;
+    const chunk = assembleChunk(table, wanted, ranges, fetched);
+    if (chunk === undefined) return undefined;
+    FAST_PATHS.blockReads.uses++;
+    meter?.observe("loki_chunk_fetcher_fetched_size_bytes", size, { source: "store" });
+    meter?.count("loki_store_chunks_downloaded_total", 1, { status: "success" });
+    this.#cache.set(key, chunk, chunk.buffer.byteLength + ENTRY_OVERHEAD_BYTES);
+    return chunk;
   }
 
   /**

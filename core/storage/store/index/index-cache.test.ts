@@ -14,7 +14,8 @@ import type { GetOptions } from "../../../ports/object-store.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { Bucket } from "../bucket.ts";
-import { IndexCache } from "./index-cache.ts";
+import { DiskCache } from "../objects/disk-cache.ts";
+import { ANY_CACHE_FILE_PATTERN, IndexCache } from "./index-cache.ts";
 import { IndexSync } from "./index-sync.ts";
 
 const HOUR_MS = 3_600_000;
@@ -69,7 +70,16 @@ class TestEnv {
     const { clock } = this;
     const logMessages: string[] = [];
     const logger: Logger = { log: (_, message) => logMessages.push(message) };
-    const cache = new IndexCache({ folder: this.disk, clock, logger, ttlMs: DAY_MS });
+    const folder = new DiskCache({
+      folder: this.disk,
+      measureDisk: async () => undefined,
+      maxBytes: 0,
+      pattern: ANY_CACHE_FILE_PATTERN,
+      clock,
+      logger,
+      meter: NOOP_METER,
+    });
+    const cache = new IndexCache({ folder, clock, logger, ttlMs: DAY_MS });
     const bucket = new Bucket({
       objects: this.remote,
       codecs: portableCodecs,
@@ -255,7 +265,7 @@ test("sync() downloads new files of cached tables and evicts deleted ones", asyn
   env.remote.takeIndexGets();
   await node.sync.sync();
   // The tenant's file and the old table were never queried. The deleted file is probed once.
-  assert.deepEqual(env.remote.takeIndexGets(), [newer, keys[0]]);
+  assert.deepEqual(env.remote.takeIndexGets(), [keys[0], newer]);
   const disk = await env.diskKeys();
   assert.equal(disk.length, 2);
   assert.ok(disk.some((key) => key.includes("9-new.tsdb.")));

@@ -6,16 +6,14 @@
  * logged and treated as cache misses.
  */
 import { crc32c } from "../../../lib/bytes/crc32c.ts";
-import { Corrupt, Unavailable } from "../../../model/errors.ts";
 import { groupBy } from "../../../model/maps.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
-import type { ObjectStore } from "../../../ports/object-store.ts";
-import { listKeys } from "../objects/list-keys.ts";
+import type { CacheFolder } from "../objects/disk-cache.ts";
 
 export interface IndexCacheOptions {
   /** The cache directory. */
-  readonly folder: ObjectStore;
+  readonly folder: CacheFolder;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Tables not queried for this long are evicted. */
@@ -24,13 +22,23 @@ export interface IndexCacheOptions {
 
 /** Captures the path and the checksum of `<table>/[<tenant>/]<file>.tsdb.<crc32c>`. */
 const CACHE_FILE_PATTERN = /^((?:[^/]+\/){1,2}[^/]+\.tsdb)\.([0-9a-f]{8})$/;
+/** Matches the cached files of all stores, including the ranges of index segments. */
+export const ANY_CACHE_FILE_PATTERN = /^(?:[^/]+\/){1,3}[^/]+\.tsdb\.[0-9a-f]{8}$/;
+/** The folder of segments/segment-cache.ts. */
+export const SEGMENTS_FOLDER = "segments/";
 /** Names from the bucket are untrusted, so a path with an unsafe component is not cached. */
 const SAFE_NAME = /^[\w!*'()+=@,-][\w.!*'()+=@,-]{0,180}$/;
+
+export function isSafeCacheName(name: string): boolean {
+  return SAFE_NAME.test(name);
+}
 
 export class IndexCache {
   readonly #options: IndexCacheOptions;
   /** When each table was last queried. */
   readonly #lastUsedMs = new Map<string, number>();
+  /** Includes the files that were evicted for space, so that a sync does not fetch them again. */
+  readonly #names = new Map<string, string>();
   #listing: Promise<Map<string, string>> | undefined;
 
   constructor(options: IndexCacheOptions) {
@@ -41,9 +49,9 @@ export class IndexCache {
   async get(path: string): Promise<Uint8Array | undefined> {
     const name = (await this.#fileNamesByPath()).get(path);
     if (name === undefined) return undefined;
-    const bytes = await this.#ignoreDiskErrors(() => this.#options.folder.get(name));
-    if (bytes !== undefined && fileName(path, bytes) === name) return bytes;
-    const fields = { file: name, bytes: bytes?.length ?? 0 };
+    const bytes = await this.#options.folder.get(name);
+    if (bytes === undefined || fileName(path, bytes) === name) return bytes;
+    const fields = { file: name, bytes: bytes.length };
     this.#options.logger.log("warn", "cached index file is damaged, fetching it again", fields);
     await this.remove([path]);
     return undefined;
@@ -52,6 +60,8 @@ export class IndexCache {
   /** Keeps a file's table from expiring, also while the file is served from memory. */
   touch(path: string): void {
     this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.nowMs());
+    const name = this.#names.get(path);
+    if (name !== undefined) this.#options.folder.touch(name);
   }
 
   async has(path: string): Promise<boolean> {
@@ -61,10 +71,11 @@ export class IndexCache {
   async put(path: string, bytes: Uint8Array): Promise<void> {
     const names = await this.#fileNamesByPath();
     const name = fileName(path, bytes);
-    if (names.get(path) === name || !path.split("/").every((part) => SAFE_NAME.test(part))) return;
+    const { folder } = this.#options;
+    if (folder.has(name) || !path.split("/").every(isSafeCacheName)) return;
     if (names.has(path)) await this.remove([path]);
-    if (await this.#ignoreDiskErrors(() => this.#options.folder.put(name, bytes)))
-      names.set(path, name);
+    await folder.put(name, bytes);
+    names.set(path, name);
     this.touch(path);
   }
 
@@ -78,7 +89,7 @@ export class IndexCache {
     for (const path of paths) {
       const name = names.get(path);
       names.delete(path);
-      if (name !== undefined) await this.#ignoreDiskErrors(() => this.#options.folder.delete(name));
+      if (name !== undefined) await this.#options.folder.delete(name);
     }
   }
 
@@ -99,23 +110,16 @@ export class IndexCache {
    * count as just used.
    */
   #fileNamesByPath(): Promise<Map<string, string>> {
-    const list = () => listKeys(this.#options.folder, "", CACHE_FILE_PATTERN);
-    this.#listing ??= this.#ignoreDiskErrors(list).then((names = []) => {
-      for (const name of names) this.touch(name);
-      return new Map(names.map((name) => [CACHE_FILE_PATTERN.exec(name)![1]!, name]));
+    this.#listing ??= this.#options.folder.names().then((names) => {
+      for (const name of names) {
+        const path = CACHE_FILE_PATTERN.exec(name)?.[1];
+        if (path === undefined || name.startsWith(SEGMENTS_FOLDER)) continue;
+        this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.nowMs());
+        this.#names.set(path, name);
+      }
+      return this.#names;
     });
     return this.#listing;
-  }
-
-  /** A full or broken disk must not fail the query. */
-  async #ignoreDiskErrors<T>(work: () => Promise<T>): Promise<T | undefined> {
-    try {
-      return await work();
-    } catch (error) {
-      if (!(error instanceof Unavailable) && !(error instanceof Corrupt)) throw error;
-      this.#options.logger.log("warn", "index cache", { err: error.message });
-      return undefined;
-    }
   }
 }
 

@@ -21,8 +21,10 @@ import { type Freshness, type Listing, Listings, type ListingsOptions } from "./
 import { OpenIndex } from "./open-index.ts";
 import { fetchStoredIndex } from "./stored-index.ts";
 
-/** Files or listings that one query or sync requests at once. */
-export const CONCURRENT_FETCHES = 8;
+/** Files that one query or sync requests at once. */
+export const CONCURRENT_FETCHES = 16;
+/** Listings that are requested together share requests (see listing-batcher.ts). */
+export const CONCURRENT_LISTINGS = 64;
 /** Default limit of open files: their decompressed bytes and decoded series. */
 const DEFAULT_READERS_BYTES = 256 << 20;
 /** The timeout, poll interval and consecutive failure limit of `waitUntilListed`. */

@@ -20,9 +20,9 @@ import type { Meter } from "../../../ports/meter.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
 import { type IndexedSeries, orderChunks } from "../../tsdb/series-cache.ts";
 import { mergeSortedStrings, sortByBytes } from "../../tsdb/strings.ts";
-import { isBoltKey, TENANT_LABEL } from "../../tsdb/table.ts";
+import { isBoltKey, TENANT_LABEL, tableNumber } from "../../tsdb/table.ts";
 import { asUnreadableError, warnUnreadable } from "../unreadable.ts";
-import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
+import { CONCURRENT_FETCHES, CONCURRENT_LISTINGS, type IndexFiles } from "./index-files.ts";
 import type { IndexHead } from "./index-head.ts";
 import type { Lag } from "./listings.ts";
 import type { IndexSelect, OpenIndex } from "./open-index.ts";
@@ -38,6 +38,7 @@ const UPLOADED_ONLY_LISTING_MS = 5000;
 /** The memory for each series of each file, and for each chunk. A scan adds a span to each chunk. */
 const SCANNED_ITEM_BYTES = 200;
 const LISTED_ITEM_BYTES = 64;
+const MIN_PREFETCHED_DAYS = 3;
 const NO_SIZES_WARNING =
   "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 
@@ -62,9 +63,11 @@ type Purpose = "chunks" | "streams" | "sizes" | "labels";
  */
 type Visit = (file: OpenIndex, query: IndexSelect, found: IndexedSeries[]) => unknown;
 
-interface SeriesSelect extends Select {
+export interface SeriesSelect extends Select {
+  /** Receives the numbers of the tables that will be searched, which are usually days since 1970. */
+  readonly onDays?: (days: number[]) => void;
   /** Receives up to one matching chunk of each file, as soon as that file has been searched. */
-  readonly onSample?: (ref: ChunkRef) => void;
+  readonly onSample?: (fingerprint: bigint, ref: ChunkRef) => void;
 }
 
 const findSeries: Visit = (file, query, found) => file.find(query, found);
@@ -171,7 +174,7 @@ export class Indexes {
    * compactor replaces a file during the lookup, its table is listed again.
    */
   async #visitFiles(
-    select: Select,
+    select: SeriesSelect,
     visit: (file: OpenIndex, key: string) => void,
   ): Promise<Map<string, readonly string[]>> {
     const { files, isWanted, meter } = this.#options;
@@ -197,8 +200,12 @@ export class Indexes {
     const visited = new Set<string>();
     const allTables = await files.tables(freshness).catch(warnOfOutage);
     let tables = allTables.filter((name) => isWanted(name, window)).reverse();
+    const days = tables.flatMap((name) => tableNumber(name) ?? []);
+    // A single day is listed only once it is known to have matching chunks.
+    if (days.length >= MIN_PREFETCHED_DAYS)
+      select.onDays?.(days.filter((day) => overlaps(toDayWindow(day), window)));
     for (let round = 0; round < MAX_LISTING_ATTEMPTS && tables.length > 0; round++) {
-      const listed = await mapConcurrent(tables, CONCURRENT_FETCHES, (table) =>
+      const listed = await mapConcurrent(tables, CONCURRENT_LISTINGS, (table) =>
         list(table).catch(warnOfOutage),
       );
       const keys = listed.flat().filter((key) => !visited.has(key));
@@ -232,7 +239,7 @@ function reportSample(
 ) {
   if (onSample === undefined) return;
   const ref = series?.chunks.find((chunk) => overlaps(chunk, window));
-  if (ref !== undefined) onSample(ref);
+  if (ref !== undefined) onSample(series!.stream.fingerprint, ref);
 }
 
 /**
@@ -287,6 +294,10 @@ function estimateListBytes(
   let items = 0;
   for (let index = first; index < found.length; index++) items += 1 + found[index]!.chunks.length;
   return items * (purpose === "chunks" ? SCANNED_ITEM_BYTES : LISTED_ITEM_BYTES);
+}
+
+function toDayWindow(day: number): Window {
+  return { fromMs: day * DAY_MS, throughMs: (day + 1) * DAY_MS - 1 };
 }
 
 function wholeDays({ fromMs, throughMs }: Window): Window {

@@ -1,6 +1,7 @@
 /**
  * Periodically syncs the on-disk index cache with the bucket: prefetches recent tables, downloads
- * new files of cached tables, and evicts deleted files and unused tables.
+ * new files of cached tables, and evicts deleted files and unused tables. Deleted index segments
+ * are evicted at the same times.
  */
 
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
@@ -10,14 +11,16 @@ import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { parseIndexKey, tableNumber } from "../../tsdb/table.ts";
 import { countOutcome } from "../metered.ts";
+import type { SegmentCatalog } from "../segments/catalog.ts";
 import type { IndexCache } from "./index-cache.ts";
-import { CONCURRENT_FETCHES, type IndexFiles } from "./index-files.ts";
+import { CONCURRENT_FETCHES, CONCURRENT_LISTINGS, type IndexFiles } from "./index-files.ts";
 
 const CLEANUP_INTERVAL_MS = 3_600_000;
 
 export interface IndexSyncOptions {
   readonly files: IndexFiles;
   readonly cache: IndexCache;
+  readonly segments?: Pick<SegmentCatalog, "syncDiskCache">;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
@@ -58,24 +61,27 @@ export class IndexSync {
 
   /** Syncs once. A failure is logged and left to the next sync. */
   async sync(): Promise<void> {
-    const { files, cache, clock, logger, meter } = this.#options;
+    const { files, cache, segments, clock, logger, meter } = this.#options;
+    await segments?.syncDiskCache();
     const startMs = clock.ticksMs();
     await countOutcome(meter, "loki_tsdb_shipper_tables_sync_operation_total", async () => {
       const cached = await cache.tables();
       const stored = new Set(await files.tables({ fresh: true }));
       for (const [table, paths] of cached) if (!stored.has(table)) await cache.remove(paths);
-      for (const table of stored) {
-        const paths = cached.get(table) ?? [];
-        if (paths.length > 0 || this.#shouldPrefetch(table)) await this.#syncTable(table, paths);
-      }
+      const tables = [...stored].filter((name) => cached.has(name) || this.#shouldPrefetch(name));
+      const listings = await mapConcurrent(tables, CONCURRENT_LISTINGS, (table) =>
+        this.#listTable(table, cached.get(table) ?? []),
+      );
+      for (const [index, table] of tables.entries())
+        await this.#syncFiles(listings[index]!, cached.get(table) ?? []);
       const seconds = (clock.ticksMs() - startMs) / 1000;
       meter.gauge("loki_tsdb_shipper_tables_download_operation_duration_seconds", seconds);
     }).catch((err) => logger.log("error", "syncing index tables failed", { err }));
   }
 
-  /** Syncs the multi-tenant files and those of tenants that are cached or must be prefetched. */
-  async #syncTable(table: string, cached: readonly string[]): Promise<void> {
-    const { files, cache, logger } = this.#options;
+  /** Lists the multi-tenant files and those of tenants that are cached or must be prefetched. */
+  async #listTable(table: string, cached: readonly string[]): Promise<string[]> {
+    const { files, logger } = this.#options;
     const { folders, keys } = await files.folder(table, { fresh: true });
     const cachedTenants = new Set(cached.map((path) => parseIndexKey("", path)?.tenant));
     const keysToCache = [...keys];
@@ -84,6 +90,11 @@ export class IndexSync {
       keysToCache.push(...(await files.folder(`${table}/${tenant}`, { fresh: true })).keys);
     }
     logger.log("debug", "listed files", { "table-name": table, count: keysToCache.length });
+    return keysToCache;
+  }
+
+  async #syncFiles(keysToCache: readonly string[], cached: readonly string[]): Promise<void> {
+    const { files, cache, logger } = this.#options;
     await mapConcurrent(keysToCache, CONCURRENT_FETCHES, async (file) => {
       try {
         if (!(await cache.has(files.cachePath(file)))) await files.download(file);

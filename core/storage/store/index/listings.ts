@@ -14,8 +14,9 @@ import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/ca
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../../model/errors.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { ObjectStore } from "../../../ports/object-store.ts";
+import type { Folders, ObjectStore } from "../../../ports/object-store.ts";
 import { isIndexKey } from "../../tsdb/table.ts";
+import { ListingBatcher } from "../objects/listing-batcher.ts";
 import { objectExists } from "../objects/visibility.ts";
 
 /** How long a listing is valid, as in Loki. This process's own uploads appear immediately. */
@@ -50,6 +51,8 @@ export interface Lag {
 
 export interface ListingsOptions {
   readonly objects: ObjectStore;
+  /** The key prefix of the tables, such as `index/`. With it, their listings share requests. */
+  readonly batchedPrefix?: string | undefined;
   readonly clock: Clock;
   readonly listingMs?: number;
   readonly memory?: MemoryCache;
@@ -74,6 +77,7 @@ interface Entry {
 export class Listings {
   readonly #options: ListingsOptions;
   readonly #cache: CacheRegion<Entry>;
+  readonly #batcher: ListingBatcher;
   /** Upload times of recent files, by key. */
   readonly #recentUploads = new Map<string, number>();
   /** For each request in flight, the files that this process has uploaded meanwhile. */
@@ -84,6 +88,7 @@ export class Listings {
 
   constructor(options: ListingsOptions) {
     this.#options = options;
+    this.#batcher = new ListingBatcher(options.objects);
     // Use a separate cache. In the shared one, a large index file and its listings would evict each
     // other.
     const memory = options.memory?.createSeparate("index_listings") ?? new MemoryCache();
@@ -224,7 +229,7 @@ export class Listings {
 
   async #list(folder: string): Promise<Listing> {
     const previous = this.#cache.peek(folder)?.listing ?? { folders: [], keys: [] };
-    const { folders, objects } = await this.#options.objects.folders(folder);
+    const { folders, objects } = await this.#request(folder);
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
       keys.add(key);
@@ -248,6 +253,13 @@ export class Listings {
       if (listing.folders.length + listing.keys.length > 0) names.add(name);
     });
     return withFiles(folder, { folders: [...names], keys: [...keys] }, recent());
+  }
+
+  #request(folder: string): Promise<Folders> {
+    const { objects, batchedPrefix } = this.#options;
+    if (batchedPrefix === undefined || folder === batchedPrefix) return objects.folders(folder);
+    const table = folder.slice(0, folder.indexOf("/", batchedPrefix.length) + 1);
+    return this.#batcher.folders(folder, table);
   }
 
   async #mayExist(key: string): Promise<boolean> {

@@ -13,6 +13,8 @@ const GROUP_BYTES_PER_WEIGHT = 4096;
 const MAX_GROUP_BYTES = 20 << 20;
 /** The memory that the finished part of a segment takes for each unit. */
 const BYTES_PER_WEIGHT = 300;
+/** The share of the limit for the segments that a merge copies from. */
+const COPY_SHARE = 1 / 3;
 
 /**
  * Wraps `startBuild` so that a build waits until it can reserve its memory, and reports its segment
@@ -31,12 +33,13 @@ export function withMemoryBudget(
     let weight = 0;
     const release = () => void reserving?.then((reservation) => reservation.close());
     return {
-      async add(inputs) {
-        reserving ??= memory.reserveForBackground(estimateBytes(expectedKb), clock);
+      maxCopyBytes: COPY_SHARE * memory.maxBytes,
+      async add(inputs, copyBytes = 0) {
+        reserving ??= memory.reserveForBackground(estimateBytes(expectedKb) + copyBytes, clock);
         await reserving;
         for (const { ref } of inputs) weight += chunkWeight(ref);
         const isFull = await build.add(inputs);
-        return isFull || estimateBytes(weight) >= memory.maxBytes;
+        return isFull || estimateBytes(weight) + copyBytes >= memory.maxBytes;
       },
       finish: () => build.finish().finally(release),
       cancel() {

@@ -16,14 +16,28 @@ import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import { decodeObject } from "../../chunk/object.ts";
 import { isObjectRefused } from "../../objstore/failure.ts";
-import { type BuiltSegment, SegmentBuilder, type SegmentInput } from "../../segment/builder.ts";
+import {
+  type BuiltSegment,
+  type CopyInput,
+  SegmentBuilder,
+  type SegmentInput,
+} from "../../segment/builder.ts";
 import { clusterChunks } from "../../segment/cluster-chunks.ts";
 import type { ChunkStore } from "../chunks/chunk-store.ts";
 import type { ChunkLocation } from "../sink.ts";
-import { partitionDay, segmentKey } from "./keys.ts";
+import { CopyPlan, type CopySource } from "./copy-plan.ts";
+import {
+  parseListing,
+  partitionDay,
+  type SegmentFile,
+  type SegmentName,
+  segmentKey,
+} from "./keys.ts";
 
 /** A chunk to index, with the sizes that its index entry has. */
-export interface BuildInput extends SegmentInput {
+export type BuildInput = ReadInput | (CopyInput & { readonly ref: ChunkRef });
+
+interface ReadInput extends SegmentInput {
   readonly ref: ChunkRef;
   /** Set if nothing else uses the buffer of `chunk`, so that it can be moved to another thread. */
   readonly isDisposable?: boolean;
@@ -31,8 +45,13 @@ export interface BuildInput extends SegmentInput {
 
 /** One segment under construction, possibly on another thread. */
 export interface SegmentBuild {
-  /** Resolves to true when the segment is full. */
-  add(inputs: readonly BuildInput[]): Promise<boolean>;
+  /** The memory that the segments from which it copies may take, if that is less than usual. */
+  readonly maxCopyBytes?: number;
+  /**
+   * Resolves to true when the segment is full. `copyBytes` is the memory that those segments take
+   * during the whole build.
+   */
+  add(inputs: readonly BuildInput[], copyBytes?: number): Promise<boolean>;
   finish(): Promise<BuiltSegment>;
   /** Releases a build that will not be finished. */
   cancel(): void;
@@ -51,7 +70,8 @@ export function startInlineBuild(
   const builder = new SegmentBuilder(codecs, () => pacer?.step(), maxChunkBytes);
   return {
     async add(inputs) {
-      for (const input of inputs) await builder.add(input);
+      for (const input of inputs)
+        await ("chunk" in input ? builder.add(input) : builder.copy(input));
       return builder.isFull;
     },
     finish: () => builder.finish(),
@@ -59,10 +79,16 @@ export function startInlineBuild(
   };
 }
 
-export interface SourceChunk extends ChunkLocation, Pick<SegmentInput, "parsed"> {
+export interface SourceChunk extends ChunkLocation, Pick<SegmentInput, "parsed" | "chunkOffset"> {
   readonly labels: Labels;
   /** A copy of the chunk without its object header, if there is one. The build consumes it. */
   readonly bytes?: Uint8Array | undefined;
+  readonly copySource?: CopySource | undefined;
+}
+
+export interface WrittenSegment {
+  readonly file: SegmentFile;
+  readonly chunks: readonly SourceChunk[];
 }
 
 export interface BuildContext {
@@ -85,6 +111,7 @@ export const MAX_SEGMENT_WEIGHT = 512 << 10;
 /** The total weight of the chunks that are loaded and passed to the builder at a time. */
 const BATCH_WEIGHT = 8 << 10;
 const CONCURRENT_FETCHES = 16;
+const MAX_COPY_BYTES = 160 << 20;
 
 /**
  * Estimates the cost of indexing a chunk, in KiB of lines. A line counts as at least a quarter of a
@@ -96,7 +123,7 @@ export function chunkWeight({ kb, entries }: ChunkRef): number {
 }
 
 /**
- * Writes segments and yields the chunks of each one after its upload. All chunks must belong to one
+ * Writes segments and yields each one after its upload. All chunks must belong to one
  * tenant and day; missing and corrupt ones are skipped. The segments' creation times are later than
  * `newerThanMs`, even if the clock is behind.
  */
@@ -104,15 +131,29 @@ export async function* writeSegments(
   chunks: readonly SourceChunk[],
   context: BuildContext,
   newerThanMs = 0,
-): AsyncGenerator<readonly SourceChunk[]> {
+): AsyncGenerator<WrittenSegment> {
   // Splitting by time lets a short query read few of the segments of a large day.
   const byTime = chunks.toSorted((a, b) => a.ref.throughMs - b.ref.throughMs);
   for (const group of splitByWeight(byTime, MAX_SEGMENT_WEIGHT)) {
     const batches = splitByWeight(clusterChunks(group), BATCH_WEIGHT);
     while (batches.length > 0) {
-      const written = await writeSegment(batches, context, newerThanMs);
-      if (written.length > 0) yield written;
+      const written = await writeOrReread(batches, context, newerThanMs);
+      if (written !== undefined) yield written;
     }
+  }
+}
+
+/** If a segment cannot be copied from although its checksum is right, reads all chunks instead. */
+async function writeOrReread(batches: SourceChunk[][], context: BuildContext, newerThanMs: number) {
+  const all = [...batches];
+  try {
+    return await writeSegment(batches, context, newerThanMs);
+  } catch (err) {
+    if (!(err instanceof Corrupt && all.flat().some(({ copySource }) => copySource))) throw err;
+    context.logger.log("warn", "failed to copy from an index segment, reading its chunks", { err });
+    const reread = all.map((batch) => batch.map((chunk) => ({ ...chunk, copySource: undefined })));
+    batches.splice(0, batches.length, ...reread);
+    return await writeSegment(batches, context, newerThanMs);
   }
 }
 
@@ -121,9 +162,13 @@ async function writeSegment(
   batches: SourceChunk[][],
   context: BuildContext,
   newerThanMs: number,
-): Promise<SourceChunk[]> {
-  const { objects, clock, meter, signal } = context;
+): Promise<WrittenSegment | undefined> {
+  const { clock, meter, signal } = context;
   const build = context.startBuild(batches.flat().reduce((sum, { ref }) => sum + ref.kb, 0));
+  const copies = new CopyPlan(
+    batches.flat(),
+    Math.min(MAX_COPY_BYTES, build.maxCopyBytes ?? Infinity),
+  );
   const added: SourceChunk[] = [];
   let isFull = false;
   let built: BuiltSegment | undefined;
@@ -131,13 +176,17 @@ async function writeSegment(
     while (batches.length > 0 && !isFull) {
       signal?.throwIfAborted();
       const batch = batches.shift()!;
-      const inputs = await mapConcurrent(batch, CONCURRENT_FETCHES, (chunk) =>
-        readInput(chunk, context),
-      );
+      const inputs = await mapConcurrent(batch, CONCURRENT_FETCHES, async (chunk) => {
+        const copy = await copies.takeInput(chunk, context);
+        return copy ? { ...copy, ref: chunk.ref } : await readInput(chunk, context);
+      });
       added.push(...batch.filter((_, i) => inputs[i] !== undefined));
-      isFull = await build.add(inputs.filter((input) => input !== undefined));
+      isFull = await build.add(
+        inputs.filter((input) => input !== undefined),
+        copies.peakBytes,
+      );
     }
-    if (added.length === 0) return [];
+    if (added.length === 0) return undefined;
     built = await build.finish();
   } finally {
     if (built === undefined) build.cancel();
@@ -145,7 +194,7 @@ async function writeSegment(
   // Remove from the end, so that the remaining indexes stay valid.
   for (const index of built.damaged.toReversed())
     reportUnusable(added.splice(index, 1)[0]!, "a block cannot be decoded", context);
-  if (added.length === 0) return [];
+  if (added.length === 0) return undefined;
   const ends = added.map(({ ref }) => ref.throughMs);
   const name = {
     tenant: added[0]!.tenant,
@@ -156,10 +205,20 @@ async function writeSegment(
     footerSize: built.footerSize,
     isFull,
   };
-  await objects.put(segmentKey(name, crc32c(built.bytes)), built.bytes, signal && { signal });
+  const file = await putSegment(name, built.bytes, context);
   meter.count("lokits_segments_written_total", 1);
-  meter.count("lokits_segment_written_bytes_total", built.bytes.length);
-  return added;
+  return { file, chunks: added };
+}
+
+export async function putSegment(
+  name: SegmentName,
+  bytes: Uint8Array,
+  { objects, meter, signal }: Pick<BuildContext, "objects" | "meter" | "signal">,
+): Promise<SegmentFile> {
+  const key = segmentKey(name, crc32c(bytes));
+  await objects.put(key, bytes, signal && { signal });
+  meter.count("lokits_segment_written_bytes_total", bytes.length);
+  return parseListing([{ key, size: bytes.length }])[0]!;
 }
 
 function reportUnusable(chunk: ChunkLocation, err: string, context: BuildContext): void {
@@ -174,16 +233,17 @@ function reportUnusable(chunk: ChunkLocation, err: string, context: BuildContext
 async function readInput(
   source: SourceChunk,
   context: BuildContext,
-): Promise<BuildInput | undefined> {
+): Promise<ReadInput | undefined> {
   const { chunks, signal, onChunk } = context;
-  const { fingerprint, ref, bytes, parsed } = source;
-  if (bytes !== undefined) return { fingerprint, ref, chunk: bytes, parsed, isDisposable: true };
+  const { fingerprint, ref, bytes, chunkOffset, parsed } = source;
+  if (bytes !== undefined)
+    return { fingerprint, ref, chunk: bytes, chunkOffset, parsed, isDisposable: true };
   try {
     const object = await chunks.readRange(source, undefined, signal);
     if (object === undefined) throw new Corrupt("the chunk is missing");
     const { chunk } = decodeObject(object, { checksum: ref.checksum });
     onChunk?.(source);
-    return { fingerprint, ref, chunk };
+    return { fingerprint, ref, chunk, chunkOffset: object.length - chunk.length };
   } catch (error) {
     if (!(error instanceof Corrupt || isObjectRefused(error))) throw error;
     reportUnusable(source, error.message, context);

@@ -1,56 +1,62 @@
 /**
- * Finds the index segments (search indexes over the lines of many chunks) that cover a query's
- * chunks. Segments are stored in partitions, one per tenant and day. The catalog lists each
- * partition, selects segments by the range of chunk end times in their names, and reads their
- * footers, which list the chunks. Listings and footers are cached.
+ * Opens the index segments (search indexes over the lines of many chunks) for queries. Segments are
+ * stored in partitions, one per tenant and day. The catalog lists each partition and reads the
+ * footers of its segments, which list their chunks. Listings and footers are cached in memory, and
+ * what is read from a remote store also on the local disk.
  */
 import type { CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { unlessAborted } from "../../../lib/concurrency/unless-aborted.ts";
 import { Corrupt, Unavailable } from "../../../model/errors.ts";
-import type {
-  ChunkIndex,
-  ChunkKey,
-  IndexAccess,
-  IndexedChunk,
-} from "../../../ports/chunk-index.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { ChunkIndex, ChunkKey, IndexAccess } from "../../../ports/chunk-index.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
-import { openSegment, type Segment } from "../../segment/reader.ts";
+import { IdSummary } from "../../segment/id-summary.ts";
+import { type LocatedChunks, openSegment, type Segment } from "../../segment/reader.ts";
 import type { SegmentSource } from "../../segment/section-reader.ts";
+import { ListingBatcher } from "../objects/listing-batcher.ts";
 import { listSegments, SegmentGone, segmentSource } from "./files.ts";
+import { type Listing, type Opened, SegmentFinder } from "./finder.ts";
 import {
   DAMAGED_SUFFIX,
   type Partition,
-  partitionDay,
+  parseListing,
   partitionPrefix,
   type SegmentFile,
 } from "./keys.ts";
+import { type ReadPurpose, RemoteReads } from "./remote-reads.ts";
+import type { SegmentCache } from "./segment-cache.ts";
 
 export interface CatalogSettings {
   /** If false, lookups find nothing and send no requests. */
   readonly enabled?: boolean;
-  /** Limit of decoded sections in the cache. */
+  /** Limit of decoded sections in the cache. Footers may take as much again. */
   readonly cacheBytes?: number;
   /** Whether damage is recorded in the store, for the compactor to repair. */
   readonly marksDamage?: boolean;
+  readonly diskCache?: SegmentCache | undefined;
 }
 
 export interface CatalogOptions extends CatalogSettings {
   readonly objects: ObjectStore;
-  /**
-   * Whether the store is a local disk. Requests are cheap there, so distant ranges are not combined
-   * into one read.
-   */
+  /** Whether the store is a local disk, where requests are cheap and are not combined. */
   readonly isLocal: boolean;
   readonly memory: MemoryCache;
   readonly codecs: Codecs;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly meter: Meter;
+}
+
+/** A query's lookups in the segments of one tenant. */
+export interface Lookup extends IndexAccess {
+  readonly tenant: string;
+  readonly purpose: ReadPurpose;
 }
 
 const LISTING_TTL_MS = 60_000;
@@ -60,41 +66,36 @@ const LISTING_TTL_MS = 60_000;
  */
 const INCOMPLETE_LISTING_TTL_MS = 5000;
 const DEFAULT_CACHE_BYTES = 32 << 20;
-const FOOTER_CACHE_BYTES = 64 << 20;
+const MIN_FOOTER_CACHE_BYTES = 64 << 20;
 const LISTING_CACHE_BYTES = 8 << 20;
 const LISTING_ENTRY_BYTES = 300;
-/** On a remote store, byte ranges at most this far apart are fetched in one request. */
-const MAX_REMOTE_GAP_BYTES = 512 << 10;
-const CONCURRENT_PARTITIONS = 16;
-const CONCURRENT_FOOTERS = 32;
-const MAX_PREFETCHES = 16;
-
-interface Listing {
-  readonly files: readonly SegmentFile[];
-  readonly listedMs: number;
-}
-
-/** The requested chunks of one partition: their positions in the request, and their end times. */
-interface PartitionKeys extends Partition {
-  readonly positions: number[];
-  readonly endsMs: number[];
-}
+const MAX_PREFETCHES = 64;
+const CONCURRENT_LISTINGS = 64;
 
 export class SegmentCatalog implements ChunkIndex {
   readonly #options: CatalogOptions;
   readonly #listings: CacheRegion<Listing>;
-  readonly #footers: CacheRegion<Segment>;
+  readonly #footers: CacheRegion<Opened>;
   readonly #sections: CacheRegion<unknown>;
+  readonly #remote: { readonly batcher: ListingBatcher; readonly reads: RemoteReads } | undefined;
   /** The keys of the segments that were found damaged. */
   readonly #damaged = new Set<string>();
   #runningPrefetches = 0;
 
   constructor(options: CatalogOptions) {
-    const { memory, cacheBytes = DEFAULT_CACHE_BYTES } = options;
+    const { objects, memory, diskCache, cacheBytes = DEFAULT_CACHE_BYTES } = options;
     this.#options = options;
     this.#listings = memory.region("segment_listings", { maxBytes: LISTING_CACHE_BYTES });
-    this.#footers = memory.region("segment_footers", { maxBytes: FOOTER_CACHE_BYTES });
+    const maxBytes = Math.max(MIN_FOOTER_CACHE_BYTES, cacheBytes);
+    this.#footers = memory.region("segment_footers", { maxBytes });
     this.#sections = memory.region("segments", { maxBytes: cacheBytes });
+    if (options.isLocal) return;
+    const reads = new RemoteReads({ memory, maxBytes: cacheBytes / 2, diskCache });
+    this.#remote = { batcher: new ListingBatcher(objects), reads };
+  }
+
+  get isEnabled(): boolean {
+    return this.#options.enabled ?? true;
   }
 
   /** Segments that this process has found damaged since it started. */
@@ -108,49 +109,75 @@ export class SegmentCatalog implements ChunkIndex {
    */
   async locate(
     keys: readonly ChunkKey[],
-    access: IndexAccess,
-  ): Promise<(IndexedChunk | undefined)[]> {
-    const { enabled = true, meter } = this.#options;
-    const { signal } = access;
+    { stats, signal }: IndexAccess,
+  ): Promise<(LocatedChunks | undefined)[]> {
     signal?.throwIfAborted();
-    const results = new Array<IndexedChunk | undefined>(keys.length).fill(undefined);
-    if (!enabled) return results;
-    let covered = 0;
-    const done = mapConcurrent(groupByPartition(keys), CONCURRENT_PARTITIONS, async (partition) => {
-      let found = 0;
-      let searched: Listing | undefined;
-      for (const ttlMs of [LISTING_TTL_MS, INCOMPLETE_LISTING_TTL_MS]) {
-        const listing = await this.#list(partitionPrefix(partition), ttlMs, access);
-        // The first listing was already recent enough, so a second search would find nothing new.
-        if (listing === searched) break;
-        searched = listing;
-        const opened = await this.#openCovering(listing, partition.endsMs, access);
-        found += findChunks(keys, partition, opened, results);
-        if (found === partition.positions.length) break;
-      }
-      covered += found;
-    });
-    // Loads are shared between queries, so a cancelled query stops waiting without aborting them.
-    await (signal ? unlessAborted(signal, done) : done);
-    signal?.throwIfAborted();
-    meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
-    meter.count("lokits_segment_lookups_total", keys.length - covered, { result: "uncovered" });
+    const results = new Array<LocatedChunks | undefined>(keys.length).fill(undefined);
+    if (!this.isEnabled) return results;
+    const positionsByTenant = new Map<string, number[]>();
+    for (const [position, { tenant }] of keys.entries())
+      getOrInsert(positionsByTenant, tenant, () => []).push(position);
+    let uncovered = 0;
+    for (let [tenant, positions] of positionsByTenant) {
+      await this.search({ tenant, stats, signal, purpose: "columns" }, (finder) => {
+        positions = positions.filter((position) => {
+          const { fingerprint, ref } = keys[position]!;
+          results[position] = finder.findRun(fingerprint, [ref], 0, 1);
+          return results[position] === undefined;
+        });
+      });
+      uncovered += positions.length;
+    }
+    this.countLookups(keys.length - uncovered, uncovered);
     return results;
   }
 
+  /** Locates a chunk if that needs no request. */
+  findCached({ tenant, fingerprint, ref }: ChunkKey): LocatedChunks | undefined {
+    const lookup = { tenant, stats: newScanStats(), purpose: "columns" } as const;
+    return this.#createFinder(lookup).findRun(fingerprint, [ref], 0, 1);
+  }
+
+  /** Calls `attempt` until none of its lookups has failed for want of a listing or a footer. */
+  async search(lookup: Lookup, attempt: (finder: SegmentFinder) => void): Promise<void> {
+    const { signal } = lookup;
+    const finder = this.#createFinder(lookup);
+    do {
+      signal?.throwIfAborted();
+      attempt(finder);
+      // Loads are shared between queries, so a cancelled query stops waiting without aborting them.
+    } while (await (signal ? unlessAborted(signal, finder.load()) : finder.load()));
+  }
+
+  countLookups(covered: number, uncovered: number): void {
+    const { meter } = this.#options;
+    meter.count("lokits_segment_lookups_total", covered, { result: "covered" });
+    meter.count("lokits_segment_lookups_total", uncovered, { result: "uncovered" });
+  }
+
   /**
-   * Starts to load the listing and the footers that `locate` will need for a chunk. On a remote
+   * Starts to load the listing and the footers that a lookup will need for a chunk. On a remote
    * store, their two round trips then overlap the caller's search for further chunks.
    */
-  prefetch({ tenant, ref }: Pick<ChunkKey, "tenant" | "ref">, access: IndexAccess): void {
-    const { enabled = true, isLocal } = this.#options;
-    if (!enabled || isLocal || this.#runningPrefetches >= MAX_PREFETCHES) return;
+  prefetch({ fingerprint, ref }: Omit<ChunkKey, "tenant">, lookup: Lookup): void {
+    if (!this.isEnabled || !this.#remote || this.#runningPrefetches >= MAX_PREFETCHES) return;
     this.#runningPrefetches++;
-    this.#list(partitionPrefix({ tenant, day: partitionDay(ref) }), LISTING_TTL_MS, access)
-      .then((listing) => this.#openCovering(listing, [ref.throughMs], access))
-      // Only a cancellation gets here, and `locate` reports that.
+    this.search(lookup, (finder) => {
+      if (lookup.purpose !== "ids" || finder.findInSummary(fingerprint, ref) === "none")
+        finder.findRun(fingerprint, [ref], 0, 1);
+    })
+      // Only a cancellation gets here, and the lookup reports that.
       .catch(() => {})
       .finally(() => this.#runningPrefetches--);
+  }
+
+  /** Starts to list these days, which a remote store can do in a few requests if asked at once. */
+  prefetchListings(days: readonly number[], { tenant, stats }: Lookup): void {
+    if (!this.isEnabled || !this.#remote) return;
+    for (const day of days.slice(-CONCURRENT_LISTINGS)) {
+      if (this.#peekListing({ tenant, day }, LISTING_TTL_MS) === undefined)
+        void this.#loadListing({ tenant, day }, { stats });
+    }
   }
 
   /** Drops a partition's cached listing after its segments have changed. */
@@ -158,66 +185,127 @@ export class SegmentCatalog implements ChunkIndex {
     this.#listings.delete(partitionPrefix(partition));
   }
 
-  /**
-   * Returns a listing at most `ttlMs` old. If the store fails, it falls back to the previous
-   * listing.
-   */
-  async #list(prefix: string, ttlMs: number, { stats, signal }: IndexAccess): Promise<Listing> {
-    const { clock } = this.#options;
-    signal?.throwIfAborted();
+  /** Drops what is cached of a segment that this process has removed. */
+  async forget(file: SegmentFile): Promise<void> {
+    this.#footers.delete(file.key);
+    await this.#remote?.reads.forget(file);
+  }
+
+  /** Removes from the disk cache the segments that other processes have removed. */
+  async syncDiskCache(): Promise<void> {
+    const { diskCache } = this.#options;
+    if (diskCache === undefined) return;
+    await mapConcurrent(
+      await diskCache.listPartitions(),
+      CONCURRENT_LISTINGS,
+      async (partition) => {
+        const listing = this.isEnabled ? await this.#loadListing(partition) : undefined;
+        if (listing?.hasFailed) return;
+        const keys = new Set(listing?.files.map(({ key }) => key));
+        await diskCache.remove(partition, (key) => !keys.has(key));
+      },
+    );
+  }
+
+  #createFinder(lookup: Lookup): SegmentFinder {
+    const { tenant } = lookup;
+    return new SegmentFinder({
+      peekListing: (day, isIncomplete) =>
+        this.#peekListing(
+          { tenant, day },
+          isIncomplete ? INCOMPLETE_LISTING_TTL_MS : LISTING_TTL_MS,
+        ),
+      loadListing: (day) => this.#loadListing({ tenant, day }, lookup),
+      peek: (file) => (this.#isDamaged(file) ? null : this.#footers.get(file.key)),
+      open: async (file) => (await this.#open(file, lookup)) ?? null,
+    });
+  }
+
+  #peekListing(partition: Partition, ttlMs: number): Listing | undefined {
+    const { clock, diskCache } = this.#options;
+    const prefix = partitionPrefix(partition);
+    diskCache?.touch(prefix);
     const cached = this.#listings.get(prefix);
-    if (cached !== undefined && clock.ticksMs() - cached.listedMs < ttlMs) return cached;
+    return cached && clock.ticksMs() - cached.listedMs < ttlMs ? cached : undefined;
+  }
+
+  /** If the store fails, this falls back to the previous listing. */
+  async #loadListing(partition: Partition, access?: IndexAccess): Promise<Listing> {
+    const prefix = partitionPrefix(partition);
     const listing = await this.#listings.load(prefix, async () => {
-      stats.segmentRequests++;
-      const files = await listSegments(prefix, this.#options).catch((error: unknown) => {
-        this.#logFailure(prefix, error);
-        return cached?.files ?? [];
-      });
-      const value = { files, listedMs: clock.ticksMs() };
-      return { value, bytes: LISTING_ENTRY_BYTES * (files.length + 1) };
+      if (access !== undefined) access.stats.segmentRequests++;
+      const files = await this.#list(prefix).catch((error) => this.#logFailure(prefix, error));
+      const value = {
+        files: files ?? this.#listings.peek(prefix)?.files ?? [],
+        listedMs: this.#options.clock.ticksMs(),
+        hasFailed: files === undefined,
+      };
+      return { value, bytes: LISTING_ENTRY_BYTES * (value.files.length + 1) };
     });
     return listing!;
   }
 
-  /** Opens the segments that may have chunks with these end times. */
-  async #openCovering(listing: Listing, endsMs: readonly number[], access: IndexAccess) {
-    const files = listing.files.filter((file) =>
-      endsMs.some((ms) => file.firstEndMs <= ms && ms <= file.lastEndMs),
-    );
-    const open = (file: SegmentFile) => this.#open(file, access);
-    return { files, segments: await mapConcurrent(files, CONCURRENT_FOOTERS, open) };
+  async #list(prefix: string): Promise<SegmentFile[]> {
+    const listed = await this.#remote?.batcher.list(prefix);
+    return listed ? parseListing(listed) : await listSegments(prefix, this.#options);
   }
 
-  async #open(file: SegmentFile, { stats, signal }: IndexAccess): Promise<Segment | undefined> {
-    signal?.throwIfAborted();
-    if (file.isMarkedDamaged || this.#damaged.has(file.key)) return undefined;
-    const cached = this.#footers.get(file.key);
-    if (cached !== undefined) return cached;
-    return await this.#footers.load(file.key, async () => {
+  #isDamaged({ key, isMarkedDamaged }: SegmentFile): boolean {
+    return isMarkedDamaged || this.#damaged.has(key);
+  }
+
+  async #open(file: SegmentFile, lookup: Lookup): Promise<Opened | undefined> {
+    if (this.#isDamaged(file)) return undefined;
+    const { stats, purpose } = lookup;
+    const load = async () => {
       try {
-        const value = await openSegment(this.#createSource(file), { stats });
-        return { value, bytes: value.memoryBytes };
+        const source = this.#createSource(file);
+        await this.#remote?.reads.readAhead(
+          file,
+          segmentSource(file, this.#options),
+          purpose,
+          stats,
+        );
+        const segment = await openSegment(source, { stats });
+        if (file.kind !== "summary") return { value: segment, bytes: segment.memoryBytes };
+        const value = new IdSummary(segment.footer, (name, access) =>
+          this.#openPart(file, name, access),
+        );
+        return { value, bytes: segment.memoryBytes };
       } catch (error) {
         if (error instanceof Corrupt) this.#discard(file, error);
         else this.#logFailure(file.key, error);
         return undefined;
       }
-    });
+    };
+    return this.#footers.peek(file.key) ?? (await this.#footers.load(file.key, load));
+  }
+
+  async #openPart(head: SegmentFile, name: string, access: IndexAccess) {
+    const key = partitionPrefix(head) + name;
+    let part = this.#footers.get(key);
+    if (part === undefined) {
+      const { files } = this.#peekListing(head, LISTING_TTL_MS) ?? (await this.#loadListing(head));
+      const file = files.find((listed) => listed.key === key);
+      part = file && (await this.#open(file, { ...access, tenant: head.tenant, purpose: "ids" }));
+    }
+    if (part === undefined) throw new SegmentGone(`part ${key} of an ID summary cannot be read`);
+    return (part as Segment).sections;
   }
 
   #createSource(file: SegmentFile): SegmentSource {
+    const source = segmentSource(file, this.#options);
     return {
-      ...segmentSource(file, this.#options),
+      ...(this.#remote?.reads.wrap(file, source) ?? source),
       cache: this.#sections,
       onDamage: (error) => this.#discard(file, error),
-      ...(!this.#options.isLocal && { maxGap: MAX_REMOTE_GAP_BYTES }),
     };
   }
 
   #discard(file: SegmentFile, error: Corrupt): void {
     const { objects, logger, meter, marksDamage } = this.#options;
     const { key } = file;
-    this.#footers.delete(key);
+    void this.forget(file);
     if (error instanceof SegmentGone) {
       this.invalidate(file);
       return;
@@ -239,53 +327,8 @@ export class SegmentCatalog implements ChunkIndex {
    * Logs outages only at debug level, since the store client and the subsequent chunk reads report
    * them.
    */
-  #logFailure(key: string, err: unknown): void {
+  #logFailure(key: string, err: unknown): undefined {
     const level = err instanceof Unavailable ? "debug" : "warn";
     this.#options.logger.log(level, "failed to read index segments", { key, err });
   }
-}
-
-/**
- * Fills in the missing results of one partition, and returns their number. `segments[i]` is the
- * opened `files[i]`, or undefined if that is unusable.
- */
-function findChunks(
-  keys: readonly ChunkKey[],
-  { positions, endsMs }: PartitionKeys,
-  { files, segments }: { files: readonly SegmentFile[]; segments: (Segment | undefined)[] },
-  results: (IndexedChunk | undefined)[],
-): number {
-  const firstEndsMs = Float64Array.from(files, (file) => file.firstEndMs);
-  const lastEndsMs = Float64Array.from(files, (file) => file.lastEndMs);
-  let found = 0;
-  for (let index = 0; index < positions.length; index++) {
-    const position = positions[index]!;
-    if (results[position] !== undefined) continue;
-    const endMs = endsMs[index]!;
-    const { fingerprint, ref } = keys[position]!;
-    let chunk: IndexedChunk | undefined;
-    for (let file = 0; file < files.length && chunk === undefined; file++) {
-      if (endMs >= firstEndsMs[file]! && endMs <= lastEndsMs[file]!)
-        chunk = segments[file]?.find(fingerprint, ref);
-    }
-    results[position] = chunk;
-    if (chunk !== undefined) found++;
-  }
-  return found;
-}
-
-function groupByPartition(keys: readonly ChunkKey[]): PartitionKeys[] {
-  const partitions = new Map<string, PartitionKeys>();
-  let last: PartitionKeys | undefined;
-  keys.forEach(({ tenant, ref }, position) => {
-    const day = partitionDay(ref);
-    if (last?.day !== day || last.tenant !== tenant) {
-      const name = `${day}/${tenant}`;
-      last = partitions.get(name) ?? { tenant, day, positions: [], endsMs: [] };
-      partitions.set(name, last);
-    }
-    last.positions.push(position);
-    last.endsMs.push(ref.throughMs);
-  });
-  return [...partitions.values()];
 }

@@ -2,8 +2,9 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { createLabels } from "../../../lib/labels/labels.ts";
+import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { newScanStats } from "../../../model/stats.ts";
-import type { ChunkKey, IndexedChunk, RowGroup } from "../../../ports/chunk-index.ts";
+import type { RowGroup } from "../../../ports/chunk-index.ts";
 import type { GroupFilter } from "../../../ports/log-source.ts";
 import {
   createLayoutQuerier,
@@ -15,6 +16,7 @@ import {
 import { Random } from "../../../sim/random.ts";
 import type { Window } from "../../tsdb/chunk-list.ts";
 import { ChunkPruner } from "./chunk-pruner.ts";
+import type { SegmentFinder } from "./finder.ts";
 
 test("searches for ids in lines, metadata and stream labels find what a plain scan finds", async () => {
   const random = new Random(1);
@@ -54,23 +56,32 @@ test("searches for ids in lines, metadata and stream labels find what a plain sc
   assert.ok(searchesWithResults > 15, `${searchesWithResults} searches had results`);
 });
 
+/** Returns a pruner whose lookups find each chunk by itself, where `locate` says. */
+function createPruner(locate: (ref: ChunkRef) => { group: object; blocks: number } | undefined) {
+  const finder = {
+    findInSummary: () => "none",
+    findRun(_: bigint, refs: readonly ChunkRef[], first: number) {
+      const found = locate(refs[first]!);
+      return found && { ...found, count: 1, firstRow: 0, rows: 1 };
+    },
+  } as unknown as SegmentFinder;
+  return new ChunkPruner({ search: async (_, attempt) => attempt(finder), countLookups() {} });
+}
+
 test("a chunk is located once, and again only if it is uncovered or its group was unreadable", async () => {
   const group = {} as RowGroup;
   const covered = { fromMs: 0, throughMs: 9, checksum: 1, kb: 1, entries: 1 };
   const uncovered = { ...covered, checksum: 2 };
   const selection = [{ stream: { labels: [], fingerprint: 1n }, chunks: [covered, uncovered] }];
   let located = 0;
-  const pruner = new ChunkPruner({
-    async locate(keys: readonly ChunkKey[]) {
-      located = keys.length;
-      return keys.map(({ ref }) =>
-        ref === covered ? ({ group, blocks: 1 } as IndexedChunk) : undefined,
-      );
-    },
+  const pruner = createPruner((ref) => {
+    located++;
+    return ref === covered ? { group, blocks: 1 } : undefined;
   });
   // Returns how many chunks were looked up in the segments, and the chunks that survived pruning.
   const search = async (verdict: "none" | "unreadable") => {
     const groupFilter: GroupFilter = () => async () => verdict;
+    located = 0;
     const series = await pruner.prune([selection], {
       tenant: "t",
       window: covered,
@@ -91,8 +102,8 @@ test("the statistics do not count the pruned chunks of hidden streams", async ()
     stream: { labels: [], fingerprint },
     chunks: [ref],
   }));
-  const location = { group: {}, blocks: 3 } as IndexedChunk;
-  const pruner = new ChunkPruner({ locate: async (keys) => keys.map(() => location) });
+  const location = { group: {}, blocks: 3 };
+  const pruner = createPruner(() => location);
   const stats = newScanStats();
   await pruner.prune([selection], {
     tenant: "t",
@@ -108,9 +119,10 @@ test("the statistics do not count the pruned chunks of hidden streams", async ()
 test("pruning by a selection's totals equals pruning chunk by chunk", async () => {
   const random = new Random(2);
   const groups = [{ rows: 1 }, { rows: 2 }] as RowGroup[];
-  const locateChunk = ({ ref }: ChunkKey) =>
-    ({ group: groups[ref.checksum % 2], blocks: ref.checksum }) as IndexedChunk;
-  const pruner = new ChunkPruner({ locate: async (keys) => keys.map(locateChunk) });
+  const pruner = createPruner(({ checksum }) => ({
+    group: groups[checksum % 2]!,
+    blocks: checksum,
+  }));
   for (let round = 0; round < 300; round++) {
     const generateWindow = () => {
       const fromMs = random.int(0, 4);

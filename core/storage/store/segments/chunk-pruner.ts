@@ -2,24 +2,23 @@
  * Speeds up a search for a rare value, such as a trace ID, by ruling out thousands of chunks at
  * once.
  *
- * The full-text index (segments) covers chunks in batches called row groups. `ChunkPruner` tests
- * each row group once, and keeps only the chunks of the groups that may match and the chunks that
- * are not indexed. It remembers which group covers each chunk, so later searches with the same
- * stream selector skip that lookup. Chunks and row groups are immutable, so this never goes stale.
+ * `ChunkPruner` searches each ID summary once, and each row group of the segments that no summary
+ * covers. It keeps only the chunks that may match and those that are not indexed. It remembers
+ * where each chunk is, so later searches with the same stream selector do no work for a chunk that
+ * is ruled out. Chunks and indexes are immutable, so this never goes stale.
  */
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import type {
-  ChunkIndex,
-  ChunkKey,
-  IndexAccess,
-  IndexedChunk,
-  RowGroup,
-} from "../../../ports/chunk-index.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import type { IndexAccess, RowSearch, RowSet } from "../../../ports/chunk-index.ts";
 import type { GroupFilter, Select } from "../../../ports/log-source.ts";
-import type { Window } from "../../tsdb/chunk-list.ts";
+import { IdSummary } from "../../segment/id-summary.ts";
+import { countRows } from "../../segment/row-set.ts";
+import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
 import type { IndexedSeries } from "../../tsdb/series-cache.ts";
+import type { SegmentCatalog } from "./catalog.ts";
+import type { SegmentFinder } from "./finder.ts";
 
 /** The series that a stream selector matches in one index file, which caches this array. */
 type Selection = readonly IndexedSeries[];
@@ -32,182 +31,216 @@ export interface PruneRequest extends IndexAccess {
   readonly wants?: Select["wants"] | undefined;
 }
 
+export type PrunerCatalog = Pick<SegmentCatalog, "search" | "countLookups">;
+
 const CONCURRENT_GROUPS = 256;
-/** The group number of a chunk that has not been found in a segment. */
-const NOT_LOCATED = -1;
 
 export class ChunkPruner {
-  readonly #segments: ChunkIndex;
+  readonly #segments: PrunerCatalog;
   readonly #locations = new WeakMap<Selection, ChunkLocations>();
 
-  constructor(segments: ChunkIndex) {
+  constructor(segments: PrunerCatalog) {
     this.#segments = segments;
   }
 
   /** Returns the chunks in the window that may match. A stream may occur more than once. */
   async prune(selections: readonly Selection[], request: PruneRequest): Promise<IndexedSeries[]> {
+    const { tenant, stats, signal, window } = request;
     const tables = selections.map((selection) => this.#getLocations(selection));
-    await this.#locate(tables, request);
-    const ruledOut = await this.#ruleOutGroups(tables, request);
-    return tables.flatMap((table) => table.listChunks(ruledOut, request));
+    // This also keeps the indexes alive until they have been searched.
+    const indexes = new Set<RowSearch>();
+    let located = 0;
+    await this.#segments.search({ tenant, stats, signal, purpose: "ids" }, (finder) => {
+      for (const table of tables) {
+        located += table.locate(finder, window);
+        table.addIndexes(window, indexes);
+      }
+    });
+    this.#segments.countLookups(located, 0);
+    const matches = await this.#search(indexes, tables, request);
+    return tables.flatMap((table) => table.listChunks(matches, request));
   }
 
   #getLocations(selection: Selection): ChunkLocations {
     let locations = this.#locations.get(selection);
-    if (locations === undefined || locations.hasLostGroups()) {
+    if (locations === undefined || locations.isOutdated()) {
       locations = new ChunkLocations(selection);
       this.#locations.set(selection, locations);
     }
     return locations;
   }
 
-  /** Looks up the chunks in the window that earlier searches have not found. */
-  async #locate(tables: readonly ChunkLocations[], request: PruneRequest): Promise<void> {
-    const missing = tables.flatMap((table) => table.listMissing(request));
-    if (missing.length === 0) return;
-    const found = await this.#segments.locate(missing, request);
-    missing.forEach(({ table, position }, index) => {
-      const chunk = found[index];
-      if (chunk !== undefined) table.setLocation(position, chunk);
-    });
-  }
-
-  async #ruleOutGroups(tables: readonly ChunkLocations[], { window, groupFilter }: PruneRequest) {
-    const testGroup = groupFilter(new Set(tables.flatMap((table) => [...table.labelNames])));
-    const groups = new Set(tables.flatMap((table) => table.listGroups(window)));
-    const ruledOut = new Set<RowGroup>();
-    await mapConcurrent([...groups], CONCURRENT_GROUPS, async (group) => {
-      const verdict = await testGroup(group);
-      if (verdict === "none") ruledOut.add(group);
+  async #search(indexes: ReadonlySet<RowSearch>, tables: ChunkLocations[], request: PruneRequest) {
+    const search = request.groupFilter(new Set(tables.flatMap((table) => [...table.labelNames])));
+    const matches = new Map<RowSearch | undefined, RowSet>();
+    await mapConcurrent([...indexes], CONCURRENT_GROUPS, async (index) => {
+      if (index instanceof IdSummary) FAST_PATHS.idSummary.uses++;
+      const rows = await search(index);
+      if (rows !== "unreadable") matches.set(index, rows);
       // A merge may have replaced the segment, so the next search must locate its chunks again.
-      if (verdict === "unreadable") for (const table of tables) table.forget(group);
+      else for (const table of tables) table.forget(index);
     });
-    return ruledOut;
+    return matches;
   }
 }
 
-interface MissingChunk extends ChunkKey {
-  readonly table: ChunkLocations;
-  readonly position: number;
+/** The chunks [first, end) of a series. */
+interface ChunkRange {
+  readonly series: IndexedSeries;
+  readonly first: number;
+  readonly end: number;
 }
 
-/** The chunks of one selection, as parallel arrays. A chunk's index in them is its position. */
+/** Chunks with their rows in an index. In a summary, the one row is their row group. */
+interface LocatedRange extends ChunkRange {
+  readonly firstRow: number;
+  readonly rows: number;
+  readonly blocks: number;
+}
+
+/** The chunks of a selection that are in one index. */
+class IndexEntries {
+  /** The reference is weak, so that a segment which leaves the cache is freed. */
+  readonly index: WeakRef<RowSearch>;
+  readonly ranges: LocatedRange[] = [];
+  /** The bounds of all chunks. */
+  readonly extent = { fromMs: Infinity, throughMs: -Infinity };
+  /** The latest start and the earliest end. A window that overlaps these overlaps every chunk. */
+  readonly core = { fromMs: -Infinity, throughMs: Infinity };
+  chunks = 0;
+  blocks = 0;
+
+  constructor(index: RowSearch) {
+    this.index = new WeakRef(index);
+  }
+
+  /** The chunks of a range follow one another in time. */
+  add(range: LocatedRange): void {
+    const { extent, core } = this;
+    const first = range.series.chunks[range.first]!;
+    const last = range.series.chunks[range.end - 1]!;
+    extent.fromMs = Math.min(extent.fromMs, first.fromMs);
+    extent.throughMs = Math.max(extent.throughMs, last.throughMs);
+    core.fromMs = Math.max(core.fromMs, last.fromMs);
+    core.throughMs = Math.min(core.throughMs, first.throughMs);
+    this.chunks += range.end - range.first;
+    this.blocks += range.blocks;
+    this.ranges.push(range);
+  }
+}
+
+/** Where the chunks of one selection are indexed, as far as searches have needed to know. */
 class ChunkLocations {
   readonly labelNames = new Set<string>();
-  readonly #streams: StreamId[] = [];
-  readonly #refs: ChunkRef[] = [];
-  readonly #fromMs: number[] = [];
-  readonly #throughMs: number[] = [];
-  /** The number of blocks in each located chunk, for the statistics. */
-  readonly #blocks: Int32Array;
-  /** Indexes into `#groups`. */
-  readonly #groupNumbers: Int32Array;
-  /** The references are weak, so that a segment which leaves the cache is freed. */
-  readonly #groups: (WeakRef<RowGroup> | undefined)[] = [];
-  readonly #numberByGroup = new WeakMap<RowGroup, number>();
-  /** These totals let a search skip the loops over the chunks if its window overlaps them all. */
-  #latestFromMs = -Infinity;
-  #earliestThroughMs = Infinity;
-  #locatedChunks = 0;
-  #locatedBlocks = 0;
+  #missing: ChunkRange[];
+  readonly #entries: IndexEntries[] = [];
+  readonly #entriesByIndex = new WeakMap<RowSearch, IndexEntries>();
+  #hasUnreadableIndex = false;
 
   constructor(selection: Selection) {
-    for (const { stream, chunks } of selection) {
+    this.#missing = selection.map((series) => ({ series, first: 0, end: series.chunks.length }));
+    for (const { stream } of selection)
       for (const label of stream.labels) this.labelNames.add(label[0]);
-      for (const ref of chunks) {
-        this.#streams.push(stream);
-        this.#refs.push(ref);
-        this.#fromMs.push(ref.fromMs);
-        this.#throughMs.push(ref.throughMs);
-        this.#latestFromMs = Math.max(this.#latestFromMs, ref.fromMs);
-        this.#earliestThroughMs = Math.min(this.#earliestThroughMs, ref.throughMs);
+  }
+
+  /** Whether an index was unreadable or has been garbage collected. */
+  isOutdated(): boolean {
+    return this.#hasUnreadableIndex || this.#entries.some(({ index }) => !index.deref());
+  }
+
+  forget(index: RowSearch): void {
+    this.#hasUnreadableIndex ||= this.#entriesByIndex.has(index);
+  }
+
+  /** Looks up the chunks in the window that are still missing. Returns how many it found. */
+  locate(finder: SegmentFinder, window: Window): number {
+    const missing: ChunkRange[] = [];
+    let found = 0;
+    for (const { series, first, end } of this.#missing) {
+      let missingFrom = first;
+      for (let index = first; index < end; ) {
+        const isWanted = overlaps(series.chunks[index]!, window);
+        const count = isWanted ? this.#locateFrom(finder, series, index, end) : 0;
+        if (count > 0 && missingFrom < index)
+          missing.push({ series, first: missingFrom, end: index });
+        index += Math.max(1, count);
+        if (count > 0) missingFrom = index;
+        found += count;
       }
+      if (missingFrom < end) missing.push({ series, first: missingFrom, end });
     }
-    this.#blocks = new Int32Array(this.#refs.length);
-    this.#groupNumbers = new Int32Array(this.#refs.length).fill(NOT_LOCATED);
+    this.#missing = missing;
+    return found;
   }
 
-  /** Whether a row group was forgotten or garbage collected. */
-  hasLostGroups(): boolean {
-    return this.#groups.some((group) => group?.deref() === undefined);
+  /** Returns the number of chunks that were located together with the one at `first`. */
+  #locateFrom(finder: SegmentFinder, series: IndexedSeries, first: number, end: number): number {
+    const { stream, chunks } = series;
+    const summarized = FAST_PATHS.idSummary.isEnabled
+      ? finder.findInSummary(stream.fingerprint, chunks[first]!)
+      : "none";
+    if (summarized === undefined) return 0;
+    if (summarized !== "none") {
+      const { summary, position } = summarized;
+      const firstRow = summary.chunks.group[position]!;
+      const blocks = summary.chunks.blocks[position]!;
+      this.#add(summary, { series, first, end: first + 1, firstRow, rows: 1, blocks });
+      return 1;
+    }
+    const run = finder.findRun(stream.fingerprint, chunks, first, end);
+    if (run === undefined) return 0;
+    const { group, count, firstRow, rows, blocks } = run;
+    this.#add(group, { series, first, end: first + count, firstRow, rows, blocks });
+    return count;
   }
 
-  forget(group: RowGroup): void {
-    const number = this.#numberByGroup.get(group);
-    if (number !== undefined) this.#groups[number] = undefined;
+  #add(index: RowSearch, range: LocatedRange): void {
+    let entries = this.#entriesByIndex.get(index);
+    if (entries === undefined) {
+      entries = new IndexEntries(index);
+      this.#entries.push(entries);
+      this.#entriesByIndex.set(index, entries);
+    }
+    entries.add(range);
   }
 
-  listMissing({ tenant, window }: PruneRequest): MissingChunk[] {
-    const missing: MissingChunk[] = [];
-    if (this.#isFullyLocated) return missing;
-    for (let position = 0; position < this.#refs.length; position++) {
-      if (this.#groupNumbers[position] !== NOT_LOCATED || !this.#overlaps(position, window))
+  /** Adds the indexes that may have chunks in the window. */
+  addIndexes(window: Window, indexes: Set<RowSearch>): void {
+    for (const entries of this.#entries) {
+      const index = overlaps(entries.extent, window) ? entries.index.deref() : undefined;
+      if (index !== undefined) indexes.add(index);
+    }
+  }
+
+  /** Returns the remaining chunks in the window, and counts the others. */
+  listChunks(matches: ReadonlyMap<RowSearch | undefined, RowSet>, request: PruneRequest) {
+    const { window, wants, stats } = request;
+    const remaining: { stream: StreamId; chunks: ChunkRef[] }[] = [];
+    const keep = ({ series: { stream, chunks: all }, first, end }: ChunkRange) => {
+      const chunks = all.slice(first, end).filter((ref) => overlaps(ref, window));
+      if (chunks.length > 0 && wants?.(stream) !== false) remaining.push({ stream, chunks });
+    };
+    const skip = ({ series: { stream, chunks }, first, end, blocks }: LocatedRange) => {
+      let count = 0;
+      for (let index = first; index < end; index++) if (overlaps(chunks[index]!, window)) count++;
+      if (count === 0 || wants?.(stream) === false) return;
+      stats.chunksRef += count;
+      stats.blocksSkipped += Math.round((blocks * count) / (end - first));
+    };
+    for (const entries of this.#entries) {
+      if (!overlaps(entries.extent, window)) continue;
+      const possible = matches.get(entries.index.deref()) ?? "all";
+      if (possible === "none" && wants === undefined && overlaps(entries.core, window)) {
+        stats.chunksRef += entries.chunks;
+        stats.blocksSkipped += entries.blocks;
         continue;
-      const { fingerprint } = this.#streams[position]!;
-      missing.push({ tenant, fingerprint, ref: this.#refs[position]!, table: this, position });
-    }
-    return missing;
-  }
-
-  setLocation(position: number, { group, blocks }: IndexedChunk): void {
-    // Concurrent searches may locate the same chunk.
-    if (this.#groupNumbers[position] !== NOT_LOCATED) return;
-    this.#locatedChunks++;
-    this.#locatedBlocks += blocks;
-    let number = this.#numberByGroup.get(group);
-    if (number === undefined) {
-      number = this.#groups.push(new WeakRef(group)) - 1;
-      this.#numberByGroup.set(group, number);
-    }
-    this.#groupNumbers[position] = number;
-    this.#blocks[position] = blocks;
-  }
-
-  /** Returns the row groups of the chunks in the window. */
-  listGroups(window: Window): RowGroup[] {
-    if (this.#overlapsAll(window)) return this.#groups.flatMap((group) => group?.deref() ?? []);
-    const isUsed = new Uint8Array(this.#groups.length);
-    for (let position = 0; position < this.#refs.length; position++) {
-      const number = this.#groupNumbers[position]!;
-      if (number !== NOT_LOCATED && this.#overlaps(position, window)) isUsed[number] = 1;
-    }
-    const used = this.#groups.filter((_, number) => isUsed[number] === 1);
-    return used.flatMap((group) => group?.deref() ?? []);
-  }
-
-  /** Returns a series for each remaining chunk in the window, and counts the other chunks. */
-  listChunks(ruledOut: ReadonlySet<RowGroup | undefined>, { window, wants, stats }: PruneRequest) {
-    const series: IndexedSeries[] = [];
-    const isRuledOut = this.#groups.map((group) => ruledOut.has(group?.deref()));
-    const isAllRuledOut = this.#isFullyLocated && !isRuledOut.includes(false);
-    if (isAllRuledOut && wants === undefined && this.#overlapsAll(window)) {
-      stats.chunksRef += this.#locatedChunks;
-      stats.blocksSkipped += this.#locatedBlocks;
-      return series;
-    }
-    for (let position = 0; position < this.#refs.length; position++) {
-      if (!this.#overlaps(position, window)) continue;
-      if (wants !== undefined && !wants(this.#streams[position]!)) continue;
-      const number = this.#groupNumbers[position]!;
-      if (number !== NOT_LOCATED && isRuledOut[number]) {
-        stats.chunksRef++;
-        stats.blocksSkipped += this.#blocks[position]!;
-      } else {
-        series.push({ stream: this.#streams[position]!, chunks: [this.#refs[position]!] });
+      }
+      for (const range of entries.ranges) {
+        if (countRows(possible, range.firstRow, range.firstRow + range.rows) > 0) keep(range);
+        else skip(range);
       }
     }
-    return series;
-  }
-
-  get #isFullyLocated(): boolean {
-    return this.#locatedChunks === this.#refs.length;
-  }
-
-  #overlapsAll({ fromMs, throughMs }: Window): boolean {
-    return fromMs <= this.#earliestThroughMs && throughMs > this.#latestFromMs;
-  }
-
-  #overlaps(position: number, { fromMs, throughMs }: Window): boolean {
-    return fromMs <= this.#throughMs[position]! && throughMs > this.#fromMs[position]!;
+    this.#missing.forEach(keep);
+    return remaining;
   }
 }

@@ -14,6 +14,8 @@ export interface SegmentStorage {
   readonly objects: ObjectStore;
   readonly codecs: Codecs;
   readonly signal?: AbortSignal | undefined;
+  /** Called after a segment has been deleted. */
+  readonly onRemoved?: ((file: SegmentFile) => Promise<void>) | undefined;
 }
 
 /**
@@ -81,8 +83,9 @@ export async function inspectSegment(
  */
 export async function removeSegment(
   file: SegmentFile,
-  { objects, signal }: SegmentStorage,
+  { objects, signal, onRemoved }: SegmentStorage,
 ): Promise<void> {
   if (file.isMarkedDamaged) await objects.delete(file.key + DAMAGED_SUFFIX, signal && { signal });
   await objects.delete(file.key, signal && { signal });
+  await onRemoved?.(file);
 }

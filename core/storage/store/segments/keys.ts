@@ -6,6 +6,9 @@
  * The two ends are the earliest and latest end time of the segment's chunks, in milliseconds since
  * the start of the day. A key therefore suffices to choose a segment from a listing, and to read
  * its footer with one request.
+ *
+ * The objects of an ID summary are segments without chunks. Their first end is after their last, so
+ * that no release looks for a chunk in them.
  */
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
 import { DAY_MS } from "../../../model/schema.ts";
@@ -32,8 +35,14 @@ export interface SegmentName extends Partition {
   readonly isFull: boolean;
 }
 
+/** The first end of an ID summary's head and of its parts. Their last end is 0. */
+export const SUMMARY_ENDS = { summary: 1, part: 2 } as const;
+
 export interface SegmentFile extends SegmentName {
+  readonly kind: "chunks" | keyof typeof SUMMARY_ENDS;
   readonly key: string;
+  /** The CRC-32C of the whole object. */
+  readonly checksum: number;
   readonly size: number;
   readonly isMarkedDamaged: boolean;
 }
@@ -62,7 +71,7 @@ export function segmentKey(name: SegmentName, checksum: number): string {
 }
 
 const SEGMENT_KEY_PATTERN =
-  /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-[0-9a-f]+(-full)?\.seg$/;
+  /^lokits\/segments\/([^/]+)\/(-?\d+)\/(\d+)-(\d+)-(\d+)-(\d+)-([0-9a-f]+)(-full)?\.seg$/;
 
 /** Parses the segments in a listing, newest first, so that a merged segment precedes its inputs. */
 export function parseListing(objects: readonly ObjectInfo[]): SegmentFile[] {
@@ -72,16 +81,21 @@ export function parseListing(objects: readonly ObjectInfo[]): SegmentFile[] {
     const match = SEGMENT_KEY_PATTERN.exec(key);
     if (match === null) continue;
     const day = Number(match[2]);
+    const firstEnd = Number(match[4]);
+    const lastEnd = Number(match[5]);
+    const summaryKind = firstEnd === SUMMARY_ENDS.summary ? "summary" : "part";
     files.push({
+      kind: firstEnd <= lastEnd ? "chunks" : summaryKind,
       key,
+      checksum: Number.parseInt(match[7]!, 16),
       size,
       tenant: match[1]!,
       day,
       createdMs: Number(match[3]),
-      firstEndMs: day * DAY_MS + Number(match[4]),
-      lastEndMs: day * DAY_MS + Number(match[5]),
+      firstEndMs: day * DAY_MS + firstEnd,
+      lastEndMs: day * DAY_MS + lastEnd,
       footerSize: Number(match[6]),
-      isFull: match[7] !== undefined,
+      isFull: match[8] !== undefined,
       isMarkedDamaged: keys.has(key + DAMAGED_SUFFIX),
     });
   }

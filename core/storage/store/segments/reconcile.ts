@@ -1,9 +1,10 @@
 /**
  * Updates the index segments (search indexes over chunk contents) of one tenant and day to match
- * the chunks in the TSDB index. It does three things, each by reading the chunks:
+ * the chunks in the TSDB index. It does four things:
  * - It builds segments for chunks that have none.
  * - It merges small segments.
  * - It replaces segments that are corrupt or list "strays": chunks that are not in the TSDB index.
+ * - It keeps ID summaries of the segments that are too large to merge.
  *
  * Each chunk is "owned" by the newest segment that lists it, and a segment that owns nothing is
  * superseded. Replacements are normally stored before their inputs are removed, so a crash needs no
@@ -21,6 +22,7 @@ import {
   type StartBuild,
   writeSegments,
 } from "./build.ts";
+import type { CopySource } from "./copy-plan.ts";
 import {
   inspectSegment,
   listSegments,
@@ -29,6 +31,7 @@ import {
   type SegmentStorage,
 } from "./files.ts";
 import { chunkId, type Partition, partitionPrefix, type SegmentFile } from "./keys.ts";
+import { PartitionSummaries, type SummaryContext, type SummaryMember } from "./summaries.ts";
 
 export interface ReconcilePolicy {
   /**
@@ -55,6 +58,7 @@ export interface ReconcilePolicy {
 export interface ReconcileContext
   extends ReconcilePolicy,
     SegmentStorage,
+    Pick<SummaryContext, "buildMemory">,
     Omit<BuildContext, "startBuild"> {
   /** If undefined, segments are removed but not built. */
   readonly startBuild: StartBuild | undefined;
@@ -102,6 +106,12 @@ interface SegmentState {
   weight: number;
   strays: number;
   isDamaged: boolean;
+  /** Whether an ID summary can cover it. */
+  isMergeable: boolean;
+}
+
+interface Member extends SummaryMember {
+  readonly weight: number;
 }
 
 /**
@@ -114,7 +124,8 @@ export async function reconcile(
 ): Promise<{ counts: SegmentCounts; isSettled: boolean }> {
   const { clock, graceMs, dryRun } = context;
   const counts = emptyCounts();
-  const { segments, uncovered } = await assignChunksToSegments(partition, context, counts);
+  const files = await listSegments(partitionPrefix(partition), context);
+  const { segments, uncovered, copySources } = await assignChunksToSegments(files, context, counts);
   const newestMs = segments[0]?.file.createdMs ?? 0;
   const isPastGrace = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
 
@@ -124,12 +135,13 @@ export async function reconcile(
   // Chunks also look removed if a listing omitted their index file.
   if (invalid.some(({ strays }) => strays > 0) && (await context.relistIndex()))
     return await reconcile(partition, { ...context, relistIndex: async () => false });
+  const summaries = await PartitionSummaries.read(partition, files, context);
+  const remaining = new Set(segments.map(({ file }) => file.key));
+  await summaries.keepOnly(remaining);
   if (context.onlyPurges && invalid.length === 0) return { counts, isSettled: false };
   const valid = segments.filter(({ isDamaged, strays }) => !isDamaged && strays === 0);
   const superseded = valid.filter(({ owned }) => owned.length === 0);
-  const small = valid.filter(
-    ({ file, weight }) => weight > 0 && weight < MAX_SEGMENT_WEIGHT / 2 && !file.isFull,
-  );
+  const small = valid.filter((state) => state.weight > 0 && isSmall(state));
   const missing = new Set([...uncovered].filter((id) => !context.pending.has(id)));
   const chunksToIndex = new Set([...missing, ...invalid.flatMap(({ owned }) => owned)]);
 
@@ -141,14 +153,18 @@ export async function reconcile(
   const merged = context.merges ? mergeable : [];
   for (const { owned } of merged) for (const id of owned) chunksToIndex.add(id);
 
+  const written: Member[] = [];
   const remove = async (states: readonly SegmentState[]) => {
     if (dryRun) return;
+    for (const { file } of states) remaining.delete(file.key);
+    await summaries.keepOnly(remaining);
     for (const { file } of states) await removeSegment(file, context);
     counts.removed += states.length;
   };
   let isComplete = false;
   try {
-    isComplete = await buildSegments({ chunksToIndex, missing, newestMs, counts }, context);
+    const job = { chunksToIndex, copySources, missing, newestMs, counts, written };
+    isComplete = await buildSegments(job, context);
   } finally {
     // When purging, remove segments with deleted lines even if their replacement could not be
     // written.
@@ -162,19 +178,38 @@ export async function reconcile(
   if (isComplete) await remove(merged.filter(isRemovableNow));
   await remove(superseded);
 
+  const kept = valid.filter((state) => !merged.includes(state) && !superseded.includes(state));
+  const members = kept
+    .filter(({ isMergeable }) => isMergeable)
+    .map(({ file, owned, weight }) => ({ file, chunks: owned.length, weight }))
+    .concat(written);
+  const summarizes = context.merges && context.startBuild !== undefined && !dryRun;
+  if (summarizes && isComplete) {
+    const lasting = isDayComplete ? members : members.filter((member) => !isSmall(member));
+    await summaries.update(lasting, isDayComplete);
+    if (summaries.written > 0) context.onWritten();
+  }
+  counts.removed += summaries.removed;
+
   const needsNoCleanup =
     valid.length === segments.length && superseded.length === 0 && small.length < 2;
+  const needsSummary = summarizes && summaries.isBehind(members);
   const isIdle = isComplete && counts.written === 0 && missing.size === uncovered.size;
-  return { counts, isSettled: needsNoCleanup && isIdle };
+  return { counts, isSettled: needsNoCleanup && isIdle && !needsSummary };
+}
+
+function isSmall({ file, weight }: Pick<SegmentState, "file" | "weight">): boolean {
+  return weight < MAX_SEGMENT_WEIGHT / 2 && !file.isFull;
 }
 
 /** Assigns each indexed chunk to the newest segment that lists it. */
 async function assignChunksToSegments(
-  partition: Partition,
+  listing: readonly SegmentFile[],
   context: ReconcileContext,
   counts: SegmentCounts,
 ) {
-  const files = await listSegments(partitionPrefix(partition), context);
+  const files = listing.filter(({ kind }) => kind === "chunks");
+  const copySources = new Map<string, CopySource>();
   const weights = new Map<string, number>();
   for await (const chunk of context.indexedChunks())
     weights.set(chunkId(chunk), chunkWeight(chunk.ref));
@@ -188,7 +223,14 @@ async function assignChunksToSegments(
     inspect,
   )) {
     if (segment instanceof SegmentGone) continue;
-    const state: SegmentState = { file, owned: [], weight: 0, strays: 0, isDamaged: false };
+    const state: SegmentState = {
+      file,
+      owned: [],
+      weight: 0,
+      strays: 0,
+      isDamaged: false,
+      isMergeable: false,
+    };
     segments.push(state);
     if (segment instanceof Corrupt) {
       state.isDamaged = true;
@@ -199,18 +241,21 @@ async function assignChunksToSegments(
       });
       continue;
     }
-    for (const id of segment.chunks().map(chunkId)) {
+    state.isMergeable = segment.isMergeable;
+    for (const { fingerprint, ref, rows, copyableGroup: group } of segment.chunks()) {
+      const id = chunkId({ fingerprint, ref });
       const weight = weights.get(id);
       if (weight === undefined) state.strays++;
       // Segments come newest first, so the first one to claim a chunk owns it.
       else if (uncovered.delete(id)) {
         state.owned.push(id);
         state.weight += weight;
+        if (group !== undefined) copySources.set(id, { file, group, rows });
       }
     }
     counts.strays += state.strays;
   }
-  return { segments, uncovered };
+  return { segments, uncovered, copySources };
 }
 
 /**
@@ -233,16 +278,19 @@ interface BuildJob {
    * The IDs of the chunks to index. Each ID is removed from the set once its segment is written.
    */
   readonly chunksToIndex: Set<string>;
+  readonly copySources: ReadonlyMap<string, CopySource>;
   /** The wanted chunks that have no segment at present. */
   readonly missing: ReadonlySet<string>;
   /** The creation time of the newest existing segment. New segments must be newer. */
   readonly newestMs: number;
   readonly counts: SegmentCounts;
+  /** Receives the new segments. */
+  readonly written: Member[];
 }
 
 /** Builds segments for the requested chunks. Returns whether all of them were attempted. */
 async function buildSegments(
-  { chunksToIndex, missing, newestMs, counts }: BuildJob,
+  { chunksToIndex, copySources, missing, newestMs, counts, written }: BuildJob,
   context: ReconcileContext,
 ): Promise<boolean> {
   if (chunksToIndex.size === 0) return true;
@@ -250,9 +298,12 @@ async function buildSegments(
   let untried = chunksToIndex.size;
   const write = async (round: readonly SourceChunk[]) => {
     if (startBuild === undefined) return;
-    for await (const written of writeSegments(round, { ...context, startBuild }, newestMs)) {
+    const segments = writeSegments(round, { ...context, startBuild }, newestMs);
+    for await (const { file, chunks } of segments) {
       counts.written++;
-      for (const id of written.map(chunkId)) {
+      const weight = chunks.reduce((sum, { ref }) => sum + chunkWeight(ref), 0);
+      written.push({ file, chunks: chunks.length, weight });
+      for (const id of chunks.map(chunkId)) {
         if (!chunksToIndex.delete(id) || !missing.has(id)) continue;
         counts.made++;
         context.onCovered?.();
@@ -274,7 +325,8 @@ async function buildSegments(
       counts.missingKb += chunk.ref.kb;
       context.onUncovered?.(chunk);
     }
-    if (round.push(chunk) === CHUNKS_PER_ROUND) await write(round.splice(0));
+    if (round.push({ ...chunk, copySource: copySources.get(id) }) === CHUNKS_PER_ROUND)
+      await write(round.splice(0));
   }
   await write(round);
   return untried === 0;

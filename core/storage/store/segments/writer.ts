@@ -59,6 +59,7 @@ interface Batch extends Partition {
 
 export class SegmentWriter {
   readonly startBuild: StartBuild;
+  readonly buildMemory: MemoryHolder | undefined;
   readonly #options: WriterOptions;
   readonly #closed = new AbortController();
   /**
@@ -77,6 +78,7 @@ export class SegmentWriter {
     this.#options = options;
     this.#buffer = options.buildMemory?.createReservation() ?? unlimitedMemory();
     this.startBuild = options.startBuild;
+    this.buildMemory = options.buildMemory;
   }
 
   /** The number of chunks that this writer failed to index and left to the compactor. */
@@ -115,7 +117,8 @@ export class SegmentWriter {
     if (batch.chunks.has(id)) return;
     const size = parsed.reduce((sum, lines) => sum + parsedLinesBytes(lines), object.length);
     const fits = this.#buffer.usedBytes + size <= this.#maxBufferedBytes();
-    const content = fits ? { bytes: new Uint8Array(chunkInObject(object)), parsed } : undefined;
+    const bytes = fits ? new Uint8Array(chunkInObject(object)) : undefined;
+    const content = bytes && { bytes, chunkOffset: object.length - bytes.length, parsed };
     const bufferedBytes = fits ? size : 0;
     this.#openBatches.set(prefix, batch);
     batch.chunks.set(id, { tenant, fingerprint, ref, labels, ...content });
