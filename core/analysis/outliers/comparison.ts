@@ -1,6 +1,8 @@
 /** Two sides whose lines are compared. outliers.ts searches either kind of comparison. */
 
+import { labelValue } from "../../lib/labels/labels.ts";
 import type { FieldValue, SideCounts } from "../../ports/analysis.ts";
+import { chooseReadChance } from "../sampling/block-picker.ts";
 import type { SampledLine } from "../sampling/line-set.ts";
 import type { TestResult } from "./significance.ts";
 
@@ -17,22 +19,42 @@ export interface Comparison {
   readonly totals: SideCounts;
   /** Empty if a side has no lines. */
   readonly sample: readonly ComparedLine[];
-  /**
-   * Given the sampled lines of each value of a field, returns the number of lines with which its
-   * values come and go in the baseline too, as request IDs and the pods of jobs do.
-   */
-  measureTurnover(groups: Iterable<readonly ComparedLine[]>): number;
-  testSample(lines: readonly ComparedLine[], turnover: number): TestResult;
+  testSample(lines: readonly ComparedLine[]): TestResult;
+  /** Returns, for each value, the result of counting it in all lines. */
   testExactly(
-    values: readonly (FieldValue & { readonly turnover: number })[],
+    values: readonly FieldValue[],
+    getField: (name: string) => SampledField,
   ): Promise<TestResult[]>;
+  /** Returns those of the patterns that differ in the sample whose difference is real. */
+  confirmPatterns(patterns: readonly string[]): Promise<readonly string[]>;
 }
+
+/** The sampled lines of each value of a field. */
+export type SampledField = ReadonlyMap<string, readonly ComparedLine[]>;
 
 export function chooseStride(lines: number): number {
   return Math.max(1, Math.ceil(lines / SAMPLE_LINES));
 }
 
+/** Where blocks are skipped, their number limits the precision, so half the lines suffice. */
+export function chooseSkippingStride(lines: number): number {
+  const stride = chooseStride(lines);
+  return chooseReadChance(1, stride) < 1 ? 2 * stride : stride;
+}
+
 export function countSides(sample: readonly ComparedLine[]): SideCounts {
   const lines = sample.reduce((count, { isSelected }) => count + Number(isSelected), 0);
   return { lines, baselineLines: sample.length - lines };
+}
+
+export function toFieldValue(
+  name: string,
+  value: string,
+  lines: readonly SampledLine[],
+): FieldValue {
+  return {
+    name,
+    value,
+    isStreamLabel: lines.every(({ stream }) => labelValue(stream, name) === value),
+  };
 }

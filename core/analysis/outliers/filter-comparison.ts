@@ -36,7 +36,7 @@ export async function compareMatches(
   return {
     totals,
     sample,
-    measureTurnover: () => 0,
+    confirmPatterns: async (patterns) => patterns,
     testSample: (lines) => test(countSides(lines), sampleTotals),
     async testExactly(values) {
       const matchCounts = await matching.countValues(values, [range]);

@@ -6,14 +6,21 @@
  * nominees are counted in all lines, and those counts decide what is reported and in which order.
  */
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
-import { labelValue } from "../../lib/labels/labels.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { FieldValue, Outliers, SideCounts } from "../../ports/analysis.ts";
 import { groupByPattern } from "../patterns/group-lines.ts";
-import { type ComparedLine, type Comparison, countSides } from "./comparison.ts";
+import {
+  type ComparedLine,
+  type Comparison,
+  countSides,
+  type SampledField,
+  toFieldValue,
+} from "./comparison.ts";
 import { SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
 
 const MAX_ROWS = 10;
+/** More rows are counted than shown, since the counts refute some. */
+const MAX_COUNTED_ROWS = 16;
 const MAX_ROWS_PER_FIELD = 3;
 const MAX_CORRELATED = 8;
 const MAX_NOMINEES = 200;
@@ -29,7 +36,6 @@ const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
 
 interface Nominee extends FieldValue {
   readonly sampled: readonly ComparedLine[];
-  readonly turnover: number;
   readonly score: number;
 }
 
@@ -40,8 +46,13 @@ export async function findOutliers(
   ignoredFields: ReadonlySet<string> = new Set(),
 ): Promise<Outliers> {
   const { totals, sample } = comparison;
-  const rows = await groupCorrelated(await nominateValues(comparison, ignoredFields, pacer), pacer);
-  const results = await comparison.testExactly(rows.map(([leader]) => leader!));
+  const linesByField = await groupByField(sample, pacer);
+  const nominees = await nominateValues(comparison, linesByField, ignoredFields, pacer);
+  const rows = await groupCorrelated(nominees, pacer);
+  const results = await comparison.testExactly(
+    rows.map(([leader]) => leader!),
+    (name) => linesByField.get(name)!,
+  );
   const fields = rows.map((row, index) => {
     const [leader, ...others] = row.map(({ name, value, isStreamLabel }) => ({
       name,
@@ -50,14 +61,17 @@ export async function findOutliers(
     }));
     return { ...leader!, ...results[index]!, correlated: others.slice(0, MAX_CORRELATED) };
   });
-  const patterns = [...(await groupByPattern(sample, pacer))]
-    .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
-    .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines, 0) }));
+  const patterns = rankSignificant(
+    [...(await groupByPattern(sample, pacer))]
+      .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
+      .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines) })),
+  );
+  const confirmed = await comparison.confirmPatterns(patterns.map(({ pattern }) => pattern));
   return {
     ...totals,
     fields: rankSignificant(fields),
     sample: countSides(sample),
-    patterns: rankSignificant(patterns),
+    patterns: patterns.filter(({ pattern }) => confirmed.includes(pattern)),
   };
 }
 
@@ -69,38 +83,37 @@ function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {
     .map(({ significance: _significance, score: _score, ...row }) => row);
 }
 
-/** Returns the values that differ in the sample, the best first. */
-async function nominateValues(
-  comparison: Comparison,
-  ignoredFields: ReadonlySet<string>,
+async function groupByField(
+  sample: readonly ComparedLine[],
   pacer: Pacer,
-): Promise<Nominee[]> {
+): Promise<Map<string, SampledField>> {
   const linesByField = new Map<string, Map<string, ComparedLine[]>>();
-  for (const [index, line] of comparison.sample.entries()) {
+  for (const [index, line] of sample.entries()) {
     if (index % 256 === 0) await pacer.step();
     for (const [name, value] of line.fields) {
       const linesByValue = getOrInsert(linesByField, name, () => new Map());
       getOrInsert(linesByValue, value, (): ComparedLine[] => []).push(line);
     }
   }
+  return linesByField;
+}
+
+/** Returns the values that differ in the sample, the best first. */
+async function nominateValues(
+  comparison: Comparison,
+  linesByField: ReadonlyMap<string, SampledField>,
+  ignoredFields: ReadonlySet<string>,
+  pacer: Pacer,
+): Promise<Nominee[]> {
   const nominees: Nominee[] = [];
   for (const [name, linesByValue] of linesByField) {
     if (ignoredFields.has(name) || name.startsWith("__")) continue;
     await pacer.step();
-    const turnover = comparison.measureTurnover(linesByValue.values());
     for (const [value, sampled] of linesByValue) {
       if (sampled.length < MIN_SAMPLED_LINES || TIME_VALUE.test(value)) continue;
-      const result = comparison.testSample(sampled, turnover);
+      const result = comparison.testSample(sampled);
       if (result.significance < NOMINATING_SIGNIFICANCE) continue;
-      const isStreamLabel = sampled.every(({ stream }) => labelValue(stream, name) === value);
-      nominees.push({
-        name,
-        value,
-        isStreamLabel,
-        sampled,
-        turnover,
-        score: result.score,
-      });
+      nominees.push({ ...toFieldValue(name, value, sampled), sampled, score: result.score });
     }
   }
   return nominees
@@ -110,7 +123,12 @@ async function nominateValues(
 
 /** Returns the rows. Each begins with its best value. */
 async function groupCorrelated(nominees: readonly Nominee[], pacer: Pacer): Promise<Nominee[][]> {
-  const rows: { members: Nominee[]; lines: Set<ComparedLine>; counts: SideCounts }[] = [];
+  const rows: {
+    members: Nominee[];
+    lines: Set<ComparedLine>;
+    counts: SideCounts;
+    isListed: boolean;
+  }[] = [];
   for (const nominee of nominees) {
     await pacer.step();
     const { name, sampled } = nominee;
@@ -127,15 +145,23 @@ async function groupCorrelated(nominees: readonly Nominee[], pacer: Pacer): Prom
     // If a service differs, so does each of its pods. One of them matters only if it differs within
     // the service, which can be judged if that has lines on both sides.
     const isExplained = overlaps.some(
-      ({ shared, counts: other }) =>
+      ({ shared, counts: other, isListed }) =>
+        isListed &&
         SIDES.every(
           (side) => other[side] >= MIN_LINES_TO_JUDGE && shared[side] >= MIN_OVERLAP * counts[side],
-        ) && testShare(shared, other) < NOMINATING_SIGNIFICANCE,
+        ) &&
+        testShare(shared, other) < NOMINATING_SIGNIFICANCE,
     );
-    const rowsOfField = rows.filter(({ members }) => members[0]!.name === name).length;
     if (row !== undefined) row.members.push(nominee);
-    else if (!isExplained && rows.length < MAX_ROWS && rowsOfField < MAX_ROWS_PER_FIELD)
-      rows.push({ members: [nominee], lines: new Set(sampled), counts });
+    else if (!isExplained) {
+      // A row past its field's limit still takes its correlated values, such as the UID of a pod.
+      const rowsOfField = rows.filter(({ members }) => members[0]!.name === name).length;
+      const isListed = rowsOfField < MAX_ROWS_PER_FIELD;
+      rows.push({ members: [nominee], lines: new Set(sampled), counts, isListed });
+    }
   }
-  return rows.map(({ members }) => members);
+  return rows
+    .filter(({ isListed }) => isListed)
+    .slice(0, MAX_COUNTED_ROWS)
+    .map(({ members }) => members);
 }

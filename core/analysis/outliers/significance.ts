@@ -7,6 +7,8 @@ import { sum } from "../sampling/line-set.ts";
 
 /** Five standard deviations, because thousands of values are tested. */
 export const SIGNIFICANT = 25;
+/** Two standard deviations. */
+const SUSPICIOUS = 4;
 /** With enough lines any difference is significant, so smaller factors are ignored. */
 const MIN_RATIO = 1.5;
 /** The variation of the baseline is measured in windows of at most this fraction of it. */
@@ -32,6 +34,8 @@ export interface Timeline {
   readonly totals: readonly number[];
   readonly first: number;
   readonly end: number;
+  /** The factor by which sampling whole blocks may have raised the dispersion of the counts. */
+  readonly samplingDispersion?: number;
 }
 
 /** The G-test of a value's share on the two sides. It is proportional to their mutual information. */
@@ -71,7 +75,7 @@ export function testOverTime(
   timeline: Timeline,
   minDispersion: number,
 ): TestResult {
-  const { exposures, first, end } = timeline;
+  const { exposures, first, end, samplingDispersion = 1 } = timeline;
   const adjusted = [fitSelection(counts, timeline)];
   const getRate = (from: number, to: number) =>
     sum(counts.slice(from, to)) / sum(exposures.slice(from, to));
@@ -84,7 +88,7 @@ export function testOverTime(
     const result = testSelection(
       counts,
       { ...timeline, first: from, end: to },
-      Math.max(minDispersion, unsteadiness),
+      Math.max(minDispersion, unsteadiness / samplingDispersion),
     );
     const significance = result.significance / FITTING_PENALTY;
     // A long change must not outrank what happened in the selection itself.
@@ -92,6 +96,19 @@ export function testOverTime(
     if (significance > best.significance) best = { score, significance };
   }
   return { ...best, ...splitCounts(counts, timeline) };
+}
+
+/** A quick check before `testOverTime`: whether the share differs from that before or elsewhere. */
+export function mayDiffer(counts: readonly number[], { totals, first, end }: Timeline): boolean {
+  const value = { lines: 0, baselineLines: 0 };
+  const all = { lines: 0, baselineLines: 0 };
+  for (let bucket = 0; bucket < counts.length; bucket++) {
+    if (bucket === end && first > 0 && testShare(value, all) >= SUSPICIOUS) return true;
+    const side = bucket >= first && bucket < end ? "lines" : "baselineLines";
+    value[side] += counts[bucket]!;
+    all[side] += totals[bucket]!;
+  }
+  return testShare(value, all) >= SUSPICIOUS;
 }
 
 export function splitCounts(
@@ -107,7 +124,7 @@ export function splitCounts(
  * the dispersion, which is about the size of the value's bursts in the baseline.
  */
 function testSelection(counts: readonly number[], timeline: Timeline, minDispersion: number) {
-  const { exposures, totals, first, end } = timeline;
+  const { exposures, totals, first, end, samplingDispersion = 1 } = timeline;
   const [value, all] = [splitCounts(counts, timeline), splitCounts(totals, timeline)];
   const fraction = sum(exposures.slice(first, end)) / sum(exposures);
   const direction = compareByRatio(value.lines * (1 - fraction), value.baselineLines * fraction);
@@ -116,7 +133,8 @@ function testSelection(counts: readonly number[], timeline: Timeline, minDispers
     return { significance: 0, score: 0 };
   const others = counts.toSpliced(first, end - first);
   const width = Math.min(end - first, Math.ceil(others.length * MAX_WINDOW_FRACTION));
-  const dispersion = measureDispersion(others, exposures.toSpliced(first, end - first), width);
+  const dispersion =
+    measureDispersion(others, exposures.toSpliced(first, end - first), width) / samplingDispersion;
   const ofRate =
     deviance(value.lines, value.baselineLines, fraction) / Math.max(1, minDispersion, dispersion);
   const ofShare = testShare(value, all);

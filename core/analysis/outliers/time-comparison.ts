@@ -1,12 +1,22 @@
 /** Compares the lines of a time selection with those of a baseline. */
+
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
 import { BadRequest } from "../../model/errors.ts";
-import { type Interval, type LineSet, lengthMs } from "../sampling/line-set.ts";
-import { type ComparedLine, type Comparison, chooseStride } from "./comparison.ts";
-import { splitCounts, testOverTime } from "./significance.ts";
+import type { FieldValue } from "../../ports/analysis.ts";
+import { type Interval, type LineSet, lengthMs, sum } from "../sampling/line-set.ts";
+import {
+  type ComparedLine,
+  type Comparison,
+  chooseSkippingStride,
+  chooseStride,
+  type SampledField,
+  toFieldValue,
+} from "./comparison.ts";
+import { mayDiffer, SIGNIFICANT, splitCounts, testOverTime } from "./significance.ts";
 
 const WANTED_BUCKETS = 120;
 const MAX_BUCKETS = 720;
+const MAX_TURNOVER_CANDIDATES = 30;
 
 /** The part of `baseline` that overlaps the selection is left out. */
 export async function compareTimes(
@@ -31,7 +41,7 @@ export async function compareTimes(
   };
   const totals = splitCounts(exactTimeline.totals, exactTimeline);
 
-  const baselineStride = chooseStride(totals.baselineLines);
+  const baselineStride = chooseSkippingStride(totals.baselineLines);
   const getStride = (bucket: Interval) =>
     isSelected(bucket) ? chooseStride(totals.lines) : baselineStride;
   const strata = [buckets.slice(0, first), buckets.slice(first, end), buckets.slice(end)]
@@ -40,6 +50,8 @@ export async function compareTimes(
       startMs: part[0]!.startMs,
       endMs: part.at(-1)!.endMs,
       stride: getStride(part[0]!),
+      // The selection is read whole, so that an incident in one chunk is not missed.
+      maySkipBlocks: !isSelected(part[0]!),
     }));
   const endsMs = buckets.map(({ endMs }) => endMs);
   const sample = (await lineSet.sample(strata)).map((line): ComparedLine => {
@@ -47,7 +59,15 @@ export async function compareTimes(
     return { ...line, bucket, isSelected: bucket >= first && bucket < end };
   });
   const exposures = buckets.map((bucket) => lengthMs(bucket) / getStride(bucket));
-  const sampleTimeline = { first, end, exposures, totals: countByBucket(sample) };
+  const baselineSizes = sample.flatMap((line) => (line.isSelected ? [] : line.clusterSize));
+  const samplingDispersion = Math.max(1, sum(baselineSizes) / Math.max(1, baselineSizes.length));
+  const sampleTimeline = {
+    first,
+    end,
+    exposures,
+    totals: countByBucket(sample),
+    samplingDispersion,
+  };
 
   function countByBucket(lines: readonly ComparedLine[]): number[] {
     const counts = buckets.map(() => 0);
@@ -55,31 +75,59 @@ export async function compareTimes(
     return counts;
   }
 
-  function isShortLived(lines: readonly ComparedLine[]): boolean {
-    const { bucket: anyBucket } = lines[0]!;
-    const maxDistance = Math.min(end - first, buckets.length / 8);
-    return lines.every(
-      ({ bucket, isSelected }) => !isSelected && Math.abs(bucket - anyBucket) <= maxDistance,
+  /** Whether a value with lines in these buckets came and went in the baseline. */
+  function isShortLived(seen: readonly number[]): boolean {
+    const maxDistance = Math.min(2 * (end - first), buckets.length / 6);
+    return seen.every(
+      (bucket) => (bucket < first || bucket >= end) && Math.abs(bucket - seen[0]!) <= maxDistance,
     );
+  }
+
+  function listShortLived(name: string, field: SampledField): FieldValue[] {
+    return [...field]
+      .filter(([, lines]) => lines.length > 1 && isShortLived(lines.map(({ bucket }) => bucket)))
+      .sort(([, a], [, b]) => b.length - a.length)
+      .slice(0, MAX_TURNOVER_CANDIDATES)
+      .map(([value, lines]) => toFieldValue(name, value, lines));
+  }
+
+  /**
+   * Returns the number of lines with which the values of a field come and go in the baseline too, as
+   * request IDs and the pods of jobs do.
+   */
+  function measureTurnover(valueCounts: readonly (readonly number[])[]): number {
+    const sizes = valueCounts
+      .filter((counts) => isShortLived([...counts.keys()].filter((bucket) => counts[bucket]! > 0)))
+      .map(sum);
+    // One such value may be another incident.
+    return sizes.sort((a, b) => b - a)[1] ?? 0;
   }
 
   return {
     totals,
     sample,
-    measureTurnover(groups) {
-      const sizes = [...groups]
-        .filter((lines) => lines.length > 1 && isShortLived(lines))
-        .map(({ length }) => length);
-      // One such value may be another incident. Sampling any one line of a value proves nothing.
-      const [, secondLargest = 1] = sizes.sort((a, b) => b - a);
-      return (secondLargest - 1) * baselineStride;
+    testSample(lines) {
+      const counts = countByBucket(lines);
+      return mayDiffer(counts, sampleTimeline)
+        ? testOverTime(counts, sampleTimeline, 0)
+        : { ...splitCounts(counts, sampleTimeline), significance: 0, score: 0 };
     },
-    testSample: (lines, turnover) =>
-      testOverTime(countByBucket(lines), sampleTimeline, turnover / baselineStride),
-    async testExactly(values) {
-      const counts = await lineSet.countValues(values, buckets);
-      return values.map(({ turnover }, index) =>
-        testOverTime(counts[index]!, exactTimeline, turnover),
+    async testExactly(values, getField) {
+      const names = new Set(values.map(({ name }) => name));
+      const others = [...names].flatMap((name) => listShortLived(name, getField(name)));
+      const counts = await lineSet.countValues([...values, ...others], buckets);
+      const otherCounts = counts.slice(values.length);
+      return values.map(({ name }, index) => {
+        const turnover = measureTurnover(otherCounts.filter((_, at) => others[at]!.name === name));
+        return testOverTime(counts[index]!, exactTimeline, turnover);
+      });
+    },
+    async confirmPatterns(patterns) {
+      if (samplingDispersion === 1) return patterns;
+      // The blocks that were not read may have the pattern's earlier bursts.
+      const counts = await lineSet.countPatterns(patterns, buckets);
+      return patterns.filter(
+        (_, index) => testOverTime(counts[index]!, exactTimeline, 0).significance >= SIGNIFICANT,
       );
     },
   };

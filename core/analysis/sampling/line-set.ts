@@ -12,6 +12,8 @@ export interface Interval {
 /** An interval, and the number of its lines that each sampled line stands for. */
 export interface Stratum extends Interval {
   readonly stride: number;
+  /** Whether the lines may come from some of the blocks only. See block-picker.ts. */
+  readonly maySkipBlocks?: boolean;
 }
 
 export interface SampledLine extends LinePrefix {
@@ -19,6 +21,8 @@ export interface SampledLine extends LinePrefix {
   readonly stream: Labels;
   /** Labels, structured metadata and parsed fields. */
   readonly fields: Labels;
+  /** How many lines its block is expected to supply, or 1 if that block was certain to be read. */
+  readonly clusterSize: number;
 }
 
 /** Intervals and strata are ascending, and do not overlap. */
@@ -26,6 +30,8 @@ export interface LineSet {
   countLines(intervals: readonly Interval[]): Promise<number[]>;
   /** For each value, the number of lines that have it in each interval. */
   countValues(values: readonly FieldValue[], intervals: readonly Interval[]): Promise<number[][]>;
+  /** The same for patterns. */
+  countPatterns(patterns: readonly string[], intervals: readonly Interval[]): Promise<number[][]>;
   sample(strata: readonly Stratum[]): Promise<SampledLine[]>;
 }
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
+import { InMemoryServer, START, type TestLine } from "../../../fixtures/http/in-memory-server.ts";
 import {
   type GeneratedLine,
   generateIncident,
@@ -10,9 +10,11 @@ import {
   type Incident,
   toStreams,
 } from "../../../fixtures/incidents.ts";
+import { BlockPicker } from "../../analysis/sampling/block-picker.ts";
 import { Random } from "../../lib/bytes/random.ts";
 import type { Outliers } from "../../ports/analysis.ts";
 import { sliceIfLarge } from "../../query/engine/analysis/sample-lines.ts";
+import { listKeys } from "../../storage/store/objects/list-keys.ts";
 
 const ALL = '{app=~".+"}';
 const toTime = (second: number) => String(START + BigInt(second) * 1_000_000_000n);
@@ -159,4 +161,66 @@ test("several values of one field are counted separately, whatever its name", as
       );
     }
   }
+});
+
+test("a sample of a large baseline reads few chunks, and still finds a rare new value", async () => {
+  const ingester = { chunkBlockSize: 2000, chunkTargetSize: 4000 };
+  const server = await new InMemoryServer({ ingester, limits: { perStreamRateLimit: 0 } }).start();
+  const toLine = (pod: number, n: number): TestLine => {
+    // A line at the boundary of a time bucket would have to be read for the counts.
+    const second = 3600 * (n / 12_000) + 0.007;
+    const isCause = pod === 3 && second >= 3300 && n % 5 === 0;
+    // One pod has had the same burst every five minutes.
+    if (pod === 7 && second % 300 < 30) return [second, "nightly export running now job=export"];
+    return [
+      second,
+      isCause ? "disk is failing badly disk=d9" : `request was served disk=d${n % 4}`,
+    ];
+  };
+  for (let pod = 0; pod < 20; pod++)
+    await server.push(
+      { app: "a", pod: `p${pod}` },
+      Array.from({ length: 12_000 }, (_, n) => toLine(pod, n)),
+    );
+  await server.flush();
+  await server.restart();
+  const chunkKeys = await listKeys(server.objects, "fake/");
+  const read = new Set<string>();
+  const get = server.objects.get.bind(server.objects);
+  server.objects.get = (key, options) => {
+    if (key.startsWith("fake/")) read.add(key);
+    return get(key, options);
+  };
+  const range = { start: toTime(3300), end: toTime(3600) };
+  const baseline = { baseline_start: toTime(0), baseline_end: toTime(3600) };
+  const response = await server.get("outliers", { query: ALL, ...range, ...baseline });
+  const { data }: { data: Outliers } = await response.json();
+  assert.deepEqual(
+    data.fields.map(({ name, value, lines, baselineLines }) => [name, value, lines, baselineLines]),
+    [["disk", "d9", 200, 0]],
+  );
+  assert.deepEqual(
+    data.patterns.map(({ pattern }) => pattern.slice(0, 7)),
+    ["disk is"],
+  );
+  assert.ok(Math.abs(data.sample.baselineLines / 3930 - 1) < 0.1, `${data.sample.baselineLines}`);
+  assert.ok(read.size < 0.7 * chunkKeys.length, `${read.size} of ${chunkKeys.length} chunks`);
+});
+
+test("the picker of blocks keeps each chance, and never strays from their sum", () => {
+  const chances = [0.1, 0.7, 0.45, 0.05, 1, 0.9, 0.3, 0.5];
+  const random = new Random(1);
+  const picks = chances.map(() => 0);
+  for (let run = 0; run < 20_000; run++) {
+    const picker = new BlockPicker(random);
+    let balance = 0;
+    for (const [index, chance] of chances.entries()) {
+      const isPicked = picker.pick(chance);
+      picks[index]! += Number(isPicked);
+      balance += Number(isPicked) - chance;
+      assert.ok(Math.abs(balance) <= 1);
+    }
+  }
+  for (const [index, chance] of chances.entries())
+    assert.ok(Math.abs(picks[index]! / 20_000 - chance) < 0.015, `${index}`);
 });

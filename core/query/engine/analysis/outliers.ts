@@ -1,4 +1,5 @@
 /** Runs the search for outliers on the lines of a log query. */
+
 import { compareMatches } from "../../../analysis/outliers/filter-comparison.ts";
 import { findOutliers } from "../../../analysis/outliers/outliers.ts";
 import { compareTimes } from "../../../analysis/outliers/time-comparison.ts";
@@ -6,6 +7,7 @@ import type { Interval, LineSet } from "../../../analysis/sampling/line-set.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
 import { compileMatcher } from "../../../lib/labels/matcher.ts";
+import { escapeRegex } from "../../../lib/text/escape-regex.ts";
 import { isExtensionStage } from "../../../logql/stages/reorder.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
@@ -66,14 +68,15 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
   const parsing = addParsers(log);
   /** The values belong to one field, and share a pipeline so that its column is evaluated once. */
   function countField(values: readonly FieldValue[]) {
-    const filter = values
-      .map(
-        ({ name, value }): LabelFilter => ({ kind: "string", matcher: { name, op: "=", value } }),
-      )
-      .reduce((left, right) => ({ kind: "or", left, right }));
+    const { name } = values[0]!;
+    const alternatives = values.map(({ value }) => escapeRegex(value)).join("|");
+    const filter: LabelFilter = {
+      kind: "string",
+      matcher: { name, op: "=~", value: alternatives },
+    };
     const { stages } = values.every(({ isStreamLabel }) => isStreamLabel) ? log : parsing;
     const filtered: LogExpr = { ...log, stages: [...stages, { kind: "label-filter", filter }] };
-    return (range: bigint) => countBy(filtered, [values[0]!.name], range);
+    return (range: bigint) => countBy(filtered, [name], range);
   }
   return {
     async countLines(intervals) {
@@ -83,21 +86,37 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
     },
     async countValues(values, intervals) {
       const byField = groupBy(values, ({ name }) => name);
-      const names = [...byField.keys()];
       const counts = await countInIntervals(
         [...byField.values()].map(countField),
         intervals,
         context,
       );
-      return values.map(({ name, value }) =>
-        sumByInterval(
-          counts[names.indexOf(name)]!.filter(({ labels }) => labelValue(labels, name) === value),
-          intervals,
-        ),
+      const byValue = new Map(
+        Array.from(byField.keys(), (name, index) => [
+          name,
+          groupBy(counts[index]!, ({ labels }) => labelValue(labels, name)),
+        ]),
       );
+      return values.map(({ name, value }) =>
+        sumByInterval(byValue.get(name)!.get(value) ?? [], intervals),
+      );
+    },
+    async countPatterns(patterns, intervals) {
+      const builders = patterns.map((pattern) => {
+        const stages = [...log.stages, ...buildPatternFilters(pattern)];
+        return (range: bigint) => countBy({ ...log, stages }, [TOTAL_LABEL], range);
+      });
+      const counts = await countInIntervals(builders, intervals, context);
+      return counts.map((ofPattern) => sumByInterval(ofPattern, intervals));
     },
     sample: (strata) => sampleLines(parsing, strata, context),
   };
+}
+
+/** The index can search for the pattern's literal parts, so that few lines have to be read. */
+function buildPatternFilters(pattern: string): Stage[] {
+  const literals = pattern.split("<_>").filter((literal) => literal !== "");
+  return literals.map((match) => ({ kind: "line-filter", op: "|=", match, ip: false, or: [] }));
 }
 
 function sumByInterval(counts: readonly IntervalCount[], intervals: readonly Interval[]): number[] {

@@ -16,12 +16,14 @@ import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock } from "../../../model/block.ts";
 import { msToNs, nsToMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
+import { pickRows } from "../../../storage/chunk/sort.ts";
 import { LinePipeline } from "../operators/pipeline.ts";
 import { groupingForLabels } from "../operators/unordered-rows.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { QueryContext } from "../runtime/context.ts";
+import { BlockSelection } from "./block-selection.ts";
 
 export interface AnalysisContext extends QueryContext {
   /** Those of the log query. */
@@ -70,29 +72,38 @@ export async function sampleLines(
     }));
   const sample: SampledLine[] = [];
 
-  function addRow(input: StreamBlock, row: number, copies: number): void {
-    if (excludes?.(input, row)) return;
-    const parsed = parser.runSync(input, { first: row, end: row + 1 });
-    if (parsed.count === 0) return;
-    const line = toSampledLine(parsed, input);
-    context.memory.reserve(LINE_BYTES + 2 * line.prefix.length + FIELD_BYTES * line.fields.length);
-    for (let copy = 0; copy < copies; copy++) sample.push(line);
-  }
+  const selection = new BlockSelection(parts, random);
 
-  async function addBlock(input: StreamBlock, { startMs, endMs, sampler }: (typeof parts)[number]) {
+  async function addBlock(input: StreamBlock, part: (typeof parts)[number]) {
     const { starts, ends } = input.block;
-    const range = rowsWithin(input.block, msToNs(startMs), msToNs(endMs));
+    const range = rowsWithin(input.block, msToNs(part.startMs), msToNs(part.endMs));
     if (range.first === range.end) return;
     const matches = (await filter?.run(input, range))?.rows;
     const count = matches?.length ?? range.end - range.first;
+    const chance = selection.findChance(input);
+    const rows: number[] = [];
     for (let index = 0; index < count; index++) {
       const row = matches === undefined ? range.first + index : matches[index]!;
-      const copies = sampler.advance(meanLineBytes === undefined ? 1 : ends[row]! - starts[row]!);
-      if (copies === 0) continue;
-      addRow(input, row, copies);
-      await pacer.step();
+      const units = meanLineBytes === undefined ? 1 : ends[row]! - starts[row]!;
+      const copies = part.sampler.advance(units / chance);
+      if (copies === 0 || excludes?.(input, row)) continue;
+      for (let copy = 0; copy < copies; copy++) rows.push(row);
     }
     await pacer.step();
+    if (rows.length === 0) return;
+    const clusterSize = chance < 1 ? Math.max(1, count / chance / part.stride) : 1;
+    const distinct = Uint32Array.from(new Set(rows));
+    const picked = { stream: input.stream, block: pickRows(input.block, distinct) };
+    const parsed = await parser.run(picked, { first: 0, end: distinct.length });
+    const lines = new Map<number, SampledLine>();
+    for (let index = 0; index < parsed.count; index++) {
+      const line = toSampledLine(parsed, index, input, clusterSize);
+      context.memory.reserve(
+        LINE_BYTES + 2 * line.prefix.length + FIELD_BYTES * line.fields.length,
+      );
+      lines.set(distinct[parsed.rows[index]!]!, line);
+    }
+    for (const row of rows) if (lines.has(row)) sample.push(lines.get(row)!);
   }
 
   for (const run of groupAdjacent(parts)) {
@@ -105,6 +116,7 @@ export async function sampleLines(
       ...range,
       lease,
       byStream: true,
+      selectSpans: selection.select.bind(selection),
     } as const;
     try {
       for await (const input of context.scanner.scan(request, context))
@@ -143,23 +155,30 @@ export function sliceIfLarge(stratum: Stratum, random: Random): Stratum[] {
       startMs: getBoundary(index),
       endMs: getBoundary(index + 1),
       stride: stratum.stride / choices,
+      maySkipBlocks: stratum.maySkipBlocks ?? false,
     };
   }).filter((slice) => lengthMs(slice) > 0);
 }
 
-function toSampledLine(parsed: MatchedRows, { stream }: StreamBlock): SampledLine {
-  const bytes = parsed.bytes(0);
+function toSampledLine(
+  parsed: MatchedRows,
+  index: number,
+  { stream }: StreamBlock,
+  clusterSize: number,
+): SampledLine {
+  const bytes = parsed.bytes(index);
   let end = Math.min(bytes.length, MAX_PREFIX_BYTES);
   // Bytes of the form 10xxxxxx continue a UTF-8 character.
   while (end > 0 && end < bytes.length && bytes[end]! >> 6 === 2) end--;
   const fields = parsed
-    .labelsOf(0)
+    .labelsOf(index)
     .labels.filter(([, value]) => value !== "" && value.length <= MAX_VALUE_CHARS);
   return {
-    timeMs: nsToMs(parsed.time(0)),
+    timeMs: nsToMs(parsed.time(index)),
     prefix: new Uint8Array(bytes.subarray(0, end)),
     sizeBytes: bytes.length,
     stream: stream.labels,
+    clusterSize,
     fields: fields.slice(0, MAX_FIELDS),
   };
 }

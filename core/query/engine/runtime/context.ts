@@ -2,13 +2,15 @@
  * Defines the dependencies of a running query, and the Scanner interface through which it reads log
  * rows.
  */
+
 import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
-import type { StreamBlock } from "../../../model/block.ts";
+import type { StreamBlock, StreamId } from "../../../model/block.ts";
 import type { Matcher } from "../../../model/matcher.ts";
 import type { ReadLease } from "../../../model/read-lease.ts";
 import type { ScanStats } from "../../../model/stats.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import type { Span } from "../../../ports/log-source.ts";
 import type { Direction } from "../../../ports/query-service.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { LogConsumer, MetricScan } from "../plan/physical.ts";
@@ -59,6 +61,13 @@ export interface ScanRequest {
   readonly cutoff?: Cutoff | undefined;
   /** The number of matching rows after which the consumer stops. It only guides prefetching. */
   readonly limit?: number;
+  /** Lets a consumer without filters that needs only a sample choose among the listed spans. */
+  readonly selectSpans?: <T extends ListedSpan>(spans: readonly T[]) => T[];
+}
+
+export interface ListedSpan {
+  readonly stream: StreamId;
+  readonly span?: Span | undefined;
 }
 
 /** Tells a scan which rows its consumer still needs. The consumer updates it during the scan. */

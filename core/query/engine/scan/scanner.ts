@@ -53,15 +53,23 @@ export class SourceScanner implements Scanner {
   }
 
   async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
-    const { consumer, byStream, cutoff, direction, limit: _limit, ...select } = request;
+    const {
+      consumer,
+      byStream,
+      cutoff,
+      direction,
+      limit: _limit,
+      selectSpans,
+      ...select
+    } = request;
     const order = { byStream, limitDirection: cutoff && direction };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
     const { context, cancel } = createCancellableContext(parentContext);
     try {
       if (!consumer?.hasFilter) {
-        const spans = await this.#findSpans(select, order, context);
+        const spans = listSpans(await this.#findSpans(select, order, context));
         // A consumer without filters accepts every line, so it will probably reach its limit soon.
-        return yield* readInOrder(listSpans(spans), request, context, {
+        return yield* readInOrder(selectSpans?.(spans) ?? spans, request, context, {
           fetch,
           endsSoon: !!consumer,
         });
