@@ -133,10 +133,15 @@ test("a provider that can report verification must do so", async () => {
   assert.equal(await browser.logIn({ email }), UI_URL);
 });
 
-test("a provider that never reports verification is trusted", async () => {
+test("a provider that never reports verification is trusted only if a setting says so", async () => {
   const email = "admin@example.org";
-  await using browser = await setUp({ groups_claim: "email" }, [email]);
-  assert.equal(await browser.logIn({ email }), UI_URL);
+  await using strict = await setUp({ groups_claim: "email" }, [email]);
+  assert.match(await strict.logIn({ email }), /^403 .*set auth.oidc.assume_email_verified/);
+  await using trusting = await setUp({ groups_claim: "email", assume_email_verified: true }, [
+    email,
+  ]);
+  assert.equal(await trusting.logIn({ email }), UI_URL);
+  assert.match(await trusting.logIn({ email, email_verified: false }), /^403 .*has not verified/);
 });
 
 test("an unverified address is marked in the user's name", async () => {

@@ -89,6 +89,7 @@ export class CredentialLoader {
         groups: claim("groups"),
       },
       groups: readGroups(config),
+      assumesVerified: config.bool("auth.jwt.assume_email_verified"),
       base: readPermission(config, "auth.jwt"),
       verifier: await this.#getVerifier(read),
     };

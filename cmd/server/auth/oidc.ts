@@ -53,6 +53,7 @@ function readSessionSettings(config: Config): SessionSettings {
     durationMs: config.ms("auth.oidc.session_duration"),
     nameClaim: config.text("auth.oidc.name_claim"),
     groupsClaim: config.text("auth.oidc.groups_claim"),
+    assumesVerified: config.bool("auth.oidc.assume_email_verified"),
     allowedDomains: config.list("auth.oidc.allowed_domains").map((domain) => domain.toLowerCase()),
     base: readPermission(config, "auth.oidc"),
     groups: readGroups(config),

@@ -172,6 +172,13 @@ const JWT: readonly KeyDefinition[] = [
     description: "Claim that lists the caller's groups, for `auth.groups`",
     lokitsOnly: true,
   }),
+  setting("assume_email_verified", "bool", {
+    default: "true",
+    flag: "auth.jwt.assume-email-verified",
+    description:
+      "Lets the claims `email` and `phone_number` give permissions if the token does not say whether they are verified",
+    lokitsOnly: true,
+  }),
   setting("read_claim", "string", {
     default: "",
     flag: "auth.jwt.read-claim",
@@ -241,6 +248,13 @@ const OIDC: readonly KeyDefinition[] = [
     default: "groups",
     flag: "auth.oidc.groups-claim",
     description: "Claim that lists the user's groups, for `auth.groups`",
+    lokitsOnly: true,
+  }),
+  setting("assume_email_verified", "bool", {
+    default: "false",
+    flag: "auth.oidc.assume-email-verified",
+    description:
+      "Lets the claims `email` and `phone_number` give permissions if the provider does not say whether they are verified",
     lokitsOnly: true,
   }),
   setting("allowed_domains", "strings", {

@@ -28,7 +28,15 @@ const basicAuthHeader = (user: string, password: string) =>
 
 function jwtSettings(verify: (token: string) => TokenVerification, read: string[] = []) {
   const verifier = { verify: async (token: string) => verify(token) };
-  return { jwt: { names: CLAIM_NAMES, base: { ...NO_GRANTS, read }, groups: [], verifier } };
+  return {
+    jwt: {
+      names: CLAIM_NAMES,
+      base: { ...NO_GRANTS, read },
+      groups: [],
+      assumesVerified: true,
+      verifier,
+    },
+  };
 }
 
 /**

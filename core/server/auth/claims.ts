@@ -31,9 +31,13 @@ export interface ClaimMapping {
   /** The permission of every verified token. The tenants from its claims are added to it. */
   readonly base: Permission;
   readonly groups: readonly Group[];
+  /** Whether an address counts as verified if the token does not say. */
+  readonly assumesVerified: boolean;
 }
 
-export function grantsFromClaims(claims: Claims, { names, base, groups }: ClaimMapping): Grants {
+export function grantsFromClaims(token: Claims, mapping: ClaimMapping): Grants {
+  const { names, base, groups } = mapping;
+  const claims = selectTrusted(token, mapping);
   const readWriteTenants = toStringList(getClaim(claims, names.tenants));
   const permission = {
     ...base,
@@ -78,6 +82,22 @@ export function getVerification(claims: Claims, name: string): boolean | undefin
   if (verdicts.length === 0) return undefined;
   // Some providers send booleans as strings.
   return verdicts.every((verdict) => /^(true|1)$/i.test(String(verdict)));
+}
+
+/** Whether a claim needs the provider's verification, and the provider does not say. */
+export function lacksVerification(claims: Claims, name: string): boolean {
+  return VERIFICATION_CLAIMS.has(name) && getVerification(claims, name) === undefined;
+}
+
+/** Returns the claims that may give permissions. `getClaim` also leaves out refuted ones. */
+export function selectTrusted(
+  claims: Claims,
+  { assumesVerified }: Pick<ClaimMapping, "assumesVerified">,
+): Claims {
+  if (assumesVerified) return claims;
+  return Object.fromEntries(
+    Object.entries(claims).filter(([name]) => !lacksVerification(claims, name)),
+  );
 }
 
 const ENTRA_ISSUER =

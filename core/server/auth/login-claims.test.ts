@@ -15,7 +15,14 @@ test("a personal Google account has no domain, even with a verified company addr
 test("a bearer token's unverified address gives neither groups nor tenants", () => {
   const base = { read: [], write: [], admin: [] };
   const names = { name: "sub", tenants: "email", read: "", write: "", admin: "", groups: "email" };
-  const mapping = { names, base, groups: [{ ...base, name: email, read: ["shop"] }] };
+  const mapping = {
+    names,
+    base,
+    groups: [{ ...base, name: email, read: ["shop"] }],
+    assumesVerified: true,
+  };
+  assert.deepEqual(grantsFromClaims({ email }, mapping).read, [email, "shop"]);
+  assert.deepEqual(grantsFromClaims({ email }, { ...mapping, assumesVerified: false }).read, []);
   assert.deepEqual(grantsFromClaims({ email, email_verified: false }, mapping).read, []);
   assert.deepEqual(grantsFromClaims({ email, email_verified: true }, mapping).read, [
     email,
@@ -29,7 +36,13 @@ test("an address from Entra ID gives groups only with xms_edov, but still names 
     const claims = { iss, email };
     assert.deepEqual(groupsFromClaims(claims, "email", groups), []);
     assert.deepEqual(groupsFromClaims({ ...claims, xms_edov: true }, "email", groups), groups);
-    assert.match(explainMissingGroups({ claims, idToken: "" }, "email")!, /xms_edov/);
+    assert.match(
+      explainMissingGroups(
+        { claims, idToken: "" },
+        { groupsClaim: "email", assumesVerified: true },
+      )!,
+      /xms_edov/,
+    );
     assert.equal(nameFromClaims(claims, "email"), email);
   }
 });

@@ -20,6 +20,7 @@ function createSessions({ secret = "secret", url = ORIGIN, group = "team", nowMs
     nameClaim: "sub",
     groupsClaim: "groups",
     allowedDomains: [],
+    assumesVerified: false,
     base: NO_PERMISSION,
     groups,
   };

@@ -9,7 +9,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { Claims, VerifiedLogin } from "../../ports/authentication.ts";
 import type { Credential } from "./authenticate.ts";
-import { type Group, groupsFromClaims, nameFromClaims } from "./claims.ts";
+import { type Group, groupsFromClaims, nameFromClaims, selectTrusted } from "./claims.ts";
 import { type EncryptedCookies, MAX_HEADER_BYTES } from "./encrypted-cookies.ts";
 import { createGrants, type Permission } from "./grants.ts";
 import { explainMissingGroups, findDomain, type LoginClaimSettings } from "./login-claims.ts";
@@ -66,7 +66,9 @@ export class Sessions {
     const session: Session = {
       id: crypto.randomUUID(),
       name: this.getUserName(claims),
-      groups: groupsFromClaims(claims, groupsClaim, groups).map(({ name }) => name),
+      groups: groupsFromClaims(selectTrusted(claims, this.#settings), groupsClaim, groups).map(
+        ({ name }) => name,
+      ),
     };
     const forbid = (text: string) =>
       new BadRequest(`${quote(session.name)} ${text}`, { status: 403 });
@@ -79,7 +81,7 @@ export class Sessions {
       if (!allowedDomains.includes(domain))
         throw forbid(`belongs to ${quote(domain)}, which auth.oidc.allowed_domains does not list`);
     }
-    const warning = groups.length > 0 ? explainMissingGroups(login, groupsClaim) : undefined;
+    const warning = groups.length > 0 ? explainMissingGroups(login, this.#settings) : undefined;
     if (this.#toCredential(session) === undefined) {
       const reason = `the claim ${quote(groupsClaim)} lists no group of auth.groups; check auth.oidc.groups_claim and auth.oidc.scopes`;
       throw forbid(`has no permissions: ${warning ?? reason}`);

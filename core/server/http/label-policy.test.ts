@@ -97,6 +97,7 @@ test("a header that cannot take effect is rejected", () => {
 
 test("the groups of a token add up by tenant, and selectors exclude admin", () => {
   const mapping = {
+    assumesVerified: true,
     names: { name: "", tenants: "", read: "", write: "", admin: "admin", groups: "groups" },
     base: { ...READER, selectors: [envSelector("dev")] },
     groups: [
