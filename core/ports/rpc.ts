@@ -16,6 +16,8 @@ export interface CallOptions {
    */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Set if the caller compresses the requests of a stream itself. */
+  readonly isCompressed?: boolean;
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 
 import { unlessAborted } from "../lib/concurrency/unless-aborted.ts";
+import { getOrInsert } from "../model/maps.ts";
 import {
   type CallOptions,
   PEER_CLOSED,
@@ -31,6 +32,8 @@ export interface SimRpcOptions {
 export class SimRpc {
   readonly #options: SimRpcOptions;
   readonly #listeners = new Map<string, SimListener>();
+  /** By the caller's address. */
+  readonly #peers = new Map<string, SimPeer[]>();
 
   constructor(options: SimRpcOptions) {
     this.#options = options;
@@ -46,14 +49,20 @@ export class SimRpc {
     return listener;
   }
 
-  /** Ends all calls to a member as if its process had been killed. */
+  /** Ends all calls to and from a member as if its process had been killed. */
   crash(address: string): void {
     this.#listeners.get(address)?.crash();
+    for (const peer of this.#peers.get(address)?.splice(0) ?? []) peer.close();
   }
 
   /** Returns a dialer whose calls originate at the address `from`. */
   dialer(from: string): RpcDialer {
-    return { connect: (to) => new SimPeer(from, to, this) };
+    const connect = (to: string) => {
+      const peer = new SimPeer(from, to, this);
+      getOrInsert(this.#peers, from, () => []).push(peer);
+      return peer;
+    };
+    return { connect };
   }
 
   /** Waits for a message to cross the link. Rejects if the link is refused. */
@@ -138,14 +147,16 @@ class SimPeer implements RpcPeer {
     options: CallOptions = {},
   ): AsyncGenerator<Uint8Array> {
     const { signal, abortOn, end } = this.#net.startCall(options, this.#closing.signal);
-    let responses: AsyncIterator<Uint8Array> | undefined;
     try {
       await this.#net.transmit(this.#from, this.#to, signal);
       const listener = this.#net.getListener(this.#to);
       const { stream } = listener.handler(path, "stream");
       abortOn(listener.shutdownSignal);
       const call = { metadata: options.metadata ?? {}, signal };
-      responses = stream(this.#transmitRequests(requests, signal), call)[Symbol.asyncIterator]();
+      const handler = stream(this.#transmitRequests(requests, signal), call);
+      const responses = handler[Symbol.asyncIterator]();
+      // The handler is closed without waiting for it, even if the caller has stopped reading.
+      signal.addEventListener("abort", () => void responses.return?.().catch(() => {}));
       for (;;) {
         const next = await awaitOrAbort(signal, listener.serve(responses.next()));
         if (next.done) return;
@@ -153,10 +164,7 @@ class SimPeer implements RpcPeer {
         yield next.value.slice();
       }
     } finally {
-      // Ending the call aborts its signal. The handler's iterator is then closed without waiting
-      // for it.
       end();
-      void responses?.return?.().catch(() => {});
     }
   }
 

@@ -65,8 +65,10 @@ const MIN_COMPRESS_BYTES = 1024;
  * flags compression per message.
  */
 class SelectiveCompressionCall extends InterceptingCall {
+  minBytes = MIN_COMPRESS_BYTES;
+
   override sendMessageWithContext(context: object, message: Uint8Array): void {
-    const isSmall = message.length < MIN_COMPRESS_BYTES;
+    const isSmall = message.length < this.minBytes;
     super.sendMessageWithContext(
       isSmall ? { ...context, flags: NO_COMPRESS_FLAG } : context,
       message,
@@ -74,8 +76,11 @@ class SelectiveCompressionCall extends InterceptingCall {
   }
 }
 
-const skipSmallCompression: Interceptor = (options, next) =>
-  new SelectiveCompressionCall(next(options));
+const skipSmallCompression: Interceptor = (options, next) => {
+  const call = new SelectiveCompressionCall(next(options));
+  if ((options as CallOptions).isCompressed) call.minBytes = Number.POSITIVE_INFINITY;
+  return call;
+};
 
 function addHeaders(headers: () => Readonly<Record<string, string>>): Interceptor {
   return (options, nextCall) =>
@@ -275,6 +280,7 @@ function toMetadata({ metadata = {} }: CallOptions): Metadata {
   return result;
 }
 
-function toCallOptions({ timeoutMs }: CallOptions) {
-  return timeoutMs === undefined ? {} : { deadline: Date.now() + timeoutMs };
+/** grpc-js passes these options on to the interceptors. */
+function toCallOptions({ timeoutMs, isCompressed }: CallOptions) {
+  return { isCompressed, ...(timeoutMs !== undefined && { deadline: Date.now() + timeoutMs }) };
 }

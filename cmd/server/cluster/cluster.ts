@@ -17,8 +17,9 @@ import type { Route } from "../../../core/server/http/route.ts";
 import { PeerHistory } from "../../../core/server/roles/peer-history.ts";
 import type { ClusterAccess, Rings } from "../../../core/server/roles/rings.ts";
 import {
-  createIngesterPool,
+  createClusterAccess,
   createRings,
+  INGESTER_CLIENT_BLOCK,
   STANDALONE_DIALER,
 } from "../../../core/server/roles/rings.ts";
 import { memberlistRoutes } from "../../../core/server/routes/memberlist-routes.ts";
@@ -99,9 +100,9 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
   await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
   const dialer = rings.isShared
-    ? await createGrpcDialer(config, "ingester_client.grpc_client_config")
+    ? await createGrpcDialer(config, INGESTER_CLIENT_BLOCK)
     : STANDALONE_DIALER;
-  const peers = createIngesterPool({ ...runtime, config }, rings, dialer);
+  const { peers, calls } = createClusterAccess({ ...runtime, config, roles }, rings, dialer);
   // The connections have their own signal because in-flight requests need them during shutdown.
   const shutdown = new AbortController();
   void peers.run(shutdown.signal);
@@ -109,10 +110,11 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   return {
     rings,
     peers,
+    calls,
     routes: gossip === undefined ? [] : memberlistRoutes(gossip, runtime.clock),
     serve: async (handlers) =>
       hasSharedRings || !roles.includes("distributor")
-        ? await serveGrpc(config, handlers, deps, deps.memory.holder("grpc"))
+        ? await serveGrpc(config, { handlers, calls }, deps, deps.memory.holder("grpc"))
         : undefined,
     close: async () => {
       shutdown.abort();

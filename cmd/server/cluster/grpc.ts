@@ -16,6 +16,7 @@ import type { Meter } from "../../../core/ports/meter.ts";
 import type { RpcDialer, RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { Throttle } from "../../../core/server/auth/throttle.ts";
 import type { RoleContext } from "../../../core/server/roles/context.ts";
+import type { MemberCalls } from "../../../core/server/roles/member-calls.ts";
 import type { NetworkPorts } from "../../../core/server/roles/network.ts";
 import { loadSystemCaCertificates } from "../../platform/ca-certificates.ts";
 import { withKeysInError } from "../../platform/error-keys.ts";
@@ -36,7 +37,7 @@ interface Telemetry {
 /** Starts the gRPC server with the given handlers and a health check. */
 export async function serveGrpc(
   config: Config,
-  handlers: RpcHandlers,
+  { handlers, calls }: { readonly handlers: RpcHandlers; readonly calls: MemberCalls },
   telemetry: Telemetry,
   memory: MemoryHolder,
 ): Promise<RpcListener> {
@@ -45,8 +46,8 @@ export async function serveGrpc(
   const tls = await readGrpcServerTls(config);
   const hostname = config.text("server.grpc_listen_address") || (await detectWildcardHost());
   const authenticate = await createMemberAuthenticator(config, telemetry);
-  return await withKeysInError("server.grpc_listen_port", () =>
-    listenGrpc(meteredHandlers({ ...HEALTH_HANDLER, ...handlers }, telemetry.meter), {
+  const listener = await withKeysInError("server.grpc_listen_port", () =>
+    listenGrpc(calls.serve(meteredHandlers({ ...HEALTH_HANDLER, ...handlers }, telemetry.meter)), {
       hostname,
       port: serverSetting("grpc_listen_port"),
       maxReceiveBytes: serverSetting("grpc_server_max_recv_msg_size"),
@@ -57,6 +58,13 @@ export async function serveGrpc(
       memory,
     }),
   );
+  return {
+    address: listener.address,
+    stop: (waitMs) => {
+      calls.stop();
+      return listener.stop(waitMs);
+    },
+  };
 }
 
 /**

@@ -43,7 +43,8 @@ export async function openIndexSource(
   const gateways = await discoverGateways(settings, cluster, { clientBlock, logger, signal });
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
-  const dialer = await createGrpcDialer(config, `${clientBlock}.grpc_client_config`);
+  const grpcBlock = `${clientBlock}.grpc_client_config`;
+  const dialer = cluster.calls.wrapDialer(await createGrpcDialer(config, grpcBlock), grpcBlock);
   const peers = new PeerPool({ dialer, clock, ...HEALTH_CHECKS });
   void peers.run(signal);
   // Starting at a random gateway spreads the load.

@@ -13,6 +13,7 @@ import type { RingIdentity, RingMembers, RingName, RingStore } from "../../ports
 import type { RpcDialer } from "../../ports/rpc.ts";
 import { type RingConfig, ringConfig, type SelfConfig } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
+import { MemberCalls } from "./member-calls.ts";
 import type { PeerHistory } from "./peer-history.ts";
 
 export interface Rings {
@@ -42,6 +43,7 @@ export interface ClusterAccess {
   readonly rings: Rings;
   /** The pool of gRPC connections to ingesters and pattern ingesters. */
   readonly peers: PeerPool;
+  readonly calls: MemberCalls;
 }
 
 export interface RingPorts {
@@ -101,8 +103,23 @@ export function createRings(
   return rings;
 }
 
+export const INGESTER_CLIENT_BLOCK = "ingester_client.grpc_client_config";
+
+/** `dialer` is made from `INGESTER_CLIENT_BLOCK`. */
+export function createClusterAccess(
+  context: Pick<RoleContext, "config" | "clock" | "codecs" | "roles">,
+  rings: Rings,
+  dialer: RpcDialer,
+): ClusterAccess {
+  const hasIngester = rings.isShared && context.roles.includes("ingester");
+  const ownAddress = hasIngester ? rings.lifecycler("ingester").identity.address : undefined;
+  const calls = new MemberCalls(context, ownAddress);
+  const peers = createIngesterPool(context, rings, calls.wrapDialer(dialer, INGESTER_CLIENT_BLOCK));
+  return { rings, peers, calls };
+}
+
 /** Creates the pool of connections to the ingesters and pattern ingesters in the rings. */
-export function createIngesterPool(
+function createIngesterPool(
   { config, clock }: Pick<RoleContext, "config" | "clock">,
   rings: Rings,
   dialer: RpcDialer,

@@ -44,7 +44,7 @@ import { IngesterRole } from "../ingester.ts";
 import { PeerHistory } from "../peer-history.ts";
 import { createQuerierRole } from "../querier.ts";
 import type { ClusterAccess } from "../rings.ts";
-import { createIngesterPool, createRings, STANDALONE_DIALER } from "../rings.ts";
+import { createClusterAccess, createRings, STANDALONE_DIALER } from "../rings.ts";
 import { createRoleBuckets } from "../store.ts";
 
 export const AMPLE_BUDGET_BYTES = 1 << 30;
@@ -180,11 +180,14 @@ export class SimServer {
   async start(): Promise<void> {
     const { signal } = this.#shutdown;
     if (this.#network !== undefined) void this.cluster.peers.run(signal);
-    this.#network?.rpc.listen(this.#network.address, {
-      // Status 1 is SERVING in the gRPC health protocol.
-      ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
-      ...this.ingester?.createHandlers(),
-    });
+    this.#network?.rpc.listen(
+      this.#network.address,
+      this.cluster.calls.serve({
+        // Status 1 is SERVING in the gRPC health protocol.
+        ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
+        ...this.ingester?.createHandlers(),
+      }),
+    );
     await this.ingester?.start(signal);
     this.compactor?.start();
   }
@@ -268,12 +271,6 @@ function joinSimCluster(
     identify: ({ zone }) => ({ id, zone, address: network?.address ?? id }),
     openTokensFile: () => undefined,
   });
-  return {
-    rings,
-    peers: createIngesterPool(
-      context,
-      rings,
-      network?.rpc.dialer(network.address) ?? STANDALONE_DIALER,
-    ),
-  };
+  const dialer = network?.rpc.dialer(network.address) ?? STANDALONE_DIALER;
+  return createClusterAccess(context, rings, dialer);
 }
