@@ -27,6 +27,14 @@ export interface Block {
   readonly metadata?: MetadataColumn;
 }
 
+export const EMPTY_BLOCK: Block = {
+  rows: 0,
+  times: new BigInt64Array(0),
+  text: new Uint8Array(0),
+  starts: new Uint32Array(0),
+  ends: new Uint32Array(0),
+};
+
 /** Returns the total size of the lines, excluding the bytes between them. */
 export function lineBytes({ rows, starts, ends }: Block): number {
   let bytes = 0;

@@ -13,3 +13,9 @@ export interface ChunkRef {
    */
   readonly entries: number;
 }
+
+/** A chunk that an ingester has stored recently. Its sizes are 0 if only its key is known. */
+export interface FlushedChunk {
+  readonly fingerprint: bigint;
+  readonly ref: ChunkRef;
+}

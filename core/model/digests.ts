@@ -20,6 +20,16 @@ export interface Digest {
   readonly b: number;
 }
 
+/** What a querier needs to compare the ingesters' copies of a stream. */
+export interface CopySummary extends Digest {
+  /** The stream's position in the ring. Different streams may share it. */
+  readonly token: number;
+  /** The number of replicas that come before this one. The owner has rank 0. */
+  readonly rank: number;
+  /** The rows of the chunks in range, or -1 if the copy has no digest and so equals no other. */
+  readonly rows: number;
+}
+
 /** Returns the half-open time range that the cells cover. */
 export function coveredRange({ widthMs, firstCell, sums }: Digests): {
   fromMs: number;
@@ -39,27 +49,4 @@ export function digestRange(
   const from = boundaryIndex(fromMs);
   const end = boundaryIndex(endMs);
   return { a: (sums[end]! - sums[from]!) | 0, b: (sums[end + 1]! - sums[from + 1]!) | 0 };
-}
-
-/** Combines digests, at the largest cell width among them. */
-export function mergeDigests(inputs: readonly Digests[]): Digests {
-  if (inputs.length === 1) return inputs[0]!;
-  const widthMs = Math.max(...inputs.map((digests) => digests.widthMs));
-  const ranges = inputs.map(coveredRange);
-  const firstCell = Math.floor(Math.min(...ranges.map(({ fromMs }) => fromMs)) / widthMs);
-  const endCell = Math.ceil(Math.max(...ranges.map(({ endMs }) => endMs)) / widthMs);
-  const sums = new Int32Array(2 * (endCell - firstCell + 1));
-  // Recover each input cell's own digest from its running totals, and add it to the merged cell.
-  for (const digests of inputs) {
-    for (let index = 2; index < digests.sums.length; index++) {
-      const inputCell = (index >> 1) - 1;
-      const half = index & 1;
-      const fromMs = (digests.firstCell + inputCell) * digests.widthMs;
-      const mergedCell = Math.floor(fromMs / widthMs) - firstCell;
-      sums[2 * (mergedCell + 1) + half]! += digests.sums[index]! - digests.sums[index - 2]!;
-    }
-  }
-  // Turn the merged cells into running totals.
-  for (let index = 2; index < sums.length; index++) sums[index]! += sums[index - 2]!;
-  return { widthMs, firstCell, sums };
 }

@@ -49,6 +49,8 @@ export const FAST_PATHS = {
   paneReuse: new FastPath({ manyStreams: 4096, tinyStreamBytes: 2048 }),
   /** Replicas' copies are dropped by their digests, unread. */
   replicaDigests: new FastPath({}),
+  /** Remote ingesters compare their copies by digests, and each scans the streams that it owns. */
+  snapshots: new FastPath({}),
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
   /** Tasks run on other threads. Scanning a smaller task is faster than sending it. */

@@ -7,7 +7,7 @@
 import type { Block, StreamId } from "../model/block.ts";
 import type { ChunkRef } from "../model/chunk-ref.ts";
 import type { DeleteRequest } from "../model/delete-request.ts";
-import type { Digests } from "../model/digests.ts";
+import type { Digest, Digests } from "../model/digests.ts";
 import type { Matcher } from "../model/matcher.ts";
 import type { ReadLease } from "../model/read-lease.ts";
 import type { ScanStats } from "../model/stats.ts";
@@ -85,10 +85,15 @@ export interface ReadHints {
   readonly locatesChunks?: boolean | undefined;
   /** Allows stored spans that stand for several chunks, and have `split`. */
   readonly allowsRuns?: boolean | undefined;
-  /** Streams are read one after another, not interleaved by time. */
+  /** Streams are read one after another, not by time. The caller aborts the signal when done. */
   readonly byStream?: boolean | undefined;
-  /** The direction of a scan that stops at a limit, and so may need only the start of the range. */
-  readonly limitDirection?: "forward" | "backward" | undefined;
+  /**
+   * The scan reads lines in this direction, and probably stops after `limit` that pass its pipeline.
+   * A remote source may send those at once. The caller must abort the signal when done.
+   */
+  readonly page?:
+    | { readonly direction: "forward" | "backward"; readonly limit: number }
+    | undefined;
 }
 
 /**
@@ -218,8 +223,12 @@ export interface RemoteSpan extends BaseSpan {
    * span is opened, so read batches in ascending order.
    */
   readonly slice?: number | undefined;
+  /** Set if a scan will probably reach its limit first, so that the span should not be prefetched. */
+  readonly isBeyondPage?: boolean | undefined;
+  /** Of replicas' equal copies, that of the lowest rank is read. The stream's owner has rank 0. */
+  readonly rank?: number | undefined;
   /** If set, it differs from that of an earlier listing whenever the span has other lines. */
-  readonly version?: string | undefined;
+  readonly version?: Digest | undefined;
   /** Digests for detecting duplicate spans; undefined if unavailable. */
   readonly digests?: (() => Promise<Digests | undefined>) | undefined;
   /**

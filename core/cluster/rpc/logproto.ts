@@ -48,7 +48,7 @@ export const STREAM_RATES_RESPONSE = message({
 /** The parsed query as JSON, equivalent to the query text in the same message. */
 export const PLAN = bytes;
 
-export const CHUNK_REF = message({
+const CHUNK_REF = message({
   fingerprint: [1, uint64],
   userId: [2, string],
   from: [3, int],

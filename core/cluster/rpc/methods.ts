@@ -17,6 +17,8 @@ import {
   REPLICA_STATUS,
   RETIRE_REQUEST,
   STORE_LINES_REQUEST,
+  STORED_CHUNKS_REQUEST,
+  STORED_CHUNKS_RESPONSE,
 } from "./replica.ts";
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
@@ -86,8 +88,8 @@ export const QUERIER = {
   ),
 };
 
-/** A bidirectional stream. Loki's ingesters do not implement it. */
-export const SNAPSHOT = method("/lokits.Ingester/Snapshot", SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE);
+/** A bidirectional stream. Loki's ingesters and those before 0.5.0 do not implement it. */
+export const SNAPSHOT = method("/lokits.Ingester/Read", SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE);
 
 const indexService = "/indexgatewaypb.IndexGateway";
 
@@ -193,4 +195,9 @@ export const REPLICA = {
   join: method("/lokits.Ingester/Join", JOIN_REQUEST, JOIN_RESPONSE),
   retire: method("/lokits.Ingester/Retire", RETIRE_REQUEST, EMPTY),
   storeLines: method("/lokits.Ingester/StoreLines", STORE_LINES_REQUEST, REPLICA_STATUS),
+  storedChunks: method(
+    "/lokits.Ingester/StoredChunks",
+    STORED_CHUNKS_REQUEST,
+    STORED_CHUNKS_RESPONSE,
+  ),
 };

@@ -158,7 +158,12 @@ const PATTERN = message({
   level: [3, string],
 });
 export const PATTERNS = message({ series: [1, repeated(PATTERN)] });
-export const STREAM_PATTERNS = message({ series: [1, repeated(PATTERN)], labels: [2, string] });
+export const STREAM_PATTERNS = message({
+  series: [1, repeated(PATTERN)],
+  labels: [2, string],
+  /** Set if the ingester counts only while it owns the stream. Before 0.5.0, every replica counted. */
+  isShare: [3, bool],
+});
 
 export const STATUS = message({
   code: [1, int],

@@ -24,7 +24,7 @@ export interface Network {
 }
 
 /** Makes one request to one member. */
-export type PeerCall<T> = (peer: RpcPeer, options: CallOptions) => Promise<T>;
+export type PeerCall<T> = (peer: RpcPeer, options: CallOptions, member?: Member) => Promise<T>;
 
 export function unaryCall<Req, Res>(
   method: Method<unknown, Req, Res, unknown>,
@@ -95,7 +95,8 @@ export class Quorum {
     const callMember = async (member: Member): Promise<void> => {
       if (signal.aborted) return;
       try {
-        const response = await call(peers.getPeer(member.address), { ...this.#options, signal });
+        const options = { ...this.#options, signal };
+        const response = await call(peers.getPeer(member.address), options, member);
         responses.set(member.id, response);
         if (completeDomains(responses).length >= needed) outcome.resolve([...responses]);
       } catch (error) {

@@ -1,6 +1,6 @@
-/** The messages through which lokits ingesters and queriers keep reads complete. */
+/** The messages through which lokits ingesters keep reads complete and share their flushes. */
 import { type MessageOf, message, repeated } from "./message.ts";
-import { bool, string, uint } from "./scalars.ts";
+import { bool, int, int64, string, uint, uint64 } from "./scalars.ts";
 
 const MEMBER = message({ id: [1, string], address: [2, string], zone: [3, string] });
 
@@ -36,3 +36,48 @@ export const RETIRE_REQUEST = message({ id: [1, string] });
 
 /** Asks for all lines that arrived at least this long ago. An age needs no agreement of clocks. */
 export const STORE_LINES_REQUEST = message({ ageMs: [1, uint] });
+
+/** The time in which the caller has lines of a stream to upload. Both bounds are inclusive. */
+const DUE_STREAM = message({
+  tenant: [1, string],
+  labels: [2, string],
+  minTime: [3, int64],
+  maxTime: [4, int64],
+  /** Asks to store that time now, instead of when its chunks are due. */
+  isUrgent: [5, bool],
+});
+
+export const STORED_CHUNKS_REQUEST = message({
+  id: [1, string],
+  streams: [2, repeated(DUE_STREAM)],
+});
+
+/** A chunk that is stored and indexed. `a` and `b` are the halves of its digest. */
+const STORED_CHUNK = message({
+  fingerprint: [1, uint64],
+  fromMs: [2, int],
+  throughMs: [3, int],
+  checksum: [4, uint],
+  kb: [5, uint],
+  entries: [6, uint],
+  minTime: [7, int64],
+  maxTime: [8, int64],
+  a: [9, uint],
+  b: [10, uint],
+  /** The time since it was indexed. */
+  ageMs: [11, uint],
+});
+
+const STORED_STREAM = message({
+  /** The stream's position in the request. */
+  position: [1, uint],
+  chunks: [2, repeated(STORED_CHUNK)],
+  /** Set if the called ingester comes before the caller and will store more lines of that time. */
+  isPending: [3, bool],
+});
+
+export const STORED_CHUNKS_RESPONSE = message({
+  streams: [1, repeated(STORED_STREAM)],
+  /** The chunks that the ingester has uploaded since it started. */
+  uploadCount: [2, uint],
+});

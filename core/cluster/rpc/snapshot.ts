@@ -1,18 +1,24 @@
 /**
- * The protobuf messages with which a querier reads a snapshot of an ingester's lines. Loki has no
- * such call. Each streaming call serves one query: the ingester holds the snapshot from the first
- * request until the call ends, and serves requests in order. The fields of a request select the
- * operation:
+ * The messages with which a querier reads a snapshot of an ingester's lines. Loki has no such call.
+ * Each streaming call serves one scan: the ingester holds the snapshot until the call ends, and
+ * serves requests in order. The fields of a request select the operation:
  *
- * - `opening` lists the matching streams, by default with digests (hashes) for comparing replicas
- * - `windows` (time ranges of those streams) returns the lines in the ranges
- * - `windows` with `work` (an encoded query plan) returns the aggregate of those lines
+ * - `opening` returns a summary of each matching stream, the chunks of the streams that the ingester
+ *   owns, and its status. With `page`, a second response has the first lines of those streams.
+ * - `describe` returns the chunks of some streams, with their digests.
+ * - `windows` (time ranges of streams) with `work`, an encoded plan, returns their aggregate.
+ * - `windows` with `page` returns their first lines in time order.
+ * - `windows` alone returns the lines of each, or as many as fit into `maxBytes`.
  *
  * Requests and responses may be split into several messages, ending with `isLast`. An empty
- * response is a keepalive.
+ * response is a keepalive. A query may list 100,000 streams, so lists are packed into columns.
  */
-import { CHUNK_REF } from "./logproto.ts";
-import { message, repeated } from "./message.ts";
+import type { ChunkRef, FlushedChunk } from "../../model/chunk-ref.ts";
+import type { CopySummary, Digest } from "../../model/digests.ts";
+import { Corrupt } from "../../model/errors.ts";
+import type { StreamWindow } from "../../ports/log-source.ts";
+import { type MessageInit, type MessageOf, message, repeated } from "./message.ts";
+import { REPLICA_STATUS } from "./replica.ts";
 import { bool, bytes, int64, string, uint } from "./scalars.ts";
 
 /**
@@ -24,56 +30,228 @@ export const MESSAGE_BYTES = 256 << 10;
 export const KEEPALIVE_INTERVAL_MS = 400;
 
 const OPENING = message({
-  /**
-   * The version of the query plan format. Older lokits releases send their release number here,
-   * which never equals a format version.
-   */
+  /** The version of the query plan format. */
   release: [1, string],
+  /** The stream selector, and the line filters that each wanted line passes. */
   selector: [2, string],
   from: [3, int64],
   through: [4, int64],
   shards: [5, repeated(string)],
-  // Field 6 is reserved: earlier releases send it.
-  /** Set if the querier will only fetch lines. The listed spans are then disjoint, without digests. */
-  linesOnly: [7, bool],
   /** An encoded pipeline that replaces the selector's. Rows that it drops are not sent. */
-  log: [8, bytes],
+  log: [6, bytes],
+  isBackward: [7, bool],
 });
 
-/** A time range of one stream. `stream` is an index into the streams of the first response. */
-const WINDOW = message({ stream: [1, uint], minTime: [2, int64], maxTime: [3, int64] });
+/** A `limit` of 0 is none. */
+const PAGE = message({ limit: [1, uint], maxBytes: [2, uint] });
 
 export const SNAPSHOT_REQUEST = message({
   opening: [1, OPENING],
-  windows: [2, repeated(WINDOW)],
+  windows: [2, bytes],
   work: [3, bytes],
   isLast: [4, bool],
+  describe: [5, bool],
+  page: [6, PAGE],
+  /** For each window; 0 is no limit. */
+  maxBytes: [7, uint],
 });
 
-/**
- * Summarises a run of one stream's lines. `storedAs` identifies their chunk if it has been flushed.
- */
-export const SNAPSHOT_SPAN = message({
-  minTime: [1, int64],
-  maxTime: [2, int64],
-  lineBytes: [3, uint],
-  digests: [4, bytes],
-  storedAs: [5, CHUNK_REF],
-});
-
-const STREAM = message({
+const STREAMS = message({
+  /** The labels of each stream, one line each. */
   labels: [1, string],
-  spans: [2, repeated(SNAPSHOT_SPAN)],
-  /** With `linesOnly`, the rows of the blocks that the spans overlap. Absent before 0.5.0. */
-  rows: [3, uint],
+  numbers: [2, bytes],
+  /** One for each chunk, if they were requested. */
+  digests: [3, repeated(bytes)],
 });
+
+/** Set if a page is incomplete. It then has exactly the lines that come before this timestamp. */
+const PAGE_END = message({ time: [1, int64] });
 
 export const SNAPSHOT_RESPONSE = message({
-  streams: [1, repeated(STREAM)],
+  /** Streams are identified by their position among all summaries. */
+  summaries: [1, bytes],
+  streams: [2, STREAMS],
+  status: [3, REPLICA_STATUS],
+  /** The recently flushed chunks, which may not be in a visible index yet. */
+  flushed: [4, bytes],
   /** A fragment of the encoded result. */
-  result: [2, bytes],
-  /** The rows of one requested window, in push format. */
-  window: [3, uint],
-  rows: [4, bytes],
-  isLast: [5, bool],
+  result: [5, bytes],
+  /** Lines in push format. In place of labels, each stream has its position, or its window's. */
+  rows: [6, bytes],
+  /** The windows that did not fit, as pieces of the requested ones, with their sizes. */
+  unsent: [7, bytes],
+  pageEnd: [8, PAGE_END],
+  isLast: [9, bool],
 });
+
+export type SnapshotRequest = MessageOf<typeof SNAPSHOT_REQUEST>;
+export type SnapshotResponse = MessageOf<typeof SNAPSHOT_RESPONSE>;
+
+export const SUMMARY_BYTES = 20;
+
+export function encodeSummaries(copies: readonly CopySummary[]): Uint8Array {
+  const numbers = new Int32Array((SUMMARY_BYTES / 4) * copies.length);
+  let offset = 0;
+  for (const { token, rank, rows, a, b } of copies) {
+    numbers[offset++] = token;
+    numbers[offset++] = rank;
+    numbers[offset++] = rows;
+    numbers[offset++] = a;
+    numbers[offset++] = b;
+  }
+  return new Uint8Array(numbers.buffer);
+}
+
+/** Appends to `copies`. */
+export function decodeSummaries(encoded: Uint8Array, copies: CopySummary[]): void {
+  const numbers = new Int32Array(copyRecords(encoded, SUMMARY_BYTES));
+  for (let offset = 0; offset < numbers.length; ) {
+    copies.push({
+      token: numbers[offset++]!,
+      rank: numbers[offset++]!,
+      rows: numbers[offset++]!,
+      a: numbers[offset++]!,
+      b: numbers[offset++]!,
+    });
+  }
+}
+
+export const FLUSHED_BYTES = 48;
+
+export function encodeFlushed(chunks: readonly FlushedChunk[]): Uint8Array {
+  const numbers = new Float64Array((FLUSHED_BYTES / 8) * chunks.length);
+  const fingerprints = new BigUint64Array(numbers.buffer);
+  let offset = 0;
+  for (const { fingerprint, ref } of chunks) {
+    fingerprints[offset++] = fingerprint;
+    numbers[offset++] = ref.fromMs;
+    numbers[offset++] = ref.throughMs;
+    numbers[offset++] = ref.checksum;
+    numbers[offset++] = ref.kb;
+    numbers[offset++] = ref.entries;
+  }
+  return new Uint8Array(numbers.buffer);
+}
+
+/** Appends to `chunks`. */
+export function decodeFlushed(encoded: Uint8Array, chunks: FlushedChunk[]): void {
+  const numbers = new Float64Array(copyRecords(encoded, FLUSHED_BYTES));
+  const fingerprints = new BigUint64Array(numbers.buffer);
+  for (let offset = 0; offset < numbers.length; ) {
+    const fingerprint = fingerprints[offset++]!;
+    const ref = {
+      fromMs: numbers[offset++]!,
+      throughMs: numbers[offset++]!,
+      checksum: numbers[offset++]!,
+      kb: numbers[offset++]!,
+      entries: numbers[offset++]!,
+    };
+    chunks.push({ fingerprint, ref });
+  }
+}
+
+/** An in-memory chunk. Its bounds are rounded up to milliseconds. */
+export interface ChunkDescription {
+  readonly minMs: number;
+  readonly maxMs: number;
+  readonly lineBytes: number;
+  readonly version: Digest;
+  readonly storedAs: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum"> | undefined;
+  /** Empty if the ingester keeps none, and undefined if they were not requested. */
+  readonly digests: Uint8Array | undefined;
+}
+
+export interface StreamDescription {
+  readonly position: number;
+  readonly labels: string;
+  readonly chunks: readonly ChunkDescription[];
+}
+
+const NOT_STORED = { fromMs: 0, throughMs: 0, checksum: -1 };
+const NUMBERS_PER_CHUNK = 8;
+
+export function encodeStreams(streams: readonly StreamDescription[]): MessageInit<typeof STREAMS> {
+  const numbers: number[] = [];
+  const allDigests: Uint8Array[] = [];
+  for (const { position, chunks } of streams) {
+    numbers.push(position, chunks.length);
+    for (const { minMs, maxMs, lineBytes, version, storedAs = NOT_STORED, digests } of chunks) {
+      const { fromMs, throughMs, checksum } = storedAs;
+      numbers.push(minMs, maxMs, lineBytes, version.a, version.b, fromMs, throughMs, checksum);
+      if (digests !== undefined) allDigests.push(digests);
+    }
+  }
+  return {
+    labels: streams.map(({ labels }) => labels).join("\n"),
+    numbers: new Uint8Array(new Float64Array(numbers).buffer),
+    digests: allDigests,
+  };
+}
+
+export function decodeStreams(encoded: MessageOf<typeof STREAMS>): StreamDescription[] {
+  const numbers = new Float64Array(copyRecords(encoded.numbers, 8));
+  let offset = 0;
+  let chunkCount = 0;
+  return encoded.labels.split("\n").map((labels) => {
+    const position = numbers[offset++]!;
+    const end = offset + 1 + NUMBERS_PER_CHUNK * numbers[offset++]!;
+    if (!(end <= numbers.length)) throw new Corrupt("a list of streams is cut short");
+    const chunks: ChunkDescription[] = [];
+    for (; offset < end; offset += NUMBERS_PER_CHUNK) {
+      const checksum = numbers[offset + 7]!;
+      chunks.push({
+        minMs: numbers[offset]!,
+        maxMs: numbers[offset + 1]!,
+        lineBytes: numbers[offset + 2]!,
+        version: { a: numbers[offset + 3]!, b: numbers[offset + 4]! },
+        storedAs:
+          checksum < 0
+            ? undefined
+            : { fromMs: numbers[offset + 5]!, throughMs: numbers[offset + 6]!, checksum },
+        digests: encoded.digests[chunkCount++],
+      });
+    }
+    return { position, labels, chunks };
+  });
+}
+
+/** A window with the estimated size of its lines. */
+export interface SizedStreamWindow extends StreamWindow {
+  readonly lineBytes?: number;
+}
+
+export const WINDOW_BYTES = 24;
+
+export function encodeWindows(windows: readonly SizedStreamWindow[]): Uint8Array {
+  const times = new BigInt64Array((WINDOW_BYTES / 8) * windows.length);
+  const words = new Uint32Array(times.buffer);
+  windows.forEach(({ stream, lineBytes = 0, minTime, maxTime }, index) => {
+    words[6 * index] = stream;
+    words[6 * index + 1] = lineBytes;
+    times[3 * index + 1] = minTime;
+    times[3 * index + 2] = maxTime;
+  });
+  return new Uint8Array(times.buffer);
+}
+
+export function decodeWindows(encoded: Uint8Array): Required<SizedStreamWindow>[] {
+  const times = new BigInt64Array(copyRecords(encoded, WINDOW_BYTES));
+  const words = new Uint32Array(times.buffer);
+  const windows = [];
+  for (let index = 0; 3 * index < times.length; index++) {
+    windows.push({
+      stream: words[6 * index]!,
+      lineBytes: words[6 * index + 1]!,
+      minTime: times[3 * index + 1]!,
+      maxTime: times[3 * index + 2]!,
+    });
+  }
+  return windows;
+}
+
+/** Copies the bytes, because a typed array must be aligned. */
+function copyRecords(encoded: Uint8Array, recordBytes: number): ArrayBuffer {
+  if (encoded.length % recordBytes !== 0)
+    throw new Corrupt(`${encoded.length} bytes are no list of ${recordBytes}-byte records`);
+  return new Uint8Array(encoded).buffer;
+}

@@ -201,13 +201,14 @@ export const INGESTER: readonly KeyDefinition[] = [
   setting("sync_period", "duration", {
     default: "0s",
     flag: "ingester.sync-period",
-    ignored: UNUSED_BY_INGESTER,
+    description:
+      "With replication, also cuts chunks at this period, so that replicas cut alike; 0 for none",
     loki3Default: "1h",
   }),
   setting("sync_min_utilization", "float", {
     default: "0",
     flag: "ingester.sync-min-utilization",
-    ignored: UNUSED_BY_INGESTER,
+    description: "`sync_period` cuts only chunks that are fuller than this fraction",
     loki3Default: "0.1",
   }),
   setting("max_returned_stream_errors", "int", {

@@ -18,6 +18,9 @@ import {
   sameTimeAndLine,
   type TimedLines,
 } from "../../storage/chunk/deduplicate.ts";
+import { hashRows } from "../../storage/segment/digests.ts";
+import { passCut } from "./chunk-cuts.ts";
+import { ChunkDigests, toMsCeil } from "./chunk-digests.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import {
   formatStreamRateExceeded,
@@ -44,6 +47,7 @@ export interface AppendContext {
   /** How many rejected entries the error message lists individually. */
   readonly maxListedErrors: number;
   readonly newChunk: ChunkFactory;
+  readonly settings: IngesterSettings;
 }
 
 export interface PushRateDecision {
@@ -115,6 +119,7 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
   let newestLow = SCRATCH_TIME_HALVES[0]!;
   let newestHigh = SCRATCH_TIME_HALVES[1]! | 0;
   const { window, pushRate } = context;
+  const hashes = context.settings.isReplicated ? hashRows(rows) : undefined;
   let hasNewest = stream.highestTime !== undefined;
   let hasAppendedNewest = false;
   /** The last accepted row. While it is -1, the stream's last entry is used. */
@@ -156,6 +161,16 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
         if (lateDay === undefined) continue;
       }
     }
+    if (hashes !== undefined && isNewest && !(toMsCeil(low, high) < stream.nextCutMs!)) {
+      const period = { previousMs: toMsCeil(newestLow, newestHigh), timeMs: toMsCeil(low, high) };
+      const reason = passCut(stream, openChunk, period, context.settings);
+      if (reason !== undefined) {
+        openChunk!.closed = true;
+        openChunk!.closeReason = reason;
+        filledChunkBytes += openChunk!.builder.compressedSize;
+        openChunk = undefined;
+      }
+    }
     let chunk = lateDay === undefined ? openChunk : ifOpen(stream.lateChunks?.get(lateDay));
     const isTimeJump =
       isNewest && high - newestHigh > TIME_JUMP_HIGH && wouldSpanTooLong(chunk, times[row]!);
@@ -172,9 +187,11 @@ export function appendRows(stream: Stream, rows: Block, context: AppendContext):
       }
     }
     if (chunk.builder.append(rows, row) === "duplicate") duplicates++;
-    // A row that is newer than another row of this push cannot fall into the indexed time range.
-    else if (!isNewest || !hasAppendedNewest)
-      chunk.coverage?.noteAppended(times[row]!, context.nowMs);
+    else {
+      if (hashes !== undefined) chunk.digests?.add(lanes, hashes, row);
+      // A row that is newer than another row of this push cannot fall into the indexed time range.
+      if (!isNewest || !hasAppendedNewest) chunk.coverage?.noteAppended(times[row]!, context.nowMs);
+    }
     chunk.lastUpdatedMs = context.nowMs;
     // `row` is ahead of `count` once an earlier row has been skipped.
     if (row > count) accepted ??= identityIndexes(count, rows.rows);
@@ -291,7 +308,7 @@ function ifOpen(chunk: MemChunk | undefined): MemChunk | undefined {
 function addChunk(
   stream: Stream,
   time: bigint,
-  { newChunk, nowMs }: AppendContext,
+  { newChunk, nowMs, settings }: AppendContext,
   full?: MemChunk,
 ): MemChunk {
   const chunk: MemChunk = {
@@ -301,6 +318,7 @@ function addChunk(
     flushedMs: undefined,
     indexed: false,
   };
+  if (settings.isReplicated) chunk.digests = new ChunkDigests();
   if (full !== undefined) chunk.builder.preallocateFrom(full.builder);
   stream.chunks.push(chunk);
   return chunk;

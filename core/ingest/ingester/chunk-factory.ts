@@ -11,7 +11,7 @@ import type { IngesterSettings } from "./settings.ts";
 /** Creates an empty chunk, given the timestamp of its first line. */
 export type ChunkFactory = (time: bigint) => ChunkBuilder;
 
-interface ChunkFactoryDeps {
+export interface ChunkFactoryDeps {
   readonly settings: IngesterSettings;
   readonly schema: Schema;
   readonly codecs: Codecs;

@@ -227,7 +227,9 @@ export class ChunkMemory {
   }
 }
 
-function addChunkUsage(usage: ChunkUsage, { builder, closed, flushedMs, indexed }: MemChunk): void {
+function addChunkUsage(usage: ChunkUsage, chunk: MemChunk): void {
+  const { builder, closed, flushedMs, indexed, digests } = chunk;
+  usage.overheadBytes += digests?.memoryBytes ?? 0;
   const { memoryBytes } = builder;
   usage.overheadBytes += CHUNK_OVERHEAD_BYTES + BLOCK_OVERHEAD_BYTES * builder.blocks.length;
   usage.dataBytes += memoryBytes;

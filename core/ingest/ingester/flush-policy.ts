@@ -8,9 +8,7 @@ import { NS_PER_MS } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Instance } from "./instance.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { MemChunk, Stream } from "./stream.ts";
-
-export type FlushReason = "full" | "idle" | "max_age" | "forced";
+import type { FlushReason, MemChunk, Stream } from "./stream.ts";
 
 export interface FlushPolicyDeps {
   readonly settings: IngesterSettings;
@@ -31,7 +29,7 @@ export function flushReason(
 ): FlushReason | undefined {
   if (chunk.flushedMs !== undefined || chunk.builder.rows === 0) return undefined;
   if (force) return "forced";
-  if (chunk.closed) return "full";
+  if (chunk.closed) return chunk.closeReason ?? "full";
   if (clock.nowMs() - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
   const { minTime, maxTime } = chunk.builder.bounds();
   if (maxTime - minTime > BigInt(settings.maxChunkAgeMs) * NS_PER_MS) return "max_age";

@@ -5,11 +5,12 @@
  *
  * A chunk stays in memory until an uploaded index file lists it, and in the WAL until the next
  * checkpoint. After a crash before that checkpoint, flushed chunks are replayed, and queries
- * deduplicate their lines.
+ * deduplicate their lines. With replication, another replica may store a chunk (shared-flush.ts).
  */
 
 import { crc32c } from "../../lib/bytes/crc32c.ts";
 import { release } from "../../lib/bytes/release.ts";
+import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
@@ -33,6 +34,7 @@ import {
 } from "./flush-policy.ts";
 import type { InstanceMap } from "./instance.ts";
 import { recordFlushMetrics, updateFlushQueueGauges } from "./metrics.ts";
+import type { DueChunks, SharedFlush, SweepState } from "./shared-flush.ts";
 import type { MemChunk } from "./stream.ts";
 
 /** The limit on compressed bytes being flushed at once. Each such chunk is in memory twice. */
@@ -45,6 +47,8 @@ export interface FlushOptions {
   readonly force?: boolean;
   /** Uploads the index even if it is not due, so that the flushed chunks can be released. */
   readonly uploadIndex?: boolean;
+  /** Has the other replicas store the due chunks now, instead of when their own are due. */
+  readonly isUrgent?: boolean;
   /** Keeps streams that have no chunk left. */
   readonly keepStreams?: boolean;
   /** After an abort no further chunk is started. This is not a failure. */
@@ -76,13 +80,19 @@ export interface FlusherDeps extends FlushPolicyDeps {
   readonly meter: Meter;
 }
 
+/** The delays between the sweeps that wait for other replicas. */
+const POLL_BACKOFF = { minMs: 50, maxMs: 1000 };
+
 export class Flusher {
+  /** Set if other replicas have the same streams. */
+  sharing: SharedFlush | undefined;
   readonly #deps: FlusherDeps;
   /** Chunks that are stored but not yet indexed. */
   #unindexed: StreamChunk[] = [];
   #unindexedBytes = 0;
   readonly #retained: RetainedChunks;
   #indexedAtMs: number;
+  #needsCheckpoint = false;
   #lastTask: Promise<unknown> = Promise.resolve();
   #progress = { stored: 0, due: 0 };
   /** The queued manual flush, if any. */
@@ -104,10 +114,18 @@ export class Flusher {
   /**
    * Flushes the chunks that are due, or all chunks with `force`, and releases the indexed ones.
    * Sweeps run one at a time. A chunk that fails to upload stays in memory for the next sweep, and
-   * a forced sweep also throws the error.
+   * a forced sweep also throws the error. A forced or urgent sweep waits for the chunks that other
+   * replicas store.
    */
-  sweep(options: FlushOptions = {}): Promise<void> {
-    return this.#enqueue(() => this.#sweep(options));
+  async sweep(options: FlushOptions = {}): Promise<void> {
+    const { force = false, isUrgent = force, signal } = options;
+    let waiting = await this.#enqueue(() => this.#sweep(options));
+    // The queue is free meanwhile, because the awaited replica may need this one to flush too.
+    for (let attempt = 1; isUrgent && waiting > 0 && !signal?.aborted; attempt++) {
+      await this.#deps.clock.sleep(backoffMs(POLL_BACKOFF, attempt), signal);
+      const again = { ...options, force: false, isUrgent: false, uploadIndex: true };
+      waiting = await this.#enqueue(() => this.#sweep(again, force));
+    }
   }
 
   /**
@@ -146,9 +164,10 @@ export class Flusher {
     return result;
   }
 
-  async #sweep(options: FlushOptions): Promise<void> {
-    const { force = false, uploadIndex = false, keepStreams = false, signal } = options;
-    const { instances, earlyFlush, onIndexed, clock, logger, settings } = this.#deps;
+  /** Returns the number of urgent chunks that are left to other replicas. */
+  async #sweep(options: FlushOptions, isForced = options.force ?? false): Promise<number> {
+    const { force = false, isUrgent = force, uploadIndex, keepStreams, signal } = options;
+    const { instances, earlyFlush, onIndexed, clock, logger, settings, meter } = this.#deps;
     const pacer = new Pacer(clock, undefined, "ingest");
     earlyFlush.clear();
     const onEmptyStream = keepStreams
@@ -158,6 +177,7 @@ export class Flusher {
     this.#progress = { stored: 0, due: due.length };
     const failures: unknown[] = [];
     let uploaded = false;
+    let hasAdopted = false;
     const upload = async () => {
       try {
         if (await this.#uploadIndex()) uploaded = true;
@@ -166,19 +186,61 @@ export class Flusher {
       }
       await this.#retained.release({ pacer, onEmptyStream });
     };
+    const onStored: SweepState["onStored"] = (stream, chunk, indexedMs) => {
+      chunk.flushedMs = indexedMs;
+      stream.stream.summary = undefined;
+      this.#retained.add({ ...stream, chunk }, indexedMs);
+      hasAdopted = true;
+    };
+    const state = { pacer, onStored, unreachable: new Set<string>(), urgentCount: 0 };
     for (const batch of splitFlushBatches(due, settings)) {
       if (signal?.aborted) break;
-      failures.push(...(await this.#flushAll(batch, { force, signal, pacer })));
+      const shared = await this.#selectOwnUploads(batch, { force, isUrgent }, state);
+      failures.push(...(await this.#flushAll(shared ?? batch, { force, signal, pacer })));
       if (this.#isUnindexedLimitReached()) await upload();
     }
-    const isUploadDue = force || this.#isPeriodicUploadDue();
-    if (isUploadDue || uploadIndex) await upload();
+    const isUploadDue = isForced || this.#isPeriodicUploadDue();
+    if (isUploadDue || uploadIndex || this.#hasUrgentUnindexed()) await upload();
     else await this.#retained.release({ pacer, onEmptyStream });
-    if (isUploadDue && uploaded) await onIndexed?.();
-    if (failures.length === 0) return;
+    this.sharing?.log.evict();
+    if (this.sharing !== undefined) updateFlushQueueGauges(meter, state.urgentCount);
+    // A checkpoint after each poll would write the waiting chunks over and over.
+    this.#needsCheckpoint ||= (isUploadDue && uploaded) || (isForced && hasAdopted);
+    if (this.#needsCheckpoint && state.urgentCount === 0) {
+      this.#needsCheckpoint = false;
+      await onIndexed?.();
+    }
+    if (failures.length === 0) return state.urgentCount;
     const [first] = failures;
     logger.log("error", "failed to flush", { err: String(first), failures: failures.length });
-    if (force) throw first;
+    if (isForced) throw first;
+    return state.urgentCount;
+  }
+
+  /**
+   * Closes the due chunks, and returns those that no other replica has stored or is going to store.
+   * Returns undefined without replication.
+   */
+  async #selectOwnUploads(
+    streams: readonly DueStream[],
+    { force, isUrgent }: { force: boolean; isUrgent: boolean },
+    state: SweepState,
+  ): Promise<DueChunks[] | undefined> {
+    if (this.sharing === undefined) return undefined;
+    const nowMs = this.#deps.clock.ticksMs();
+    const all = streams.map(({ instance, stream }) => {
+      const chunks = stream.chunks.filter((chunk) => flushReason(this.#deps, chunk, force));
+      for (const chunk of chunks) {
+        chunk.closeReason = flushReason(this.#deps, chunk, force);
+        chunk.closed = true;
+        if (isUrgent) chunk.urgentSinceMs ??= nowMs;
+      }
+      return { instance, stream, chunks };
+    });
+    await this.sharing.selectUploads(all, state);
+    const own = all.filter(({ chunks }) => chunks.length > 0);
+    this.#progress.stored += all.length - own.length;
+    return own;
   }
 
   /** Flushes streams concurrently and returns the errors. */
@@ -206,13 +268,13 @@ export class Flusher {
   }
 
   async #flushStream(
-    { instance, stream }: DueStream,
+    { instance, stream, chunks: candidates = stream.chunks }: DueStream & Partial<DueChunks>,
     force: boolean,
     signal: AbortSignal | undefined,
   ): Promise<void> {
     const { tenant } = instance;
     const { logger, meter, clock } = this.#deps;
-    const chunks = stream.chunks
+    const chunks = candidates
       .map((chunk) => ({ chunk, reason: flushReason(this.#deps, chunk, force) }))
       .filter(({ reason }) => reason !== undefined);
     logger.log("info", "flushing stream", {
@@ -237,6 +299,7 @@ export class Flusher {
       stream.summary = undefined;
       this.#unindexed.push({ instance, stream, chunk });
       this.#unindexedBytes += bytes;
+      if (this.sharing !== undefined) this.sharing.uploadCount++;
       const { builder, flushedMs: nowMs } = chunk;
       recordFlushMetrics(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
     }
@@ -252,6 +315,10 @@ export class Flusher {
     return periodIndex(clock.nowMs()) > periodIndex(this.#indexedAtMs);
   }
 
+  #hasUrgentUnindexed(): boolean {
+    return this.#unindexed.some(({ chunk }) => chunk.urgentSinceMs !== undefined);
+  }
+
   #isUnindexedLimitReached(): boolean {
     const { indexUploadBytes, flushBatchStreams } = this.#deps.settings;
     return this.#unindexedBytes >= indexUploadBytes || this.#unindexed.length >= flushBatchStreams;
@@ -265,8 +332,8 @@ export class Flusher {
     const indexedMs = this.#deps.clock.nowMs();
     // No flush runs during the upload, so the list has not changed.
     for (const stored of this.#unindexed) {
-      stored.chunk.indexed = true;
       this.#retained.add(stored, indexedMs);
+      this.sharing?.log.add(stored.instance.tenant, stored.stream, stored.chunk, indexedMs);
     }
     this.#unindexed = [];
     this.#unindexedBytes = 0;
@@ -361,10 +428,6 @@ async function putChunk(
   return { ref, bytes, encodeMs };
 }
 
-interface RetainedChunk extends StreamChunk {
-  readonly indexedMs: number;
-}
-
 export interface ReleaseOptions {
   readonly pacer: Pacer;
   /** Called for each stream that has no chunk left. */
@@ -377,28 +440,29 @@ export interface ReleaseOptions {
  */
 class RetainedChunks {
   readonly #deps: FlusherDeps;
-  /** In flush order. */
-  readonly #chunks: RetainedChunk[] = [];
+  #chunks: StreamChunk[] = [];
 
   constructor(deps: FlusherDeps) {
     this.#deps = deps;
   }
 
-  add(stored: StreamChunk, indexedMs: number): void {
-    this.#chunks.push({ ...stored, indexedMs });
+  add({ instance, stream, chunk }: StreamChunk, indexedMs: number): void {
+    const { chunkRetainPeriodMs, indexVisibilityDelayMs } = this.#deps.settings;
+    chunk.indexed = true;
+    chunk.expiresMs = Math.max(
+      chunk.flushedMs! + chunkRetainPeriodMs,
+      indexedMs + indexVisibilityDelayMs,
+    );
+    this.#chunks.push({ instance, stream, chunk });
   }
 
   /** Releases the expired chunks. Calls must not overlap. */
   async release({ pacer, onEmptyStream }: ReleaseOptions): Promise<void> {
-    const { settings, clock } = this.#deps;
-    const nowMs = clock.nowMs();
-    const retainCutoffMs = nowMs - settings.chunkRetainPeriodMs;
-    const visibleCutoffMs = nowMs - settings.indexVisibilityDelayMs;
-    let count = 0;
-    for (const retained of this.#chunks) {
-      const { stream, chunk, indexedMs } = retained;
-      if (chunk.flushedMs! > retainCutoffMs || indexedMs > visibleCutoffMs) break;
-      count++;
+    const nowMs = this.#deps.clock.nowMs();
+    const expired = this.#chunks.filter(({ chunk }) => chunk.expiresMs! <= nowMs);
+    this.#chunks = this.#chunks.filter(({ chunk }) => chunk.expiresMs! > nowMs);
+    for (const retained of expired) {
+      const { stream, chunk } = retained;
       stream.removeChunk(chunk);
       // Releasing the blocks is safe. New queries cannot find the chunk, and the buffer of a block
       // is not reused while a running query holds it.
@@ -407,7 +471,6 @@ class RetainedChunks {
       if (stream.chunks.length === 0) onEmptyStream(retained);
       await pacer.step();
     }
-    this.#chunks.splice(0, count);
-    if (count > 0) this.#deps.onReleased();
+    if (expired.length > 0) this.#deps.onReleased();
   }
 }

@@ -27,6 +27,7 @@ import { Flusher, type FlusherDeps, type FlushOptions } from "./flush.ts";
 import { EarlyFlushTrigger } from "./flush-policy.ts";
 import { type Instance, InstanceMap } from "./instance.ts";
 import { LiveIndex } from "./live-index.ts";
+import type { Ownership } from "./ownership.ts";
 import type { RingSize } from "./push.ts";
 import {
   type AppendedBatch,
@@ -38,6 +39,7 @@ import {
 import { type ObserveRows, observeAcceptedRows } from "./row-observer.ts";
 import type { IngesterSettings } from "./settings.ts";
 import type { StoreHealthDeps } from "./store-health.ts";
+import type { Stream } from "./stream.ts";
 import { StreamRates } from "./stream-rates.ts";
 import { Tailers } from "./tailers.ts";
 import { Recovery } from "./wal-replay.ts";
@@ -55,7 +57,7 @@ export interface IngesterDeps {
   /** The memory budget of the process. Without it, memory is unlimited. */
   readonly memoryBudget?: MemoryBudget;
   readonly probeStore?: NonNullable<StoreHealthDeps["probeStore"]>;
-  /** Receives the accepted rows of every push, for pattern detection. */
+  /** Receives the accepted rows of the streams that this ingester owns, for pattern detection. */
   readonly observe?: ObserveRows | undefined;
   /** Used to divide the global stream limit. Absent for a standalone ingester. */
   readonly ring?: () => RingSize;
@@ -73,6 +75,8 @@ export class Ingester implements Pusher {
   readonly memory: ChunkMemory;
   /** Set while an outage of the store has nearly filled the WAL's disk. Pushes are then rejected. */
   isDiskFull = false;
+  /** Set once the ingester shares its streams with other replicas. Until then it owns them all. */
+  ownership: Ownership | undefined;
   readonly #chunkFactory: ChunkFactory;
   readonly #appenderDeps: AppenderDeps;
   readonly #instances = new InstanceMap();
@@ -88,7 +92,9 @@ export class Ingester implements Pusher {
     this.deps = deps;
     this.#earlyFlush = new EarlyFlushTrigger(deps.settings.fullChunksBytes, deps.clock);
     const memory = deps.indexMemory;
-    this.liveIndex = memory && new LiveIndex({ ...deps, memory, instances: this.#instances });
+    const isOwner = this.#isOwner.bind(this);
+    this.liveIndex =
+      memory && new LiveIndex({ ...deps, memory, isOwner, instances: this.#instances });
     this.#chunkFactory = createChunkFactory(deps);
     this.budget = deps.memoryBudget ?? new MemoryBudget();
     this.tailers = new Tailers(this.budget.holder("queries"));
@@ -96,7 +102,7 @@ export class Ingester implements Pusher {
       ...deps,
       holder: this.budget.holder("chunks"),
       instances: this.#instances,
-      startFlush: () => this.#startFlush?.({ uploadIndex: true }),
+      startFlush: () => this.#startFlush?.({ uploadIndex: true, isUrgent: true }),
     });
     this.rates = new StreamRates(deps.clock);
     this.#appenderDeps = { ...deps, rates: this.rates, chunkFactory: this.#chunkFactory };
@@ -198,8 +204,11 @@ export class Ingester implements Pusher {
     if (this.memory.isMeasurementDue) void this.memory.relieve();
     await Promise.all(writes);
     if (failure !== undefined) throw failure.error;
-    if (observe !== undefined)
-      for (const batch of batches) await observeAcceptedRows(observe, { tenant, ...batch }, clock);
+    if (observe !== undefined) {
+      const isWanted = (stream: Stream) => this.#isOwner(tenant, stream);
+      for (const batch of batches)
+        await observeAcceptedRows(observe, { tenant, isWanted, ...batch }, clock);
+    }
     const rejection = appender.rejection();
     if (rejection !== undefined) throw rejection;
   }
@@ -215,6 +224,11 @@ export class Ingester implements Pusher {
     );
     if (isStored) for (const stream of streams) stream.needsSeriesRecord = true;
     return isStored;
+  }
+
+  #isOwner(tenant: Tenant, stream: Stream): boolean {
+    this.ownership?.refresh();
+    return (this.ownership?.locate(tenant, stream).rank ?? 0) === 0;
   }
 
   #recordDiskRejection(): Unavailable {

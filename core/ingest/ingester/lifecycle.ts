@@ -15,6 +15,7 @@ import { LIVE_INDEX_PERIOD_MS } from "./live-index.ts";
 import { recordReplayMetrics } from "./metrics.ts";
 import { SpillFiles } from "./spill-files.ts";
 import { StoreHealth } from "./store-health.ts";
+import type { MemChunk } from "./stream.ts";
 import { type UnindexedChunk, unindexedChunks } from "./unindexed-chunks.ts";
 import { DISK_CHECK_MS, WalDiskMonitor } from "./wal-disk-monitor.ts";
 
@@ -69,6 +70,17 @@ export class IngesterLifecycle {
 
   get phase(): IngesterPhase {
     return this.#phase;
+  }
+
+  /** Whether other replicas can leave their uploads to this one. */
+  get canUpload(): boolean {
+    const { hasFailedUpload, outageMs } = this.#storeHealth;
+    return this.#phase.name === "running" && !hasFailedUpload && outageMs === 0;
+  }
+
+  /** Uploads and indexes the closed chunks in the background. */
+  requestUpload(): void {
+    this.flusher.requestSweep({ uploadIndex: true, signal: this.#stop.signal });
   }
 
   /** Replays the WAL, then starts accepting pushes. */
@@ -129,10 +141,11 @@ export class IngesterLifecycle {
       stream.forgetLastLine();
     }
     if (selected.length > 0 || isBacklogTooLarge(this.#ingester)) {
-      await this.flusher.sweep({ signal: this.#stop.signal });
+      await this.flusher.sweep({ isUrgent: true, signal: this.#stop.signal });
       await this.flusher.uploadIndex();
     }
-    const unflushed = selected.filter(({ chunk }) => !chunk.indexed).length;
+    const isStored = ({ indexed, rest }: MemChunk): boolean => indexed && (!rest || isStored(rest));
+    const unflushed = selected.filter(({ chunk }) => !isStored(chunk)).length;
     if (unflushed > 0) throw new Unavailable(`${unflushed} chunks could not be flushed`);
     this.#stop.signal.throwIfAborted();
     // A checkpoint is needed even if nothing was selected, because chunks indexed since the last
@@ -243,7 +256,7 @@ export class IngesterLifecycle {
     const hasSpilled = this.#ingester.memory.measure().spilledBytes > 0;
     const uploadIndex =
       hasSpilled || this.#isCheckpointPostponed || this.#storeHealth.hasFailedUpload;
-    await this.flusher.sweep({ uploadIndex, signal: this.#stop.signal });
+    await this.flusher.sweep({ uploadIndex, isUrgent: uploadIndex, signal: this.#stop.signal });
     if (this.#isCheckpointPostponed) await this.#checkpointUnlessBehind();
   }
 

@@ -5,7 +5,8 @@
  * index segments; live-segments.ts does that work.
  *
  * The index affects only speed, because queries scan whatever it does not cover. It is therefore
- * never saved, and is freed when memory is short.
+ * never saved, and is freed when memory is short. Of a stream's replicas, only the owner and those
+ * that answer queries in its place index it.
  */
 
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
@@ -13,6 +14,7 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { MemoryExhausted } from "../../model/errors.ts";
 import { getOrInsert, groupBy } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
+import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -21,7 +23,7 @@ import { ChunkCoverage, WEEK_MS } from "./chunk-coverage.ts";
 import type { Instance } from "./instance.ts";
 import { LiveSegments, type UncoveredChunk } from "./live-segments.ts";
 import type { IngesterSettings } from "./settings.ts";
-import type { MemChunk } from "./stream.ts";
+import type { MemChunk, Stream } from "./stream.ts";
 
 /** How often `LiveIndex.update` should be called. */
 export const LIVE_INDEX_PERIOD_MS = 1000;
@@ -52,6 +54,7 @@ export interface LiveIndexDeps {
   readonly settings: IngesterSettings;
   readonly clock: Clock;
   readonly instances: Iterable<Instance>;
+  readonly isOwner: (tenant: Tenant, stream: Stream) => boolean;
   readonly memory: MemoryHolder;
   readonly logger: Logger;
   readonly meter: Meter;
@@ -155,7 +158,7 @@ export class LiveIndex {
         if (!hasUnindexedLines(chunk)) continue;
         // The chunk may be skipped, or its cut may fail, so the next cut must look again.
         tenant.hasBacklog = true;
-        if (this.#isLeftToFlush(chunk, tenant)) continue;
+        if (this.#isLeftToFlush(chunk, tenant) || !this.#answersFor(instance, stream)) continue;
         chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
         if (nowMs >= chunk.coverage.pausedUntilMs)
           chunks.push({ builder: chunk.builder, coverage: chunk.coverage });
@@ -164,6 +167,12 @@ export class LiveIndex {
       if (pause !== undefined) await pause;
     }
     return chunks;
+  }
+
+  #answersFor({ tenant }: Instance, stream: Stream): boolean {
+    const { clock, isOwner } = this.#deps;
+    if (isOwner(tenant, stream)) return true;
+    return stream.answeredMs !== undefined && clock.ticksMs() - stream.answeredMs < QUERIED_FOR_MS;
   }
 
   /**

@@ -4,8 +4,8 @@ import type { Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ChunkBuilder } from "../../storage/chunk/builder.ts";
-import type { FlushReason } from "./flush-policy.ts";
 import type { Instance } from "./instance.ts";
+import type { FlushReason } from "./stream.ts";
 
 const HOUR_MS = 3_600_000;
 

@@ -143,6 +143,7 @@ export class PushAppender {
       rate,
       maxListedErrors: settings.maxReturnedStreamErrors - (current.rejections?.listed.length ?? 0),
       newChunk: chunkFactory,
+      settings,
     });
     if (shardStreams.enabled && appended.count > 0 && !current.isCounted) {
       rates.add(tenant, stream, lineBytes(pushed.rows));

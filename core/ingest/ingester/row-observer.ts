@@ -21,23 +21,25 @@ export type ObserveRows = (
   accepted: Uint32Array | undefined,
 ) => void;
 
-interface ObservedBatch {
+interface ObservedBatch<Stream extends StreamId> {
   readonly tenant: Tenant;
   /** `logged[i]` is the stream that the rows of `groups[i]` belong to. */
-  readonly logged: readonly StreamId[];
+  readonly logged: readonly Stream[];
+  readonly isWanted?: (stream: Stream) => boolean;
   readonly groups: readonly Pick<EntriesToLog, "rows" | "selection">[];
 }
 
 /** The number of rows passed to the observer before checking whether to yield to the event loop. */
 const ROWS_PER_SLICE = 4096;
 
-export async function observeAcceptedRows(
+export async function observeAcceptedRows<Stream extends StreamId>(
   observe: ObserveRows,
-  { tenant, logged, groups }: ObservedBatch,
+  { tenant, logged, groups, isWanted }: ObservedBatch<Stream>,
   clock: Clock,
 ): Promise<void> {
   const pacer = new Pacer(clock, undefined, "ingest");
   for (const [index, { rows, selection }] of groups.entries()) {
+    if (isWanted?.(logged[index]!) === false) continue;
     const count = selection?.length ?? rows.rows;
     for (let first = 0; first < count; first += ROWS_PER_SLICE) {
       const end = Math.min(count, first + ROWS_PER_SLICE);

@@ -12,6 +12,11 @@ export interface IngesterSettings {
    * newest line of their stream.
    */
   readonly acceptLateLines: boolean;
+  /** Whether other ingesters get copies of the streams. */
+  readonly isReplicated: boolean;
+  /** The period at whose boundaries chunks are cut if they are full enough; 0 for none. */
+  readonly syncPeriodMs: number;
+  readonly syncMinUtilization: number;
   readonly chunkTargetSize: number;
   readonly chunkBlockSize: number;
   readonly chunkRetainPeriodMs: number;
@@ -56,6 +61,9 @@ export const DEFAULT_INGESTER: IngesterSettings = {
   chunkIdlePeriodMs: 30 * 60_000,
   maxChunkAgeMs: 2 * 3_600_000,
   acceptLateLines: false,
+  isReplicated: false,
+  syncPeriodMs: 0,
+  syncMinUtilization: 0,
   chunkTargetSize: 1_572_864,
   chunkBlockSize: 262_144,
   chunkRetainPeriodMs: 0,

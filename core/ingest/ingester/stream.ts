@@ -16,6 +16,8 @@ import {
   samePairs,
 } from "../../storage/chunk/deduplicate.ts";
 import type { ChunkCoverage } from "./chunk-coverage.ts";
+import type { ChunkDigests } from "./chunk-digests.ts";
+import type { Placement } from "./ownership.ts";
 
 /**
  * A stream's cached size and time range. The size covers only unflushed chunks, because the store
@@ -71,6 +73,13 @@ export class Stream implements StreamId {
   unloggedCounter: number | undefined;
   /** The stream's rate limiter, created by the first push to which a limit applies. */
   rateLimitBucket: TokenBucket | undefined;
+  /** The stream's position in the ring and its replicas, which ownership.ts caches here. */
+  token: number | undefined;
+  placement: Placement | undefined;
+  /** When this replica last answered a query in place of the owner, by the monotonic clock. */
+  answeredMs: number | undefined;
+  /** No line before this Unix millisecond starts a new period (see chunk-cuts.ts). */
+  nextCutMs: number | undefined;
 
   constructor(id: { labels: Labels; labelText: string; fingerprint: bigint }) {
     this.labels = id.labels;
@@ -122,6 +131,8 @@ const SINGLE_LINE_STARTS = Uint32Array.of(0);
 
 const NO_PAIRS: readonly string[] = [];
 
+export type FlushReason = "full" | "idle" | "max_age" | "synced" | "forced";
+
 /** An in-memory chunk and its flush state. */
 export interface MemChunk {
   readonly builder: ChunkBuilder;
@@ -131,14 +142,21 @@ export interface MemChunk {
   lastUpdatedMs: number;
   /** Whether the chunk has stopped accepting entries. */
   closed: boolean;
+  /** Why it was closed, unless it was full. */
+  closeReason?: FlushReason | undefined;
   /**
    * When the chunk was uploaded, or undefined until then. Its index entry may be uploaded later.
    */
   flushedMs: number | undefined;
   /** The chunk's reference in the store, set when it is uploaded. */
   storedAs?: ChunkRef;
-  /** Whether an uploaded index file lists the chunk. Only then may it leave memory and the WAL. */
+  /**
+   * Whether uploaded index files list its lines, except those in `rest`. Only then may it leave
+   * memory and the WAL.
+   */
   indexed: boolean;
+  /** Set once it is indexed: the Unix millisecond from which queriers find its lines in the store. */
+  expiresMs?: number;
   /** Set if the chunk comes from the WAL, so that an earlier process may have stored it too. */
   isReplayed?: boolean;
   /**
@@ -146,4 +164,13 @@ export interface MemChunk {
    * indexing.
    */
   coverage?: ChunkCoverage;
+  /** Kept only if streams are replicated. */
+  digests?: ChunkDigests | undefined;
+  /** Since when the chunk is due, and since when it must be stored soon, by the monotonic clock. */
+  dueSinceMs?: number | undefined;
+  urgentSinceMs?: number | undefined;
+  /** The checksums of the other replicas' stored chunks whose lines it no longer has. */
+  comparedWith?: readonly number[];
+  /** If other replicas have stored only some of its lines, this chunk has the others. */
+  rest?: MemChunk;
 }

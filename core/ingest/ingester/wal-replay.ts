@@ -21,6 +21,7 @@ import { ChunkBuilder } from "../../storage/chunk/builder.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
 import type { EntriesRecord, SeriesRecord, WalRecord } from "../../storage/wal/record.ts";
 import { appendRows, lateWindow } from "./append.ts";
+import { ChunkDigests } from "./chunk-digests.ts";
 import type { ChunkFactory } from "./chunk-factory.ts";
 import type { ChunkMemory } from "./chunk-memory.ts";
 import type { Flusher } from "./flush.ts";
@@ -80,9 +81,11 @@ export class Recovery {
   /** Applies one WAL record. Throws Corrupt if it is invalid. */
   visit(record: WalRecord): void | Promise<void> {
     switch (record.kind) {
-      case "checkpoint":
-        this.#replayCheckpoint(record);
+      case "checkpoint": {
+        const chunks = this.#replayCheckpoint(record);
+        if (this.#deps.settings.isReplicated) return this.#restoreDigests(chunks);
         break;
+      }
       case "series":
         this.#replaySeries(record);
         break;
@@ -90,8 +93,17 @@ export class Recovery {
         this.#replayEntries(record);
         break;
     }
+    return this.#limitMemoryIfDue();
+  }
+
+  #limitMemoryIfDue(): void | Promise<void> {
     if (this.#bytesSinceCheck > MEMORY_CHECK_BYTES || this.#deps.memory.isMeasurementDue)
       return this.#limitMemory();
+  }
+
+  async #restoreDigests(chunks: readonly MemChunk[]): Promise<void> {
+    for (const chunk of chunks) chunk.digests = await ChunkDigests.from(chunk.builder);
+    await this.#limitMemoryIfDue();
   }
 
   get counts(): RecoveryCounts {
@@ -102,7 +114,8 @@ export class Recovery {
     };
   }
 
-  #replayCheckpoint(record: CheckpointSeries): void {
+  /** Returns the restored chunks. */
+  #replayCheckpoint(record: CheckpointSeries): MemChunk[] {
     const stream = this.#restoreStream(record.tenant, record.labels, record.fingerprint);
     for (const chunk of record.chunks) {
       const restored = this.#restoreChunk(chunk);
@@ -117,6 +130,7 @@ export class Recovery {
     stream.lastTime = record.to;
     stream.lastLine = record.lastLine.slice();
     this.#deps.instances.getOrCreate(requireTenant(record.tenant)).raiseCounter(stream.entryCount);
+    return stream.chunks.slice(stream.chunks.length - record.chunks.length);
   }
 
   #restoreChunk({ data, head, lastUpdated, closed }: CheckpointChunk): MemChunk {
@@ -174,6 +188,7 @@ export class Recovery {
           rate: undefined,
           maxListedErrors: 0,
           newChunk: this.#deps.chunkFactory,
+          settings: this.#deps.settings,
         });
         if (stream.chunks.length > chunkCount)
           for (const chunk of stream.chunks) chunk.isReplayed = true;

@@ -38,8 +38,8 @@ export class TenantSource implements LogSource {
     const tenantSelect = this.#rewriteSelect(select);
     if (tenantSelect === undefined) return [];
     // The other hints would let the source run the pipeline without the tenant label.
-    const { literals, listsOnly, locatesChunks, allowsRuns, byStream, limitDirection } = hints;
-    const validHints = { literals, listsOnly, locatesChunks, allowsRuns, byStream, limitDirection };
+    const { literals, listsOnly, locatesChunks, allowsRuns, byStream, page } = hints;
+    const validHints = { literals, listsOnly, locatesChunks, allowsRuns, byStream, page };
     const found = await this.#source.streams(tenantSelect, validHints);
     return found.map(({ stream, spans }) => ({ stream: this.#addTenantLabel(stream), spans }));
   }

@@ -1,24 +1,46 @@
-/** Reads the ingesters and then the store as one source, since the first read informs the second. */
+/** Reads the ingesters and the store as one source, since the first read informs the second. */
 
+import type { Clock } from "../../ports/clock.ts";
 import type { LogSource } from "../../ports/log-source.ts";
-import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
+import { listUnindexedChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { IngestersSource } from "./ingesters-source.ts";
 
+/**
+ * The store is looked up while the ingesters are, which is like using a listing that is this much
+ * older. Ingesters keep their flushed lines for longer than a listing is cached, with time to spare.
+ */
+const MAX_LEAD_MS = 2000;
+
 /** `index` is that of the buckets, local or behind a gateway. */
 export function createClusterSource(
   ingesters: IngestersSource,
-  store: { readonly buckets: Buckets; readonly index: LogSource },
+  store: { readonly buckets: Buckets; readonly index: LogSource; readonly clock: Clock },
 ): LogSource {
-  const openStore = (keys: readonly string[]) =>
-    withIngesterChunks({ ...store, names: async () => keys });
+  const { buckets, index, clock } = store;
+  const uploaded: LogSource = {
+    streams: (select, hints) => index.streams(select, hints),
+    labelNames: (select) => index.labelNames(select),
+    labelValues: (select, name) => index.labelValues(select, name),
+    series: (select) => index.series(select),
+    // Count only uploaded index files. The ingesters, including one in this process, count the
+    // remaining chunks themselves.
+    volume: (select) => index.volume({ ...select, uploadedOnly: true }),
+  };
   return {
-    ...joinSources([ingesters, openStore([])]),
+    ...joinSources([ingesters, uploaded]),
     async streams(select, hints) {
-      const { value: recent, chunkKeys } = await ingesters.readWithChunkKeys(select, hints);
+      const generation = buckets.listingGeneration;
+      const deadlineMs = clock.ticksMs() + MAX_LEAD_MS;
+      const early = index.streams(select, hints);
+      early.catch(() => {});
+      const { value: recent, flushed } = await ingesters.readWithFlushed(select, hints);
+      const isValid = generation === buckets.listingGeneration && clock.ticksMs() <= deadlineMs;
+      const stored = await (isValid ? early : index.streams(select, hints));
+      const unindexed = await listUnindexedChunks(buckets, select, { flushed, stored, recent });
       // Stored spans come first, because lines with equal timestamps keep the order of their spans.
-      return (await openStore(chunkKeys).streams(select, hints)).concat(recent);
+      return stored.concat(unindexed, recent);
     },
   };
 }

@@ -12,10 +12,13 @@ import { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
 import { Quorum, unaryCall } from "../../cluster/rpc/quorum.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
+import type { FlushedChunk } from "../../model/chunk-ref.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
 import type { Select } from "../../ports/log-source.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
+import { parseChunkKey } from "../../storage/chunk/keys.ts";
+import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { printIndexSelector } from "./index-calls.ts";
 
 const MAX_ATTEMPTS = 6;
@@ -42,8 +45,15 @@ export interface ReplicaAccess {
 
 export interface CompleteRead<T> {
   readonly value: T;
-  /** The keys of the chunks that the same ingesters have flushed recently, with duplicates. */
-  readonly chunkKeys: readonly string[];
+  /** The chunks that the same ingesters have flushed recently, with duplicates. */
+  readonly flushed: readonly FlushedChunk[];
+}
+
+/** What a read that is complete has found out about the ingesters. */
+interface Coverage {
+  readonly holders: readonly RingIdentity[];
+  /** The statuses that the store's listing accounts for. */
+  readonly listed: Statuses;
 }
 
 export class CompleteReads {
@@ -84,7 +94,7 @@ export class CompleteReads {
       const quorum = members
         ? new Quorum(() => members, this.#deps, toCallOptions(select))
         : this.createQuorum(select);
-      let outcome: CompleteRead<T> & { holders: RingIdentity[]; gaps: RingIdentity[] };
+      let outcome: CompleteRead<T> & { holders: readonly RingIdentity[]; gaps: RingIdentity[] };
       try {
         outcome = await this.#attempt(select, quorum, read, listsChunks);
       } catch (error) {
@@ -101,14 +111,29 @@ export class CompleteReads {
     }
   }
 
-  async #attempt<T>(
+  /**
+   * Checks a read whose responses ended with their ingesters' statuses. Unless they were too few, it
+   * returns the ingesters that do not count, and the way to call the others again.
+   */
+  check(
     select: Select,
     quorum: Quorum,
-    read: (access: ReplicaAccess) => Promise<T>,
-    listsChunks: boolean,
-  ) {
-    // `holders` and `listed` are set below, before the caller can open a span.
-    const callLater: ReplicaAccess["callLater"] = async (call) => {
+    statuses: Statuses,
+  ): (ReplicaAccess & { readonly gaps: readonly RingIdentity[] }) | undefined {
+    const coverage = this.#noteStatuses(statuses);
+    const { holders } = coverage;
+    if (this.#findGaps(holders, statuses).length > 0) return undefined;
+    const callLater = this.#createLaterCall(select, quorum, () => coverage);
+    return { quorum, callLater, gaps: listUncounted(holders, statuses) };
+  }
+
+  #createLaterCall(
+    select: Select,
+    quorum: Quorum,
+    getCoverage: () => Coverage,
+  ): ReplicaAccess["callLater"] {
+    return async (call) => {
+      const { holders, listed } = getCoverage();
       const later = quorum.fork();
       const result = await call(later);
       const { statuses } = await requestStatuses(later, STATUS_ONLY);
@@ -120,6 +145,21 @@ export class CompleteReads {
       warnOfGaps(select, this.#findGaps(holders, new Map(unchanged)));
       return result;
     };
+  }
+
+  #noteStatuses(statuses: Statuses): Coverage {
+    this.#expireIfChanged(statuses);
+    return { listed: this.#listed, holders: this.#listHolders(statuses) };
+  }
+
+  async #attempt<T>(
+    select: Select,
+    quorum: Quorum,
+    read: (access: ReplicaAccess) => Promise<T>,
+    listsChunks: boolean,
+  ) {
+    // `coverage` is set below, before the caller can open a span.
+    const callLater = this.#createLaterCall(select, quorum, () => coverage);
     const value = await read({ quorum, callLater });
     const request = listsChunks
       ? {
@@ -130,10 +170,10 @@ export class CompleteReads {
         }
       : STATUS_ONLY;
     const { statuses, chunkKeys } = await requestStatuses(quorum, request);
-    this.#expireIfChanged(statuses);
-    const listed = this.#listed;
-    const holders = this.#listHolders(statuses);
-    return { value, chunkKeys, holders, gaps: this.#findGaps(holders, statuses) };
+    const coverage = this.#noteStatuses(statuses);
+    const { holders } = coverage;
+    const flushed = parseChunkKeys(chunkKeys, select.tenant);
+    return { value, flushed, holders, gaps: this.#findGaps(holders, statuses) };
   }
 
   /** Returns the members that respond, or undefined if even all of them are not enough. */
@@ -167,7 +207,7 @@ export class CompleteReads {
   #findGaps(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
     // If all have responded, every copy that still exists has been read.
     if (holders.every(({ id }) => statuses.has(id))) return [];
-    const gaps = holders.filter(({ id }) => !statuses.has(id) || statuses.get(id)?.isIncomplete);
+    const gaps = listUncounted(holders, statuses);
     return isMinority(gaps, this.#deps.replication) ? [] : gaps;
   }
 
@@ -182,6 +222,10 @@ export class CompleteReads {
   }
 }
 
+function listUncounted(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
+  return holders.filter(({ id }) => !statuses.has(id) || statuses.get(id)?.isIncomplete);
+}
+
 /** Returns statuses only of the ingesters that have taken part in all calls of the quorum. */
 async function requestStatuses(quorum: Quorum, request: typeof STATUS_ONLY) {
   const responses = [...(await quorum.callByMember(unaryCall(QUERIER.chunkIds, request)))];
@@ -190,6 +234,15 @@ async function requestStatuses(quorum: Quorum, request: typeof STATUS_ONLY) {
     statuses: new Map(steady.map(([id, { status }]) => [id, status])),
     chunkKeys: responses.flatMap(([, { chunkIDs }]) => chunkIDs),
   };
+}
+
+function parseChunkKeys(keys: readonly string[], tenant: string): FlushedChunk[] {
+  return [...new Set(keys)].flatMap((key) => {
+    const name = parseChunkKey(key);
+    return name?.tenant === tenant
+      ? { fingerprint: name.fingerprint, ref: toUnsizedRef(name) }
+      : [];
+  });
 }
 
 function warnOfGaps({ stats }: Select, gaps: readonly RingIdentity[]): void {

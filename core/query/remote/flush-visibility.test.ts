@@ -57,7 +57,7 @@ async function setup(indexVisibilityDelayMs: number, { isSingleProcess = false }
   };
   const buckets = isSingleProcess ? ingesterBuckets[0]! : openBuckets("querier", clock);
   const querier = new Querier({
-    sources: [createClusterSource(source, { buckets, index: buckets.source })],
+    sources: [createClusterSource(source, { buckets, index: buckets.source, clock })],
     limits: { forTenant: () => limits },
     clock,
     search: portableSearch,

@@ -18,6 +18,7 @@ import type { LogSource } from "../../ports/log-source.ts";
 import type { QueryRequest } from "../../ports/query-service.ts";
 import { TestIngesters } from "../../server/grpc/testing/ingesters.ts";
 import { createCloningWorkers } from "../../server/routes/testing/storage-layouts.ts";
+import { settle } from "../../sim/clock.ts";
 import { Querier } from "../engine/querier.ts";
 import { toPushedStream } from "../engine/scan/memory-scanner.ts";
 import { StreamCache } from "./stream-cache.ts";
@@ -216,7 +217,11 @@ test("a query tolerates one hung or dead ingester, but not two", async () => {
     for (const { name } of ingesters.members) {
       ingesters.links.clear();
       ingesters.links.set(name, state);
-      assert.deepEqual(await runQuery(cluster), expected, `${name} ${state}`);
+      const result = runQuery(cluster);
+      // The owner of some streams is awaited briefly.
+      await settle(20_000);
+      await ingesters.clock.advance(300);
+      assert.deepEqual(await result, expected, `${name} ${state}`);
     }
   }
   for (const { name } of ingesters.members.slice(1)) ingesters.links.set(name, "refused");

@@ -1,6 +1,7 @@
 /**
  * A LogSource that reads recent data from the ingesters in a ring, either lokits' or Loki's. Every
- * call waits for a quorum of ingesters and merges their responses.
+ * call waits for a quorum of ingesters and merges their responses. Lines are read from snapshots if
+ * the ingesters have them, and otherwise with Loki's calls.
  */
 
 import { QUERIER } from "../../cluster/rpc/methods.ts";
@@ -24,6 +25,7 @@ import { mergeSortedStrings } from "../../storage/tsdb/strings.ts";
 import type { CompleteRead, CompleteReadsDeps, ReplicaAccess } from "./complete-reads.ts";
 import { CompleteReads } from "./complete-reads.ts";
 import { createVolumesCall } from "./index-calls.ts";
+import { SnapshotReader } from "./read-snapshots.ts";
 import { listSeries, readStreams } from "./read-streams.ts";
 import { StreamCache } from "./stream-cache.ts";
 
@@ -53,6 +55,7 @@ export function chooseSliceBytes(maxQueryBytes: number): number {
 export class IngestersSource implements LogSource {
   readonly #options: IngestersOptions;
   readonly #reads: CompleteReads;
+  readonly #snapshots: SnapshotReader;
   readonly #streamCache = new StreamCache();
   readonly #permits = new Semaphore(CONCURRENT_SLICES);
   readonly #lokiProbes = new Memo<Promise<boolean>>(MAX_CACHED_PROBES);
@@ -60,20 +63,22 @@ export class IngestersSource implements LogSource {
   constructor(options: IngestersOptions) {
     this.#options = options;
     this.#reads = new CompleteReads(options);
+    this.#snapshots = new SnapshotReader(this.#reads, options);
   }
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
-    return (await this.readWithChunkKeys(select, hints)).value;
+    return (await this.readWithFlushed(select, hints)).value;
   }
 
-  /** Also returns the keys of flushed chunks, which may not be in a visible index yet. */
-  async readWithChunkKeys(
+  /** Also returns the flushed chunks, which may not be in a visible index yet. */
+  async readWithFlushed(
     select: Select,
     hints: ReadHints = {},
   ): Promise<CompleteRead<StreamSpans[]>> {
-    if (await this.#canSkipIngesters(select)) return { value: [], chunkKeys: [] };
     const { clock, release, schema = [], sliceBytes = SLICE_BYTES } = this.#options;
     const shared = {
+      select,
+      hints,
       clock,
       release,
       schema,
@@ -81,7 +86,10 @@ export class IngestersSource implements LogSource {
       streamCache: this.#streamCache,
       permits: this.#permits,
     };
-    const read = (access: ReplicaAccess) => readStreams({ ...shared, ...access, select, hints });
+    const snapshots = await this.#snapshots.read(shared);
+    if (snapshots !== undefined) return snapshots;
+    if (await this.#canSkipIngesters(select)) return { value: [], flushed: [] };
+    const read = (access: ReplicaAccess) => readStreams({ ...shared, ...access });
     return await this.#reads.run(select, read, { listsChunks: true });
   }
 

@@ -96,7 +96,7 @@ test("lines are fetched from ingesters of Loki or of another release", async () 
   const variants: ReplicaOptions[] = [
     { asLoki: true },
     { releaseOf: () => "9.0.0" },
-    { releaseOf: (name) => (name === "ingester-0" ? "9.0.0" : RELEASE) },
+    { releaseOf: (name) => (name === "ingester-0" ? RELEASE : "9.0.0") },
   ];
   for (const options of variants) {
     // The empty fault only detects whether any ingester ran a task.
@@ -106,6 +106,12 @@ test("lines are fetched from ingesters of Loki or of another release", async () 
       `${bytes} bytes, ${tookMs} ms`,
     );
   }
+});
+
+test("a quorum of the querier's release aggregates the lines of the others", async () => {
+  const releaseOf = (name: string) => (name === "ingester-0" ? "9.0.0" : RELEASE);
+  const { faultInjected, bytes } = await queryWithFault(() => {}, { releaseOf });
+  assert.ok(faultInjected && bytes < MAX_PUSHDOWN_TRAFFIC_BYTES, `${bytes} bytes`);
 });
 
 test("pipeline and series limit errors are the same with and without pushdown", async () => {

@@ -1,13 +1,9 @@
 /**
- * Reads a query's lines from remote ingesters in bounded memory. The result lists each stream's
- * spans: time ranges whose lines are obtained with `open()`. The strategy depends on the estimated
- * size.
+ * Reads a query's lines with Loki's calls, in bounded memory. This plain way serves Loki's ingesters
+ * and those of other releases, and takes over when a snapshot (read-snapshots.ts) fails.
  *
- * - A small amount is fetched in one request.
- * - A metric query leaves the lines on the ingesters, which aggregate them.
- * - A query that may read one stream ahead of the others fetches windows of single streams.
- * - Otherwise, and from Loki's ingesters, the read is divided by time or label value into slices of
- *   about `sliceBytes`. A slice stays in memory until all its streams have been read.
+ * A small amount is fetched in one request. Otherwise the read is divided by time or label value
+ * into slices of about `sliceBytes`. A slice stays in memory until all its streams have been read.
  */
 
 import { singleMessage } from "../../cluster/rpc/call.ts";
@@ -22,13 +18,21 @@ import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import { distinctStreams } from "../../lib/labels/stream-numbers.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
-import type { Block, StreamBlock, StreamId } from "../../model/block.ts";
+import { type Block, EMPTY_BLOCK, type StreamBlock, type StreamId } from "../../model/block.ts";
 import { ReaderLost, TooLarge } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import { type Schema, touchesBolt } from "../../model/schema.ts";
 import { addWarning } from "../../model/stats.ts";
 import { msToNs, nsToMs, nsToMsCeil } from "../../model/time.ts";
-import type { ReadHints, RemoteSpan, Select, Span, StreamSpans } from "../../ports/log-source.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type {
+  BlockHandle,
+  ReadHints,
+  RemoteSpan,
+  Select,
+  Span,
+  StreamSpans,
+} from "../../ports/log-source.ts";
 import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { mergeReplicas, trimBlockText } from "../../storage/chunk/replicas.ts";
 import { sortedByTime } from "../../storage/chunk/sort.ts";
@@ -37,10 +41,8 @@ import { toBlockHandle } from "../../storage/store/open-span.ts";
 import type { ReplicaAccess } from "./complete-reads.ts";
 import { decodeResponseStreams } from "./response-streams.ts";
 import { planSlices, type SliceBounds } from "./slice-planner.ts";
-import type { SnapshotOptions } from "./snapshot.ts";
-import { listPushdownSpans, openSnapshots, REMOTE_SPAN_BYTES } from "./snapshot.ts";
+import { REMOTE_SPAN_BYTES } from "./snapshot.ts";
 import type { StreamCache } from "./stream-cache.ts";
-import { clipWindow, splitOffScanStart } from "./windows.ts";
 
 /** A fetch smaller than this fraction of the slice size bypasses the concurrency limit. */
 const SMALL_FETCH_FRACTION = 1 / 8;
@@ -58,7 +60,13 @@ const LATE_FETCH_WARNING =
 const GUESSED_STREAM_BYTES = 16 << 10;
 const TOO_MANY_LINES = new TooLarge("the matching lines exceed the slice size");
 
-interface IngesterRead extends SnapshotOptions, ReplicaAccess {
+export interface IngesterRead extends ReplicaAccess {
+  readonly select: Select;
+  /** The streams seen so far, so that equal labels map to the same object. */
+  readonly streamCache: StreamCache;
+  readonly clock: Clock;
+  /** The query plan version. Without it, no part of a query is sent to ingesters. */
+  readonly release: string | undefined;
   readonly hints: ReadHints;
   /** The target size of a slice, summed over all replicas. */
   readonly sliceBytes: number;
@@ -72,30 +80,16 @@ type LinesByStream = Map<string, StreamBlock>;
 type FetchLines = (bounds: SliceBounds) => Promise<LinesByStream>;
 
 export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
-  const { select, hints, sliceBytes, permits, release, clock } = read;
-  const deadlineMs = clock.ticksMs() + RETAINED_MS;
+  const { select, hints, sliceBytes, permits, release } = read;
   const fetchAll = async (maxBytes?: number) => {
     const lines = reserveLines(await fetchLines(read, select, maxBytes), select);
     return Array.from(lines.values(), wrapFetchedLines);
   };
-  const fetchLater: FetchLines = (bounds) =>
-    permits.run(() => {
-      if (select.stats && clock.ticksMs() > deadlineMs)
-        addWarning(select.stats, LATE_FETCH_WARNING);
-      return read.callLater((quorum) => fetchLines({ ...read, quorum }, bounds));
-    }, select.signal);
+  const fetchLater = createLaterFetch(read);
   const bytes = await estimateBytes(read, select);
   if (bytes === undefined) return [];
-  if (hints.listsOnly)
-    return (
-      (await createWindowSpans(read, fetchLater)) ??
-      (await createSlicedSpans(read, bytes, fetchLater))
-    );
+  if (hints.listsOnly) return await createSlicedSpans(read, bytes, fetchLater);
   if (bytes <= SMALL_FETCH_FRACTION * sliceBytes) return await fetchAll();
-  // Prefer snapshots even if the lines fit in one slice. Snapshots have digests, without which
-  // overlapping stored chunks must be read in full for deduplication.
-  const pushdown = hints.allowsPushdown ? await listPushdownSpans(read) : undefined;
-  if (pushdown !== undefined) return pushdown;
   if (bytes <= sliceBytes) return await permits.run(fetchAll, select.signal);
   try {
     // A filter may match only a few lines, so try a single size-limited fetch first. The pipeline
@@ -105,9 +99,19 @@ export async function readStreams(read: IngesterRead): Promise<StreamSpans[]> {
   } catch (error) {
     if (error !== TOO_MANY_LINES) throw error;
   }
-  const readsAhead = hints.byStream || hints.limitDirection !== undefined;
-  const windows = readsAhead ? await createWindowSpans(read, fetchLater) : undefined;
-  return windows ?? (await createSlicedSpans(read, bytes, fetchLater));
+  return await createSlicedSpans(read, bytes, fetchLater);
+}
+
+/** Returns a function that fetches lines after the store has been listed. */
+function createLaterFetch(read: IngesterRead): FetchLines {
+  const { select, permits, clock } = read;
+  const deadlineMs = clock.ticksMs() + RETAINED_MS;
+  return (bounds) =>
+    permits.run(() => {
+      if (select.stats && clock.ticksMs() > deadlineMs)
+        addWarning(select.stats, LATE_FETCH_WARNING);
+      return read.callLater((quorum) => fetchLines({ ...read, quorum }, bounds));
+    }, select.signal);
 }
 
 function reserveLines(lines: LinesByStream, { memory }: Select): LinesByStream {
@@ -115,52 +119,30 @@ function reserveLines(lines: LinesByStream, { memory }: Select): LinesByStream {
   return lines;
 }
 
-/** Returns one lazy span per window and replica, or undefined if snapshots are unavailable. */
-async function createWindowSpans(
-  read: IngesterRead,
-  fetch: FetchLines,
-): Promise<StreamSpans[] | undefined> {
-  const { select, hints, streamCache, sliceBytes } = read;
-  const listed = await openSnapshots(read, {
-    selector: buildLogQuery(select, hints),
-    log: hints.encodedPipeline?.() ?? new Uint8Array(),
-    linesOnly: true,
-  });
-  if (listed === undefined) return undefined;
-  const allWindows = listed.flatMap(({ spans }) => spans);
-  if (allWindows.length === 0) return [];
-  const periods = hints.limitDirection
-    ? splitOffScanStart(allWindows, hints.limitDirection, sliceBytes)
-    : [{ minTime: select.from, maxTime: select.through - 1n }];
-  return listed.map(({ labels, spans: windows, snapshot, index, member, rows }) => {
-    // One ingester only adds rows, but another may have as many different ones. A moved range may
-    // also trade one block for another, which changes the bounds.
-    const version =
-      hints.listsOnly && rows > 0
-        ? `${member} ${rows} ${windows[0]!.minTime} ${windows.at(-1)!.maxTime}`
-        : undefined;
-    const stream = streamCache.fromText(labels);
-    const spans = periods
-      .flatMap((period) => windows.flatMap((window) => clipWindow(window, period) ?? []))
-      .map((window) => snapshot.windowSpan({ ...window, stream: index }, window.lineBytes))
-      .map((span) => withFailover({ ...span, version }, stream, fetch));
-    return { stream, spans };
-  });
-}
-
 /**
- * Makes a span fetch its lines from a new quorum if its ingester is lost. Restarting the query is
- * no option, because a part of the result may have been sent.
+ * Returns a wrapper that makes a span fetch its lines from a new quorum if its ingester is lost.
+ * Restarting the query is no option, because a part of the result may have been sent.
  */
-function withFailover(span: RemoteSpan, { labels }: StreamId, fetch: FetchLines): RemoteSpan {
-  const failOver = async (error: unknown) => {
-    if (!(error instanceof ReaderLost)) throw error;
-    const matchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
-    const lines = await fetch({ matchers, from: span.minTime, through: span.maxTime + 1n });
-    const block = lines.get(printLabels(labels))?.block;
-    return block === undefined ? [] : [toBlockHandle(block)];
+export function createFailover(read: IngesterRead) {
+  const fetch = createLaterFetch(read);
+  return (span: RemoteSpan, { labels }: StreamId): RemoteSpan => {
+    const refetch = async (error: unknown, { minTime, maxTime }: RemoteSpan | BlockHandle) => {
+      if (!(error instanceof ReaderLost)) throw error;
+      const matchers = labels.map(([name, value]) => ({ name, op: "=", value }) as const);
+      const lines = await fetch({ matchers, from: minTime, through: maxTime + 1n });
+      return lines.get(printLabels(labels))?.block;
+    };
+    const wrap = (handle: BlockHandle): BlockHandle => {
+      if (handle.isDecoded) return handle;
+      const failOver = async (error: unknown) => (await refetch(error, handle)) ?? EMPTY_BLOCK;
+      return { ...handle, read: () => Promise.resolve(handle.read()).catch(failOver) };
+    };
+    const failOver = async (error: unknown) => {
+      const block = await refetch(error, span);
+      return block === undefined ? [] : [toBlockHandle(block)];
+    };
+    return { ...span, open: () => span.open().then((handles) => handles.map(wrap), failOver) };
   };
-  return { ...span, open: () => span.open().catch(failOver) };
 }
 
 function wrapFetchedLines({ stream, block }: StreamBlock): StreamSpans {
@@ -310,7 +292,7 @@ async function fetchLines(
  * Builds the LogQL query for the ingesters: the selector, with the required literals as line
  * filters.
  */
-function buildLogQuery({ matchers }: SliceBounds, { literals = [] }: ReadHints): string {
+export function buildLogQuery({ matchers }: SliceBounds, { literals = [] }: ReadHints): string {
   const filters = literals.map((alternatives) =>
     alternatives.length === 1
       ? ` |= ${quote(alternatives[0]!)}`

@@ -90,7 +90,11 @@ function parseDirectExchanges(messages: readonly RecordedMessage[]): Exchange[] 
 }
 
 async function startQuerier(isDeleted = (_app: string, _line: string) => false) {
-  const { members, clock } = new TestIngesters(1, { now: NOW });
+  const { members, clock } = new TestIngesters(1, {
+    now: NOW,
+    // Volumes are estimated by chunk, and the recorded ingester cut none.
+    settings: { isReplicated: false },
+  });
   const { ingester } = members[0]!;
   for (const { labels, time, line } of recordedCorpus()) {
     if (isDeleted(Object.fromEntries(labels)["app"]!, line)) continue;

@@ -1,65 +1,78 @@
 /**
- * The querier's client for ingester snapshots. A snapshot is a bidirectional RPC stream during
- * which an ingester retains the lines that a query selects. The ingester first lists the time ranges
- * in which each stream has lines. The querier then asks it to aggregate or to send those lines.
+ * The querier's client for one ingester's snapshot: a bidirectional RPC stream during which the
+ * ingester retains the lines that a scan selects. core/cluster/rpc/snapshot.ts describes the
+ * operations.
  */
 
 import { callBidiStream } from "../../cluster/rpc/call.ts";
-import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import type { MessageInit } from "../../cluster/rpc/message.ts";
 import { SNAPSHOT } from "../../cluster/rpc/methods.ts";
-import type { Quorum } from "../../cluster/rpc/quorum.ts";
+import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import type {
   SNAPSHOT_REQUEST,
-  SNAPSHOT_RESPONSE,
-  SNAPSHOT_SPAN,
+  SnapshotResponse,
+  StreamDescription,
 } from "../../cluster/rpc/snapshot.ts";
-import { KEEPALIVE_INTERVAL_MS } from "../../cluster/rpc/snapshot.ts";
-import { isUnimplemented } from "../../cluster/rpc/status.ts";
+import {
+  decodeFlushed,
+  decodeStreams,
+  decodeSummaries,
+  decodeWindows,
+  encodeWindows,
+  KEEPALIVE_INTERVAL_MS,
+} from "../../cluster/rpc/snapshot.ts";
 import { decodeProto } from "../../ingest/codec/decode-proto.ts";
-import { bytesEqual } from "../../lib/bytes/equal.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { AsyncQueue } from "../../lib/concurrency/async-queue.ts";
-import { deriveSignal } from "../../lib/concurrency/scheduler.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
-import { unlessAborted } from "../../lib/concurrency/unless-aborted.ts";
-import { printMatchers } from "../../lib/labels/matcher.ts";
-import type { Block } from "../../model/block.ts";
-import {
-  BadRequest,
-  Corrupt,
-  MemoryExhausted,
-  ReaderLost,
-  Unavailable,
-} from "../../model/errors.ts";
+import { type Block, EMPTY_BLOCK } from "../../model/block.ts";
+import type { FlushedChunk } from "../../model/chunk-ref.ts";
+import type { CopySummary } from "../../model/digests.ts";
+import { Corrupt, MemoryExhausted, ReaderLost, Unavailable } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type {
+  BlockHandle,
   RemoteReader,
   RemoteSpan,
   Select,
-  StreamSpans,
   StreamWindow,
 } from "../../ports/log-source.ts";
 import type { CallOptions, RpcPeer } from "../../ports/rpc.ts";
+import { mergeBlocks } from "../../storage/chunk/merge.ts";
 import { trimBlockText } from "../../storage/chunk/replicas.ts";
-import { decodeDigests } from "../../storage/segment/digests.ts";
-import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
 import { MAX_PARTIAL_RESULT_BYTES } from "../engine/plan/message.ts";
-import type { StreamCache } from "./stream-cache.ts";
 
 type Request = MessageInit<typeof SNAPSHOT_REQUEST>;
-type Response = MessageOf<typeof SNAPSHOT_RESPONSE>;
-type SpanMessage = MessageOf<typeof SNAPSHOT_SPAN>;
+export type PageRequest = NonNullable<Request["page"]>;
 
-export interface SnapshotOptions {
-  readonly select: Select;
-  readonly quorum: Quorum;
-  /** The streams seen so far, so that equal labels map to the same object. */
-  readonly streamCache: StreamCache;
+export interface SnapshotDeps extends Pick<Select, "memory"> {
   readonly clock: Clock;
-  /** The query plan version, which must match the ingester's. Undefined disables snapshots. */
-  readonly release: string | undefined;
+  /** The ingester retains its lines until this aborts. */
+  readonly lease: AbortSignal;
+  /** How much of a window is sent when it is opened. The rest is fetched block by block. */
+  readonly windowBytes: number;
+}
+
+/** What an ingester reports when its snapshot opens. */
+export interface Listing {
+  readonly snapshot: Snapshot;
+  readonly summaries: readonly CopySummary[];
+  /** The streams that the ingester owns, by their position among the summaries. */
+  readonly owned: ReadonlyMap<number, StreamDescription>;
+  readonly status: ReplicaStatus | undefined;
+  readonly flushed: readonly FlushedChunk[];
+  /** The first lines of the owned streams, if they were requested. */
+  readonly page: Promise<Page> | undefined;
+}
+
+export interface Page {
+  /** By the position of their stream. */
+  readonly blocks: ReadonlyMap<number, readonly Block[]>;
+  /** If set, the page has only the lines that the scan reaches before this timestamp. */
+  readonly end: bigint | undefined;
 }
 
 /**
@@ -69,215 +82,249 @@ export interface SnapshotOptions {
 const MAX_MISSED_KEEPALIVES = 5;
 const WINDOWS_PER_MESSAGE = 8000;
 
-/** The estimated heap size of a listed span, without its digests. */
+/** The estimated heap sizes of a listed span without its digests, and of a summary or a chunk. */
 export const REMOTE_SPAN_BYTES = 400;
-
-/** One ingester's copy of a stream. */
-interface ListedStream {
-  readonly labels: string;
-  readonly spans: readonly SpanMessage[];
-  readonly snapshot: Snapshot;
-  /** The number by which the snapshot knows the stream. */
-  readonly index: number;
-  readonly rows: number;
-}
+const LISTED_ITEM_BYTES = 100;
+const WHOLE_RANGE = { minTime: 0n, maxTime: 0n };
 
 /**
- * Lists the spans of a metric query, which the ingesters can aggregate themselves. Returns undefined
- * if snapshots are unavailable.
+ * Each exchange sends request messages and then reads response messages, and both sides mark their
+ * final message with `isLast`.
  */
-export async function listPushdownSpans(
-  request: SnapshotOptions,
-): Promise<StreamSpans[] | undefined> {
-  const { select, streamCache } = request;
-  const listed = await openSnapshots(request, { selector: printMatchers(select.matchers) });
-  // Fast path: skip a replica's copy of a stream if its spans are identical to those of the first
-  // copy.
-  const seen = new Map<string, readonly SpanMessage[]>();
-  return listed?.flatMap(({ labels, spans: messages, snapshot, index }) => {
-    const first = seen.get(labels);
-    if (first === undefined) seen.set(labels, messages);
-    const isCopy =
-      first?.length === messages.length &&
-      first.every((message, position) => isSameSpan(message, messages[position]!));
-    if (isCopy) return [];
-    const spans = messages.map((message) => snapshot.pushdownSpan(index, message));
-    return [{ stream: streamCache.fromText(labels), spans }];
-  });
-}
-
-/**
- * Opens snapshots on a quorum of ingesters. Returns undefined if a required ingester runs Loki, has
- * a different plan version, or fails.
- */
-export async function openSnapshots(
-  { select, quorum, clock, release }: SnapshotOptions,
-  query: NonNullable<Request["opening"]>,
-): Promise<(ListedStream & { readonly member: string })[] | undefined> {
-  const { signal, from, through, shards = [] } = select;
-  if (release === undefined || signal === undefined) return undefined;
-  const opening = { ...query, release, from, through, shards };
-  const failed = new AbortController();
-  // The snapshots stay open until the query ends, or until opening them fails.
-  const lease = deriveSignal(signal, failed.signal);
-  try {
-    const replicas = await quorum.callByMember((peer, options) =>
-      new Snapshot(peer, options, lease, clock).open(opening, options.signal!, select),
-    );
-    return [...replicas].flatMap(([member, streams]) =>
-      streams.map((stream) => ({ ...stream, member })),
-    );
-  } catch (error) {
-    failed.abort(error);
-    signal.throwIfAborted();
-    if (error instanceof MemoryExhausted) throw error;
-    return undefined;
-  }
-}
-
-function isSameSpan(a: SpanMessage, b: SpanMessage): boolean {
-  return a.minTime === b.minTime && a.maxTime === b.maxTime && bytesEqual(a.digests, b.digests);
-}
-
-/**
- * One ingester's snapshot. Each exchange sends request messages and then reads response messages,
- * and both sides mark their final message with `isLast`. Streams are identified by their index in
- * the opening response.
- */
-class Snapshot implements RemoteReader {
+export class Snapshot implements RemoteReader {
   readonly #requests = new AsyncQueue<Request>();
-  readonly #responses: AsyncGenerator<Response>;
+  readonly #responses: AsyncGenerator<SnapshotResponse>;
   readonly #mutex = new Semaphore(1);
   readonly #closing = new AbortController();
-  readonly #signal: AbortSignal;
-  readonly #lease: AbortSignal;
-  readonly #clock: Clock;
-  #missedKeepalives = 0;
-  /** The pending request for lines. Windows are added to it until it is sent. */
-  #batch: { readonly windows: StreamWindow[]; readonly blocks: Promise<Block[][]> } | undefined;
+  readonly #deps: SnapshotDeps;
+  readonly #describeBatch = new Batch((positions: number[]) => this.#describeAll(positions));
+  readonly #openBatch = new Batch((windows: StreamWindow[]) =>
+    this.#fetchAll(windows, this.#deps.windowBytes),
+  );
+  readonly #readBatch = new Batch((windows: StreamWindow[]) => this.#fetchAll(windows, 0));
+  #isExchanging = false;
 
-  /** The ingester retains its lines until `lease` aborts. */
-  constructor(peer: RpcPeer, options: CallOptions, lease: AbortSignal, clock: Clock) {
-    const signal = AbortSignal.any([lease, this.#closing.signal]);
-    this.#signal = signal;
-    this.#lease = lease;
-    this.#clock = clock;
+  constructor(peer: RpcPeer, options: CallOptions, deps: SnapshotDeps) {
+    this.#deps = deps;
+    const { signal } = this.#closing;
     this.#responses = callBidiStream(peer, SNAPSHOT, this.#requests, { ...options, signal });
-    // Close the stream explicitly, because the signal ends the call only while a response is
-    // awaited.
-    const end = () => {
-      this.#requests.end();
-      this.#responses.return(undefined).catch(() => {});
-    };
-    signal.addEventListener("abort", end, { once: true });
+    deps.lease.addEventListener("abort", this.close, { once: true });
   }
 
-  /**
-   * Opens the snapshot and returns its streams. Keepalives are not checked, because the quorum
-   * hedges slow calls. `signal` cancels only this step.
-   */
-  async open(opening: Request["opening"], signal: AbortSignal, { memory }: Select) {
-    const cancel = () => this.#closing.abort(signal.reason);
-    signal.addEventListener("abort", cancel);
-    const streams: ListedStream[] = [];
+  /** Ends the call. It is cancelled only if the ingester is still working. */
+  readonly close = (): void => {
+    const { clock, lease } = this.#deps;
+    lease.removeEventListener("abort", this.close);
+    this.#requests.end();
+    const cancel = () => {
+      this.#closing.abort(lease.reason ?? new Unavailable("the snapshot is closed"));
+      this.#responses.return(undefined).catch(() => {});
+    };
+    if (this.#isExchanging) cancel();
+    else
+      waitAtMost({ clock, ms: KEEPALIVE_INTERVAL_MS }, this.#responses.next()).then(cancel, cancel);
+  };
+
+  /** Keepalives are not checked until the listing has arrived, because other ingesters may do. */
+  async open(opening: Request["opening"], page: PageRequest | undefined): Promise<Listing> {
+    const summaries: CopySummary[] = [];
+    const owned = new Map<number, StreamDescription>();
+    const flushed: FlushedChunk[] = [];
+    let status: ReplicaStatus | undefined;
+    this.#send({ opening, page });
     try {
-      await this.#exchange({ opening }, (response) => {
-        for (const { labels, spans, rows } of response.streams) {
-          for (const { digests } of spans) memory?.reserve(REMOTE_SPAN_BYTES + digests.length);
-          streams.push({ labels, spans, rows, snapshot: this, index: streams.length });
-        }
+      await this.#receive(Infinity, (response) => {
+        const countBefore = summaries.length + flushed.length;
+        decodeSummaries(response.summaries, summaries);
+        decodeFlushed(response.flushed, flushed);
+        const count = summaries.length + flushed.length - countBefore;
+        this.#deps.memory?.reserve(LISTED_ITEM_BYTES * count);
+        this.#addStreams(response, owned);
+        status ??= response.status;
       });
-      return streams;
     } catch (error) {
-      // Report an unsupported RPC as BadRequest, so that the quorum fails at once instead of
-      // waiting for another ingester.
-      throw isUnimplemented(error) ? new BadRequest(error.message) : error;
-    } finally {
-      signal.removeEventListener("abort", cancel);
+      this.close();
+      throw error;
     }
+    const firstPage = page && this.#exchange(() => this.#receivePage());
+    firstPage?.catch(() => {});
+    return { snapshot: this, summaries, owned, status, flushed, page: firstPage };
+  }
+
+  /** Returns a stream's chunks with their digests. Calls in one tick share a request. */
+  describe(position: number): Promise<StreamDescription> {
+    return this.#describeBatch.add(position);
+  }
+
+  page(windows: readonly StreamWindow[], page: PageRequest): Promise<Page> {
+    return this.#exchange(() => {
+      this.#send({ page }, windows);
+      return this.#receivePage();
+    });
   }
 
   /**
    * Has the ingester run `work`, an encoded plan fragment, over the windows. Returns the encoded
    * partial result.
    */
-  async collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
-    const out = new ByteWriter();
-    const receive = ({ result }: Response) => {
-      if (out.view().length + result.length > MAX_PARTIAL_RESULT_BYTES)
-        throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);
-      out.raw(result);
-    };
-    await this.#runWithKeepalives(() => this.#exchange({ work, windows }, receive));
-    return out.view();
+  collect(work: Uint8Array, windows: readonly StreamWindow[]): Promise<Uint8Array> {
+    return this.#exchange(async () => {
+      const out = new ByteWriter();
+      this.#send({ work }, windows);
+      await this.#receive(MAX_MISSED_KEEPALIVES, ({ result }) => {
+        if (out.size + result.length > MAX_PARTIAL_RESULT_BYTES)
+          throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);
+        out.raw(result);
+      });
+      return out.view();
+    });
   }
 
   /** Returns a span that fetches the window's lines when it is opened. */
-  windowSpan(window: StreamWindow, bytes: number): RemoteSpan {
-    const open = async () => {
-      this.#batch ??= { windows: [], blocks: this.#fetchBatch() };
-      const index = this.#batch.windows.push(window) - 1;
-      return ((await this.#batch.blocks)[index] ?? []).map(toBlockHandle);
-    };
-    return { kind: "remote", minTime: window.minTime, maxTime: window.maxTime, bytes, open };
+  windowSpan(window: StreamWindow, lineBytes: number): RemoteSpan {
+    const { minTime, maxTime } = window;
+    const open = () => this.#openBatch.add(window);
+    return { kind: "remote", minTime, maxTime, bytes: lineBytes, open };
   }
 
-  pushdownSpan(stream: number, message: SpanMessage): RemoteSpan {
-    const { minTime, maxTime, lineBytes, storedAs: ref } = message;
-    return {
-      ...this.windowSpan({ stream, minTime, maxTime }, lineBytes),
-      storedAs:
-        ref && toUnsizedRef({ fromMs: ref.from, throughMs: ref.through, checksum: ref.checksum }),
-      digests: async () => decodeDigests(message.digests),
-      pushdown: { reader: this, stream },
-    };
-  }
-
-  async #fetchBatch(): Promise<Block[][]> {
-    // Wait one tick, so that all spans that a task opens join this batch.
-    await Promise.resolve();
-    const blocks: Block[][] = [];
-    await this.#runWithKeepalives(() => {
-      const { windows } = this.#batch!;
-      this.#batch = undefined;
-      return this.#exchange({ windows }, ({ window, rows }) => {
-        if (window >= windows.length)
-          throw new Corrupt(`rows for window ${window} of ${windows.length}`);
-        for (const stream of decodeProto(rows))
-          (blocks[window] ??= []).push(trimBlockText(stream.rows));
-      });
+  #describeAll(positions: readonly number[]): Promise<StreamDescription[]> {
+    return this.#exchange(async () => {
+      const streams = new Map<number, StreamDescription>();
+      const distinct = Array.from(new Set(positions), (stream) => ({ stream, ...WHOLE_RANGE }));
+      this.#send({ describe: true }, distinct);
+      await this.#receive(MAX_MISSED_KEEPALIVES, (response) => this.#addStreams(response, streams));
+      if (positions.some((position) => !streams.has(position)))
+        throw new Corrupt("the ingester has not described every stream");
+      return positions.map((position) => streams.get(position)!);
     });
-    return blocks;
+  }
+
+  #addStreams({ streams }: SnapshotResponse, byPosition: Map<number, StreamDescription>): void {
+    let bytes = 0;
+    for (const stream of streams === undefined ? [] : decodeStreams(streams)) {
+      for (const { digests } of stream.chunks) bytes += REMOTE_SPAN_BYTES + (digests?.length ?? 0);
+      byPosition.set(stream.position, stream);
+    }
+    this.#deps.memory?.reserve(bytes);
+  }
+
+  async #receivePage(): Promise<Page> {
+    const blocks = new Map<number, Block[]>();
+    let end: bigint | undefined;
+    await this.#receive(MAX_MISSED_KEEPALIVES, ({ rows, pageEnd }) => {
+      this.#deps.memory?.reserve(rows.length);
+      for (const { position, block } of decodeRows(rows))
+        getOrInsert(blocks, position, () => []).push(block);
+      end ??= pageEnd?.time;
+    });
+    return { blocks, end };
+  }
+
+  #fetchAll(windows: readonly StreamWindow[], maxBytes: number): Promise<BlockHandle[][]> {
+    return this.#exchange(async () => {
+      const handles = windows.map((): BlockHandle[] => []);
+      const add = (index: number, create: (window: StreamWindow) => BlockHandle) => {
+        if (windows[index] === undefined)
+          throw new Corrupt(`rows for window ${index} of ${windows.length}`);
+        handles[index]!.push(create(windows[index]));
+      };
+      this.#send({ maxBytes }, windows);
+      await this.#receive(MAX_MISSED_KEEPALIVES, ({ rows, unsent }) => {
+        for (const { position, block } of decodeRows(rows))
+          add(position, () => toBlockHandle(block));
+        for (const piece of decodeWindows(unsent))
+          add(piece.stream, ({ stream }) =>
+            this.#createHandle({ ...piece, stream }, piece.lineBytes),
+          );
+      });
+      return handles;
+    });
+  }
+
+  #createHandle(window: StreamWindow, bytes: number): BlockHandle {
+    const read = async () => {
+      const handles = await this.#readBatch.add(window);
+      const blocks = await Promise.all(handles.map((handle) => handle.read()));
+      return blocks.length === 0 ? EMPTY_BLOCK : mergeBlocks(blocks).block;
+    };
+    // The number of rows is unknown, and a block without any would be skipped.
+    return { minTime: window.minTime, maxTime: window.maxTime, rows: 1, bytes, read };
   }
 
   /** Runs one exchange at a time. Throws ReaderLost if it fails or the keepalives stop. */
-  #runWithKeepalives(exchange: () => Promise<void>): Promise<void> {
+  #exchange<T>(exchange: () => Promise<T>): Promise<T> {
     return this.#mutex.run(async () => {
+      this.#deps.lease.throwIfAborted();
       try {
-        const done = exchange().then(() => true);
-        while (!(await waitAtMost({ clock: this.#clock, ms: KEEPALIVE_INTERVAL_MS }, done))) {
-          if (++this.#missedKeepalives >= MAX_MISSED_KEEPALIVES)
-            throw new Unavailable("the ingester did not respond in time");
-        }
+        return await exchange();
       } catch (cause) {
-        this.#closing.abort(cause);
-        this.#lease.throwIfAborted();
+        this.close();
+        this.#deps.lease.throwIfAborted();
+        if (cause instanceof MemoryExhausted) throw cause;
         throw new ReaderLost("an ingester failed to complete its part of the query", { cause });
       }
     });
   }
 
-  async #exchange({ windows = [], ...rest }: Request, receive: (response: Response) => void) {
-    for (let offset = 0; offset < windows.length; offset += WINDOWS_PER_MESSAGE)
-      this.#requests.put({ windows: windows.slice(offset, offset + WINDOWS_PER_MESSAGE) });
-    this.#requests.put({ ...rest, isLast: true });
-    for (;;) {
-      this.#missedKeepalives = 0;
-      const next = await unlessAborted(this.#signal, this.#responses.next());
-      this.#signal.throwIfAborted();
-      if (next === undefined || next.done) throw new Unavailable("the ingester has ended the call");
+  #send(request: Request, windows: readonly StreamWindow[] = []): void {
+    let first = 0;
+    for (; first + WINDOWS_PER_MESSAGE < windows.length; first += WINDOWS_PER_MESSAGE)
+      this.#requests.put({
+        windows: encodeWindows(windows.slice(first, first + WINDOWS_PER_MESSAGE)),
+      });
+    this.#requests.put({ ...request, windows: encodeWindows(windows.slice(first)), isLast: true });
+  }
+
+  /** A failure leaves `#isExchanging` set, so that `close` cancels the call. */
+  async #receive(maxMissed: number, receive: (response: SnapshotResponse) => void): Promise<void> {
+    const { signal } = this.#closing;
+    const ms = Number.isFinite(maxMissed) ? KEEPALIVE_INTERVAL_MS : Infinity;
+    const timeout = { clock: this.#deps.clock, ms, signal };
+    this.#isExchanging = true;
+    for (let isLast = false; !isLast; ) {
+      const pending = this.#responses.next();
+      let next = await waitAtMost(timeout, pending);
+      for (let missed = 1; next === undefined; missed++) {
+        signal.throwIfAborted();
+        if (missed >= maxMissed) throw new Unavailable("the ingester did not respond in time");
+        next = await waitAtMost(timeout, pending);
+      }
+      if (next.done) throw new Unavailable("the ingester has ended the call");
       receive(next.value);
-      if (next.value.isLast) return;
+      isLast = next.value.isLast;
     }
+    this.#isExchanging = false;
+  }
+}
+
+function decodeRows(rows: Uint8Array): { position: number; block: Block }[] {
+  if (rows.length === 0) return [];
+  return decodeProto(rows).map(({ labelText, rows }) => ({
+    position: Number(labelText),
+    block: trimBlockText(rows),
+  }));
+}
+
+/** Collects the items of one tick, such as the spans that a task opens, into one request. */
+class Batch<Item, Result> {
+  readonly #run: (items: Item[]) => Promise<Result[]>;
+  #pending: { readonly items: Item[]; readonly results: Promise<Result[]> } | undefined;
+
+  constructor(run: (items: Item[]) => Promise<Result[]>) {
+    this.#run = run;
+  }
+
+  async add(item: Item): Promise<Result> {
+    this.#pending ??= { items: [], results: this.#start() };
+    const { items, results } = this.#pending;
+    const index = items.push(item) - 1;
+    return (await results)[index]!;
+  }
+
+  async #start(): Promise<Result[]> {
+    await Promise.resolve();
+    const { items } = this.#pending!;
+    this.#pending = undefined;
+    return await this.#run(items);
   }
 }

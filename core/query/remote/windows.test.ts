@@ -34,7 +34,7 @@ const steadyEntries = Array.from({ length: STREAMS * LINES_PER_STREAM }, (_, ind
   metadata: [],
 }));
 
-const BACKWARD = { limitDirection: "backward" } as const;
+const BACKWARD = { page: { direction: "backward", limit: 10 } } as const;
 const SELECT_NEWEST: Select = {
   tenant: SINGLE_TENANT,
   matchers: [{ name: "app", op: "=", value: "x" }],

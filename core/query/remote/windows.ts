@@ -1,8 +1,6 @@
 /**
- * Plans the pieces in which a querier fetches a large amount of lines from an ingester. A piece,
- * called a window, is a time range of one stream with about one block of lines, so that reading
- * ahead in one stream fetches nothing of the others. The ingester lists its windows with
- * `coverBlocks`, and the querier cuts them further with the other functions.
+ * Plans the pieces in which a querier fetches lines from an ingester. A piece, called a window, is a
+ * time range of one stream, so that reading ahead in one stream fetches nothing of the others.
  */
 import { compareBigInts, maxBigInt, minBigInt } from "../../model/bigints.ts";
 
@@ -42,28 +40,4 @@ export function clipWindow(window: SizedWindow, bounds: TimeBounds): SizedWindow
   if (minTime > maxTime) return undefined;
   const fraction = Number(maxTime - minTime + 1n) / Number(window.maxTime - window.minTime + 1n);
   return { minTime, maxTime, lineBytes: Math.ceil(fraction * window.lineBytes) };
-}
-
-/**
- * Splits the windows' time range in two, so that the part which a scan reads first has at most
- * about `maxBytes`. A query for the newest lines then fetches a few lines of each stream, instead
- * of a whole block. `windows` must not be empty.
- */
-export function splitOffScanStart(
-  windows: readonly SizedWindow[],
-  direction: "forward" | "backward",
-  maxBytes: number,
-): [early: TimeBounds, late: TimeBounds] {
-  const minTime = windows.map((window) => window.minTime).reduce(minBigInt);
-  const maxTime = windows.map((window) => window.maxTime).reduce(maxBigInt);
-  let firstWindows = windows;
-  for (let length = (maxTime - minTime) / 2n; ; length /= 2n) {
-    const cut = direction === "forward" ? minTime + length : maxTime - length + 1n;
-    const early = { minTime, maxTime: cut - 1n };
-    const late = { minTime: cut, maxTime };
-    const firstPart = direction === "forward" ? early : late;
-    firstWindows = firstWindows.flatMap((window) => clipWindow(window, firstPart) ?? []);
-    const bytes = firstWindows.reduce((sum, { lineBytes }) => sum + lineBytes, 0);
-    if (bytes <= maxBytes) return [early, late];
-  }
 }

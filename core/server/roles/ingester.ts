@@ -11,8 +11,10 @@ import { splitTargets } from "../../config/targets.ts";
 import { Ingester } from "../../ingest/ingester/ingester.ts";
 import type { IngesterPhase } from "../../ingest/ingester/lifecycle.ts";
 import { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
+import { Ownership } from "../../ingest/ingester/ownership.ts";
 import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
+import { SharedFlush, serveSharedFlush } from "../../ingest/ingester/shared-flush.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
 import { createStoreProbe } from "../../ingest/ingester/store-probe.ts";
 import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
@@ -129,6 +131,8 @@ export class IngesterRole {
     await replica?.inspectDisk();
     await this.#replay(signal);
     await waitAtMost({ clock, ms: RECENT_UPLOADS_WAIT_MS }, uploadsLoaded);
+    // The replay may flush too, but the ring is not known yet.
+    this.#shareWork();
     await replica?.join();
     await rings.lifecycler("ingester").join();
     void replica?.run(signal);
@@ -156,7 +160,10 @@ export class IngesterRole {
   /** Flushes the chunks that match the given delete requests. */
   readonly flushForDeletes: FlushForDeletes = async (requests) => {
     const filters = filtersByTenant(requests);
-    for (const [tenant, filter] of filters) this.#ports.patterns?.forget(tenant, filter);
+    for (const [tenant, filter] of filters) {
+      this.#ports.patterns?.forget(tenant, filter);
+      this.lifecycle.flusher.sharing?.log.forget(tenant);
+    }
     try {
       // `forStream` returns undefined unless a request covers the chunk's stream and time range.
       await this.lifecycle.flushSelected(
@@ -173,7 +180,7 @@ export class IngesterRole {
   /** Returns the gRPC handlers through which other processes call this ingester. */
   createHandlers(): RpcHandlers {
     const { config, schema, limits, search, clock, logger } = this.#context;
-    const { codecs, workers, queryMemory: memory, partialResults } = this.#context;
+    const { workers, queryMemory: memory, partialResults } = this.#context;
     const readsStore =
       splitTargets(config.text("target")).includes("all") ||
       config.ms("ingester.query_store_max_look_back_period") !== 0;
@@ -189,11 +196,12 @@ export class IngesterRole {
       store: readsStore ? this.#ports.buckets.source : undefined,
       includesLabelsInHash: createSampleHashPolicy(config, logger),
     };
-    const snapshots = { release: PLAN_VERSION, codecs, workers, memory, partialResults };
+    const snapshots = { release: PLAN_VERSION, workers, memory, partialResults };
     return {
       ...serveIngester(this.ingester, queryDeps, snapshots),
       ...serveFlush(this.flushForDeletes),
       ...replica?.createHandlers(),
+      ...serveSharedFlush(() => this.lifecycle.flusher.sharing),
     };
   }
 
@@ -210,6 +218,29 @@ export class IngesterRole {
         return true;
       },
     };
+  }
+
+  /** From now on, the replicas of a stream leave indexing and uploading to its owner. */
+  #shareWork(): void {
+    const { clock, ingesterSettings } = this.#context;
+    if (!ingesterSettings.isReplicated) return;
+    const { rings, peers } = this.#ports.cluster();
+    const { ingester, lifecycle } = this;
+    const selfId = rings.lifecycler("ingester").id;
+    const ownership = new Ownership({ ring: rings.ring("ingester"), selfId, clock });
+    ingester.ownership = ownership;
+    lifecycle.flusher.sharing = new SharedFlush({
+      ...ingester.deps,
+      holder: ingester.memory.holder,
+      findInstance: (tenant) => ingester.find(tenant),
+      ownership,
+      peers,
+      clock,
+      buckets: this.#ports.buckets,
+      uploaded: this.#uploaded,
+      canUpload: () => lifecycle.canUpload,
+      startFlush: () => lifecycle.requestUpload(),
+    });
   }
 
   /** Returns undefined unless other processes can join the ring. */
@@ -238,13 +269,15 @@ export class IngesterRole {
   }
 
   /**
-   * Reloads the references to chunks that this ingester uploaded shortly before it restarted.
+   * Reloads the references to chunks that this ingester, or another replica in its place, uploaded
+   * shortly before it restarted.
    * Without them, queriers with a cached index listing would miss those lines for some minutes.
    */
   async #loadRecentUploads(): Promise<void> {
-    const { instanceName, logger } = this.#context;
+    const { instanceName, logger, ingesterSettings } = this.#context;
+    const uploader = ingesterSettings.isReplicated ? undefined : instanceName;
     try {
-      await this.#uploaded.recall(this.#ports.buckets, instanceName);
+      await this.#uploaded.recall(this.#ports.buckets, uploader);
     } catch (err) {
       logger.log("warn", "failed to read recently uploaded index files", { err });
     }

@@ -67,7 +67,7 @@ function createQuerySources(
     withinMs: config.ms("querier.query_ingesters_within"),
     sliceBytes: chooseSliceBytes(memory.holder("queries").maxBytes),
   });
-  const cluster = createClusterSource(ringIngesters, { buckets, index });
+  const cluster = createClusterSource(ringIngesters, { buckets, index, clock });
   if (local === undefined) return { ingester: ringIngesters, store, both: [cluster] };
   const standalone = createStandaloneSource(local, store);
   const isAlone = () => rings.history?.isStandalone;

@@ -44,7 +44,7 @@ const TIMEOUTS_UNTIL_GONE = 1.5;
 /** How long members that have left the ring are awaited if they may have the only copies. */
 const GIVE_UP_MS = 5 * 60_000;
 
-export interface ReplicaPorts extends ClusterAccess {
+export interface ReplicaPorts extends Pick<ClusterAccess, "rings" | "peers"> {
   readonly lifecycle: IngesterLifecycle;
   /** Undefined without a WAL, which makes every start one with a new disk. */
   readonly disk: WalDisk | undefined;

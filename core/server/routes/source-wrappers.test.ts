@@ -25,7 +25,6 @@ import { createClusterSource, createStandaloneSource } from "../../query/remote/
 import { SimClock } from "../../sim/clock.ts";
 import { DeleteFilter } from "../../storage/deletes/filter.ts";
 import { FilteredSource } from "../../storage/deletes/filtered-source.ts";
-import { withIngesterChunks } from "../../storage/store/chunks/ingester-chunks.ts";
 import { inShards } from "../../storage/store/index/shard.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
 import { meteredSource } from "../../storage/store/metered.ts";
@@ -72,7 +71,7 @@ const ALL_HINTS: Required<ReadHints> = {
   locatesChunks: true,
   allowsRuns: true,
   byStream: true,
-  limitDirection: "forward",
+  page: { direction: "forward", limit: 10 },
 };
 
 const clock = new SimClock(EPOCH + 120n * SECOND, 0);
@@ -148,20 +147,17 @@ const WRAPPERS: Record<string, Wrapper> = {
   "the tenant label": {
     wrap: (source) => new TenantSource(source, tenant),
     relabel: (labels) => [[TENANT_ID, tenant], ...labels],
-    hints: ["literals", "listsOnly", "locatesChunks", "byStream", "limitDirection"],
+    hints: ["literals", "listsOnly", "locatesChunks", "allowsRuns", "byStream", "page"],
   },
   "a join of two copies": { wrap: (source) => joinSources([source, source]) },
   metering: { wrap: (source) => meteredSource(source, { meter, clock }) },
   "the wait for the replay": { wrap: (source) => new ReplayedSource(source, Promise.resolve()) },
-  "the ingesters' chunks": {
-    wrap: (index) =>
-      withIngesterChunks({ buckets: new Buckets([stored.bucket]), index, names: async () => [] }),
-  },
   "the store of a cluster": {
     wrap: (index) =>
       createClusterSource(new TestIngesters(3).source, {
         buckets: new Buckets([stored.bucket]),
         index,
+        clock,
       }),
   },
   "an ingester that serves alone": { wrap: (source) => createStandaloneSource(source, source) },

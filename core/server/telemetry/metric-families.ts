@@ -359,6 +359,11 @@ const STORAGE: readonly FamilyDefinition[] = [
   ],
   ["lokits_live_segments", "gauge", "In-memory index segments of recent lines."],
   ["lokits_live_segment_lines", "gauge", "Lines that in-memory index segments cover."],
+  [
+    "lokits_ingester_chunks_stored_by_replicas_total",
+    "counter",
+    "Chunks whose lines another replica had stored, by `comparison`: `digest`, or `lines` if the stored chunks had to be read.",
+  ],
   ["lokits_live_segment_merges_total", "counter", "Merges of in-memory index segments."],
   [
     "lokits_query_fast_paths_total",

@@ -57,6 +57,23 @@ export function computeDigests(
   return { widthMs, firstCell, sums };
 }
 
+/** Returns the hashes that digests sum. Those of row r are at 2r and 2r + 1. */
+export function hashRows({ rows, times, text, starts, ends, metadata }: Block): Int32Array {
+  const hashes = new Int32Array(2 * rows);
+  const timeWords = new Int32Array(times.buffer, times.byteOffset, 2 * rows);
+  const view = toDataView(text);
+  for (let row = 0; row < rows; row++) {
+    hash[0] = timeWords[2 * row]!;
+    hash[1] = timeWords[2 * row + 1]!;
+    if (metadata !== undefined) sharedPairs.add(metadata, row);
+    mixIn(view, starts[row]!, ends[row]!);
+    hashes[2 * row] = hash[0];
+    hashes[2 * row + 1] = hash[1];
+  }
+  sharedPairs.forget();
+  return hashes;
+}
+
 export function encodeDigests({ widthMs, firstCell, sums }: Digests): Uint8Array {
   const out = new ByteWriter(16 + 4 * sums.length);
   out.u8(Math.round(Math.log2(widthMs)));
@@ -131,7 +148,9 @@ class PairHashes {
   add({ symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
     if (symbols !== this.#symbols) {
       this.#symbols = symbols;
-      this.#cache = new Int32Array(3 * (symbols.length + 1));
+      const size = 3 * (symbols.length + 1);
+      if (size > this.#cache.length) this.#cache = new Int32Array(size);
+      else this.#cache.fill(0, 0, size);
     }
     const cache = this.#cache;
     let firstHalf = hash[0]!;
@@ -156,8 +175,15 @@ class PairHashes {
     hash[1] = secondHalf;
   }
 
+  /** Drops the reference to the last symbols, which may be a chunk's and may still grow. */
+  forget(): void {
+    this.#symbols = undefined;
+  }
+
   #mixText(text: string): void {
     const size = this.#buffer.encode(text);
     mixIn(this.#buffer.view, 0, size);
   }
 }
+
+const sharedPairs = new PairHashes();

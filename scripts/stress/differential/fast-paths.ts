@@ -48,6 +48,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   directRuns: ["tenants", graph('sum by (env) (count_over_time({app="small"} [30m]))')],
   paneReuse: ["indexed", COUNT],
   replicaDigests: ["replicas", COUNT],
+  snapshots: ["cluster", BULK_COUNT],
   pushdown: ["cluster", BULK_COUNT],
   workerThreads: ["threads", BULK_COUNT],
   filterTasks: ["threads", RARE_VALUE],

@@ -6,8 +6,6 @@
  * added, so their number identifies them. A flush or a compaction changes a digest needlessly.
  */
 
-import { fnv1a } from "../../../lib/bytes/fnv1.ts";
-import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
@@ -43,7 +41,7 @@ export async function digestInputs(
           const { checksum, fromMs, throughMs } = span.chunk.ref;
           add(span, span.hasDeletes ? undefined : [checksum, fromMs, throughMs]);
         } else if (span.kind === "remote") {
-          add(span, span.version ? [streamId, fnv1a(utf8(span.version))] : undefined);
+          add(span, span.version ? [streamId, span.version.a, span.version.b] : undefined);
         } else {
           for (const block of await span.open())
             add(block, [streamId, block.rows, block.bytes, toInt32(block.minTime)]);

@@ -108,24 +108,42 @@ export async function* readOrderedLines(input: LinesInput): AsyncGenerator<reado
   let found = 0;
   for (const window of listDayWindows(input.request, input.limit, () => found)) {
     const request = { ...input.request, ...window };
-    for await (const lines of readWindow({ ...input, request, limit: input.limit - found })) {
+    for await (const lines of readOrderedRows(
+      { ...input, request, limit: input.limit - found },
+      LINES,
+    )) {
       found += lines.length;
       yield lines;
     }
   }
 }
 
-async function* readWindow(input: LinesInput): AsyncGenerator<readonly OrderedLine[]> {
+/** Turns a matching row into an item that can outlive its block. */
+export interface RowItems<T> {
+  readonly take: (rows: MatchedRows, index: number, input: StreamBlock) => T;
+  readonly size: (item: T) => number;
+}
+
+const LINES: RowItems<OrderedLine> = {
+  take: (rows, index, { stream }) => lineAt(rows, index, stream),
+  size: estimateLineMemory,
+};
+
+/** Reads the whole range at once, and yields the rows in any form. */
+export async function* readOrderedRows<T>(
+  input: LinesInput,
+  { take, size }: RowItems<T>,
+): AsyncGenerator<readonly T[]> {
   const { request, limit, budget, context } = input;
   const pacer = new Pacer(context.clock, context.signal);
   const lease = new BufferLease();
   const cutoff = limit <= MAX_CUTOFF_LINES ? { time: undefined } : undefined;
   const runs = scanAsRuns({ ...request, lease, cutoff, limit }, context, (block, rows) =>
-    createLineReader(block, rows, input),
+    createRowReader(block, rows, input, take),
   );
   try {
     const { direction } = request;
-    yield* mergeRuns(runs, { direction, size: estimateLineMemory, limit, cutoff, budget, pacer });
+    yield* mergeRuns(runs, { direction, size, limit, cutoff, budget, pacer });
   } finally {
     lease.end();
   }
@@ -135,11 +153,12 @@ async function* readWindow(input: LinesInput): AsyncGenerator<readonly OrderedLi
  * Returns a function that produces a block's next batch of matching lines, or undefined at the end
  * of the block.
  */
-function createLineReader(
+function createRowReader<T>(
   input: StreamBlock,
   { first, end }: RowRange,
   { pipeline, request, limit: total, budget, context }: LinesInput,
-): Run<OrderedLine>["next"] {
+  take: RowItems<T>["take"],
+): Run<T>["next"] {
   const { stream } = input;
   const backward = request.direction === "backward";
   let rank: bigint | undefined;
@@ -164,7 +183,7 @@ function createLineReader(
       count,
       time: (index) => passed.time(position(index)),
       rank: () => (rank ??= streamRank(stream)),
-      item: (index) => lineAt(passed, position(index), stream),
+      item: (index) => take(passed, position(index), input),
     };
   };
 }
@@ -224,6 +243,10 @@ async function* scanAsRuns<T>(
   for await (const input of context.scanner.scan(request, context)) {
     const { times, rows, text, starts, ends, scattered } = input.block;
     const range = rowsWithin(input.block, request.from, request.through);
+    if (rows === 0 && input.watermark !== undefined) {
+      const { watermark } = input;
+      yield { watermark, start: watermark, bytes: 0, next: async () => undefined };
+    }
     if (range.first === range.end) continue;
     // In-memory blocks can share one text buffer, so count only this block's part of it. If its
     // lines are `scattered` in the buffer, count the whole buffer.

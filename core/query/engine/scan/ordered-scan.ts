@@ -9,12 +9,12 @@
 
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { compareBigInts } from "../../../model/bigints.ts";
-import type { StreamId } from "../../../model/block.ts";
+import { EMPTY_BLOCK, type StreamId } from "../../../model/block.ts";
 import type { Span, StoredSpan } from "../../../ports/log-source.ts";
 import { getSliceNumber, groupIntoScanRanges } from "../exchange/partition.ts";
 import { Heap } from "../operators/heap.ts";
 import type { ScanContext, ScannedBlock, ScanRequest } from "../runtime/context.ts";
-import { FETCH_BOUNDS, type FetchBounds, Prefetcher } from "./prefetch.ts";
+import { FETCH_BOUNDS, type FetchBounds, isBeyondPage, Prefetcher } from "./prefetch.ts";
 import {
   blockPosition,
   byLow,
@@ -219,6 +219,11 @@ class OrderedScan {
     for (let earliest = heap.pop(); earliest !== undefined; earliest = heap.pop()) {
       const { progress, low } = earliest;
       if (this.#isPastCutoff(low) || this.#awaitsNextWave(progress)) return;
+      // The consumer may reach its limit with the rows that it has, once it knows that they are next.
+      if (this.#request.limit !== undefined && opensBeyondPage(progress)) {
+        const watermark = this.#request.direction === "forward" ? low : -low;
+        yield { stream: progress.stream, block: EMPTY_BLOCK, watermark };
+      }
       const block = await this.#advance(progress, low);
       if (block !== undefined) yield { stream: progress.stream, block };
       // Free the stream's memory only once it has moved past the scan's position. Until then, it is
@@ -299,6 +304,11 @@ class OrderedScan {
     if (cutoff?.time === undefined) return false;
     return position > (direction === "forward" ? cutoff.time : -cutoff.time);
   }
+}
+
+function opensBeyondPage(progress: StreamProgress): boolean {
+  if (progress.ready !== undefined || !mustOpenNext(progress)) return false;
+  return isBeyondPage(progress.spans[progress.next]!.span);
 }
 
 /**

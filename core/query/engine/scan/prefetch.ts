@@ -49,6 +49,10 @@ export function worstCaseBytes({ kind, bytes }: Span): number {
   return Math.max(bytes, Math.min(MAX_UNDERESTIMATE * bytes, FULL_CHUNK_BYTES));
 }
 
+export function isBeyondPage(span: Span): boolean {
+  return span.kind === "remote" && span.isBeyondPage === true;
+}
+
 export class Prefetcher {
   readonly #spans: readonly Span[];
   readonly #bounds: FetchBounds;
@@ -58,6 +62,8 @@ export class Prefetcher {
   /** Set by `expectEarlyEnd`. */
   #requiredBytes: number | undefined;
   #next = 0;
+  /** Whether the scan has needed more lines than the ingesters sent at once. */
+  #isBeyondPage = false;
   #pendingBytes = 0;
   /** Running totals since the start of the scan. */
   #openedBytes = 0;
@@ -89,6 +95,7 @@ export class Prefetcher {
    */
   async take(span: Span): Promise<readonly BlockHandle[]> {
     this.#taken.add(span);
+    this.#isBeyondPage ||= isBeyondPage(span);
     const requiredBytes = this.#requiredBytes ?? 0;
     if (span.bytes > 0 && this.#takenBytes > requiredBytes) this.#takenSpans++;
     this.#takenBytes += span.bytes;
@@ -128,6 +135,7 @@ export class Prefetcher {
       const isRequired =
         requiredBytes !== undefined && this.#openedBytes + span.bytes <= requiredBytes;
       if (!isRequired && this.#pending.size >= window) return;
+      if (isBeyondPage(span) && !this.#isBeyondPage) return;
       // Remote spans arrive in batches, so a large guess would delay the spans that are needed.
       const isGuess = requiredBytes !== undefined && !isRequired;
       if (isGuess && span.kind === "remote" && this.#pendingBytes > this.#takenBytes) return;

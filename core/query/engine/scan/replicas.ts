@@ -24,6 +24,8 @@ const MAX_COMPARED_SPANS = 8;
  */
 const MAX_GAPS = 8;
 
+const LANES_PER_RANK = 4 * MAX_COMPARED_SPANS;
+
 /** The Unix milliseconds [fromMs, endMs). */
 interface Interval {
   readonly fromMs: number;
@@ -113,8 +115,15 @@ function assignLanes(
     const lane = freeLane >= 0 ? freeLane : Math.min(laneEnds.length, MAX_COMPARED_SPANS);
     laneEnds[lane] = span.high;
     const queried = { fromMs: nsToMsCeil(span.low), endMs: nsToMsCeil(span.high) + 1 };
-    return [{ span, digests, queried, lane, dropped: [], ...coveredRange(digests) }];
+    const rankedLane = lane + LANES_PER_RANK * rankCopy(span);
+    return [{ span, digests, queried, lane: rankedLane, dropped: [], ...coveredRange(digests) }];
   });
+}
+
+/** The owner's copy is indexed and in memory. A stored one is indexed, and the others are text. */
+function rankCopy({ span }: OrderedSpan): number {
+  if (span.kind !== "remote") return 1;
+  return span.rank ? 1 + span.rank : 0;
 }
 
 /**

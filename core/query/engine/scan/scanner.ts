@@ -56,13 +56,13 @@ export class SourceScanner implements Scanner {
     const {
       consumer,
       byStream,
-      cutoff,
+      cutoff: _cutoff,
       direction,
-      limit: _limit,
+      limit = Infinity,
       selectSpans,
       ...select
     } = request;
-    const order = { byStream, limitDirection: cutoff && direction };
+    const order = { byStream, page: { direction, limit } };
     const { fetch = FETCH_BOUNDS, workers, taskBytes = TASK_BYTES } = this.#options;
     const { context, cancel } = createCancellableContext(parentContext);
     try {

@@ -96,14 +96,14 @@ test("an ingester decodes only the blocks that its in-memory index selects", asy
     return portableCodecs.decompress(...args);
   };
   const codecs = { ...portableCodecs, decompress };
-  const { querier, ingesters } = await createReplicaCluster(replicas, { codecs });
+  const { querier, ingesters } = await createReplicaCluster(Array(3).fill({ entries }), { codecs });
   const query = '{app="x"} | logfmt | n = 701';
-  // Before the index is built, the query decodes many blocks. Afterwards it needs at most one per
-  // replica.
+  // Before the index is built, the query decodes many blocks. Afterwards only the owner of the
+  // matching stream decodes one.
   const expected = await runRangeQuery(querier, query);
   assert.ok(decodedBlocks > 3 * replicas.length);
   for (const { ingester } of ingesters.members) await ingester.liveIndex!.update();
   decodedBlocks = 0;
   assert.deepEqual(await runRangeQuery(querier, query), expected);
-  assert.ok(decodedBlocks <= replicas.length, `${decodedBlocks} blocks`);
+  assert.equal(decodedBlocks, 1);
 });

@@ -27,7 +27,7 @@ export interface IngesterQueryDeps {
   readonly search: ByteSearch;
   readonly clock: Clock;
   /** Flushed chunks that other processes may not see in the index yet. */
-  readonly uploaded?: Pick<UploadedChunks, "names" | "volumes">;
+  readonly uploaded?: Pick<UploadedChunks, "list" | "names" | "volumes">;
   /** Without a status, queriers treat the ingester like one of Loki's. */
   readonly getStatus?: () => ReplicaStatus;
   /**

@@ -16,7 +16,7 @@ import { type SnapshotOptions, serveSnapshot } from "./snapshot.ts";
 
 /**
  * Returns all gRPC handlers of an ingester. `snapshots` enables the lokits-only call through which
- * queriers have the ingester aggregate metric queries (see snapshot.ts).
+ * queriers run their scans on the ingester (see snapshot.ts).
  */
 export function serveIngester(
   ingester: Ingester,
@@ -46,7 +46,7 @@ export function serveIngester(
     ),
     ...(snapshots &&
       handleBidiStream(SNAPSHOT, (requests, call) =>
-        serveSnapshot(requests, call, { ...deps, ...snapshots }),
+        serveSnapshot(requests, call, { ...deps, ...snapshots, ingester }),
       )),
     ...handleServerStream(QUERIER.tail, (request, call) =>
       serveTail(request, call, deps, subscribe),

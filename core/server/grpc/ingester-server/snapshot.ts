@@ -1,105 +1,60 @@
 /**
- * The ingester's handler for the snapshot call (see core/cluster/rpc/snapshot.ts), which lets a
- * querier push a metric query down to the ingesters without counting replicated lines twice.
- *
- * The ingester takes a snapshot of its in-memory lines and first sends their digests: sums of entry
- * hashes per fixed-width time cell. By comparing digests, the querier learns which lines other
- * replicas or stored chunks also have. It then requests windows (time ranges of single streams),
- * and the ingester returns either their partial aggregate or their rows.
- *
- * A querier that needs only lines gets a list of windows instead of the digests.
+ * The ingester's handler for the snapshot call, through which a lokits querier runs its scan where
+ * the lines are. core/cluster/rpc/snapshot.ts describes the messages, and
+ * core/query/remote/read-snapshots.ts is the querier's side.
  */
 
 import { getCallTenant } from "../../../cluster/rpc/call-metadata.ts";
-import type { MessageInit, MessageOf } from "../../../cluster/rpc/message.ts";
+import type { MessageInit } from "../../../cluster/rpc/message.ts";
 import {
+  decodeWindows,
+  encodeFlushed,
+  encodeStreams,
+  encodeSummaries,
+  FLUSHED_BYTES,
   KEEPALIVE_INTERVAL_MS,
   MESSAGE_BYTES,
-  type SNAPSHOT_REQUEST,
   type SNAPSHOT_RESPONSE,
-  type SNAPSHOT_SPAN,
+  type SnapshotRequest,
+  type StreamDescription,
+  SUMMARY_BYTES,
+  WINDOW_BYTES,
 } from "../../../cluster/rpc/snapshot.ts";
-import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import type { Ingester } from "../../../ingest/ingester/ingester.ts";
+import type { StreamCopy } from "../../../ingest/ingester/stream-copies.ts";
+import { listCopies, takeSnapshot } from "../../../ingest/ingester/stream-copies.ts";
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
+import { unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
-import { printLabels } from "../../../lib/labels/labels.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import { parseLogQuery } from "../../../logql/syntax/parse.ts";
-import type { ChunkRef } from "../../../model/chunk-ref.ts";
-import { type Digests, mergeDigests } from "../../../model/digests.ts";
-import { BadRequest, Unavailable } from "../../../model/errors.ts";
+import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { nsToMsCeil } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
-import type { Codecs } from "../../../ports/codecs.ts";
-import type { InMemoryBlock, Span, StreamWindow } from "../../../ports/log-source.ts";
+import type { Select, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
 import type { ServerCallContext } from "../../../ports/rpc.ts";
 import {
   aggregateWindows,
   type PushdownOptions,
 } from "../../../query/engine/exchange/pushdown-server.ts";
-import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
 import { decodeMessage } from "../../../query/engine/plan/message.ts";
-import { BlockDecoder } from "../../../query/engine/scan/block-decoder.ts";
 import type { PartialResultRegion } from "../../../query/engine/scan/partial-results.ts";
-import { type ScanBounds, widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
-import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
-import { rowsWithin } from "../../../storage/chunk/merge.ts";
-import { sliceRows } from "../../../storage/chunk/replicas.ts";
-import { computeDigests, encodeDigests } from "../../../storage/segment/digests.ts";
-import { inShards } from "../../../storage/store/index/shard.ts";
-import { openSpan } from "../../../storage/store/open-span.ts";
-import { narrowByIndex, readBlocks, splitRowsByMessageSize } from "./rows.ts";
+import { widenToWholeMs } from "../../../query/engine/scan/scan-order.ts";
+import { encodeDigests } from "../../../storage/segment/digests.ts";
+import { compileShards } from "../../../storage/store/index/shard.ts";
 import type { IngesterQueryDeps } from "./scope.ts";
+import { SnapshotLines } from "./snapshot-lines.ts";
 
-type Request = MessageOf<typeof SNAPSHOT_REQUEST>;
-type SpanMessage = MessageInit<typeof SNAPSHOT_SPAN>;
-type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
+export type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
 
 export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memory"> {
   readonly release: string;
-  readonly codecs: Codecs;
   readonly partialResults?: PartialResultRegion;
 }
 
-interface Snapshot extends PushdownOptions {
-  /**
-   * The query's time range, extended to whole milliseconds like the querier's windows. Both ends
-   * are inclusive.
-   */
-  readonly bounds: ScanBounds;
-  readonly pacer: Pacer;
-  readonly decoder: BlockDecoder;
-  /** Selects the rows to send. */
-  readonly pipeline: LinePipeline;
-  readonly linesOnly: boolean;
-}
-
-/**
- * A run: consecutive blocks of a stream whose digests are merged and sent together. The protocol
- * calls this a span.
- */
-interface BlockRun {
-  minTime: bigint;
-  maxTime: bigint;
-  lineBytes: number;
-  readonly digests: Digests[];
-  /** The stored chunk that also holds these blocks, if they have been flushed. */
-  readonly storedAs: ChunkRef | undefined;
-}
-
-/**
- * Size limits of a run. When the querier cannot match a run's digests, it fetches all of the run's
- * lines at once.
- */
-const MAX_RUN_BYTES = 4 << 20;
-const MAX_RUN_BLOCKS = 64;
-/**
- * The maximum ratio between the digest cell widths in one run. Otherwise a burst of lines would be
- * merged into the coarse cells of a quiet period.
- */
-const MAX_CELL_WIDTH_RATIO = 4;
-/** The encoded size of a span without its digests. */
-const SPAN_OVERHEAD_BYTES = 50;
+export type SnapshotDeps = IngesterQueryDeps & SnapshotOptions & { readonly ingester: Ingester };
 
 /**
  * A request may have this many windows, plus `WINDOWS_PER_STREAM` for each stream. A querier that
@@ -107,108 +62,193 @@ const SPAN_OVERHEAD_BYTES = 50;
  */
 const BASE_WINDOW_LIMIT = 100_000;
 const WINDOWS_PER_STREAM = 32;
+/** The encoded size of a chunk's description without its digests. */
+const CHUNK_OVERHEAD_BYTES = 64;
+const NO_DIGESTS = new Uint8Array(0);
 
-/** Caches the digests of sealed blocks, keyed by the block's immutable bytes. */
-const sealedDigests = new WeakMap<Uint8Array, Digests>();
-
-/**
- * Serves one bidirectional call. The first message (`opening`) selects the streams, and is answered
- * with their digests. Each later request lists windows in one or more messages. `isLast` marks the
- * final message of a request or response.
- */
 export async function* serveSnapshot(
-  requests: AsyncGenerator<Request>,
+  requests: AsyncGenerator<SnapshotRequest>,
   call: ServerCallContext,
-  deps: IngesterQueryDeps & SnapshotOptions,
+  deps: SnapshotDeps,
 ): AsyncGenerator<Response> {
-  const opening: Request["opening"] = (await requests.next()).value?.opening;
+  const first: SnapshotRequest | undefined = (await requests.next()).value;
+  const opening = first?.opening;
   if (opening?.release !== deps.release)
     throw new BadRequest(`this ingester runs release ${deps.release}, not ${opening?.release}`);
-  const { signal } = call;
-  const tenant = getCallTenant(call);
-  const { linesOnly, log } = opening;
-  const parsed = parseLogQuery(opening.selector);
-  const expr = log.length > 0 ? decodeMessage<LogExpr>(log) : parsed;
-  const pipeline = new LinePipeline(expr, { ...deps, signal });
-  const bounds = widenToWholeMs({ low: opening.from, high: opening.through - 1n });
-  const maxMemoryBytes = deps.limits.forTenant(tenant).maxQueryMemoryBytes;
-  const pacer = new Pacer(deps.clock, signal);
-  const decoder = new BlockDecoder(deps, []);
+  // This throws until the WAL has been replayed.
+  deps.getStatus?.();
   const lease = new BufferLease();
+  const memory = deps.memory?.createReservation() ?? unlimitedMemory();
   try {
+    const parsed = parseLogQuery(opening.selector);
+    const { low, high } = widenToWholeMs({ low: opening.from, high: opening.through - 1n });
+    const { signal } = call;
     const select = {
-      tenant,
+      tenant: getCallTenant(call),
       matchers: parsed.matchers,
-      from: bounds.low,
-      through: bounds.high + 1n,
+      from: low,
+      through: high + 1n,
+      ...(opening.shards.length > 0 && { wants: compileShards(opening.shards) }),
       signal,
       lease,
+      memory,
     };
-    let streams = await inShards(deps.source, opening.shards).streams(select);
-    if (linesOnly) streams = await narrowByIndex(streams, expr, select, deps);
-    const scope = JSON.stringify(["pushdown", tenant, opening.shards]);
-    const cache = deps.partialResults && { region: deps.partialResults, scope };
-    const snapshot = {
-      ...deps,
-      streams,
-      cache,
-      signal,
-      maxMemoryBytes,
-      bounds,
-      pacer,
-      decoder,
-      pipeline,
-      linesOnly,
-    };
-    yield* describeStreams(snapshot);
+    const copies = await listCopies(deps.ingester, select, new Pacer(deps.clock, signal));
+    const log = opening.log.length > 0 ? decodeMessage<LogExpr>(opening.log) : parsed;
+    const snapshot = new Snapshot(copies, { select, opening, log }, deps);
+    yield* snapshot.list();
+    if (first!.page !== undefined)
+      yield* withKeepalives(snapshot.respond(first!, snapshot.listOwnedWindows()), deps.clock);
     const windows: StreamWindow[] = [];
     for await (const request of requests) {
-      checkWindows(request.windows, windows.length, streams.length);
-      for (const window of request.windows) windows.push(window);
-      if (!request.isLast) continue;
-      yield* withKeepalives(respond(request.work, windows.splice(0), snapshot), deps.clock);
-      yield { isLast: true };
+      addWindows(windows, request.windows, copies.length);
+      if (request.isLast)
+        yield* withKeepalives(snapshot.respond(request, windows.splice(0)), deps.clock);
     }
   } finally {
     lease.end();
+    memory.close();
   }
 }
 
-function checkWindows(
-  windows: readonly StreamWindow[],
-  receivedCount: number,
-  streamCount: number,
-): void {
-  const max = BASE_WINDOW_LIMIT + WINDOWS_PER_STREAM * streamCount;
-  if (receivedCount + windows.length > max)
-    throw new BadRequest(`a snapshot request has more than ${max} windows`);
-  const unknown = windows.find(({ stream }) => stream >= streamCount);
-  if (unknown !== undefined)
-    throw new BadRequest(`a window refers to stream ${unknown.stream} of ${streamCount}`);
+interface Scan {
+  readonly select: Select & { readonly signal: AbortSignal };
+  readonly opening: NonNullable<SnapshotRequest["opening"]>;
+  /** Selects the rows to send. */
+  readonly log: LogExpr;
 }
 
-/** Sends the partial aggregate of the windows if there is a plan, and their rows otherwise. */
-async function* respond(
-  plan: Uint8Array,
-  windows: readonly StreamWindow[],
-  snapshot: Snapshot,
-): AsyncGenerator<Response> {
-  if (plan.length > 0) {
-    const result = await aggregateWindows(plan, windows, snapshot);
-    for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES)
-      yield { result: result.subarray(offset, offset + MESSAGE_BYTES) };
-    return;
+class Snapshot {
+  readonly #copies: readonly StreamCopy[];
+  readonly #scan: Scan;
+  readonly #deps: SnapshotDeps;
+  /** By position, for the streams that have been read. */
+  readonly #streams: StreamSpans[] = [];
+  #lines: SnapshotLines | undefined;
+
+  constructor(copies: readonly StreamCopy[], scan: Scan, deps: SnapshotDeps) {
+    this.#copies = copies;
+    this.#scan = scan;
+    this.#deps = deps;
   }
-  const { streams, pacer, pipeline } = snapshot;
-  for (const [window, { stream: streamIndex, minTime, maxTime }] of windows.entries()) {
-    const { stream, spans } = streams[streamIndex]!;
-    const bounds = { from: minTime, through: maxTime + 1n };
-    for await (const { block, range } of readBlocks(spans, bounds, pacer)) {
-      const passed = await pipeline.run({ stream, block }, range);
-      // The labels are left empty, because the window's index already identifies the stream.
-      for (const { rows } of splitRowsByMessageSize(block, passed.rows.slice()))
-        yield { window, rows: encodePush([{ labels: [], labelText: "{}", rows }]) };
+
+  /** The status is taken after the lines, as the rule for complete reads requires. */
+  *list(): Generator<Response> {
+    const { getStatus, uploaded } = this.#deps;
+    const copies = this.#copies;
+    const summariesPerMessage = Math.floor(MESSAGE_BYTES / SUMMARY_BYTES);
+    let first = 0;
+    for (; first + summariesPerMessage < copies.length; first += summariesPerMessage)
+      yield { summaries: encodeSummaries(copies.slice(first, first + summariesPerMessage)) };
+    const status = getStatus?.();
+    const chunks = uploaded?.list(this.#scan.select) ?? [];
+    const chunksPerMessage = Math.floor(MESSAGE_BYTES / FLUSHED_BYTES);
+    while (chunks.length > chunksPerMessage)
+      yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
+    const flushed = encodeFlushed(chunks);
+    const last = { summaries: encodeSummaries(copies.slice(first)), status, flushed };
+    yield* this.#describe(this.listOwnedWindows(), { withDigests: false, last });
+  }
+
+  listOwnedWindows(): StreamWindow[] {
+    const { from: minTime, through } = this.#scan.select;
+    const maxTime = through - 1n;
+    const windows: StreamWindow[] = [];
+    this.#copies.forEach(({ rank }, stream) => {
+      if (rank === 0) windows.push({ stream, minTime, maxTime });
+    });
+    return windows;
+  }
+
+  async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
+    if (request.describe) return yield* this.#describe(windows, { withDigests: true, last: {} });
+    for (const window of windows) this.#prepareRead(window);
+    if (request.work.length > 0) return yield* this.#aggregate(request.work, windows);
+    const { select, opening, log } = this.#scan;
+    const direction = opening.isBackward ? "backward" : "forward";
+    this.#lines ??= new SnapshotLines({ select, log, direction }, this.#streams, this.#deps);
+    if (request.page === undefined) return yield* this.#lines.fetch(windows, request.maxBytes);
+    // The ends of the range are exact here, so that no other line counts toward the limit.
+    yield* this.#lines.page(windows, {
+      ...request.page,
+      from: opening.from,
+      through: opening.through,
+    });
+  }
+
+  *#describe(
+    windows: readonly StreamWindow[],
+    { withDigests, last }: { withDigests: boolean; last: Response },
+  ): Generator<Response> {
+    const streams: StreamDescription[] = [];
+    let bytes = 0;
+    for (const { stream: position } of windows) {
+      if (bytes >= MESSAGE_BYTES) {
+        yield { streams: encodeStreams(streams.splice(0)) };
+        bytes = 0;
+      }
+      const copy = this.#copies[position]!;
+      const snapshot = takeSnapshot(this.#deps.ingester, copy, this.#scan.select);
+      const chunks = snapshot.map(({ span, version, digests }) => ({
+        minMs: nsToMsCeil(span.minTime),
+        maxMs: nsToMsCeil(span.maxTime),
+        lineBytes: span.lineBytes,
+        storedAs: span.storedAs,
+        version,
+        digests: withDigests ? (digests ? encodeDigests(digests) : NO_DIGESTS) : undefined,
+      }));
+      const labels = copy.stream.labelText;
+      streams.push({ position, labels, chunks });
+      bytes += labels.length;
+      for (const { digests } of chunks) bytes += CHUNK_OVERHEAD_BYTES + (digests?.length ?? 0);
     }
+    yield {
+      ...last,
+      streams: streams.length > 0 ? encodeStreams(streams) : undefined,
+      isLast: true,
+    };
+  }
+
+  /** A replica that is asked for most of a stream is standing in for its owner, and should index it. */
+  #prepareRead({ stream: position, minTime, maxTime }: StreamWindow): void {
+    const { ingester, clock } = this.#deps;
+    const { select } = this.#scan;
+    const copy = this.#copies[position]!;
+    const { stream } = copy;
+    const spans = takeSnapshot(ingester, copy, select).map(({ span }) => span);
+    this.#streams[position] ??= { stream, spans };
+    if (copy.rank === 0 || spans.length === 0) return;
+    const start = maxBigInt(select.from, spans[0]!.minTime);
+    const end = minBigInt(select.through, spans.at(-1)!.maxTime);
+    if (2n * (maxTime - minTime) >= end - start) stream.answeredMs = clock.ticksMs();
+  }
+
+  async *#aggregate(work: Uint8Array, windows: readonly StreamWindow[]): AsyncGenerator<Response> {
+    const { select, opening } = this.#scan;
+    const { limits, partialResults: region } = this.#deps;
+    const scope = JSON.stringify(["pushdown", select.tenant, opening.shards]);
+    const result = await aggregateWindows(work, windows, {
+      ...this.#deps,
+      streams: this.#streams,
+      cache: region && { region, scope },
+      signal: select.signal,
+      maxMemoryBytes: limits.forTenant(select.tenant).maxQueryMemoryBytes,
+    });
+    for (let offset = 0; offset < result.length; offset += MESSAGE_BYTES) {
+      const end = offset + MESSAGE_BYTES;
+      yield { result: result.subarray(offset, end), isLast: end >= result.length };
+    }
+  }
+}
+
+function addWindows(windows: StreamWindow[], encoded: Uint8Array, streamCount: number): void {
+  const max = BASE_WINDOW_LIMIT + WINDOWS_PER_STREAM * streamCount;
+  if (windows.length + encoded.length / WINDOW_BYTES > max)
+    throw new BadRequest(`a snapshot request has more than ${max} windows`);
+  for (const window of decodeWindows(encoded)) {
+    if (window.stream >= streamCount)
+      throw new BadRequest(`a window refers to stream ${window.stream} of ${streamCount}`);
+    windows.push(window);
   }
 }
 
@@ -221,117 +261,4 @@ async function* withKeepalives(responses: AsyncGenerator<Response>, clock: Clock
     yield ready?.value ?? {};
     if (ready !== undefined) next = responses.next();
   }
-}
-
-/** Sends the first response: each stream's labels, with its windows or the digests of its runs. */
-async function* describeStreams(snapshot: Snapshot): AsyncGenerator<Response> {
-  const streams = [];
-  let bytes = 0;
-  for (const { stream, spans: chunks } of snapshot.streams) {
-    const labels = printLabels(stream.labels);
-    const { spans, rows = 0 }: { spans: SpanMessage[]; rows?: number } = snapshot.linesOnly
-      ? await listWindows(chunks, snapshot.bounds)
-      : { spans: (await groupBlocksIntoRuns(chunks, snapshot)).map(toSpanMessage) };
-    streams.push({ labels, spans, rows });
-    bytes += labels.length;
-    for (const { digests } of spans) bytes += SPAN_OVERHEAD_BYTES + (digests?.length ?? 0);
-    await snapshot.pacer.step();
-    if (bytes < MESSAGE_BYTES) continue;
-    yield { streams: streams.splice(0) };
-    bytes = 0;
-  }
-  yield { streams, isLast: true };
-}
-
-/** Returns disjoint windows that cover the chunks' lines within the bounds. */
-async function listWindows(chunks: readonly Span[], { low, high }: ScanBounds) {
-  const blocks: SizedWindow[] = [];
-  let totalRows = 0;
-  for (const chunk of chunks)
-    for (const { minTime, maxTime, rows, bytes: lineBytes } of await chunk.open()) {
-      const part = clipWindow({ minTime, maxTime, lineBytes }, { minTime: low, maxTime: high });
-      if (part === undefined) continue;
-      blocks.push(part);
-      totalRows += rows;
-    }
-  return { spans: coverBlocks(blocks), rows: totalRows };
-}
-
-function toSpanMessage({ storedAs, digests, ...run }: BlockRun) {
-  return {
-    ...run,
-    digests: encodeDigests(mergeDigests(digests)),
-    storedAs: storedAs && {
-      from: storedAs.fromMs,
-      through: storedAs.throughMs,
-      checksum: storedAs.checksum,
-    },
-  };
-}
-
-async function groupBlocksIntoRuns(
-  chunks: readonly Span[],
-  snapshot: Snapshot,
-): Promise<BlockRun[]> {
-  const runs: BlockRun[] = [];
-  for (const chunk of chunks) {
-    const data = chunk.kind === "memory" ? await chunk.data?.() : undefined;
-    if (chunk.kind !== "memory" || data?.kind !== "held")
-      throw new Unavailable("these lines are not in memory");
-    const { storedAs } = chunk;
-    for (const block of data.blocks) {
-      const digests = await getBlockDigests(block, snapshot);
-      if (digests === undefined) continue;
-      const { low: minTime, high: maxTime } = widenToWholeMs({
-        low: block.minTime,
-        high: block.maxTime,
-      });
-      const next = { minTime, maxTime, lineBytes: block.bytes, digests: [digests], storedAs };
-      if (runs.length === 0 || !tryAppend(runs.at(-1)!, next)) runs.push(next);
-    }
-  }
-  return runs;
-}
-
-/**
- * Extends `run` with `next` in place. Returns false, leaving `run` unchanged, if they must stay
- * separate.
- */
-function tryAppend(run: BlockRun, next: BlockRun): boolean {
-  if (run.storedAs !== next.storedAs || run.digests.length >= MAX_RUN_BLOCKS) return false;
-  if (run.lineBytes + next.lineBytes > MAX_RUN_BYTES) return false;
-  const widths = [...run.digests, ...next.digests].map(({ widthMs }) => widthMs);
-  if (Math.max(...widths) > MAX_CELL_WIDTH_RATIO * Math.min(...widths)) return false;
-  // Do not merge across a long gap, because the merged digests would need cells for the whole gap.
-  const maxGap = next.maxTime - next.minTime;
-  if (next.minTime > run.maxTime + maxGap || next.maxTime < run.minTime - maxGap) return false;
-  if (next.minTime < run.minTime) run.minTime = next.minTime;
-  if (next.maxTime > run.maxTime) run.maxTime = next.maxTime;
-  run.lineBytes += next.lineBytes;
-  run.digests.push(...next.digests);
-  return true;
-}
-
-/**
- * Returns a block's digests, or undefined if the block is outside the query's range. A sealed block
- * is digested whole and cached. The head block still changes, so only its rows within the range are
- * digested.
- */
-async function getBlockDigests(memoryBlock: InMemoryBlock, { bounds, decoder, pacer }: Snapshot) {
-  if (memoryBlock.maxTime < bounds.low || memoryBlock.minTime > bounds.high) return undefined;
-  // Only sealed blocks are compressed, so the head block has no cache key.
-  const cacheKey = "compressed" in memoryBlock.content ? memoryBlock.content.compressed : undefined;
-  // Check the cache again after yielding, because concurrent subqueries often need the same blocks.
-  if (!(cacheKey && sealedDigests.has(cacheKey))) await pacer.step();
-  if (cacheKey && sealedDigests.has(cacheKey)) return sealedDigests.get(cacheKey);
-  const [handle] = await openSpan({ kind: "held", blocks: [memoryBlock] }, decoder);
-  const whole = await handle!.read();
-  const { first, end } = rowsWithin(whole, bounds.low, bounds.high + 1n);
-  const block = cacheKey ? whole : sliceRows(whole, first, end);
-  if (block.rows === 0) return undefined;
-  const digests = computeDigests([block]);
-  if (digests === undefined) throw new Unavailable("a block covers too much time for digests");
-  decoder.release(whole);
-  if (cacheKey) sealedDigests.set(cacheKey, digests);
-  return digests;
 }

@@ -2,9 +2,8 @@
  * Answers a query for log patterns (recurring line shapes such as `GET <_> 200`) by collecting
  * their counts from the whole cluster.
  *
- * Each line is counted either by one dedicated pattern ingester or, while none is running, by every
- * ingester that holds a replica of it. The result is therefore the sum over all pattern ingesters,
- * plus one ingester replica per stream.
+ * Each line is counted either by one dedicated pattern ingester or, while none is running, by the
+ * ingester that owns its stream. The result is therefore the sum over all of them.
  */
 
 import { BUCKET_MS } from "../../../analysis/patterns/bucket-counts.ts";
@@ -14,9 +13,10 @@ import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import type { MessageOf } from "../../../cluster/rpc/message.ts";
 import { INGESTER_PATTERNS, PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PATTERNS } from "../../../cluster/rpc/query-range.ts";
-import type { Network } from "../../../cluster/rpc/quorum.ts";
+import type { Network, PeerCall } from "../../../cluster/rpc/quorum.ts";
 import { Quorum } from "../../../cluster/rpc/quorum.ts";
 import { isUnimplemented } from "../../../cluster/rpc/status.ts";
+import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { compileSelectors } from "../../../lib/labels/label-policy.ts";
 import { printMatchers } from "../../../lib/labels/matcher.ts";
 import type { Selector } from "../../../model/label-policy.ts";
@@ -24,6 +24,7 @@ import { getOrInsert } from "../../../model/maps.ts";
 import { msToNs } from "../../../model/time.ts";
 import type { PatternSource } from "../../../ports/patterns.ts";
 import type { Ring } from "../../../ports/ring.ts";
+import type { CallOptions } from "../../../ports/rpc.ts";
 import { StreamCache } from "../../../query/remote/stream-cache.ts";
 
 interface ClusterPatternsOptions extends Network {
@@ -34,20 +35,27 @@ interface ClusterPatternsOptions extends Network {
 /** The line counts of each pattern, keyed by the stream's printed labels. */
 type SumsByStream = Map<string, PatternSum[]>;
 
+interface IngesterSums {
+  readonly streams: SumsByStream;
+  readonly isShare: boolean;
+}
+
+/** How long the remaining ingesters are awaited after a quorum has responded. */
+const OWNER_WAIT_MS = 2000;
+
 export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource {
-  const { ingesters, patternIngesters, peers } = cluster;
+  const { patternIngesters, peers } = cluster;
   return {
-    async patterns(tenant, { matchers, policy, startMs, endMs, stepMs }, signal) {
+    async patterns(tenant, { matchers, policy, startMs, endMs, stepMs, warn }, signal) {
       const step = Math.max(BUCKET_MS, stepMs);
       const query = printMatchers(matchers);
       const request = { query, start: msToNs(startMs), end: msToNs(endMs), step };
       const callOptions = asTenant(tenant, { signal });
-      const quorum = new Quorum(() => ingesters.allReplicas("read"), cluster, callOptions);
-      const replicaResponses = quorum.call((peer, options) =>
+      const responses = readIngesters(cluster, callOptions, warn, (peer, options) =>
         readSums(callServerStream(peer, INGESTER_PATTERNS, request, options), step).catch(
           (error) => {
             // Loki's ingesters have no patterns.
-            if (isUnimplemented(error)) return new Map();
+            if (isUnimplemented(error)) return { streams: new Map(), isShare: true };
             throw error;
           },
         ),
@@ -62,15 +70,59 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
           request,
           callOptions,
         );
-        return [...(await readSums(messages, step)).values()].flat();
+        return [...(await readSums(messages, step)).streams.values()].flat();
       });
-      const ingesterSums = replicaResponses
-        .then((responses) => responses.map((response) => keepVisibleStreams(response, selectors)))
+      const ingesterSums = responses
+        .then((all) => addShares(all).map((sums) => keepVisibleStreams(sums, selectors)))
         .then(pickMostCompleteReplicas);
       const sums = await Promise.all([ingesterSums, ...dedicatedSums]);
       return mergePatterns(sums.flat(), step);
     },
   };
+}
+
+/** Fails without a quorum, and warns of the other ingesters that do not respond. */
+async function readIngesters(
+  cluster: ClusterPatternsOptions,
+  callOptions: CallOptions,
+  warn: ((text: string) => void) | undefined,
+  call: PeerCall<IngesterSums>,
+): Promise<IngesterSums[]> {
+  const { ingesters, clock } = cluster;
+  const done = new AbortController();
+  const signal = AbortSignal.any([done.signal, callOptions.signal ?? done.signal]);
+  const calls = new Map<string, Promise<void>>();
+  const responses = new Map<string, IngesterSums>();
+  try {
+    await new Quorum(() => ingesters.allReplicas("read"), cluster, callOptions).call(
+      (peer, options, member) => {
+        const { id } = member!;
+        const response = call(peer, { ...options, signal });
+        calls.set(
+          id,
+          response.then((sums) => void responses.set(id, sums)),
+        );
+        return calls.get(id)!;
+      },
+    );
+    await waitAtMost({ clock, ms: OWNER_WAIT_MS, signal }, Promise.allSettled(calls.values()));
+  } finally {
+    done.abort();
+  }
+  const missing = ingesters.instances().filter(({ id }) => !responses.has(id));
+  if (missing.length > 0) {
+    const names = missing.map(({ id }) => id).join(", ");
+    warn?.(`counts may be low or estimated: these ingesters are unavailable: ${names}`);
+  }
+  return [...responses.keys()].sort().map((id) => responses.get(id)!);
+}
+
+/** Combines the owners' shares, which then stand beside the full counts of earlier releases. */
+function addShares(responses: readonly IngesterSums[]): SumsByStream[] {
+  const shares: SumsByStream = new Map();
+  for (const { streams } of responses.filter(({ isShare }) => isShare))
+    for (const [labels, sums] of streams) getOrInsert(shares, labels, () => []).push(...sums);
+  return [shares, ...responses.filter(({ isShare }) => !isShare).map(({ streams }) => streams)];
 }
 
 function keepVisibleStreams(
@@ -100,11 +152,17 @@ function pickMostCompleteReplicas(responses: readonly SumsByStream[]): PatternSu
 }
 
 /** A response message. Only ingesters set `labels`; pattern ingesters do not report per stream. */
-type Message = MessageOf<typeof PATTERNS> & { readonly labels?: string };
+type Message = MessageOf<typeof PATTERNS> & {
+  readonly labels?: string;
+  readonly isShare?: boolean;
+};
 
-async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promise<SumsByStream> {
+async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promise<IngesterSums> {
   const streams: SumsByStream = new Map();
-  for await (const { labels = "", series } of messages) {
+  let isShare = true;
+  for await (const message of messages) {
+    const { labels = "", series } = message;
+    isShare = message.isShare ?? true;
     for (const { pattern, level, samples } of series) {
       const sum: PatternSum = { pattern, level: level || "unknown", steps: new Map(), total: 0 };
       for (const { timestamp, value } of samples) {
@@ -115,5 +173,5 @@ async function readSums(messages: AsyncIterable<Message>, stepMs: number): Promi
       if (sum.total > 0) getOrInsert(streams, labels, () => []).push(sum);
     }
   }
-  return streams;
+  return { streams, isShare };
 }

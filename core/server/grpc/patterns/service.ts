@@ -36,7 +36,8 @@ export function serveIngesterPatterns(store: PatternStore, clock: Clock): RpcHan
         level,
         samples: Array.from(steps, ([timestamp, value]) => ({ timestamp, value })),
       }));
-      while (series.length > 0) yield { labels, series: series.splice(0, PATTERNS_PER_MESSAGE) };
+      while (series.length > 0)
+        yield { labels, isShare: true, series: series.splice(0, PATTERNS_PER_MESSAGE) };
       await pacer.step();
     }
   });

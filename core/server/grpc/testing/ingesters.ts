@@ -10,6 +10,7 @@ import { handleServerStream, handleUnary } from "../../../cluster/rpc/call.ts";
 import { HEALTH, QUERIER } from "../../../cluster/rpc/methods.ts";
 import { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { Ownership } from "../../../ingest/ingester/ownership.ts";
 import { DEFAULT_INGESTER, type IngesterSettings } from "../../../ingest/ingester/settings.ts";
 import { IngesterSource } from "../../../ingest/ingester/source.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
@@ -115,7 +116,7 @@ export class TestIngesters {
           address: name,
           zone: "",
           state: "ACTIVE",
-          tokens: [index * 1000],
+          tokens: [Math.floor((index * 2 ** 32) / count)],
           heartbeatSeconds,
           registeredSeconds: heartbeatSeconds,
         },
@@ -124,6 +125,8 @@ export class TestIngesters {
     void store.update("ring", () => instances);
     const settings = { ...DEFAULT_RING, heartbeatTimeoutMs: 0 };
     this.ring = new StoredRing({ store, key: "ring", clock, settings });
+    for (const { name: selfId, ingester } of this.members)
+      ingester.ownership = new Ownership({ ring: this.ring, selfId, clock });
     const dialer = {
       connect: (to: string) => this.#withTrafficCount(this.net.dialer("querier").connect(to)),
     };
@@ -165,7 +168,7 @@ export class TestIngesters {
     const { clock } = this;
     const limits = { forTenant: () => this.limits };
     const ingester = new Ingester({
-      settings: { ...DEFAULT_INGESTER, ...settings },
+      settings: { ...DEFAULT_INGESTER, isReplicated: true, ...settings },
       schema: SCHEMA_V13,
       limits,
       codecs: options.codecs ?? portableCodecs,
@@ -184,7 +187,7 @@ export class TestIngesters {
       2,
     );
     const workers = wrapWorkers?.(name, defaultWorkers) ?? defaultWorkers;
-    const snapshots = { release: releaseOf?.(name) ?? RELEASE, codecs: portableCodecs, workers };
+    const snapshots = { release: releaseOf?.(name) ?? RELEASE, workers };
     this.net.listen(name, {
       // Status 1 is SERVING in the gRPC health protocol.
       ...handleUnary(HEALTH.check, async () => ({ status: 1 })),

@@ -139,8 +139,9 @@ function readUnchecked(change: (set: ReplicationSet) => ReplicationSet): () => v
   const restoreReads = patch(CompleteReads.prototype, {
     async run(select, read) {
       const quorum = this.createQuorum(select);
-      return { value: await read({ quorum, callLater: (call) => call(quorum) }), chunkKeys: [] };
+      return { value: await read({ quorum, callLater: (call) => call(quorum) }), flushed: [] };
     },
+    check: (_select, quorum) => ({ quorum, callLater: (call) => call(quorum), gaps: [] }),
   });
   return () => {
     restoreRing();

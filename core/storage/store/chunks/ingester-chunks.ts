@@ -5,68 +5,53 @@
  */
 
 import type { StreamId } from "../../../model/block.ts";
-import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import type { ChunkRef, FlushedChunk } from "../../../model/chunk-ref.ts";
 import { groupBy } from "../../../model/maps.ts";
 import { addWarning } from "../../../model/stats.ts";
-import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
+import { msToNs } from "../../../model/time.ts";
+import type { Select, StreamSpans } from "../../../ports/log-source.ts";
 import { storedChunks } from "../../../ports/log-source.ts";
-import { parseChunkKey } from "../../chunk/keys.ts";
 import type { Buckets } from "../objects/buckets.ts";
-import { type ChunkIdentity, chunkId } from "../segments/keys.ts";
+import type { ChunkIdentity } from "../segments/keys.ts";
 import { asUnreadableError } from "../unreadable.ts";
 
-interface IngesterChunksOptions {
-  readonly buckets: Buckets;
-  /** The index of the buckets, local or behind a gateway. */
-  readonly index: LogSource;
-  /**
-   * Asks the ingesters for the keys of their matching flushed chunks. The result may contain
-   * duplicates.
-   */
-  readonly names: (select: Select) => Promise<readonly string[]>;
+interface Reported {
+  /** It may have duplicates. */
+  readonly flushed: readonly FlushedChunk[];
+  /** What the index and the ingesters have listed. */
+  readonly stored: readonly StreamSpans[];
+  readonly recent: readonly StreamSpans[];
 }
 
-/**
- * Wraps `index` so that `streams` also returns a span (a readable chunk handle) for each reported
- * chunk that the index lacks.
- */
-export function withIngesterChunks({
-  buckets,
-  index,
-  names: listChunkKeys,
-}: IngesterChunksOptions): LogSource {
-  async function streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
-    const [found, keys] = await Promise.all([index.streams(select, hints), listChunkKeys(select)]);
-    if (keys.length === 0) return found;
-    const reported = [...new Set(keys)].flatMap((key) => parseChunkKey(key) ?? []);
-    const tenantChunks = reported.filter(({ tenant }) => tenant === select.tenant);
-    const indexed = groupBy(found, ({ stream }) => stream.fingerprint);
-    const byStream = groupBy(tenantChunks, ({ fingerprint }) => fingerprint);
-    const additional = Array.from(byStream, async ([fingerprint, chunks]) => {
-      const existing = indexed.get(fingerprint) ?? [];
-      const stored = existing.flatMap(({ spans }) => storedChunks(spans));
-      const ids = new Set(stored.map(chunkId));
-      const refs = chunks
-        .map(toUnsizedRef)
-        .filter((ref) => !ids.has(chunkId({ fingerprint, ref })));
-      if (refs.length === 0) return [];
-      const stream =
-        existing.at(-1)?.stream ??
-        (await readStreamFromChunks(buckets, select, { fingerprint, refs }));
-      return stream ? [{ stream, spans: buckets.spans(select, stream, refs) }] : [];
-    });
-    return found.concat((await Promise.all(additional)).flat());
-  }
+/** Returns a span (a readable chunk handle) for each flushed chunk that the index lacks. */
+export async function listUnindexedChunks(
+  buckets: Buckets,
+  select: Select,
+  { flushed, stored, recent }: Reported,
+): Promise<StreamSpans[]> {
+  if (flushed.length === 0) return [];
+  const indexed = groupBy(stored, ({ stream }) => stream.fingerprint);
+  const inMemory = new Map(recent.map(({ stream }) => [stream.fingerprint, stream]));
+  const byStream = groupBy(flushed, ({ fingerprint }) => fingerprint);
+  const additional = Array.from(byStream, async ([fingerprint, chunks]) => {
+    const existing = indexed.get(fingerprint) ?? [];
+    const unindexed = new Map(chunks.map(({ ref }) => [formatRef(ref), ref]));
+    const start = msToNs(chunks.reduce((min, { ref }) => Math.min(min, ref.fromMs), Infinity));
+    const late = existing.flatMap(({ spans }) => spans.filter(({ maxTime }) => maxTime >= start));
+    for (const { ref } of storedChunks(late)) unindexed.delete(formatRef(ref));
+    if (unindexed.size === 0) return [];
+    const refs = [...unindexed.values()];
+    const stream =
+      existing.at(-1)?.stream ??
+      inMemory.get(fingerprint) ??
+      (await readStreamFromChunks(buckets, select, { fingerprint, refs }));
+    return stream ? [{ stream, spans: buckets.spans(select, stream, refs) }] : [];
+  });
+  return (await Promise.all(additional)).flat();
+}
 
-  return {
-    streams,
-    labelNames: (select) => index.labelNames(select),
-    labelValues: (select, name) => index.labelValues(select, name),
-    series: (select) => index.series(select),
-    // Count only uploaded index files. The ingesters, including one in this process, count the
-    // remaining chunks themselves.
-    volume: (select) => index.volume({ ...select, uploadedOnly: true }),
-  };
+function formatRef({ fromMs, throughMs, checksum }: ChunkIdentity["ref"]): string {
+  return `${fromMs}:${throughMs}:${checksum}`;
 }
 
 /** Builds a chunk reference from the fields of a key. Keys have no sizes, so those are 0. */

@@ -61,11 +61,15 @@ function compileShard(text: string): (stream: StreamId) => boolean {
   return ({ labels }) => Number(computeRowShard(computeSeriesId(labels), count)) === index;
 }
 
+export function compileShards(shards: readonly string[]): (stream: StreamId) => boolean {
+  const predicates = shards.map(compileShard);
+  return (stream) => predicates.some((contains) => contains(stream));
+}
+
 /** Restricts a source to the streams in the given shards. An empty list selects all streams. */
 export function inShards(source: LogSource, shards: readonly string[]): LogSource {
   if (shards.length === 0) return source;
-  const predicates = shards.map(compileShard);
-  const isInShards = (stream: StreamId) => predicates.some((contains) => contains(stream));
+  const isInShards = compileShards(shards);
   const isWanted = ({ stream }: { stream: StreamId }) => isInShards(stream);
   return {
     streams: async (select, hints) => {

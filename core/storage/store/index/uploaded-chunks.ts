@@ -29,7 +29,12 @@ interface Upload {
   readonly chunks: readonly IndexEntry[];
   /** When the upload finished, or Infinity while it is in progress. */
   doneMs: number;
+  /** The same list as `chunks`, if they are those of other replicas. */
+  readonly adopted?: IndexEntry[];
 }
+
+/** Chunks of other replicas that were indexed within this time expire together. */
+const SAME_UPLOAD_MS = 5000;
 
 /**
  * The time Loki's queriers and index gateways may need to see a file: a 5-minute cache plus three
@@ -70,9 +75,7 @@ export class UploadedChunks implements ChunkSink {
     const upload: Upload = { chunks: this.#pending, doneMs: Infinity };
     this.#pending = [];
     const { clock } = this.#deps;
-    const oldestMs = clock.nowMs() - INDEX_PROPAGATION_MS;
-    if (this.#uploads.some(({ doneMs }) => doneMs < oldestMs)) this.#restored.clear();
-    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= oldestMs);
+    this.#dropExpired();
     if (upload.chunks.length > 0) this.#uploads.push(upload);
     try {
       await this.#sink.uploadIndex();
@@ -84,16 +87,35 @@ export class UploadedChunks implements ChunkSink {
     upload.doneMs = clock.nowMs();
   }
 
+  /** Adds a chunk that another replica has stored in place of this one. */
+  adopt(chunk: IndexEntry, indexedMs: number): void {
+    const upload = this.#uploads.findLast(
+      ({ adopted, doneMs }) => adopted && Math.abs(doneMs - indexedMs) < SAME_UPLOAD_MS,
+    );
+    if (upload !== undefined) return void upload.adopted!.push(chunk);
+    this.#dropExpired();
+    const chunks = [chunk];
+    this.#uploads.push({ chunks, adopted: chunks, doneMs: indexedMs });
+  }
+
+  #dropExpired(): void {
+    const oldestMs = this.#deps.clock.nowMs() - INDEX_PROPAGATION_MS;
+    if (!this.#uploads.some(({ doneMs }) => doneMs < oldestMs)) return;
+    this.#restored.clear();
+    this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= oldestMs);
+  }
+
   /**
-   * Reloads the chunks of the index files that this instance uploaded shortly before it restarted.
-   * `instance` is the uploader name without its start time suffix.
+   * Reloads the chunks of the index files that were uploaded shortly before this instance restarted.
+   * `instance`, an uploader name without its start time suffix, selects the files of one uploader.
    */
-  async recall(buckets: Buckets, instance: string): Promise<void> {
+  async recall(buckets: Buckets, instance: string | undefined): Promise<void> {
     const doneMs = this.#deps.clock.nowMs();
     const sinceMs = doneMs - INDEX_PROPAGATION_MS;
     const isOwn = (key: string) => {
       const name = parseFileName(key.slice(key.lastIndexOf("/") + 1));
       if (name === undefined || name.kind === "compacted" || name.timeMs < sinceMs) return false;
+      if (instance === undefined) return true;
       const startTimeSuffix = /-\d+$/.exec(name.node)?.[0] ?? "";
       return name.node === sanitizeNodeName(instance + startTimeSuffix);
     };
@@ -122,7 +144,12 @@ export class UploadedChunks implements ChunkSink {
     this.#uploads.push({ chunks, doneMs });
   }
 
-  /** Returns the keys of the matching chunks that overlap the time range. */
+  /** Returns the matching chunks that overlap the time range. */
+  list(select: Select): IndexEntry[] {
+    return [...this.#matching(select)];
+  }
+
+  /** Returns their keys. */
   names(select: Select): string[] {
     return Array.from(this.#matching(select), ({ tenant, fingerprint, ref }) =>
       chunkKey(periodAt(this.#deps.schema, ref.fromMs)!.schema, tenant, fingerprint, ref),

@@ -1,0 +1,98 @@
+/**
+ * Decides which replica of a stream does the work that is needed only once: indexing its recent
+ * lines, detecting its patterns, answering queries and uploading its chunks. That replica, the
+ * owner, is the first healthy one in the ring.
+ *
+ * Members may disagree for a while. That costs work, but no guarantee depends on ownership.
+ */
+
+import { streamToken } from "../../cluster/ring/stream-token.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import type { Tenant } from "../../model/tenant.ts";
+import type { Clock } from "../../ports/clock.ts";
+import type { Ring, RingIdentity } from "../../ports/ring.ts";
+
+/** A stream, with the fields in which its position in the ring is cached. */
+interface Stream {
+  readonly labelText: string;
+  token: number | undefined;
+  placement: Placement | undefined;
+}
+
+/** The replicas of a stream, as this ingester sees them. */
+export interface Placement {
+  /** The number of replicas that come before this one. The owner has rank 0. */
+  readonly rank: number;
+  /** The other replicas, in ring order. */
+  readonly others: readonly RingIdentity[];
+  /** It identifies the view of the ring from which the placement was derived. */
+  readonly view: object;
+}
+
+export interface OwnershipDeps {
+  readonly ring: Ring;
+  readonly selfId: string;
+  readonly clock: Clock;
+}
+
+/** How often to look for expired heartbeats, which the ring does not report. */
+const HEALTH_CHECK_MS = 1000;
+
+export class Ownership {
+  readonly selfId: string;
+  readonly #deps: OwnershipDeps;
+  /** The placements of the current view, by their replicas, so that streams share them. */
+  #view = new Map<string, Placement>();
+  #healthyIds = "";
+  #nextCheckMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: OwnershipDeps) {
+    this.#deps = deps;
+    this.selfId = deps.selfId;
+    deps.ring.watch(() => {
+      this.#view = new Map();
+    });
+  }
+
+  /** Call it before a batch of `locate` calls. */
+  refresh(): void {
+    const { ring, clock } = this.#deps;
+    const nowMs = clock.ticksMs();
+    if (nowMs < this.#nextCheckMs) return;
+    this.#nextCheckMs = nowMs + HEALTH_CHECK_MS;
+    const healthyIds = ring
+      .healthy("write")
+      .map(({ id }) => id)
+      .join();
+    if (healthyIds !== this.#healthyIds) this.#view = new Map();
+    this.#healthyIds = healthyIds;
+  }
+
+  locate(tenant: Tenant, stream: Stream): Placement {
+    const view = this.#view;
+    if (stream.placement?.view === view) return stream.placement;
+    const replicas = this.#findReplicas(getStreamToken(tenant, stream));
+    stream.placement = getOrInsert(view, replicas.map(({ id }) => id).join(), () => {
+      const position = replicas.findIndex(({ id }) => id === this.selfId);
+      const others = replicas.filter(({ id }) => id !== this.selfId);
+      return { rank: position < 0 ? others.length : position, others, view };
+    });
+    return stream.placement;
+  }
+
+  /** Without a quorum, each replica does all the work itself. */
+  #findReplicas(token: number): readonly RingIdentity[] {
+    try {
+      return this.#deps.ring.replicas(token, "write").instances;
+    } catch (error) {
+      if (error instanceof Unavailable) return [];
+      throw error;
+    }
+  }
+}
+
+export function getStreamToken(tenant: Tenant, stream: Stream): number {
+  stream.token ??= streamToken(tenant, stream.labelText) | 0;
+  return stream.token >>> 0;
+}

@@ -1,0 +1,269 @@
+/**
+ * Lets the replicas of a stream store each line once. Before a replica uploads a chunk, it asks the
+ * others what they have stored and indexed of that time, and leaves out the lines that it then finds
+ * in the store. It waits while a replica of a lower rank still has lines of that time to store.
+ *
+ * Only positive evidence spares an upload. After any failure, and beside members that do not know
+ * the call, a replica uploads its own copy, and the compactor merges the overlaps.
+ */
+
+import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
+import { asTenant } from "../../cluster/rpc/call-metadata.ts";
+import type { MessageInit, MessageOf } from "../../cluster/rpc/message.ts";
+import { REPLICA } from "../../cluster/rpc/methods.ts";
+import type { Network } from "../../cluster/rpc/quorum.ts";
+import type { STORED_CHUNKS_REQUEST, STORED_CHUNKS_RESPONSE } from "../../cluster/rpc/replica.ts";
+import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
+import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import type { Pacer } from "../../lib/concurrency/pacer.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { literalTenant, SINGLE_TENANT, type Tenant } from "../../model/tenant.ts";
+import type { Logger } from "../../ports/logger.ts";
+import type { RingIdentity } from "../../ports/ring.ts";
+import type { RpcHandlers } from "../../ports/rpc.ts";
+import { computeTimeBounds } from "../../storage/chunk/merge.ts";
+import type { DueStream } from "./flush-policy.ts";
+import type { Instance } from "./instance.ts";
+import type { Ownership } from "./ownership.ts";
+import type { IngesterSettings } from "./settings.ts";
+import { StoredLines, type StoredLinesDeps } from "./stored-lines.ts";
+import type { MemChunk } from "./stream.ts";
+import { UploadLog, type UploadRecord } from "./upload-log.ts";
+
+export interface SharedFlushDeps extends Network, StoredLinesDeps {
+  readonly settings: IngesterSettings;
+  readonly logger: Logger;
+  readonly holder: MemoryHolder;
+  readonly findInstance: (tenant: Tenant) => Instance | undefined;
+  readonly ownership: Ownership;
+  /** Whether this ingester is running and its uploads succeed. */
+  readonly canUpload: () => boolean;
+  /** Starts uploading and indexing the closed chunks. */
+  readonly startFlush: () => void;
+}
+
+/** A stream with the closed chunks that are due. */
+export interface DueChunks extends DueStream {
+  chunks: MemChunk[];
+}
+
+/** What one sweep has done and learned so far. */
+export interface SweepState {
+  readonly pacer: Pacer;
+  /** The members that did not respond, and are not asked again. */
+  readonly unreachable: Set<string>;
+  /** Called when a chunk's lines are in the store, with the time at which they were indexed. */
+  readonly onStored: (stream: DueStream, chunk: MemChunk, indexedMs: number) => void;
+  /** The number of urgent chunks that another replica is about to store. */
+  urgentCount: number;
+}
+
+interface Findings {
+  readonly stored: UploadRecord[];
+  /** The members of a lower rank that still have lines to store. */
+  readonly awaited: string[];
+}
+
+type Response = MessageInit<typeof STORED_CHUNKS_RESPONSE>;
+type StreamRequest = MessageOf<typeof STORED_CHUNKS_REQUEST>["streams"][number];
+
+const CALL_TIMEOUT_MS = 5000;
+const REQUEST_BYTES = 256 << 10;
+const STREAM_OVERHEAD_BYTES = 200;
+/** An urgent chunk waits only while the other replica keeps uploading, and at most this long. */
+const MAX_STALL_MS = 10_000;
+const MAX_URGENT_WAIT_MS = 120_000;
+/** Bounds the chunks that are read from the store at once. */
+const MAX_READ_BYTES = 8 << 20;
+
+export class SharedFlush {
+  readonly log: UploadLog;
+  /** The number of chunks that this ingester has uploaded, which shows others that it progresses. */
+  uploadCount = 0;
+  readonly #deps: SharedFlushDeps;
+  readonly #storedLines: StoredLines;
+  /** By member ID, with the monotonic time at which the count last changed. */
+  readonly #progress = new Map<string, { readonly uploadCount: number; readonly atMs: number }>();
+
+  constructor(deps: SharedFlushDeps) {
+    this.#deps = deps;
+    this.log = new UploadLog(deps);
+    this.#storedLines = new StoredLines(deps);
+  }
+
+  /** Leaves in `chunks` only what this replica must upload now. It never rejects. */
+  async selectUploads(streams: readonly DueChunks[], sweep: SweepState): Promise<void> {
+    const { settings, logger } = this.#deps;
+    this.#markOverdue(streams);
+    const findings = await this.#askReplicas(streams, sweep);
+    const select = async (due: DueChunks) => {
+      const { stored, awaited } = findings.get(due)!;
+      try {
+        if (stored.length > 0) await this.#storedLines.subtract(due, stored, sweep);
+      } catch (err) {
+        logger.log("debug", "failed to read the chunk of another replica", { err });
+      }
+      due.chunks = due.chunks.filter((chunk) => {
+        if (awaited.length === 0 || !this.#mayWait(chunk, awaited)) return true;
+        if (chunk.urgentSinceMs !== undefined) sweep.urgentCount++;
+        return false;
+      });
+    };
+    await forEachConcurrent([...findings.keys()], select, {
+      concurrency: settings.concurrentFlushes,
+      maxBytes: MAX_READ_BYTES,
+      sizeOf: ({ chunks }) => chunks[0]?.builder.compressedSize ?? 0,
+    });
+  }
+
+  respond({ id, streams: requests }: MessageOf<typeof STORED_CHUNKS_REQUEST>): Response {
+    const { ownership, clock, startFlush } = this.#deps;
+    ownership.refresh();
+    let mustFlush = false;
+    const streams = requests.flatMap((request, position) => {
+      const isPending = this.#prepareToStore(request, id);
+      mustFlush ||= isPending && request.isUrgent;
+      const chunks = this.log.find(request).map((record) => ({
+        ...record,
+        ...record.ref,
+        a: record.a >>> 0,
+        b: record.b >>> 0,
+        ageMs: Math.max(0, Math.floor(clock.nowMs() - record.indexedMs)),
+      }));
+      return isPending || chunks.length > 0 ? [{ position, isPending, chunks }] : [];
+    });
+    if (mustFlush) startFlush();
+    return { streams, uploadCount: this.uploadCount };
+  }
+
+  /**
+   * Returns whether the caller should wait for this replica to store some lines. An urgent request
+   * closes their chunks on all replicas, so that their next chunks begin together too.
+   */
+  #prepareToStore(request: StreamRequest, callerId: string): boolean {
+    const { findInstance, ownership, clock, canUpload } = this.#deps;
+    const tenant = literalTenant(request.tenant);
+    const stream = findInstance(tenant)?.find(request.labels);
+    if (stream === undefined) return false;
+    const { rank, others } = ownership.locate(tenant, stream);
+    const isAhead = canUpload() && !others.slice(0, rank).some(({ id }) => id === callerId);
+    let isPending = false;
+    for (const chunk of stream.chunks) {
+      if (chunk.indexed || chunk.builder.rows === 0) continue;
+      const { minTime, maxTime } = chunk.builder.bounds();
+      if (maxTime < request.minTime || minTime > request.maxTime) continue;
+      isPending = isAhead;
+      if (!request.isUrgent) continue;
+      if (!chunk.closed) chunk.closeReason = "forced";
+      chunk.closed = true;
+      if (isAhead) chunk.urgentSinceMs ??= clock.ticksMs();
+    }
+    return isPending;
+  }
+
+  /** By this time, the other replica would normally have closed, uploaded and indexed the lines. */
+  #markOverdue(streams: readonly DueChunks[]): void {
+    const { clock, settings } = this.#deps;
+    const { maxChunkAgeMs, chunkIdlePeriodMs, indexUploadPeriodMs } = settings;
+    const nowMs = clock.ticksMs();
+    for (const { chunks } of streams) {
+      for (const chunk of chunks) {
+        chunk.dueSinceMs ??= nowMs;
+        if (nowMs - chunk.dueSinceMs > maxChunkAgeMs + chunkIdlePeriodMs + indexUploadPeriodMs)
+          chunk.urgentSinceMs ??= nowMs;
+      }
+    }
+  }
+
+  #mayWait({ urgentSinceMs }: MemChunk, awaited: readonly string[]): boolean {
+    if (urgentSinceMs === undefined) return true;
+    const nowMs = this.#deps.clock.ticksMs();
+    const progressMs = Math.max(
+      urgentSinceMs,
+      ...awaited.map((id) => this.#progress.get(id)!.atMs),
+    );
+    return nowMs - progressMs < MAX_STALL_MS && nowMs - urgentSinceMs < MAX_URGENT_WAIT_MS;
+  }
+
+  async #askReplicas(streams: readonly DueChunks[], sweep: SweepState) {
+    const { ownership } = this.#deps;
+    ownership.refresh();
+    const findings = new Map<DueChunks, Findings>();
+    const byMember = new Map<string, { member: RingIdentity; streams: DueChunks[] }>();
+    for (const due of streams) {
+      if (due.chunks.length === 0) continue;
+      findings.set(due, { stored: [], awaited: [] });
+      for (const member of ownership.locate(due.instance.tenant, due.stream).others)
+        getOrInsert(byMember, member.id, () => ({ member, streams: [] })).streams.push(due);
+    }
+    const askMember = async ({
+      member,
+      streams,
+    }: {
+      member: RingIdentity;
+      streams: DueChunks[];
+    }) => {
+      for (const batch of splitRequests(streams)) {
+        if (sweep.unreachable.has(member.id)) return;
+        await this.#ask(member, batch, findings).catch(() => sweep.unreachable.add(member.id));
+      }
+    };
+    await Promise.all(Array.from(byMember.values(), askMember));
+    return findings;
+  }
+
+  async #ask(
+    { id, address }: RingIdentity,
+    batch: readonly DueChunks[],
+    findings: ReadonlyMap<DueChunks, Findings>,
+  ): Promise<void> {
+    const { peers, clock, ownership } = this.#deps;
+    const streams = batch.map(({ instance, stream, chunks }) => ({
+      tenant: instance.tenant,
+      labels: stream.labelText,
+      isUrgent: chunks.some(({ urgentSinceMs }) => urgentSinceMs !== undefined),
+      ...computeTimeBounds(
+        chunks.map(({ builder }) => builder.bounds()),
+        undefined,
+      ),
+    }));
+    const { streams: responses, uploadCount } = await callUnary(
+      peers.getPeer(address),
+      REPLICA.storedChunks,
+      { id: ownership.selfId, streams },
+      // Loki rejects a call without a tenant.
+      asTenant(SINGLE_TENANT, { timeoutMs: CALL_TIMEOUT_MS }),
+    );
+    if (this.#progress.get(id)?.uploadCount !== uploadCount)
+      this.#progress.set(id, { uploadCount, atMs: clock.ticksMs() });
+    for (const { position, isPending, chunks } of responses) {
+      const due = batch[position]!;
+      const { stored, awaited } = findings.get(due)!;
+      const { rank, others } = ownership.locate(due.instance.tenant, due.stream);
+      // Both must agree on their order, so that two replicas never wait for each other.
+      if (isPending && others.slice(0, rank).some((other) => other.id === id)) awaited.push(id);
+      for (const { minTime, maxTime, fingerprint, a, b, ageMs, ...ref } of chunks) {
+        const indexedMs = clock.nowMs() - ageMs;
+        stored.push({ minTime, maxTime, fingerprint, a: a | 0, b: b | 0, indexedMs, ref });
+      }
+    }
+  }
+}
+
+/** Until its WAL is replayed, an ingester has no `SharedFlush`, and nothing to report. */
+export function serveSharedFlush(getSharing: () => SharedFlush | undefined): RpcHandlers {
+  return handleUnary(REPLICA.storedChunks, async (request) => getSharing()?.respond(request) ?? {});
+}
+
+function* splitRequests(streams: readonly DueChunks[]): Generator<DueChunks[]> {
+  const batch: DueChunks[] = [];
+  let bytes = 0;
+  for (const due of streams) {
+    batch.push(due);
+    bytes += STREAM_OVERHEAD_BYTES * due.chunks.length + due.stream.labelText.length;
+    if (bytes < REQUEST_BYTES) continue;
+    yield batch.splice(0);
+    bytes = 0;
+  }
+  if (batch.length > 0) yield batch;
+}

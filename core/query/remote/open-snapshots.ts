@@ -1,0 +1,79 @@
+/**
+ * Opens a scan's snapshots on all ingesters. A quorum suffices, but the others are awaited briefly
+ * if they own selected streams, because only the owner has indexed them.
+ */
+
+import type { Quorum } from "../../cluster/rpc/quorum.ts";
+import { isUnimplemented } from "../../cluster/rpc/status.ts";
+import { waitAtMost } from "../../lib/concurrency/timeout.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
+import type { RingIdentity } from "../../ports/ring.ts";
+import type { Listing, SnapshotDeps } from "./snapshot.ts";
+import { Snapshot } from "./snapshot.ts";
+
+export interface MemberListing extends Listing {
+  readonly member: RingIdentity;
+}
+
+/** How long an ingester is awaited after a quorum has responded. */
+const OWNER_WAIT_MS = 300;
+/** One that took longer is awaited only briefly for a while, so that it delays few queries. */
+const SLOW_OWNER_WAIT_MS = 10;
+const SLOW_FOR_MS = 5000;
+
+export class SnapshotOpener {
+  /** By ingester ID, in monotonic milliseconds. */
+  readonly #slowUntilMs = new Map<string, number>();
+
+  /** Throws Unavailable if too few ingesters respond, or if too many run Loki or another release. */
+  async open(
+    quorum: Quorum,
+    request: Parameters<Snapshot["open"]>,
+    deps: SnapshotDeps,
+  ): Promise<MemberListing[]> {
+    const listings = new Map<string, MemberListing>();
+    const opening = new Map<string, { snapshot: Snapshot; opened: Promise<unknown> }>();
+    await quorum.call((peer, options, member) => {
+      const { id } = member!;
+      const snapshot = new Snapshot(peer, options, deps);
+      const opened = snapshot.open(...request).then(
+        (listing) => {
+          opening.delete(id);
+          this.#slowUntilMs.delete(id);
+          listings.set(id, { ...listing, member: member! });
+        },
+        (error) => {
+          opening.delete(id);
+          // The others may still form a quorum.
+          const isOtherRelease = isUnimplemented(error) || error instanceof BadRequest;
+          throw isOtherRelease ? new Unavailable(error.message) : error;
+        },
+      );
+      opening.set(id, { snapshot, opened });
+      return opened;
+    });
+    if (opening.size > 0 && lacksOwners([...listings.values()]))
+      await Promise.all(Array.from(opening, ([id, { opened }]) => this.#await(id, opened, deps)));
+    const heard = [...listings.values()];
+    for (const { snapshot } of opening.values()) snapshot.close();
+    // A fixed order keeps floating-point sums the same from one query to the next.
+    return heard.sort((a, b) => (a.member.id < b.member.id ? -1 : 1));
+  }
+
+  async #await(id: string, opened: Promise<unknown>, { clock, lease }: SnapshotDeps) {
+    const isSlow = clock.ticksMs() < (this.#slowUntilMs.get(id) ?? Number.NEGATIVE_INFINITY);
+    const timeout = { clock, ms: isSlow ? SLOW_OWNER_WAIT_MS : OWNER_WAIT_MS, signal: lease };
+    const hasEnded = await waitAtMost(timeout, Promise.allSettled([opened]));
+    if (hasEnded || isSlow || lease.aborted) return;
+    for (const [other, untilMs] of this.#slowUntilMs)
+      if (untilMs < clock.ticksMs()) this.#slowUntilMs.delete(other);
+    this.#slowUntilMs.set(id, clock.ticksMs() + SLOW_FOR_MS);
+  }
+}
+
+function lacksOwners(listings: readonly Listing[]): boolean {
+  const owned = new Set<number>();
+  for (const { summaries } of listings)
+    for (const { rank, token } of summaries) if (rank === 0) owned.add(token);
+  return listings.some(({ summaries }) => summaries.some(({ token }) => !owned.has(token)));
+}

@@ -1,0 +1,101 @@
+/**
+ * Runs a scan where the recent lines are. One call to each lokits ingester opens a snapshot, and
+ * returns its status, a digest of each selected stream, and for a log query the first lines of the
+ * streams that it owns. A metric query continues the call to have its windows aggregated, because
+ * those depend on the store's listing, the label policy and pending deletes.
+ */
+
+import { Corrupt, MemoryExhausted, Unavailable } from "../../model/errors.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
+import type { StreamSpans } from "../../ports/log-source.ts";
+import { chooseCopies } from "./choose-copies.ts";
+import type {
+  CompleteRead,
+  CompleteReads,
+  CompleteReadsDeps,
+  ReplicaAccess,
+} from "./complete-reads.ts";
+import { SnapshotOpener } from "./open-snapshots.ts";
+import { buildLogQuery, createFailover, type IngesterRead } from "./read-streams.ts";
+import { describeCopies, listChunkSpans, listPageSpans } from "./snapshot-spans.ts";
+
+type Read = Omit<IngesterRead, keyof ReplicaAccess>;
+
+/** A window's first lines take this fraction of the slice size, and at most this much. */
+const WINDOW_FRACTION = 1 / 8;
+const MAX_WINDOW_BYTES = 256 << 10;
+
+export class SnapshotReader {
+  readonly #reads: CompleteReads;
+  readonly #deps: CompleteReadsDeps;
+  readonly #opener = new SnapshotOpener();
+
+  constructor(reads: CompleteReads, deps: CompleteReadsDeps) {
+    this.#reads = reads;
+    this.#deps = deps;
+  }
+
+  /** Returns undefined unless snapshots give a complete result. The plain way then takes over. */
+  async read(read: Read): Promise<CompleteRead<StreamSpans[]> | undefined> {
+    const { select, hints, release } = read;
+    const { signal } = select;
+    // Only these readers abort their signal when they are done, which ends the snapshots.
+    const isScan =
+      hints.page !== undefined || hints.listsOnly || hints.byStream || hints.allowsPushdown;
+    if (!isScan || signal === undefined || release === undefined) return undefined;
+    if (!FAST_PATHS.snapshots.isEnabled) return undefined;
+    signal.throwIfAborted();
+    const lease = new AbortController();
+    signal.addEventListener("abort", () => lease.abort(signal.reason), { once: true });
+    let result: CompleteRead<StreamSpans[]> | undefined;
+    try {
+      result = await this.#readSnapshots(read, lease.signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      const isIngesterFailure = error instanceof Unavailable || error instanceof Corrupt;
+      if (!isIngesterFailure || error instanceof MemoryExhausted) throw error;
+    } finally {
+      if (result === undefined) lease.abort(new Unavailable("the snapshots are not used"));
+    }
+    if (result !== undefined) FAST_PATHS.snapshots.uses++;
+    return result;
+  }
+
+  async #readSnapshots(read: Read, lease: AbortSignal) {
+    const { select, hints, release, clock, sliceBytes } = read;
+    const { from, through, shards = [], memory } = select;
+    const { ring, replication } = this.#deps;
+    const opening = {
+      release: release!,
+      selector: buildLogQuery(select, hints),
+      log: hints.encodedPipeline?.() ?? new Uint8Array(),
+      isBackward: hints.page?.direction === "backward",
+      from,
+      through,
+      shards,
+    };
+    const request = hints.page && {
+      limit: Number.isFinite(hints.page.limit) ? hints.page.limit : 0,
+      maxBytes: Math.ceil(sliceBytes / Math.max(1, ring.instances().length)),
+    };
+    const windowBytes = Math.ceil(Math.min(MAX_WINDOW_BYTES, WINDOW_FRACTION * sliceBytes));
+    const deps = { clock, lease, windowBytes, ...(memory && { memory }) };
+    const quorum = this.#reads.createQuorum(select);
+    const listings = await this.#opener.open(quorum, [opening, request], deps);
+    const statuses = new Map(listings.map(({ member, status }) => [member.id, status]));
+    const access = this.#reads.check(select, quorum, statuses);
+    if (access === undefined) return undefined;
+
+    const options = { ...read, withFailover: createFailover({ ...read, ...access }) };
+    const groups = await describeCopies(chooseCopies(listings, access.gaps, replication), options);
+    const value = request
+      ? await listPageSpans(groups, {
+          ...options,
+          request,
+          direction: hints.page!.direction,
+          maxSpanBytes: 2 * windowBytes,
+        })
+      : listChunkSpans(groups, { ...options, allowsPushdown: hints.allowsPushdown ?? false });
+    return { value, flushed: listings.flatMap(({ flushed }) => flushed) };
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * Sends the lines of a snapshot that pass a query's pipeline: the first ones of all streams in time
+ * order (a page), or those of single windows.
+ */
+
+import type { SizedStreamWindow } from "../../../cluster/rpc/snapshot.ts";
+import { encodeWindows, MESSAGE_BYTES } from "../../../cluster/rpc/snapshot.ts";
+import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
+import { Pacer } from "../../../lib/concurrency/pacer.ts";
+import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
+import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
+import type { Block, StreamBlock, StreamId } from "../../../model/block.ts";
+import { getOrInsert } from "../../../model/maps.ts";
+import type { PushStream } from "../../../model/push.ts";
+import { newScanStats } from "../../../model/stats.ts";
+import type { Select, Span, StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
+import { deriveMemorySpan } from "../../../ports/log-source.ts";
+import type { Direction } from "../../../ports/query-service.ts";
+import type { PushdownOptions } from "../../../query/engine/exchange/pushdown-server.ts";
+import { readOrderedRows } from "../../../query/engine/operators/ordered-rows.ts";
+import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { planLogScan } from "../../../query/engine/plan/physical.ts";
+import { clipBlock } from "../../../query/engine/scan/scan-order.ts";
+import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
+import { clipWindow, coverBlocks, type SizedWindow } from "../../../query/remote/windows.ts";
+import { narrowByIndex, readBlocks, splitRowsByMessageSize } from "./rows.ts";
+import type { IngesterQueryDeps } from "./scope.ts";
+
+type Deps = IngesterQueryDeps & Pick<PushdownOptions, "workers" | "memory">;
+
+interface LineScan {
+  readonly select: Select & { readonly signal: AbortSignal };
+  readonly log: LogExpr;
+  readonly direction: Direction;
+}
+
+interface Page extends Pick<Select, "from" | "through"> {
+  /** 0 is no limit. */
+  readonly limit: number;
+  readonly maxBytes: number;
+}
+
+interface LinesResponse {
+  readonly rows?: Uint8Array;
+  readonly unsent?: Uint8Array;
+  readonly pageEnd?: { readonly time: bigint } | undefined;
+  readonly isLast?: boolean;
+}
+
+/** A page ends between two timestamps, so it reads this many lines past its limit to find one. */
+const SPARE_LINES = 32;
+const ROW_OVERHEAD_BYTES = 100;
+const UNSENT_PER_MESSAGE = 8000;
+
+export class SnapshotLines {
+  readonly #scan: LineScan;
+  readonly #streams: readonly StreamSpans[];
+  readonly #deps: Deps;
+  readonly #pacer: Pacer;
+  /** The spans of the fetched streams, without the rows that the index rules out. */
+  readonly #narrowed = new Map<StreamId, readonly Span[]>();
+  #fetchPipeline: LinePipeline | undefined;
+
+  /** A window's `stream` is a position in `streams`. */
+  constructor(scan: LineScan, streams: readonly StreamSpans[], deps: Deps) {
+    this.#scan = scan;
+    this.#streams = streams;
+    this.#deps = deps;
+    this.#pacer = new Pacer(deps.clock, scan.select.signal);
+  }
+
+  /** Runs the same ordered scan as a single process does. */
+  async *page(windows: readonly StreamWindow[], page: Page): AsyncGenerator<LinesResponse> {
+    const { memory } = this.#deps;
+    const read = (reservation: MemoryReservation) => this.#readPage(windows, page, reservation);
+    const { rows, end } = await (memory?.runPart(read, this.#scan.select.signal) ??
+      read(unlimitedMemory()));
+    const byStream = new Map<StreamId, PageRow[]>();
+    if (this.#scan.direction === "backward") rows.reverse();
+    for (const row of rows)
+      if (row.time !== end) getOrInsert(byStream, row.stream, () => []).push(row);
+    const batch = new RowBatch();
+    for (const { stream: position } of windows) {
+      const { stream } = this.#streams[position]!;
+      const streamRows = byStream.get(stream);
+      if (streamRows === undefined) continue;
+      byStream.delete(stream);
+      const block = toBlock(streamRows);
+      yield* batch.add(position, block, Uint32Array.from(streamRows.keys()));
+    }
+    yield { ...batch.take(), pageEnd: end === undefined ? end : { time: end }, isLast: true };
+  }
+
+  /**
+   * Sends each window's rows, block by block in the scan's direction. Once a window has reached
+   * `maxBytes`, its remaining blocks are only listed.
+   */
+  async *fetch(windows: readonly StreamWindow[], maxBytes: number): AsyncGenerator<LinesResponse> {
+    const { select, log, direction } = this.#scan;
+    await this.#narrow(windows);
+    this.#fetchPipeline ??= new LinePipeline(log, { ...this.#deps, signal: select.signal });
+    const batch = new RowBatch();
+    const unsent: SizedStreamWindow[] = [];
+    for (const [index, window] of windows.entries()) {
+      const { stream } = this.#streams[window.stream]!;
+      const spans = this.#narrowed.get(stream)!;
+      const pieces = maxBytes === 0 ? [window] : await listPieces(spans, window);
+      if (direction === "backward") pieces.reverse();
+      const bytesBefore = batch.totalBytes;
+      for (const piece of pieces) {
+        if (maxBytes > 0 && batch.totalBytes - bytesBefore >= maxBytes) {
+          unsent.push({ ...piece, stream: index });
+          continue;
+        }
+        const bounds = { from: piece.minTime, through: piece.maxTime + 1n };
+        for await (const { block, range } of readBlocks(spans, bounds, this.#pacer)) {
+          const passed = await this.#fetchPipeline.run({ stream, block }, range);
+          yield* batch.add(index, block, passed.rows.slice());
+        }
+      }
+      while (unsent.length >= UNSENT_PER_MESSAGE)
+        yield { unsent: encodeWindows(unsent.splice(0, UNSENT_PER_MESSAGE)) };
+    }
+    yield { ...batch.take(), unsent: encodeWindows(unsent), isLast: true };
+  }
+
+  /** `end` is the timestamp of the last row, unless there are no more. */
+  async #readPage(windows: readonly StreamWindow[], page: Page, memory: MemoryReservation) {
+    const { select, log, direction } = this.#scan;
+    const { clock, search, workers } = this.#deps;
+    const { tenant, matchers, signal } = select;
+    const { from, through } = page;
+    const streams = windows.map((window) =>
+      clipStream(this.#streams[window.stream]!, window, page),
+    );
+    const scanner = new SourceScanner(tenant, [{ streams: async () => streams }], { workers });
+    const context = { scanner, search, clock, signal, memory, stats: newScanStats() };
+    const consumer = planLogScan(log);
+    const limit = page.limit === 0 ? Infinity : page.limit + SPARE_LINES;
+    const input = {
+      pipeline: new LinePipeline(consumer.log, context),
+      request: { matchers, from, through, direction, consumer },
+      limit,
+      budget: memory,
+      context,
+    };
+    const rows: PageRow[] = [];
+    let bytes = 0;
+    for await (const batch of readOrderedRows(input, { take: copyRow, size: sizeOfRow })) {
+      for (const row of batch) {
+        rows.push(row);
+        bytes += sizeOfRow(row);
+        if (rows.length >= limit || bytes >= page.maxBytes) return { rows, end: row.time };
+      }
+      memory.reserve(batch.reduce((sum, row) => sum + sizeOfRow(row), 0));
+    }
+    return { rows, end: undefined };
+  }
+
+  async #narrow(windows: readonly StreamWindow[]): Promise<void> {
+    const all = new Set(windows.map(({ stream }) => this.#streams[stream]!));
+    const streams = [...all].filter(({ stream }) => !this.#narrowed.has(stream));
+    for (const { stream } of streams) this.#narrowed.set(stream, []);
+    const { log, select } = this.#scan;
+    for (const { stream, spans } of await narrowByIndex(streams, log, select, this.#deps))
+      this.#narrowed.set(stream, spans);
+  }
+}
+
+/** Returns disjoint windows of about one block each, which cover the lines within a window. */
+async function listPieces(spans: readonly Span[], window: StreamWindow): Promise<SizedWindow[]> {
+  const blocks: SizedWindow[] = [];
+  for (const span of spans) {
+    if (span.maxTime < window.minTime || span.minTime > window.maxTime) continue;
+    for (const { minTime, maxTime, bytes: lineBytes } of await span.open()) {
+      const part = clipWindow({ minTime, maxTime, lineBytes }, window);
+      if (part !== undefined) blocks.push(part);
+    }
+  }
+  return coverBlocks(blocks);
+}
+
+/** A span that the window cuts within the page's range loses its index. */
+function clipStream(
+  whole: StreamSpans,
+  window: StreamWindow,
+  { from, through }: Page,
+): StreamSpans {
+  if (window.minTime <= from && window.maxTime >= through - 1n) return whole;
+  const spans = whole.spans.flatMap((span) => {
+    const minTime = maxBigInt(span.minTime, window.minTime);
+    const maxTime = minBigInt(span.maxTime, window.maxTime);
+    if (minTime > maxTime || span.kind !== "memory") return [];
+    if (
+      minTime <= maxBigInt(span.minTime, from) &&
+      maxTime >= minBigInt(span.maxTime, through - 1n)
+    )
+      return [span];
+    const open = async () => (await span.open()).flatMap((handle) => clipBlock(handle, window));
+    return [deriveMemorySpan(span, { minTime, maxTime, open, data: undefined })];
+  });
+  return { stream: whole.stream, spans };
+}
+
+/** A row that no longer depends on its block. */
+interface PageRow {
+  readonly stream: StreamId;
+  readonly time: bigint;
+  readonly line: Uint8Array;
+  /** Alternating metadata names and values. */
+  readonly pairs: readonly string[];
+}
+
+function copyRow(matched: MatchedRows, index: number, { stream, block }: StreamBlock): PageRow {
+  const row = matched.rows[index]!;
+  const pairs: string[] = [];
+  if (block.metadata !== undefined) {
+    const { symbols, pairStarts, pairs: indexes } = block.metadata;
+    for (let pair = 2 * pairStarts[row]!; pair < 2 * pairStarts[row + 1]!; pair++)
+      pairs.push(symbols[indexes[pair]!] ?? "");
+  }
+  const line = block.text.slice(block.starts[row]!, block.ends[row]!);
+  return { stream, time: block.times[row]!, line, pairs };
+}
+
+function sizeOfRow({ line, pairs }: PageRow): number {
+  let bytes = ROW_OVERHEAD_BYTES + line.length;
+  for (const text of pairs) bytes += text.length;
+  return bytes;
+}
+
+function toBlock(rows: readonly PageRow[]): Block {
+  const times = new BigInt64Array(rows.length);
+  const starts = new Uint32Array(rows.length);
+  const ends = new Uint32Array(rows.length);
+  const pairStarts = new Uint32Array(rows.length + 1);
+  const text = new Uint8Array(rows.reduce((sum, { line }) => sum + line.length, 0));
+  const indexes = new Map<string, number>();
+  const pairs: number[] = [];
+  let offset = 0;
+  rows.forEach((row, index) => {
+    times[index] = row.time;
+    text.set(row.line, offset);
+    starts[index] = offset;
+    offset += row.line.length;
+    ends[index] = offset;
+    for (const symbol of row.pairs) pairs.push(getOrInsert(indexes, symbol, () => indexes.size));
+    pairStarts[index + 1] = pairs.length / 2;
+  });
+  const block = { rows: rows.length, times, text, starts, ends };
+  if (pairs.length === 0) return block;
+  const metadata = { symbols: [...indexes.keys()], pairStarts, pairs: new Uint32Array(pairs) };
+  return { ...block, metadata };
+}
+
+/** Collects rows into messages. */
+class RowBatch {
+  totalBytes = 0;
+  readonly #streams: PushStream[] = [];
+  #bytes = 0;
+
+  *add(position: number, block: Block, selection: Uint32Array): Generator<LinesResponse> {
+    for (const { rows, bytes } of splitRowsByMessageSize(block, selection)) {
+      if (this.#bytes > 0 && this.#bytes + bytes > MESSAGE_BYTES) yield this.take();
+      this.#streams.push({ labels: [], labelText: `${position}`, rows });
+      this.#bytes += bytes;
+      this.totalBytes += bytes;
+    }
+  }
+
+  take(): LinesResponse {
+    this.#bytes = 0;
+    return { rows: encodePush(this.#streams.splice(0)) };
+  }
+}
