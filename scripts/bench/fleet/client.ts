@@ -1,5 +1,4 @@
 /** Sends and times the benchmark's requests. */
-import { mapConcurrent } from "../../../core/lib/concurrency/map-concurrent.ts";
 import { post } from "../load.ts";
 import type { PushBody } from "./pushes.ts";
 import type { Query } from "./queries.ts";
@@ -37,10 +36,15 @@ export function inspectResponse(
 /** Sends the bodies in order, as fast as the server takes them. */
 export async function pushAll(
   server: Server,
-  bodies: readonly PushBody[],
+  bodies: Iterable<PushBody>,
   senders = 2,
 ): Promise<void> {
-  await mapConcurrent(bodies, senders, (body) => post(server.pushUrl, body));
+  const shared = bodies[Symbol.iterator]();
+  const send = async () => {
+    for (let next = shared.next(); !next.done; next = shared.next())
+      await post(server.pushUrl, next.value);
+  };
+  await Promise.all(Array.from({ length: senders }, send));
 }
 
 /** Returns the milliseconds of a request, and throws if it fails. */

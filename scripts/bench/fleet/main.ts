@@ -18,21 +18,20 @@ import {
 } from "./dashboards.ts";
 import { measureLive } from "./live.ts";
 import { createLivePlan } from "./live-plan.ts";
-import { encodePushes, type PushBody } from "./pushes.ts";
-import { drawQueries } from "./queries.ts";
 import { type Column, findProblems, formatTable } from "./report.ts";
 import { type StoredPlan, StoredRun } from "./stored.ts";
+import { StoredLoad } from "./stored-load.ts";
 import { type Compaction, Loki, Lokits, type Subject, VictoriaLogs } from "./subjects.ts";
 import { formatSummary, type Results, WORKLOADS, type WorkloadName } from "./summary.ts";
 import { createWidePlan, measureWide } from "./wide.ts";
-import { DRAWS, Workload } from "./workload.ts";
+import { DRAWS } from "./workload.ts";
 
 const USAGE = `Usage: npm run bench -- [options]
 
 Runs each workload on each server, and prints the ratios. Exits with 1 if a
 query fails, or if answers of lokits and Loki differ.
 
-  --workload LIST  default: ${WORKLOADS.join()}
+  --workload LIST  of those below; default: all but dense and month
   --seed N         default: a new one
   --only REGEX     only these query families
   --peer PROGRAM   VictoriaLogs, always on disk; default: victoria-logs
@@ -50,12 +49,17 @@ stored: queries after a restart, and again after joining and packing
   --days N         default: 1
   --lines N        default: a million for each day
   --draws N        queries in each family, at most ${DRAWS} (the default)
-  --s3             a bucket with 20 ms of latency, a new process for each query
+  --s3             a bucket with 20 ms of latency; each query goes to a new
+                   process with an empty disk cache, and again after a restart
   --compact        only merge the index and the segments
   --join, --pack   the same, and join small chunks or recompress chunks
   --no-compact     skip compaction
   --cluster        query again through a frontend and a querier
   --ready          measure /ready during a second ingest with queries
+
+dense: the same with ten million lines in a day, and without compaction
+month: 30 days with three million lines, with --compact and --draws 3, first on
+       disk and then as with --s3
 
 wide: many tenants, and many streams in memory
   --tenants N      default: 200
@@ -104,21 +108,29 @@ if (flags.help) {
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 
 const seed = integerFlag("seed", randomInt(1, 2 ** 31), 2 ** 32 - 1);
-const days = integerFlag("days", 1, 365);
-const lines = integerFlag("lines", days * 1e6, 1e8);
-const draws = integerFlag("draws", DRAWS, DRAWS);
 const rate = integerFlag("rate", 100, 10_000);
 const tenants = integerFlag("tenants", 200, 10_000);
 const streams = integerFlag("streams", 50_000, 1e6);
 const only = new RegExp(flags.only ?? "");
-const workloads = (flags.workload?.split(",") ?? WORKLOADS).map(parseWorkloadName);
+const workloads =
+  flags.workload?.split(",").map(parseWorkloadName) ??
+  WORKLOADS.filter((name) => name !== "dense" && name !== "month");
 const subjects = await openSubjects();
 const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
 const readStealTime = createStealMeter();
 const results: Partial<Results> = {};
 const runners = {
   live: runLive,
-  stored: runStored,
+  // Its compaction does what the default server does to a finished day.
+  stored: createStoredRunner({ compaction: { join: true, pack: true } }),
+  dense: createStoredRunner({ linesPerDay: 1e7 }),
+  month: createStoredRunner({
+    days: 30,
+    linesPerDay: 1e5,
+    draws: 3,
+    compaction: { join: false, pack: false },
+    endsOnS3: true,
+  }),
   wide: runWide,
   shapes: createDashboardRunner(createHourPlan, measureShapes),
   searches: createDashboardRunner(createHourPlan, measureSearches),
@@ -151,16 +163,18 @@ async function* runLive(folder: string): AsyncGenerator<Column> {
   for (const [name, subject] of subjects) yield await measureLive(name, subject, plan, folder);
 }
 
-async function* runStored(folder: string): AsyncGenerator<Column> {
-  const plan = createStoredPlan();
-  const peerPlan = { ...plan, compaction: undefined, cluster: false };
-  for (const [name, subject] of subjects)
-    yield* new StoredRun(
-      name,
-      subject,
-      name === "lokits" ? { ...plan, counts: true } : peerPlan,
-      folder,
-    ).run();
+function createStoredRunner(defaults: StoredDefaults) {
+  return async function* (folder: string): AsyncGenerator<Column> {
+    const plan = createStoredPlan(defaults);
+    const peerPlan = { ...plan, compaction: undefined, cluster: false };
+    for (const [name, subject] of subjects)
+      yield* new StoredRun(
+        name,
+        subject,
+        name === "lokits" ? { ...plan, counts: true } : peerPlan,
+        folder,
+      ).run();
+  };
 }
 
 async function* runWide(folder: string): AsyncGenerator<Column> {
@@ -180,31 +194,34 @@ function createDashboardRunner<Plan>(
   };
 }
 
-function createStoredPlan(): StoredPlan {
+/** What a workload on stored logs does unless a flag says otherwise. */
+interface StoredDefaults {
+  readonly days?: number;
+  readonly linesPerDay?: number;
+  readonly draws?: number;
+  readonly compaction?: Compaction;
+  readonly endsOnS3?: boolean;
+}
+
+function createStoredPlan(defaults: StoredDefaults): StoredPlan {
+  const days = integerFlag("days", defaults.days ?? 1, 365);
+  const lines = integerFlag("lines", days * (defaults.linesPerDay ?? 1e6), 1e8);
+  const draws = integerFlag("draws", defaults.draws ?? DRAWS, DRAWS);
+  const sample = new StoredLoad({ seed, lines: 1000, days });
+  if (!sample.queries.some(({ family }) => only.test(family)))
+    exitWithUsageError(`no family matches ${only}`);
   console.error(`seed ${seed}: generating ${lines} lines`);
-  const workload = new Workload({ seed, lines, days });
-  const pushes: PushBody[] = [];
-  // Each push holds about 1 MiB before compression.
-  for (const push of encodePushes(workload.entries()))
-    if (pushes.push(push) % 200 === 0) console.error(`${pushes.length} MiB generated`);
-  const matching = drawQueries(workload).filter(({ family }) => only.test(family));
-  if (matching.length === 0) exitWithUsageError(`no family matches ${only}`);
+  const compaction = flags.compact || flags.join || flags.pack ? flags : defaults.compaction;
   return {
-    pushes,
-    days,
-    // The queries are ordered by draw, so this keeps the first `draws` of each family.
-    queries: matching.slice(0, (matching.length / DRAWS) * draws),
+    load: new StoredLoad({ seed, lines, days }),
+    only,
+    draws,
     s3: flags.s3,
-    compaction: chooseCompaction(),
+    compaction: flags["no-compact"] ? undefined : compaction,
+    endsOnS3: defaults.endsOnS3 ?? false,
     cluster: flags.cluster,
     ready: flags.ready,
   };
-}
-
-/** Without a flag, compaction does what the default server does to a finished day. */
-function chooseCompaction(): Compaction | undefined {
-  if (flags["no-compact"]) return undefined;
-  return flags.compact || flags.join || flags.pack ? flags : { join: true, pack: true };
 }
 
 /** Returns the programs to measure by name, with this checkout first. */

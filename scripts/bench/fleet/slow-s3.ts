@@ -3,6 +3,8 @@
  * bucket with path-style URLs, and checks no signatures.
  */
 import { createHash } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 
 /** 80 MB/s for each connection. */
 const BYTES_PER_MS = 80_000;
@@ -43,6 +45,19 @@ export class SlowS3 {
 
   stop(): Promise<void> {
     return this.#server.stop(true);
+  }
+
+  /** Copies a filesystem bucket of the tenant `fake`, in which the names of chunks are in base64. */
+  addFolder(folder: string): void {
+    for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {
+      if (!entry.isFile()) continue;
+      const path = join(entry.parentPath, entry.name);
+      const key = relative(folder, path).replace(
+        /^(fake\/\w+\/)(.+)/,
+        (_, stream, name) => stream + atob(name),
+      );
+      this.#put(key, readFileSync(path), new Headers());
+    }
   }
 
   async #reply(request: Request): Promise<Reply> {

@@ -1,6 +1,6 @@
 /**
- * Measures ingestion and queries on stored logs (the "stored" workload). The server under test
- * ingests whole days of logs, is restarted, and answers each query once.
+ * Measures ingestion and queries on stored logs (the workloads "stored", "dense" and "month").
+ * The server under test ingests whole days of logs, is restarted, and answers each query once.
  */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -8,10 +8,10 @@ import { cpuMs, peakBytes, waitUntilIdle } from "../../harness/processes.ts";
 import type { Storage } from "../../harness/settings.ts";
 import { quantile } from "../../harness/statistics.ts";
 import { inspectResponse, pushAll, sendQuery, timeRequest } from "./client.ts";
-import type { PushBody } from "./pushes.ts";
 import { ALL_STREAMS, type Query } from "./queries.ts";
 import { type Column, type QueryMeasurement, type Rows, summarizeFamilies } from "./report.ts";
 import { SlowS3 } from "./slow-s3.ts";
+import type { StoredLoad } from "./stored-load.ts";
 import {
   type Compaction,
   Lokits,
@@ -21,7 +21,7 @@ import {
   stopServer,
   VictoriaLogs,
 } from "./subjects.ts";
-import { START_SECONDS } from "./workload.ts";
+import { DRAWS, START_SECONDS } from "./workload.ts";
 
 const S3_LATENCY_MS = 20;
 /**
@@ -29,21 +29,21 @@ const S3_LATENCY_MS = 20;
  * query.
  */
 const START_UP_MS = 1500;
-/**
- * Flushing after every two hours of log time produces the chunks that `max_chunk_age` would produce
- * in production.
- */
-const FLUSHES_PER_DAY = 12;
 const READY_INTERVAL_MS = 10;
+/** The default `cache_location`, below the path prefix. */
+const DISK_CACHE = "tsdb-shipper-cache";
 
 /** The workload and the optional measurements that the command line selected. */
 export interface StoredPlan {
-  readonly pushes: readonly PushBody[];
-  readonly days: number;
-  readonly queries: readonly Query[];
+  readonly load: StoredLoad;
+  /** Selects query families, and says how many queries of each are asked. */
+  readonly only: RegExp;
+  readonly draws: number;
   /** Whether to store the logs in an in-memory S3 bucket instead of a directory. */
   readonly s3: boolean;
   readonly compaction: Compaction | undefined;
+  /** Whether to copy the directory into such a bucket at the end, and query again. */
+  readonly endsOnS3?: boolean;
   readonly cluster: boolean;
   /** Whether to also measure the latency of `/ready` under load. */
   readonly ready: boolean;
@@ -55,8 +55,8 @@ export class StoredRun {
   readonly #name: string;
   readonly #subject: Subject;
   readonly #plan: StoredPlan;
-  readonly #bucket: SlowS3 | undefined;
-  readonly #storage: Storage;
+  #bucket: SlowS3 | undefined;
+  #storage: Storage;
 
   constructor(name: string, subject: Subject, plan: StoredPlan, folder: string) {
     this.#name = name;
@@ -69,14 +69,14 @@ export class StoredRun {
 
   /**
    * Yields one report column per configuration: as ingested and, if requested, compacted and
-   * clustered.
+   * clustered. On S3, each has a second column for a restart that keeps the disk cache.
    */
   async *run(): AsyncGenerator<Column> {
     const subject = this.#subject;
     const { compaction, cluster, ready } = this.#plan;
     const start = () => subject.start(this.#storage, NO_RESULTS_CACHE);
     let name = this.#name;
-    yield await this.#measureQueries(name, start, {
+    yield* await this.#measureQueries(name, start, {
       ...(await this.#measureIngest()),
       ...(ready && (await this.#measureReadiness())),
     });
@@ -84,17 +84,24 @@ export class StoredRun {
       console.error(`${name}: compacting`);
       name += ", compacted";
       const compactionMs = await subject.compact(this.#storage, compaction);
-      yield await this.#measureQueries(name, start, {
+      yield* await this.#measureQueries(name, start, {
         "compaction CPU ms": compactionMs,
         "stored MB": this.#storedMb(),
       });
     }
     if (subject instanceof Lokits && cluster)
-      yield await this.#measureQueries(
+      yield* await this.#measureQueries(
         `${name}, cluster`,
         () => subject.startCluster(this.#storage),
         {},
       );
+    if (subject instanceof Lokits && this.#plan.endsOnS3 && this.#bucket === undefined) {
+      const { folder } = this.#storage;
+      this.#bucket = new SlowS3();
+      this.#bucket.addFolder(join(folder, "bucket"));
+      this.#storage = { folder: join(folder, "on-s3"), s3Url: this.#bucket.url };
+      yield* await this.#measureQueries(`${name}, S3`, start, {});
+    }
     await this.#bucket?.stop();
   }
 
@@ -121,17 +128,9 @@ export class StoredRun {
   }
 
   async #ingest(server: Server): Promise<void> {
-    const { pushes, days } = this.#plan;
-    const flushes = days * FLUSHES_PER_DAY;
-    // Two senders can reorder pushes, and the server rejects lines that are an hour behind. Use two
-    // only if each push covers at most 15 minutes.
-    const senders = pushes.length >= 8 * flushes ? 2 : 1;
-    for (let flush = 0; flush < flushes; flush++) {
-      const queue = pushes.slice(
-        (flush * pushes.length) / flushes,
-        ((flush + 1) * pushes.length) / flushes,
-      );
-      await pushAll(server, queue, senders);
+    const { load } = this.#plan;
+    for (const pushes of load.slices()) {
+      await pushAll(server, pushes, load.senders);
       for (const url of server.flushUrls) await timeRequest(url, "POST");
     }
   }
@@ -139,7 +138,7 @@ export class StoredRun {
   /** Measures the latency of `/ready` while a fresh server ingests and is queried. */
   async #measureReadiness(): Promise<Rows> {
     console.error(`${this.#name}: probing readiness under ingest and queries`);
-    const { queries } = this.#plan;
+    const queries = this.#listQueries();
     const server = await this.#subject.start(
       { folder: join(this.#storage.folder, "readiness") },
       NO_RESULTS_CACHE,
@@ -163,35 +162,62 @@ export class StoredRun {
     return { "/ready p99 ms": quantile(probes, 0.99), "/ready max ms": quantile(probes, 1) };
   }
 
-  async #measureQueries(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column> {
-    const { queries } = this.#plan;
+  #listQueries(): Query[] {
+    const { load, only, draws } = this.#plan;
+    const matching = load.queries.filter(({ family }) => only.test(family));
+    // The queries are ordered by draw, so this keeps the first `draws` of each family.
+    return matching.slice(0, (matching.length / DRAWS) * draws);
+  }
+
+  async #measureQueries(name: string, start: () => Promise<Server>, rows: Rows): Promise<Column[]> {
+    const queries = this.#listQueries();
     const bucket = this.#bucket;
-    const queryMeasurements: QueryMeasurement[] = [];
+    const first: QueryMeasurement[] = [];
+    const restarted: QueryMeasurement[] = [];
     let server = await start();
     const pids = [...server.processes.values()].map(({ pid }) => pid);
     await Promise.all(pids.map(waitUntilIdle));
     rows["restart CPU ms"] = pids.reduce((sum, pid) => sum + cpuMs(pid), 0);
+    const restart = async ({ keepsDiskCache }: { keepsDiskCache: boolean }) => {
+      await stopServer(server);
+      if (!keepsDiskCache) this.#removeDiskCaches(server);
+      server = await start();
+      await Bun.sleep(START_UP_MS);
+    };
     if (bucket) bucket.latencyMs = S3_LATENCY_MS;
     for (const [index, query] of queries.entries()) {
       if (index % 10 === 0) console.error(`${name}: query ${index + 1} of ${queries.length}`);
       // With S3, every query gets a fresh server, so that its in-memory caches are empty.
-      if (bucket) {
-        await stopServer(server);
-        server = await start();
-        await Bun.sleep(START_UP_MS);
-      }
-      queryMeasurements.push(await this.#query(server, query));
+      if (bucket) await restart({ keepsDiskCache: false });
+      first.push(await this.#query(server, query));
       for (const [role, { pid }] of server.processes) {
         const row = `peak MB, ${role === "all" ? "reading" : role}`;
         rows[row] = Math.max(rows[row] ?? 0, peakBytes(pid) / 2 ** 20);
       }
+      if (!bucket) continue;
+      await restart({ keepsDiskCache: true });
+      restarted.push(await this.#query(server, query));
     }
     if (bucket) bucket.latencyMs = 0;
     else if (this.#plan.counts) Object.assign(rows, await this.#measureCounts(server));
     await stopServer(server);
-    Object.assign(rows, summarizeFamilies(queryMeasurements, "ms"));
-    if (bucket) Object.assign(rows, summarizeFamilies(queryMeasurements, "requests"));
-    return { name, rows, answers: queryMeasurements };
+    const toColumn = (title: string, answers: QueryMeasurement[], otherRows?: Rows): Column => ({
+      name: title,
+      rows: {
+        ...otherRows,
+        ...summarizeFamilies(answers, "ms"),
+        ...(bucket && summarizeFamilies(answers, "requests")),
+      },
+      answers,
+    });
+    const column = toColumn(name, first, rows);
+    return bucket ? [column, toColumn(`${name}, restarted`, restarted)] : [column];
+  }
+
+  /** The members of a cluster have a folder each. */
+  #removeDiskCaches({ processes }: Server): void {
+    for (const member of ["", ...processes.keys()])
+      rmSync(join(this.#storage.folder, member, DISK_CACHE), { recursive: true, force: true });
   }
 
   async #query(server: Server, query: Query): Promise<QueryMeasurement> {
@@ -202,7 +228,10 @@ export class StoredRun {
 
   /** Times the requests with which the web UI fills its overview and its list of fields. */
   async #measureCounts({ url }: Server): Promise<Rows> {
-    const range = { start: `${START_SECONDS}`, end: `${START_SECONDS + this.#plan.days * 86_400}` };
+    const range = {
+      start: `${START_SECONDS}`,
+      end: `${START_SECONDS + this.#plan.load.days * 86_400}`,
+    };
     const time = (route: string, params: Record<string, string>) =>
       timeRequest(`${url}/loki/api/v1/${route}?${new URLSearchParams({ ...range, ...params })}`);
     return {

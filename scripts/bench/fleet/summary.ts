@@ -2,10 +2,19 @@
  * Condenses the results of all workloads into one table of ratios between lokits and each of the
  * other servers (peers).
  */
-import { median } from "../../harness/statistics.ts";
+import { mean, median } from "../../harness/statistics.ts";
 import { type Column, formatMarkdown, type Rows } from "./report.ts";
 
-export const WORKLOADS = ["live", "stored", "wide", "shapes", "searches", "refresh"] as const;
+export const WORKLOADS = [
+  "live",
+  "stored",
+  "dense",
+  "month",
+  "wide",
+  "shapes",
+  "searches",
+  "refresh",
+] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 export type Results = Record<WorkloadName, Column[]>;
 
@@ -18,6 +27,9 @@ interface Figure {
 }
 
 const COMPACTED = "lokits, compacted";
+
+/** The families that search for an ID or count lines. */
+const COUNTS_AND_IDS = /_id$|^id_|_count$|^(volume|drilldown_field|top_values|regexp_status)$/;
 
 const FIGURES: Record<WorkloadName, readonly Figure[]> = {
   live: [
@@ -40,6 +52,15 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
       compare: compareRow("all queries ms"),
       ourColumn: COMPACTED,
     },
+  ],
+  dense: [
+    { title: "first-time queries", compare: compareRow("all queries ms") },
+    { title: "worst family", compare: compareWorstFamily },
+  ],
+  month: [
+    { title: "first-time queries", compare: compareRow("all queries ms"), ourColumn: COMPACTED },
+    { title: "worst family", compare: compareWorstFamily, ourColumn: COMPACTED },
+    { title: "peak memory", compare: compareRow("peak MB, reading"), ourColumn: COMPACTED },
   ],
   wide: [
     {
@@ -83,12 +104,29 @@ export function formatSummary(results: Partial<Results>, peers: readonly string[
   const outliersRatio = divide(storedRows["outliers ms"], storedRows["field_counts ms"]);
   if (outliersRatio !== undefined)
     parts.push(`stored: outliers divided by field_counts: ${outliersRatio.toFixed(2)}`);
+  parts.push(...summarizeRequests(results.month ?? []));
   for (const [workload, group, base] of OWN_RATIOS) {
     const rows = results[workload]?.[0]?.rows ?? {};
     const ratios = summarizeRatios(getGroup(rows, group), getGroup(rows, base));
     if (ratios !== undefined) parts.push(`${workload}: ${group} divided by ${base}: ${ratios}`);
   }
   return parts.join("\n\n");
+}
+
+/** Describes the requests to a cold bucket, and what the disk cache leaves of them. */
+function summarizeRequests(columns: readonly Column[]): string[] {
+  const position = columns.findIndex(({ name }) => name === `${COMPACTED}, S3`);
+  if (position < 0) return [];
+  const [cold, restarted] = columns.slice(position, position + 2).map(({ rows }) => rows);
+  const format = (family: string) => cold![`${family} requests`]?.toFixed(0) ?? "–";
+  const ratios = Object.keys(cold!)
+    .filter((title) => title.endsWith(" requests") && COUNTS_AND_IDS.test(title.split(" ")[0]!))
+    .map((title) => restarted![title]! / cold![title]!);
+  const ratio = ratios.length > 0 ? Math.exp(mean(ratios.map(Math.log))).toFixed(2) : "–";
+  return [
+    `month: requests to a cold bucket: ${format("all queries")}; newest lines: ${format("newest")}`,
+    `month: requests of counts and IDs after a restart, divided by cold: ${ratio}`,
+  ];
 }
 
 function compareRow(row: string): Figure["compare"] {
