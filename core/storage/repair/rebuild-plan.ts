@@ -1,8 +1,8 @@
 /**
  * Plans an index rebuild. It reads the existing index, lists the stored chunks, and assigns each
  * chunk to the tables (usually days) that it overlaps. The result has one job for each table and
- * tenant that has no index or has "lost" chunks: chunks that are neither indexed nor marked for
- * deletion by the compactor.
+ * tenant that has no index or has "lost" chunks: chunks that are neither in its index nor marked
+ * for deletion by the compactor.
  */
 import { growArray } from "../../lib/bytes/copy.ts";
 import { BadRequest, Corrupt } from "../../model/errors.ts";
@@ -121,7 +121,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const tables = new TableNames(options, indexFiles);
   const markedForDeletion = new ChunkRefTable();
   for await (const id of options.marked ?? []) markedForDeletion.add(id, { kb: 0, entries: 0 });
-  const { indexedChunks, indexedTenantTables, damagedFiles } = await scanExistingIndex(
+  const { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles } = await scanExistingIndex(
     indexFiles,
     options,
   );
@@ -131,13 +131,17 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
     markedForDeletion,
     options,
   );
-  const isLost = (row: number) => {
+  const isLost = (table: string, row: number) => {
     const id = chunks.idAt(row);
-    return indexedChunks.find(id) === undefined && markedForDeletion.find(id) === undefined;
+    const indexedRow = indexedChunks.find(id);
+    const isIndexed = crossesMidnight(id)
+      ? crossingEntries.has(`${table} ${indexedRow}`)
+      : indexedRow !== undefined;
+    return !isIndexed && markedForDeletion.find(id) === undefined;
   };
   const needed = [...jobs].flatMap(([name, job]) => {
     if (options.replace || !indexedTenantTables.has(name)) return [job];
-    const rows = options.skipIndexedTables ? [] : job.rows.filter(isLost);
+    const rows = options.skipIndexedTables ? [] : job.rows.filter((row) => isLost(job.table, row));
     return rows.length === 0 ? [] : [{ ...job, rows }];
   });
   const weekly = needed.find(
@@ -243,8 +247,11 @@ async function scanExistingIndex(
 ): Promise<{
   indexedChunks: ChunkRefTable;
   indexedTenantTables: Map<string, TenantTable>;
+  /** The table and the row in `indexedChunks` of each entry whose chunk crosses midnight. */
+  crossingEntries: Set<string>;
   damagedFiles: number;
 }> {
+  const crossingEntries = new Set<string>();
   const indexedChunks = new ChunkRefTable();
   let damagedFiles = 0;
   const indexedTenantTables = new Map<string, TenantTable>();
@@ -256,7 +263,10 @@ async function scanExistingIndex(
       for (const series of readTenantSeries(reader, indexFile)) {
         const { table, day } = indexFile;
         indexedTenantTables.set(`${table}/${series.tenant}`, { table, day, tenant: series.tenant });
-        for (const ref of series.chunks) indexedChunks.add({ ...series, ...ref }, ref);
+        for (const ref of series.chunks) {
+          const row = indexedChunks.add({ ...series, ...ref }, ref);
+          if (crossesMidnight(ref)) crossingEntries.add(`${table} ${row}`);
+        }
       }
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
@@ -266,7 +276,11 @@ async function scanExistingIndex(
       await options.onFinding({ kind: "damaged", key: indexFile.key, what: error.message });
     }
   }
-  return { indexedChunks, indexedTenantTables, damagedFiles };
+  return { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles };
+}
+
+function crossesMidnight({ fromMs, throughMs }: Pick<ChunkId, "fromMs" | "throughMs">): boolean {
+  return Math.floor(fromMs / DAY_MS) !== Math.floor(throughMs / DAY_MS);
 }
 
 interface TableNaming {

@@ -17,7 +17,9 @@ import {
   WRITTEN_MS,
 } from "../../../fixtures/repair/small-bucket.ts";
 import { portableCodecs } from "../../lib/compress/codecs.ts";
-import { printLabels } from "../../lib/labels/labels.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import { literalTenant } from "../../model/tenant.ts";
 import { DAY_MS } from "../../model/schema.ts";
 import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
@@ -347,4 +349,21 @@ test("rebuildIndex() with replace drops the entries of a table that has lost all
     await runRebuild(store, { replace: true });
     assert.deepEqual(await readRefs(store), expected);
   }
+});
+
+test("rebuildIndex() adds a chunk that crosses midnight to the table that lost it", async () => {
+  const { objects, bucket } = await smallBucket();
+  const expected = await readRefs(objects);
+  await objects.delete((await listKeys(objects, "index/"))[1]!);
+  // A later upload gives the tenant an index in that table again.
+  const labels = createLabels({ app: "later" });
+  const timeMs = (DAY + 1.5) * DAY_MS;
+  const ref = { fromMs: timeMs, throughMs: timeMs, checksum: 1, kb: 1, entries: 1 };
+  const stream = { tenant: literalTenant("team-a"), labels, fingerprint: fingerprint(labels) };
+  await bucket.put({ ...stream, ref, object: new Uint8Array() });
+  await bucket.uploadIndex();
+  await objects.delete((await listKeys(objects, "team-a/")).find((key) => key.endsWith(":1"))!);
+  await runRebuild(objects);
+  assert.deepEqual((await readRefs(objects)).filter((text) => !text.includes("later")), expected);
+  assert.equal((await runRebuild(objects)).report.written, 0);
 });
