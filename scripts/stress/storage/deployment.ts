@@ -79,6 +79,8 @@ export interface Setup {
   readonly recompressesChunks: boolean;
   /** Whether index segments are enabled. */
   readonly segments: boolean;
+  /** The size of each server's cache on its local disk, or 0 for none. */
+  readonly diskCacheBytes: number;
   /** The capacity of each server's memory budget. */
   readonly budgetBytes: number;
 }
@@ -94,6 +96,8 @@ export interface Server {
   disk: SimDisk;
   /** Local copies of uploaded index files, standing in for `active_index_directory`. */
   indexCopies: MemoryObjectStore;
+  /** Stands in for `cache_location`. */
+  cacheFolder: MemoryObjectStore;
   /** The time of the last WAL write, standing in for the files' modification time. */
   walWrittenMs: number;
   /** The server's components, or undefined while it is down or starting. */
@@ -127,6 +131,8 @@ function createConfig(setup: Setup, retention: Retention): Record<string, Value>
   const minutes = (count: number) => msToNs(count * MINUTE_MS);
   return {
     "storage_config.index_segments": setup.segments,
+    "storage_config.disk_cache_bytes": setup.diskCacheBytes,
+    "storage_config.tsdb_shipper.cache_location": setup.diskCacheBytes > 0 ? "cache" : "",
     "ingester.chunk_idle_period": minutes(3),
     "ingester.max_chunk_age": minutes(10),
     "ingester.flush_check_period": minutes(1),
@@ -184,12 +190,13 @@ function openCommandContext(
 /** The simulated servers. They restart by themselves after a kill. */
 export class Deployment {
   readonly servers: readonly Server[];
-  /** The chunks that were joined or packed, and the duplicate lines that overlaps lost. */
+  /** The chunks that were joined or packed, the duplicate lines that overlaps lost, and the reads of segments from a disk cache. */
   readonly counts = {
     joinedByCommand: 0,
     packedByCommand: 0,
     overlapsByCommand: 0,
     overlapsByServer: 0,
+    diskCacheHits: 0,
   };
   readonly usage = new FeatureUsage();
   // Called whenever a server has started or restarted.
@@ -221,6 +228,7 @@ export class Deployment {
         roles,
         disk: new SimDisk({ seed: random.int(0, 2 ** 31) }),
         indexCopies: new MemoryObjectStore(),
+        cacheFolder: new MemoryObjectStore(),
         walWrittenMs: 0,
       };
     });
@@ -242,6 +250,7 @@ export class Deployment {
     for (const server of this.servers) {
       server.disk = new SimDisk({ seed: this.#env.random.int(0, 2 ** 31) });
       server.indexCopies = new MemoryObjectStore();
+      server.cacheFolder = new MemoryObjectStore();
       server.walWrittenMs = 0;
     }
   }
@@ -347,6 +356,7 @@ export class Deployment {
     const process = new SimProcess(this.#env, name, () => this.#restart(server));
     this.#processes?.push(process);
     server.disk.crash("process");
+    await this.#damageCache(server);
     const { clock, logger } = process;
     const started = new SimServer({
       name,
@@ -363,9 +373,11 @@ export class Deployment {
       meter: {
         ...NOOP_METER,
         gauge: (name, value) => this.usage.gauge(name, value),
-        count: (name, add) => {
+        count: (name, add, labels) => {
           if (name === "lokits_compactor_duplicate_lines_total")
             this.counts.overlapsByServer += add;
+          if (name === "lokits_disk_cache_segment_reads_total" && labels?.["result"] === "hit")
+            this.counts.diskCacheHits += add;
         },
       },
       objects: process.store(),
@@ -374,6 +386,7 @@ export class Deployment {
       }),
       walWrittenMs: server.walWrittenMs,
       indexFolder: server.indexCopies,
+      cacheFolder: server.cacheFolder,
       network: this.#isClustered
         ? { rpc: this.#network, address: name, ringStore: this.#ringStore }
         : undefined,
@@ -391,6 +404,17 @@ export class Deployment {
       lifecycle: ingester?.lifecycle,
     };
     this.onReady();
+  }
+
+  /** Nothing syncs the cache's files, so a crash may leave them short or with stale bytes. */
+  async #damageCache({ cacheFolder }: Server): Promise<void> {
+    const { random } = this.#env;
+    for (const { key, size } of await Array.fromAsync(cacheFolder.list(""))) {
+      if (!random.chance(0.1)) continue;
+      const bytes = (await cacheFolder.get(key))!;
+      const from = random.int(0, size + 1);
+      await cacheFolder.put(key, random.chance(0.5) ? bytes.slice(0, from) : bytes.fill(0, from));
+    }
   }
 
   #restart(server: Server): void {

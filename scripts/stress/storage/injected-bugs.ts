@@ -15,6 +15,8 @@ import { RETENTION_POLICY_KEY } from "../../../core/storage/compactor/keys.ts";
 import { Lease } from "../../../core/storage/compactor/lease.ts";
 import { SpareSpace } from "../../../core/storage/compactor/spare-space.ts";
 import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
+import { SegmentCatalog } from "../../../core/storage/store/segments/catalog.ts";
+import { PartitionSummaries } from "../../../core/storage/store/segments/summaries.ts";
 import { type Invariant, type Report, runStorage } from "./run.ts";
 
 export interface InjectedBug {
@@ -144,6 +146,18 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
         }),
       ];
     },
+  },
+  {
+    name: "an ID summary stays when its segments are removed",
+    violates: "surviving text",
+    setup: { topology: "cron", segments: true },
+    install: () => [patch(PartitionSummaries.prototype, { keepOnly: async () => {} })],
+  },
+  {
+    name: "the disk cache keeps the segments that another process has removed",
+    violates: "surviving text",
+    setup: { topology: "cron", segments: true, diskCacheBytes: 1 << 30 },
+    install: () => [patch(SegmentCatalog.prototype, { syncDiskCache: async () => {} })],
   },
   {
     name: "merging chunks ignores the free space",

@@ -6,6 +6,7 @@
 
 import { createLabels, printLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
+import { configureFastPaths, takeFastPathUses } from "../../../core/model/fast-paths.ts";
 import { DAY_MS } from "../../../core/model/schema.ts";
 import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
@@ -13,6 +14,7 @@ import type { Querier } from "../../../core/query/engine/querier.ts";
 import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
 import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
+import { parseListing, partitionPrefix } from "../../../core/storage/store/segments/keys.ts";
 import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
 import {
   type FaultRates,
@@ -43,7 +45,10 @@ const SMALL_BUDGET_BYTES = 3 << 20;
  */
 const LARGE_PUSH_BYTES = SMALL_BUDGET_BYTES / 16;
 const SELECTOR = '{app=~".+"}';
-const LINE_TEXT = /line\d+ user\d+;/g;
+const LINE_TEXT = /line\d+ [0-9a-f]{16} user\d+;/g;
+const SEGMENT_NAME = /\d+-\d+-\d+-\d+-[0-9a-f]+(-full)?\.seg/g;
+/** A server drops deleted segments from its disk cache at least this often. */
+const RESYNC_MS = 5 * MINUTE_MS;
 
 /**
  * The kinds of violation:
@@ -108,8 +113,15 @@ export interface RunOptions {
   readonly print?: (line: string) => void;
 }
 
-export function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
-  return new StorageRun(new SimEnvironment(seed, print), setup).run();
+export async function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
+  // The simulated days are too small for several segments.
+  configureFastPaths("idSummary.minSegments=1");
+  takeFastPathUses();
+  try {
+    return await new StorageRun(new SimEnvironment(seed, print), setup).run();
+  } finally {
+    configureFastPaths("");
+  }
 }
 
 class StorageRun {
@@ -138,7 +150,8 @@ class StorageRun {
       mergesChunks: random.chance(0.7),
       mergesOverlaps: random.chance(0.8),
       recompressesChunks: random.chance(0.5),
-      segments: random.chance(0.3),
+      segments: random.chance(0.4),
+      diskCacheBytes: random.pick([0, 64 << 10, 1 << 30]),
       budgetBytes: random.pick([SMALL_BUDGET_BYTES, 32 << 20, AMPLE_BUDGET_BYTES]),
       killChance: random.pick([0, 0.003, 0.01]),
       failureChance: random.pick([0, 0.005, 0.03]),
@@ -194,6 +207,7 @@ class StorageRun {
     await this.#recover();
     this.#allowsIncompleteResults = false;
     await this.#audit();
+    await this.#auditDiskCaches();
     return {
       setup: this.#setup,
       counts: {
@@ -201,6 +215,7 @@ class StorageRun {
         ...this.#deployment.counts,
         ...this.#deployment.usage.summarize(),
         ...counts,
+        summarySearches: takeFastPathUses().idSummary ?? 0,
       },
       violations: this.#violations,
     };
@@ -310,7 +325,7 @@ class StorageRun {
     const users = this.#activeUsers().filter((user) => user.tenant === tenant);
     return Array.from({ length: count }, (_, index) => {
       const user = this.#env.random.pick(users);
-      const text = `line${this.#lines.size} ${user.name};`;
+      const text = `line${this.#lines.size} ${formatId(this.#lines.size)} ${user.name};`;
       const line = { text, user, timeMs: getTimeMs(index), isAcknowledged: false };
       this.#lines.set(text, line);
       return line;
@@ -385,6 +400,36 @@ class StorageRun {
     user.state = "delete processed";
     this.#counts.deletes++;
     for (const stored of this.#env.bucket.objects.keys()) this.#checkNoDeletedLines(stored);
+    this.#checkSummaries(user.tenant);
+  }
+
+  /** An ID summary has hashes of the IDs in the segments that it names, so it must not outlive them. */
+  #checkSummaries(tenant: Tenant): void {
+    const { objects } = this.#env.bucket;
+    for (const file of parseListing([...objects.keys()].map((key) => ({ key, size: 0 })))) {
+      if (file.kind !== "summary" || file.tenant !== tenant) continue;
+      const names = Buffer.from(objects.get(file.key)!).toString("latin1").match(SEGMENT_NAME)!;
+      const listed = parseListing(
+        names.map((name) => ({ key: partitionPrefix(file) + name, size: 0 })),
+      );
+      const gone = listed.find(({ kind, key }) => kind === "chunks" && !objects.has(key));
+      if (gone) this.#recordViolation("surviving text", `${file.key} outlives ${gone.key}`);
+    }
+  }
+
+  /** Checks that the servers drop the segments that have left the bucket from their disks. */
+  async #auditDiskCaches(): Promise<void> {
+    const { clock, bucket } = this.#env;
+    const listCached = async () => {
+      const folders = this.#deployment.servers.map(({ cacheFolder }) => cacheFolder.list(""));
+      const files = await Promise.all(folders.map((listing) => Array.fromAsync(listing)));
+      return files.flat().flatMap(({ key }) => key.match(SEGMENT_NAME) ?? []);
+    };
+    const stored = new Set([...bucket.objects.keys()].map((key) => key.split("/").at(-1)));
+    const gone = new Set((await listCached()).filter((name) => !stored.has(name)));
+    if (gone.size > 0) await clock.advance(RESYNC_MS + MINUTE_MS);
+    const kept = (await listCached()).find((name) => gone.has(name));
+    if (kept) this.#recordViolation("surviving text", `a disk cache still has ${kept}`);
   }
 
   #checkNoDeletedLines(key: string): void {
@@ -402,7 +447,9 @@ class StorageRun {
     const { running, name } = random.pick(this.#deployment.withRole("querier"));
     if (running === undefined) return;
     const user = random.pick(this.#users);
-    const filter = random.chance(0.3) ? `${user.name};` : "";
+    const lines = [...this.#lines.values()].filter((line) => line.user === user);
+    const id = lines.length > 0 ? random.pick(lines).text.split(" ")[1]! : "";
+    const filter = random.pick(["", "", "", `${user.name};`, id]);
     await this.#query(running.querier!, {
       name,
       tenant: user.tenant,
@@ -541,6 +588,11 @@ class StorageRun {
     if (this.#violations.some((violation) => violation.invariant === invariant)) return;
     this.#violations.push({ invariant, detail: `at ${this.#env.time} ${detail}` });
   }
+}
+
+/** Returns a word that the index treats as an ID. */
+function formatId(number: number): string {
+  return `7e57ab1e${number.toString(16).padStart(8, "0")}`;
 }
 
 function formatLines(lines: readonly Line[]): string {

@@ -39,6 +39,7 @@ import { readIngesterSettings } from "../../settings/ingester-settings.ts";
 import { createCompactorRole } from "../compactor.ts";
 import type { RoleContext } from "../context.ts";
 import { createRoleContext } from "../context.ts";
+import { DiskCaches } from "../disk-caches.ts";
 import { createDistributorRole } from "../distributor.ts";
 import { IngesterRole } from "../ingester.ts";
 import { PeerHistory } from "../peer-history.ts";
@@ -70,6 +71,8 @@ export interface SimServerOptions {
   readonly walWrittenMs: number;
   /** Stands in for `active_index_directory`. */
   readonly indexFolder: ObjectStore;
+  /** Stands in for `cache_location`, if the configuration sets one. */
+  readonly cacheFolder?: ObjectStore | undefined;
   /** Undefined for a standalone process. */
   readonly network: SimNetwork | undefined;
   readonly patterns?: PatternStore | undefined;
@@ -94,6 +97,7 @@ export class SimServer {
   readonly querier: Querier | undefined;
   readonly compactor: Compactor | undefined;
   readonly #network: SimNetwork | undefined;
+  readonly #cacheTasks: readonly { run(signal: AbortSignal): Promise<void> }[];
   readonly #shutdown = new AbortController();
 
   constructor(options: SimServerOptions) {
@@ -105,16 +109,14 @@ export class SimServer {
       tsdbFolder: options.indexFolder,
       boltFolder: undefined,
     });
+    const { cacheFolder, measureDisk } = options;
+    const store = { objects, form: "plain", indexPrefix: "index/", measureDisk } as const;
+    const diskCaches = new DiskCaches(context, {
+      stores: [store],
+      openFolder: () => ({ folder: cacheFolder!, measureDisk: async () => undefined }),
+    });
     const buckets = createRoleBuckets(context, {
-      stores: [
-        {
-          objects,
-          form: "plain",
-          indexPrefix: "index/",
-          indexCache: undefined,
-          measureDisk: options.measureDisk,
-        },
-      ],
+      stores: [{ ...store, ...diskCaches.byStore[0]! }],
       schema: context.schema,
       unsupportedPeriods: [],
       localIndexFiles,
@@ -133,6 +135,8 @@ export class SimServer {
     this.buckets = buckets;
     this.requests = requests;
     this.#network = network;
+    const syncs = diskCaches.createSyncs(buckets.all, { forTenant: () => 0, max: () => 0 });
+    this.#cacheTasks = [diskCaches, ...syncs];
 
     if (roles.includes("ingester")) {
       this.ingester = new IngesterRole(context, {
@@ -188,6 +192,7 @@ export class SimServer {
         ...this.ingester?.createHandlers(),
       }),
     );
+    for (const task of this.#cacheTasks) void task.run(signal);
     await this.ingester?.start(signal);
     this.compactor?.start();
   }
