@@ -43,7 +43,9 @@ export function DifferenceDialog() {
                 <Differences title="Field value" rows={fields.map(toFieldRow)} totals={totals} />
                 <Differences
                   title="Pattern"
-                  rows={patterns.map((pattern) => toPatternRow(pattern, sample))}
+                  rows={patterns.map((pattern) =>
+                    toPatternRow(pattern, sample, selected !== undefined),
+                  )}
                   totals={sample}
                 />
                 <small>
@@ -116,6 +118,7 @@ function getShares({ lines, baselineLines }: SideCounts, totals: SideCounts): [n
 
 /** Rare errors differ below one percent. */
 function formatShare(share: number): string {
+  if (share > 0 && share < 0.0001) return "<0.01%";
   return share > 0 && share < 0.01 ? `${(100 * share).toPrecision(1)}%` : formatPercent(share);
 }
 
@@ -135,9 +138,14 @@ function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: Field
   };
 }
 
-function toPatternRow({ pattern, ...counts }: PatternOutlier, sample: SideCounts): Row {
+function toPatternRow(
+  { pattern, ...counts }: PatternOutlier,
+  sample: SideCounts,
+  isOverTime: boolean,
+): Row {
   const [here, elsewhere] = getShares(counts, sample);
-  const [ifAbsent, otherwise] = here > elsewhere ? ["new", "more"] : ["gone", "fewer"];
+  const [ifAbsent, otherwise] =
+    here > elsewhere ? [isOverTime ? "new" : "only here", "more"] : ["gone", "fewer"];
   return {
     ...counts,
     prefix: here === 0 || elsewhere === 0 ? ifAbsent : otherwise,

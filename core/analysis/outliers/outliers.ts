@@ -30,6 +30,7 @@ const NOMINATING_SIGNIFICANCE = 10;
 /** Two values share a row if this fraction of the lines with either has both, on each side. */
 const MIN_OVERLAP = 0.9;
 const MIN_LINES_TO_JUDGE = 100;
+const MAX_DETAIL_SHARE = 0.2;
 const SIDES = ["lines", "baselineLines"] as const;
 /** Dates and times differ between any two periods. */
 const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
@@ -152,8 +153,17 @@ async function groupCorrelated(nominees: readonly Nominee[], pacer: Pacer): Prom
         ) &&
         testShare(shared, other) < NOMINATING_SIGNIFICANCE,
     );
+    // Every duration and ID in a new kind of line is new too.
+    const isDetail = overlaps.some(
+      ({ shared, counts: other, isListed }) =>
+        isListed &&
+        other.baselineLines < MIN_LINES_TO_JUDGE &&
+        counts.lines > counts.baselineLines &&
+        counts.lines < MAX_DETAIL_SHARE * other.lines &&
+        SIDES.every((side) => shared[side] + 1 >= MIN_OVERLAP * counts[side]),
+    );
     if (row !== undefined) row.members.push(nominee);
-    else if (!isExplained) {
+    else if (!isExplained && !isDetail) {
       // A row past its field's limit still takes its correlated values, such as the UID of a pod.
       const rowsOfField = rows.filter(({ members }) => members[0]!.name === name).length;
       const isListed = rowsOfField < MAX_ROWS_PER_FIELD;

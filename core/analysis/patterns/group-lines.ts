@@ -11,6 +11,9 @@ export interface LinePrefix {
   readonly sizeBytes: number;
 }
 
+/** A line that was cut goes on anyway, so one wildcard stands for these too. */
+const FINAL_WILDCARDS = /(<_>[^\w<]*)+$/;
+
 /** Returns the lines of each pattern. Lines of different levels are clustered separately. */
 export async function groupByPattern<Line extends LinePrefix>(
   lines: readonly Line[],
@@ -30,7 +33,7 @@ export async function groupByPattern<Line extends LinePrefix>(
   const groups = new Map<string, Line[]>();
   for (const [{ pattern }, members] of clusters) {
     const isCut = members.some(({ prefix, sizeBytes }) => prefix.length < sizeBytes);
-    const key = isCut && !pattern.endsWith("<_>") ? `${pattern}<_>` : pattern;
+    const key = isCut ? `${pattern.replace(FINAL_WILDCARDS, "")}<_>` : pattern;
     groups.set(key, groups.get(key)?.concat(members) ?? members);
   }
   return groups;

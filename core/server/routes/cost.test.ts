@@ -29,3 +29,19 @@ test("dropped errors are counted whether or not their level was stored", async (
     }
   }
 });
+
+test("the pattern of a long line ends with one wildcard", async () => {
+  const server = await new InMemoryServer().start();
+  const toLine = (n: number) => `dump of query body=${`${1000 + n} `.repeat(500)}`;
+  await server.push(
+    { app: "a" },
+    Array.from({ length: 20 }, (_, n) => [n, toLine(n)]),
+  );
+  const { data }: { data: CostReport } = await (
+    await server.get("cost", { query: '{app="a"}' })
+  ).json();
+  assert.deepEqual(
+    data.patterns.map(({ pattern, drop }) => [pattern, drop.bytes]),
+    [["dump of query body=<_>", data.bytes]],
+  );
+});

@@ -224,3 +224,23 @@ test("the picker of blocks keeps each chance, and never strays from their sum", 
   for (const [index, chance] of chances.entries())
     assert.ok(Math.abs(picks[index]! / 20_000 - chance) < 0.015, `${index}`);
 });
+
+test("the durations of a new kind of line get no rows of their own", async () => {
+  const server = await new InMemoryServer().start();
+  const toLine = (n: number) =>
+    n >= 3000 && n % 2 ? `msg=timeout took=${900 + (n % 22)}` : `msg=ok took=${n % 11}`;
+  await server.push(
+    { app: "a" },
+    Array.from({ length: 3600 }, (_, n) => [n, toLine(n)]),
+  );
+  const range = { start: toTime(3000), baseline_start: toTime(0), baseline_end: toTime(3000) };
+  const { data }: { data: Outliers } = await (
+    await server.get("outliers", { query: ALL, ...range })
+  ).json();
+  assert.deepEqual(
+    data.fields
+      .filter((row) => row.baselineLines === 0)
+      .map(({ name, value }) => `${name}=${value}`),
+    ["msg=timeout"],
+  );
+});
