@@ -12,6 +12,7 @@ import type { LoadedConfig } from "../../core/config/load.ts";
 import { Distributor } from "../../core/ingest/distributor/distributor.ts";
 import { Inbox } from "../../core/ingest/inbox/inbox.ts";
 import { MemoryCache } from "../../core/lib/cache/cache.ts";
+import { MemoryBudget } from "../../core/lib/concurrency/memory-budget.ts";
 import type { ObjectStore } from "../../core/ports/object-store.ts";
 import type { QueryService } from "../../core/ports/query-service.ts";
 import { inlineExchange } from "../../core/query/engine/exchange/run-task.ts";
@@ -118,6 +119,8 @@ export async function openEdgeService(
     authMiddleware,
     distributor: createDistributor(store, sharedDeps),
     query: withPagination(querier),
+    // The platform limits the memory of a worker, so this only counts.
+    responseMemory: new MemoryBudget().holder("queries"),
     listTenants: () => new Buckets([bucket]).tenants(),
     ingester: createIngesterAdmin(jobs),
     limitsPage: createLimitsPage(loaded, tenantLimits),

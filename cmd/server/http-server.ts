@@ -91,7 +91,8 @@ export async function startHttpServer(
   const services = {
     ...(tracer === undefined ? {} : { tracer }),
     ...(distributor && { distributor }),
-    ...(query && { query, responseMemory: deps.responseMemory }),
+    ...(query && { query }),
+    responseMemory: deps.responseMemory,
     ...(ingester && { ingester: ingester.createAdmin(deps.requestStop) }),
     listTenants: deps.listTenants,
     rings,

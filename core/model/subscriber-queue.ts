@@ -6,6 +6,8 @@ import type { StreamBlock, StreamId } from "./block.ts";
 import { DroppedEntries } from "./dropped-entries.ts";
 
 export const MAX_QUEUED_BYTES = 8 << 20;
+/** This much may be queued even while memory is short. */
+const GUARANTEED_BYTES = 1 << 20;
 /** The number of dropped entries that are listed individually. Further ones are only counted. */
 const MAX_LISTED_DROPS = 50_000;
 
@@ -14,12 +16,23 @@ interface Dropped {
   readonly time: bigint;
 }
 
+/** The part of a memory reservation that a queue uses. */
+interface QueueMemory {
+  tryReserveOptional(bytes: number): boolean;
+  resize(bytes: number): void;
+}
+
 export class SubscriberQueue {
+  readonly #memory: QueueMemory;
   #blocks: StreamBlock[] = [];
   #bytes = 0;
   readonly #dropped = new DroppedEntries<Dropped>(MAX_LISTED_DROPS);
   #wake: (() => void) | undefined;
   #accepts: (stream: StreamId) => boolean = () => true;
+
+  constructor(memory: QueueMemory) {
+    this.#memory = memory;
+  }
 
   /** From now on, ignores the lines of streams that fail the test. */
   acceptOnly(accepts: (stream: StreamId) => boolean): void {
@@ -33,12 +46,18 @@ export class SubscriberQueue {
   /** `bytes` is the memory that the rows retain. */
   add(rows: StreamBlock, bytes: number): void {
     if (!this.#accepts(rows.stream)) return;
-    if (this.#bytes + bytes > MAX_QUEUED_BYTES) {
+    // An empty queue takes any push that fits its limit, or large pushes would never be delivered.
+    const isGuaranteed = this.#bytes === 0 || this.#bytes + bytes <= GUARANTEED_BYTES;
+    if (
+      this.#bytes + bytes > MAX_QUEUED_BYTES ||
+      !(isGuaranteed || this.#memory.tryReserveOptional(bytes))
+    ) {
       this.drop(rows.stream, rows.block.times);
       return;
     }
     this.#blocks.push(rows);
     this.#bytes += bytes;
+    this.#memory.resize(this.#bytes);
     this.#wake?.();
   }
 
@@ -58,6 +77,7 @@ export class SubscriberQueue {
     const batch = { rows: this.#blocks, dropped, unlistedDropCount };
     this.#blocks = [];
     this.#bytes = 0;
+    this.#memory.resize(0);
     return batch;
   }
 

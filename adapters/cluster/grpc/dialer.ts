@@ -226,7 +226,7 @@ class GrpcPeer implements RpcPeer {
       call.cancel();
     });
     try {
-      yield* readMessages(call);
+      yield* readMessages(call, this.#memory, signal);
     } catch (error) {
       signal?.throwIfAborted();
       // If the request stream failed, this side cancelled the call, so report that failure.

@@ -1,6 +1,6 @@
 /** Helpers with which the gRPC client and server exchange raw message bytes with grpc-js. */
 import type { Readable, Writable } from "node:stream";
-import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
+import { type MemoryHolder, unlimitedMemory } from "../../../core/lib/concurrency/memory-budget.ts";
 import { unlessAborted } from "../../../core/lib/concurrency/unless-aborted.ts";
 
 export function toBuffer(bytes: Uint8Array): Buffer {
@@ -16,11 +16,33 @@ export function toBytes(buffer: Buffer): Uint8Array {
 }
 
 /**
- * Yields the incoming messages of a call. Ending the iteration leaves the stream open, because the
- * other direction may still be in use.
+ * Yields the incoming messages of a call, and charges those that have arrived but are not read yet.
+ * The signal must abort if the caller may abandon the iteration. Ending the iteration leaves the
+ * stream open, because the other direction may still be in use.
  */
-export async function* readMessages(stream: Readable): AsyncGenerator<Uint8Array> {
-  for await (const message of stream.iterator({ destroyOnReturn: false })) yield message;
+export async function* readMessages(
+  stream: Readable,
+  memory: MemoryHolder | undefined,
+  signal?: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const unread = memory?.createReservation() ?? unlimitedMemory();
+  const close = () => unread.close();
+  if (signal?.aborted) close();
+  signal?.addEventListener("abort", close, { once: true });
+  const push = stream.push.bind(stream);
+  stream.push = (message: Uint8Array | null) => {
+    unread.forceReserve(message?.length ?? 0);
+    return push(message);
+  };
+  try {
+    for await (const message of stream.iterator({ destroyOnReturn: false })) {
+      unread.release(message.length);
+      yield message;
+    }
+  } finally {
+    signal?.removeEventListener("abort", close);
+    close();
+  }
 }
 
 /**

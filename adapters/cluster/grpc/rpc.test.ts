@@ -1,9 +1,10 @@
 /** Runs the shared RPC contract tests on gRPC over real sockets, with and without compression. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
 import { rpcContract } from "../../../core/ports/rpc.contract.ts";
-import type { RpcListener } from "../../../core/ports/rpc.ts";
+import type { RpcHandlers, RpcListener } from "../../../core/ports/rpc.ts";
 import { GrpcDialer } from "./dialer.ts";
 import { toBytes } from "./messages.ts";
 import { listenGrpc } from "./server.ts";
@@ -71,6 +72,51 @@ test("responses are reserved until the peer has read them or has left", async ()
       break;
     }
     await waitUntil(() => memory.usedBytes === 0);
+  } finally {
+    peer.close();
+    await listener.stop(0);
+  }
+});
+
+test("incoming messages are charged until they are read or handled", async () => {
+  const [client, server] = [new MemoryBudget().holder("grpc"), new MemoryBudget().holder("grpc")];
+  const message = new Uint8Array(100 << 10);
+  async function* repeat(count: number) {
+    for (let sent = 0; sent < count; sent++) yield message;
+  }
+  let heldForRequest = 0;
+  const handlers: RpcHandlers = {
+    "/a.B/One": {
+      unary: async () => {
+        heldForRequest = server.usedBytes;
+        return new Uint8Array();
+      },
+    },
+    "/a.B/Many": { stream: () => repeat(4) },
+    "/a.B/Stalled": {
+      async *stream(requests) {
+        await requests[Symbol.asyncIterator]().next();
+        await waitUntil(() => server.usedBytes >= 3 * message.length);
+        yield new Uint8Array();
+      },
+    },
+  };
+  const listener = await listenGrpc(handlers, {
+    hostname: "127.0.0.1",
+    port: 0,
+    memory: server,
+    ...SIZE_LIMITS,
+  });
+  const peer = new GrpcDialer({ ...SIZE_LIMITS, memory: client }).connect(listener.address);
+  try {
+    await peer.unary("/a.B/One", message);
+    assert.equal(heldForRequest, message.length);
+    for await (const _ of peer.stream("/a.B/Many", repeat(0))) {
+      await waitUntil(() => client.usedBytes === 3 * message.length);
+      break;
+    }
+    assert.equal((await Array.fromAsync(peer.stream("/a.B/Stalled", repeat(4)))).length, 1);
+    await waitUntil(() => client.usedBytes + server.usedBytes === 0);
   } finally {
     peer.close();
     await listener.stop(0);

@@ -33,7 +33,7 @@ export interface ListenOptions {
   readonly maxConcurrentStreams?: number;
   readonly tls?: ServerTls | undefined;
   readonly authenticate?: Authenticate;
-  /** Is charged for responses until they are sent. */
+  /** Is charged for requests until they are handled, and for responses until they are sent. */
   readonly memory?: MemoryHolder;
 }
 
@@ -145,16 +145,20 @@ function wrapUnary(
   memory: MemoryHolder | undefined,
 ): handleUnaryCall<Uint8Array, Uint8Array> {
   return (call, done) => {
-    handle(call.request, createCallContext(call)).then(
-      (message) => {
-        if (call.cancelled) return;
-        const reservation = reserveOutgoing(message, memory);
-        // grpc-js emits this event whenever a call ends, also after a success.
-        call.once("cancelled", () => reservation?.close());
-        done(null, message);
-      },
-      (error) => done(toStatus(error)),
-    );
+    const request = memory?.createReservation();
+    request?.forceReserve(call.request.length);
+    handle(call.request, createCallContext(call))
+      .finally(() => request?.close())
+      .then(
+        (message) => {
+          if (call.cancelled) return;
+          const reservation = reserveOutgoing(message, memory);
+          // grpc-js emits this event whenever a call ends, also after a success.
+          call.once("cancelled", () => reservation?.close());
+          done(null, message);
+        },
+        (error) => done(toStatus(error)),
+      );
   };
 }
 
@@ -164,7 +168,12 @@ function wrapStream(
 ): handleBidiStreamingCall<Uint8Array, Uint8Array> {
   return (call) => {
     const context = createCallContext(call);
-    void writeResponses(call, handle(readMessages(call), context), memory, context.signal).then(
+    void writeResponses(
+      call,
+      handle(readMessages(call, memory, context.signal), context),
+      memory,
+      context.signal,
+    ).then(
       () => call.end(),
       // grpc-js ends the call with the status that it is given as an error.
       (error) => call.emit("error", toStatus(error) satisfies Status),

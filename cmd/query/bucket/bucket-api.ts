@@ -4,6 +4,7 @@
  * imported on demand, so that queries do not load the routes.
  */
 
+import { MemoryBudget } from "../../../core/lib/concurrency/memory-budget.ts";
 import { mountRoutes } from "../../../core/server/http/router.ts";
 import { DEFAULT_HTTP_SETTINGS } from "../../../core/server/http/services.ts";
 import { TENANT_HEADER } from "../../../core/server/http/tenant.ts";
@@ -22,7 +23,8 @@ export function createBucketApi(
   limits: typeof COMMAND_LIMITS,
 ): RemoteSource["get"] {
   const query = createQuerier();
-  const services = { limits, clock: runtime.clock, metrics: new Metrics() };
+  const responseMemory = new MemoryBudget().holder("queries");
+  const services = { limits, clock: runtime.clock, metrics: new Metrics(), responseMemory };
   const context = { getQueryService: () => query, services, settings: DEFAULT_HTTP_SETTINGS };
   const routes = [
     ...labelRoutes(context),

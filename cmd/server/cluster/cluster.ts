@@ -100,7 +100,7 @@ export async function openCluster(settings: AppSettings, deps: ClusterDeps): Pro
   const lifecyclers = ringsToJoin(settings, roles).map((name) => rings.lifecycler(name));
   await Promise.all(lifecyclers.map((lifecycler) => lifecycler.join()));
   const dialer = rings.isShared
-    ? await createGrpcDialer(config, INGESTER_CLIENT_BLOCK)
+    ? await createGrpcDialer(config, INGESTER_CLIENT_BLOCK, deps.memory.holder("grpc"))
     : STANDALONE_DIALER;
   const { peers, calls } = createClusterAccess({ ...runtime, config, roles }, rings, dialer);
   // The connections have their own signal because in-flight requests need them during shutdown.

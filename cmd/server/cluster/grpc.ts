@@ -118,7 +118,7 @@ export async function readGrpcServerTls(config: Config) {
 export async function createGrpcDialer(
   config: Config,
   clientBlock: string,
-  memory?: MemoryHolder,
+  memory: MemoryHolder | undefined,
 ): Promise<RpcDialer> {
   const text = (key: string) => config.text(`${clientBlock}.${key}`);
   // Imported lazily, so that a standalone process does not load gRPC.

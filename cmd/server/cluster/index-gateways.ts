@@ -5,6 +5,7 @@
  */
 
 import { PeerPool } from "../../../core/cluster/rpc/peer-pool.ts";
+import type { MemoryHolder } from "../../../core/lib/concurrency/memory-budget.ts";
 import { isBolt } from "../../../core/model/schema.ts";
 import type { Tenant } from "../../../core/model/tenant.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
@@ -18,6 +19,7 @@ import type { Cluster } from "./cluster.ts";
 import { createGrpcDialer } from "./grpc.ts";
 
 interface IndexDeps {
+  readonly memory: MemoryHolder;
   readonly buckets: Buckets;
   readonly logger: Logger;
   /** Closes the connections when aborted. */
@@ -35,7 +37,7 @@ const HEALTH_CHECKS = { checkIntervalMs: 2000, checkTimeoutMs: 2000 };
 export async function openIndexSource(
   settings: AppSettings,
   cluster: Cluster,
-  { buckets, logger, signal }: IndexDeps,
+  { buckets, logger, signal, memory }: IndexDeps,
 ): Promise<LogSource> {
   const { config } = settings.loaded;
   const usesBolt = isBolt(settings.schema.at(-1)!);
@@ -44,7 +46,10 @@ export async function openIndexSource(
   if (gateways === undefined) return buckets.source;
   const { clock, random } = runtime;
   const grpcBlock = `${clientBlock}.grpc_client_config`;
-  const dialer = cluster.calls.wrapDialer(await createGrpcDialer(config, grpcBlock), grpcBlock);
+  const dialer = cluster.calls.wrapDialer(
+    await createGrpcDialer(config, grpcBlock, memory),
+    grpcBlock,
+  );
   const peers = new PeerPool({ dialer, clock, ...HEALTH_CHECKS });
   void peers.run(signal);
   // Starting at a random gateway spreads the load.

@@ -43,7 +43,10 @@ async function openCompactorTransport(config: Config, signal: AbortSignal) {
   };
   if (address === "")
     return url === "" ? undefined : createHttpCompactorTransport(url, fetchAsMember);
-  const peer = (await createGrpcDialer(config, "compactor_grpc_client")).connect(address);
+  // Its messages are a few delete requests at a time, so they are not charged.
+  const peer = (await createGrpcDialer(config, "compactor_grpc_client", undefined)).connect(
+    address,
+  );
   signal.addEventListener("abort", () => peer.close(), { once: true });
   return createGrpcCompactorTransport(peer);
 }

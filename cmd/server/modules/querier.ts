@@ -34,7 +34,12 @@ export function querierModule(
       // An index gateway reads the index directly.
       const index = hasRole("index-gateway")
         ? buckets.source
-        : await openIndexSource(settings, cluster.instance, { buckets, logger, signal });
+        : await openIndexSource(settings, cluster.instance, {
+            buckets,
+            logger,
+            signal,
+            memory: context.shared.memory.holder("grpc"),
+          });
       return createQuerierRole(context.shared, {
         ...cluster.instance,
         ingester,

@@ -64,3 +64,17 @@ test("a stalled filter holds bounded memory, reports what it misses, and release
   tailer.close();
   assert.deepEqual(budget.heldByTasks(), {});
 });
+
+test("queued lines are charged, and a queue stops growing when memory is short", () => {
+  const budget = new MemoryBudget(8 << 20);
+  const tailers = new Tailers(budget.holder("queries"));
+  const tailer = tailers.follow(SINGLE_TENANT, { matchers: [] });
+  const labels = createLabels({ app: "a" });
+  const stream = { labels, fingerprint: fingerprint(labels) };
+  const rows = rowsToBlock([[1n, "x".repeat(1 << 20)]]);
+  for (let push = 0; push < 7; push++) tailers.offer(SINGLE_TENANT, stream, rows, undefined);
+  // Three pushes fit into half of the budget.
+  assert.ok(budget.usedBytes > 3 << 20);
+  assert.equal(tailer.take().dropped.length, 4);
+  assert.deepEqual(budget.heldByTasks(), {});
+});

@@ -35,7 +35,9 @@ export class Tailers {
   follow(tenant: Tenant, select: TailSelect): Tailer {
     let tailers = this.#byTenant.get(tenant);
     if (tailers === undefined) this.#byTenant.set(tenant, (tailers = new Set()));
-    const tailer = new Tailer(select, this.#memory.createReservation(), () => {
+    const memory = this.#memory.createReservation();
+    const tailer = new Tailer(select, memory, () => {
+      memory.close();
       tailers.delete(tailer);
       if (tailers.size === 0) this.#byTenant.delete(tenant);
     });
@@ -72,10 +74,10 @@ class Tailer extends SubscriberQueue {
     memory: MemoryReservation,
     unsubscribe: () => void,
   ) {
-    super();
+    super(memory.child());
     this.#matchers = matchers.map(compileMatcher);
     this.#filter = filter;
-    this.#memory = memory;
+    this.#memory = memory.child();
     this.#unsubscribe = unsubscribe;
   }
 
@@ -97,7 +99,6 @@ class Tailer extends SubscriberQueue {
 
   close(): void {
     this.#unfiltered.length = 0;
-    this.#memory.close();
     this.#unsubscribe();
   }
 

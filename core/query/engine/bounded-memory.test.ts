@@ -2,10 +2,11 @@
  * Tests that log queries and counts give the same results when their input is far larger than the
  * memory available to them. The lines are few, but each chunk claims to take a megabyte.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { portableSearch } from "../../lib/bytes/search.ts";
-import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
+import { MemoryBudget, unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import type { Entry } from "../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../model/default-limits.ts";
@@ -95,7 +96,13 @@ class SmallQuerier {
   count(kind: CountKind) {
     const context = { service: this.#querier, tenants: [SINGLE_TENANT], limits: this.#limits };
     const request = { ...kind, ...RANGE, query: '{app="x"} | logfmt' };
-    return runCount(request, { ...context, now: RANGE.end, warn: assert.fail, signal });
+    return runCount(request, {
+      ...context,
+      memory: unlimitedMemory(),
+      now: RANGE.end,
+      warn: assert.fail,
+      signal,
+    });
   }
 
   #chunk(entries: readonly Entry[]): Span {

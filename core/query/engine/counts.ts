@@ -5,7 +5,7 @@
  * every matching line.
  */
 
-import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { labelValue } from "../../lib/labels/labels.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import { printExpr } from "../../logql/syntax/print.ts";
@@ -45,6 +45,8 @@ export interface CountContext {
   readonly tenants: readonly Tenant[];
   /** The merged limits of the tenants. */
   readonly limits: Limits;
+  /** Holds the counts while the queries run. */
+  readonly memory: MemoryReservation;
   /** Unix nanoseconds. */
   readonly now: bigint;
   readonly warn: Warn;
@@ -136,7 +138,7 @@ export async function aggregateFields(
 async function aggregateLevels(plan: LineCountsPlan, context: CountContext): Promise<LineCounts> {
   const { by, stepMs } = plan;
   const tally = new LevelTally(
-    createBudget(context.limits.maxQueryMemoryBytes, unlimitedMemory()),
+    createBudget(context.limits.maxQueryMemoryBytes, context.memory),
     stepMs,
   );
   let storedLevels = true;

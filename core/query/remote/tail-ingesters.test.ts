@@ -1,9 +1,11 @@
 /** Tests live tailing across replicated ingesters on a simulated network. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { portableSearch } from "../../lib/bytes/search.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { MemoryBudget } from "../../lib/concurrency/memory-budget.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { TailBatch } from "../../ports/tail.ts";
@@ -26,7 +28,12 @@ test("a tail deduplicates replicas and connects to an ingester that recovers", a
   };
   links.set("ingester-2", "refused");
   const matchers = [{ name: "app", op: "=", value: "a" }] as const;
-  const subscription = tailIngesters({ ring, peers, clock })(SINGLE_TENANT, { matchers });
+  const subscription = tailIngesters({
+    ring,
+    peers,
+    clock,
+    memory: new MemoryBudget().holder("queries"),
+  })(SINGLE_TENANT, { matchers });
   await clock.advance(10);
   await push("one", [0, 1, 2]);
   await push("two", [1, 2]);
@@ -61,7 +68,9 @@ async function tailBusyStream(query: string, ingester: "local" | "remote") {
     expr: parseLogQuery(query),
     request: { query, start: 0n, limit: 100, delayMs: 5000 },
     follow:
-      ingester === "local" ? tailers.follow.bind(tailers) : tailIngesters({ ring, peers, clock }),
+      ingester === "local"
+        ? tailers.follow.bind(tailers)
+        : tailIngesters({ ring, peers, clock, memory: new MemoryBudget().holder("queries") }),
     history: async () => ({ kind: "streams", streams: [] }),
     search: portableSearch,
     clock,

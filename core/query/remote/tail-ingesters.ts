@@ -4,7 +4,9 @@ import { singleMessage } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
 import { QUERIER } from "../../cluster/rpc/methods.ts";
 import type { Network } from "../../cluster/rpc/quorum.ts";
-import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { crc32c } from "../../lib/bytes/crc32c.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
 import { printMatchers } from "../../lib/labels/matcher.ts";
 import type { StreamBlock } from "../../model/block.ts";
 import { SubscriberQueue } from "../../model/subscriber-queue.ts";
@@ -19,6 +21,8 @@ import { StreamCache } from "./stream-cache.ts";
 const RECONNECT_MS = 5000;
 /** How long a line is remembered, so that its copies from other replicas are dropped. */
 const DEDUPLICATION_WINDOW_MS = 30_000;
+const MAX_SEEN_LINES = 100_000;
+const SEEN_LINE_BYTES = 128;
 
 /**
  * Returns a function that subscribes to live lines. Each subscription keeps one gRPC stream open to
@@ -28,9 +32,12 @@ export function tailIngesters({
   ring,
   peers,
   clock,
-}: Network & { readonly ring: Ring }): SubscribeToTail {
+  memory: holder,
+}: Network & { readonly ring: Ring; readonly memory: MemoryHolder }): SubscribeToTail {
   return (tenant, { matchers, filter }) => {
-    const lines = new SubscriberQueue();
+    const memory = holder.createReservation();
+    const lines = new SubscriberQueue(memory.child());
+    const seenMemory = memory.child();
     const streamCache = new StreamCache();
     const connected = new Set<string>();
     // Maps each recent line to the time when it first arrived, oldest first.
@@ -67,6 +74,8 @@ export function tailIngesters({
             const block = takeUnseenRows(received, seen, clock.ticksMs());
             if (block.rows > 0) lines.add({ ...received, block }, message.length);
           }
+          if (seen.size > MAX_SEEN_LINES) forgetSeen(-Infinity);
+          seenMemory.resize(SEEN_LINE_BYTES * seen.size);
         }
       } catch {
         // Ignore the failure: other replicas have the same lines, and `maintainConnections`
@@ -75,30 +84,41 @@ export function tailIngesters({
       connected.delete(address);
     }
 
+    /** Forgets the lines that arrived up to a time, and the oldest ones if there are many. */
+    function forgetSeen(untilMs: number): void {
+      for (const [key, seenMs] of seen) {
+        if (seenMs > untilMs && seen.size <= MAX_SEEN_LINES / 2) break;
+        seen.delete(key);
+      }
+      seenMemory.resize(SEEN_LINE_BYTES * seen.size);
+    }
+
     async function maintainConnections(): Promise<void> {
       while (!signal.aborted) {
         for (const { address } of ring.healthy("read"))
           if (!connected.has(address)) void tailIngesterAt(address);
         await clock.sleep(RECONNECT_MS, signal);
-        const expiredMs = clock.ticksMs() - DEDUPLICATION_WINDOW_MS;
-        for (const [key, seenMs] of seen) {
-          if (seenMs > expiredMs) break;
-          seen.delete(key);
-        }
+        forgetSeen(clock.ticksMs() - DEDUPLICATION_WINDOW_MS);
       }
     }
 
     void maintainConnections();
-    return Object.assign(lines, { close: () => closing.abort() });
+    return Object.assign(lines, {
+      close: () => {
+        closing.abort();
+        memory.close();
+      },
+    });
   };
 }
 
 /** Returns the rows that are not in `seen`, and adds them to it. */
 function takeUnseenRows({ stream, block }: StreamBlock, seen: Map<string, number>, nowMs: number) {
   const rows = identityOrder(block.rows).filter((row) => {
-    const line = fromUtf8(block.text, block.starts[row]!, block.ends[row]!);
+    const line = block.text.subarray(block.starts[row]!, block.ends[row]!);
     const metadata = pairsToStrings(getRowPairs(block.metadata, row)).toSorted();
-    const key = `${block.times[row]} ${stream.fingerprint} ${metadata} ${line}`;
+    // Hashes keep the key small. They only have to tell apart the lines of one stream and nanosecond.
+    const key = `${block.times[row]} ${stream.fingerprint} ${line.length} ${crc32c(line)} ${crc32c(utf8(`${metadata}`))}`;
     if (seen.has(key)) return false;
     seen.set(key, nowMs);
     return true;

@@ -26,13 +26,9 @@ const PIECE_BYTES = 256 << 10;
 const ITEM_OVERHEAD_BYTES = 40;
 
 /** Throws MemoryExhausted if the list is long and other requests hold the memory for it. */
-export function jsonListResponse(
-  body: ListBody,
-  request: Request,
-  memory: MemoryHolder | undefined,
-): Response {
+export function jsonListResponse(body: ListBody, request: Request, memory: MemoryHolder): Response {
   const bytes = body.items.reduce((sum, item) => sum + estimateItemBytes(item), 0);
-  const isContended = memory !== undefined && memory.usedBytes > memory.limitBytes / 2;
+  const isContended = memory.usedBytes > memory.limitBytes / 2;
   if (isContended && bytes > Math.max(PIECE_BYTES, memory.availableBytes))
     throw new MemoryExhausted(bytes);
   const headers = warningHeaders(body.warnings);

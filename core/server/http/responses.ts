@@ -74,13 +74,12 @@ function nextPiece(pieces: Iterator<string>): string | undefined {
 export function chargeUntilSent(
   response: Response,
   { method, signal }: Request,
-  memory: MemoryHolder | undefined,
+  memory: MemoryHolder,
   bytes: number,
 ): Response {
   // The runtime neither reads nor cancels the body of a HEAD response.
   const isStreamed = !response.headers.has("Content-Length") && method !== "HEAD";
-  if (memory === undefined || !isStreamed || response.body === null || signal.aborted)
-    return response;
+  if (!isStreamed || response.body === null || signal.aborted) return response;
   const reader = response.body.getReader();
   const cancel = () => void reader.cancel().catch(() => {});
   const reservation = memory.createReservation();

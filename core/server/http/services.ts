@@ -25,7 +25,7 @@ export interface Services {
   /** Enables queries of all tenants. */
   readonly listTenants?: ListTenants | undefined;
   /** The memory of query results is charged to this holder until their clients have read them. */
-  readonly responseMemory?: MemoryHolder;
+  readonly responseMemory: MemoryHolder;
   readonly ingester?: IngesterAdmin;
   /**
    * The rings, keyed by the path of their status page, such as `/ring`. For an unused ring, the

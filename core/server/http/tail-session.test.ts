@@ -42,7 +42,7 @@ function startSession(
   const done = runTailSession({
     clock,
     maxDurationMs: options.maxDurationMs ?? 3_600_000,
-    memory: options.memory,
+    memory: options.memory ?? new MemoryBudget().holder("queries"),
     encode: encodeTailFrame,
     socket: {
       gone: connection.signal,

@@ -6,11 +6,7 @@
  * frame.
  */
 
-import {
-  type MemoryHolder,
-  type MemoryReservation,
-  unlimitedMemory,
-} from "../../lib/concurrency/memory-budget.ts";
+import type { MemoryHolder, MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { DroppedEntries } from "../../model/dropped-entries.ts";
 import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
@@ -56,7 +52,7 @@ export interface TailSessionOptions {
   readonly clock: Clock;
   readonly maxDurationMs: number;
   /** Is charged for the entries that wait for the client. */
-  readonly memory?: MemoryHolder | undefined;
+  readonly memory: MemoryHolder;
 }
 
 /**
@@ -69,7 +65,7 @@ export async function runTailSession(options: TailSessionOptions): Promise<void>
   const end = () => controller.abort();
   socket.gone.addEventListener("abort", end, { once: true });
   if (socket.gone.aborted) end();
-  const memory = options.memory?.createReservation() ?? unlimitedMemory();
+  const memory = options.memory.createReservation();
   const queue = new FrameQueue(memory);
   try {
     const reason = await Promise.race([

@@ -91,14 +91,19 @@ function dynamicSource(choose: () => LogSource): LogSource {
 
 /** Tails the local ingester, or every ingester of a shared ring. */
 function createTailSource(
-  { clock }: RoleContext,
+  { clock, memory }: RoleContext,
   { ingester: localIngester, rings, peers }: QuerierPorts,
 ): SubscribeToTail {
   if (localIngester !== undefined && !rings.isShared) {
     const { tailers } = localIngester.ingester;
     return (tenant, matchers) => tailers.follow(tenant, matchers);
   }
-  return tailIngesters({ ring: rings.ring("ingester"), peers, clock });
+  return tailIngesters({
+    ring: rings.ring("ingester"),
+    peers,
+    clock,
+    memory: memory.holder("queries"),
+  });
 }
 
 /**

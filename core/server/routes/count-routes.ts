@@ -54,7 +54,13 @@ export function countRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
         readRequest.executeWithWarnings((warn, signal) => {
           const countRequest = { ...request, ...parseCountParams(readRequest) };
           const context = { service: readRequest.service, tenants, limits, now, warn };
-          return runCount(countRequest, { ...context, signal: deriveSignal(signal, cancelled) });
+          return deps.services.responseMemory.createReservation().use((memory) =>
+            runCount(countRequest, {
+              ...context,
+              memory,
+              signal: deriveSignal(signal, cancelled),
+            }),
+          );
         }),
       );
       const body = { status: "success", data: result, ...(warnings.length > 0 && { warnings }) };

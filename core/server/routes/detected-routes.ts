@@ -80,12 +80,12 @@ export function detectedRoutes(deps: ReadRouteDeps): Route[] {
       const pacer = new Pacer(services.clock, signal);
       const detector = new FieldDetector({ maxFields, onlyField, pacer, search: portableSearch });
       // The query has released its memory, but its lines are still in use.
-      const memory = services.responseMemory?.createReservation();
-      memory?.forceReserve(resultBytes(result));
+      const memory = services.responseMemory.createReservation();
+      memory.forceReserve(resultBytes(result));
       try {
         if (result.kind === "streams") await detector.add(result.streams);
       } finally {
-        memory?.close();
+        memory.close();
       }
       return { fields: detector.fields, warnings };
     });

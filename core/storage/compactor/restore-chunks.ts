@@ -2,6 +2,7 @@
  * Indexes marked chunks again that turn out to be needed, without their deleted lines. Their marks
  * stay, so that a later sweep checks the result, and deletes a chunk that a copy has replaced.
  */
+
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
@@ -15,12 +16,16 @@ import { addToIndex, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { tablesForChunk } from "./orphan-search.ts";
 import { rewriteChunk } from "./rewrite-chunk.ts";
 import type { RestoreResult } from "./sweep.ts";
+import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
 export interface RestoreOptions extends OrphanIndexingOptions {
   readonly ignoresOrphans?: boolean;
 }
 
 const CONCURRENT_READS = 4;
+/** A chunk of the usual target size is downloaded twice, and may be copied without some lines. */
+const BYTES_PER_CHUNK = 6 << 20;
+const MEMORY_SHARE = 1 / 4;
 
 export async function restoreChunks(
   marks: readonly StoredMark[],
@@ -29,7 +34,9 @@ export async function restoreChunks(
 ): Promise<RestoreResult> {
   const entries: IndexEntry[] = [];
   const failures: ObjectFailure[] = [];
-  await mapConcurrent(marks, CONCURRENT_READS, async (mark) => {
+  const maxBytes = limitToShare(CONCURRENT_READS * BYTES_PER_CHUNK, MEMORY_SHARE, options);
+  const bytesPerChunk = Math.min(maxBytes, BYTES_PER_CHUNK);
+  await mapConcurrent(marks, Math.floor(maxBytes / bytesPerChunk), async (mark) => {
     try {
       const obstacle = await findObstacle(mark, evidence, options);
       if (obstacle !== undefined) {
@@ -37,7 +44,10 @@ export async function restoreChunks(
           `the chunk is marked for deletion, but has lines that no indexed chunk has, and ${obstacle}; check the index's path_prefix, or run lokits compact rebuild`,
         );
       }
-      const entry = await prepareEntry(mark, evidence, options);
+      const entry = await withTaskMemory(options, async (memory) => {
+        await reserveForTask(memory, bytesPerChunk, "a chunk to restore", options);
+        return await prepareEntry(mark, evidence, options);
+      });
       if (entry !== undefined) entries.push(entry);
     } catch (error) {
       failures.push(evidence.toFailure(mark, error));

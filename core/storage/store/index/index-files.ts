@@ -56,6 +56,7 @@ export class IndexFiles {
   readonly #listings: Listings;
   readonly #memory: MemoryCache;
   readonly #readers: CacheRegion<OpenIndex>;
+  #unpackingFiles = 0;
 
   constructor(options: IndexFilesOptions) {
     this.#options = options;
@@ -218,13 +219,22 @@ export class IndexFiles {
     const startMs = clock.ticksMs();
     const { table, tenant } = parseIndexKey(prefix, key) ?? {};
     // Queries share a download, so it must not fail. Without room, files are unpacked one at a time.
+    let isUnpacking = false;
     const beforeDecompress = async (bytes: number) => {
       const { holder } = memory;
-      const isReady = () => bytes <= holder.availableBytes || holder.usedBytes === 0;
-      const onReady = () => memory.forceReserve(bytes);
+      const isReady = () => bytes <= holder.availableBytes || this.#unpackingFiles === 0;
+      const onReady = () => {
+        isUnpacking = true;
+        this.#unpackingFiles++;
+        memory.forceReserve(bytes);
+      };
       await holder.waitQueue.wait({ isReady, onReady, lane: holder.name }, { clock, ms: Infinity });
     };
-    const found = await fetchStoredIndex({ key, tenant }, { objects, codecs, beforeDecompress });
+    const onFetched = (bytes: number) => memory.forceReserve(bytes);
+    const deps = { objects, codecs, onFetched, beforeDecompress };
+    const found = await fetchStoredIndex({ key, tenant }, deps).finally(() => {
+      if (isUnpacking) this.#unpackingFiles--;
+    });
     if (found === undefined) {
       this.#listings.markDeleted(key, `${prefix}${table}/`);
       return undefined;

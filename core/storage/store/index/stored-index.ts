@@ -34,6 +34,8 @@ export interface StoredIndexDeps {
   readonly objects: Pick<ObjectStore, "get">;
   readonly codecs: Codecs;
   readonly signal?: AbortSignal | undefined;
+  /** Called with the size of the stored object, once it has arrived. */
+  readonly onFetched?: (storedBytes: number) => void;
   /** Called before a TSDB file is decompressed, if its gzip trailer states a plausible size. */
   readonly beforeDecompress?: (expectedBytes: number) => Promise<void>;
 }
@@ -57,6 +59,7 @@ export async function fetchStoredIndex(
   if (file.isBolt ?? isBoltKey(file.key)) return await fetchBolt(file, deps, callOptions);
   const stored = await objects.get(file.key, callOptions);
   if (stored === undefined) return undefined;
+  deps.onFetched?.(stored.length);
   if (!file.key.endsWith(GZIP_SUFFIX)) return { bytes: stored, stored };
   const expectedBytes = readGzipSize(stored);
   if (expectedBytes <= MAX_PLAUSIBLE_RATIO * stored.length)
