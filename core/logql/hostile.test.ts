@@ -364,7 +364,7 @@ test("unbounded templates hit their limits", async () => {
   const lines = Array.from({ length: 2000 }, () => "x");
   for (const text of [
     "{{ repeat 100000 __line__ }}",
-    "{{ printf `%99999d` 1 }}".replaceAll("`", '"'),
+    "{{ printf `%99999s` __line__ }}".replaceAll("`", '"'),
   ]) {
     await assertLimitExceeded(`{app="x"} | line_format \`${text}\``, "template_growth", { lines });
     await assertLimitExceeded(
@@ -380,6 +380,12 @@ test("unbounded templates hit their limits", async () => {
       { lines },
     );
   }
+  // A template of labels runs once for each of their values, and the limit applies to those runs.
+  await assertLimitExceeded(
+    'sum by (a) (count_over_time({app="x"} | logfmt | label_format a=`{{ printf "%99999s" .n }}` [1m]))',
+    "template_growth",
+    { lines: lines.map((_, index) => `n=${index}`) },
+  );
 });
 
 test("100,000 label sets hit the series and memory limits", async () => {

@@ -2,6 +2,7 @@
  * Parses a regular expression in RE2 syntax into a tree, like Go's regexp/syntax. It scans the
  * pattern once and builds nodes on a stack (parse-stack.ts).
  */
+import { Memo } from "../cache/cache.ts";
 import { getChildren, isDeeperThan, type Node, repeatsAtMost } from "./ast.ts";
 import { characterAt, readClass, readClassEscape, readEscape } from "./parse-class.ts";
 import { regexError } from "./parse-error.ts";
@@ -13,8 +14,17 @@ const MAX_REPEAT = 1000;
 const UNBOUNDED = -1;
 const REPEAT_KINDS = { "*": "star", "+": "plus", "?": "quest" } as const;
 
+/** Planning a query looks at each of its patterns several times. Trees are never modified. */
+const treeCache = new Memo<Node>(32);
+const MAX_CACHED_CHARS = 1024;
+
 /** Throws BadRequest with Go's message for an invalid pattern. */
 export function parseRegex(pattern: string, { dotAll = false } = {}): Node {
+  const parse = () => parseUncached(pattern, dotAll);
+  return pattern.length > MAX_CACHED_CHARS ? parse() : treeCache.get(`${dotAll} ${pattern}`, parse);
+}
+
+function parseUncached(pattern: string, dotAll: boolean): Node {
   const node = new Parser(pattern, dotAll).parse();
   if (isDeeperThan(node, MAX_NESTING)) throw regexError("expression nests too deeply", pattern);
   return node;

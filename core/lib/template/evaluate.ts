@@ -196,12 +196,17 @@ export class Evaluator {
     const argCount = Math.max(args.length - 1, 0);
     checkCount(callee, name, argCount, piped !== NOT_PIPED, this.#scope);
     const { params, variadicType } = callee;
-    const values: Value[] = [];
-    for (let index = 0; index < argCount; index++) {
+    const first = args[1];
+    const defersLine =
+      callee.ignoresFirst && first?.kind === "identifier" && first.name === "__line__";
+    const values: Value[] = defersLine ? [""] : [];
+    for (let index = values.length; index < argCount; index++) {
       values.push(this.#evalArg(dot, params[index] ?? variadicType!, args[index + 1]!));
     }
     if (piped !== NOT_PIPED)
       values.push(checkType(piped, params[argCount] ?? variadicType!, this.#scope));
+    if (defersLine && !callee.ignoresFirst(values.slice(1)))
+      values[0] = this.#evalArg(dot, params[0]!, first);
     const { budget } = this.#context;
     budget.chargeStep();
     for (const value of values) if (typeof value === "string") budget.chargeRead(value.length);

@@ -14,7 +14,10 @@ import { includesText, splitText } from "./text-search.ts";
 import { Int } from "./values.ts";
 
 export const TEXT_FUNCTIONS: FunctionTable = {
-  logLevel: defineVariadic(["string"], "string", ([line], labels) => lineLevel(line, labels)),
+  logLevel: {
+    ...defineVariadic(["string"], "string", ([line], labels) => lineLevel(line, labels)),
+    ignoresFirst: (labels) => labels.some(Boolean),
+  },
   __line__: define([], (_, { row }) => row.line),
   // The functions from Go's strings package take the input string first.
   ToLower: define(["string"], ([text]) => toLower(text)),

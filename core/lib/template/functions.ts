@@ -41,6 +41,8 @@ export interface GoFunction {
   /** The type of the variadic arguments. */
   readonly variadicType: TypeName | undefined;
   run(args: readonly Value[], context: CallContext): Value;
+  /** Whether the first argument is unused, given the others. `__line__` is then not evaluated. */
+  readonly ignoresFirst?: (others: readonly Value[]) => boolean;
 }
 
 export type FunctionTable = Readonly<Record<string, GoFunction>>;

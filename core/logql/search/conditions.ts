@@ -83,7 +83,8 @@ const WORD_START = String.raw`(?:\b|\x1b\[[\d;]*m|\\[nt])`;
 /** Matches a class of HTTP statuses, such as `5xx`. */
 const STATUS_CLASS = /^[1-5][\dx]x$/i;
 /** In text, `name=value` ends at a space, at punctuation, or at the end of a sentence. */
-const VALUE_END = String.raw`[.:]?(?:$|[\s,;&|)\]}>"'\\\x1b])`;
+const VALUE_DELIMITER = String.raw`[\s,;&|)\]}>"'\\\x1b]`;
+const VALUE_END = `[.:]?(?:$|${VALUE_DELIMITER})`;
 
 /** A level includes the rarer ones that the web UI's histogram counts with it. */
 const LEVEL_GROUPS: Readonly<Record<string, readonly string[]>> = {
@@ -256,8 +257,11 @@ function orAssignment(inField: LabelCondition, comparison: Comparison, isExclude
   const array = String.raw`${anySpelling(name.split(".").at(-1)!)}":\s*\[`;
   const member = String.raw`(?:[^\]]*,)?[\s\\"]*${spelt.join('[^"]*')}[\s\\"]*[,\]]`;
   const inText = textCondition(`${nameStart(name)}${assignment}${VALUE_END}|[".]${array}${member}`);
-  // The text counts only if the field is missing or contains the value.
-  const missingOrSimilar = quote(`(?s)(.*${parts.join(".*")}.*)?`);
+  // The text counts only if the field is missing or has the value as a whole word. With `id=70`,
+  // the field decides that the line has no `id=7`, and the index then needs no text.
+  const missingOrSimilar = quote(
+    String.raw`(?s)((.*\W)?${parts.join(".*")}[.:]?(${VALUE_DELIMITER}.*)?)?`,
+  );
   const mayMatch = labelCondition("field", inField.name, "=~", missingOrSimilar);
   // The two forms are equivalent. Each ends up with a test of the field alone that every line must
   // pass, which index segments can evaluate.

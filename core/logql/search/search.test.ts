@@ -216,6 +216,25 @@ test("index segments spare common searches from reading the lines that do not ma
   }
 });
 
+test("counts by a field or a level read no text, and a field decides against a longer value", async () => {
+  const entries = Array.from({ length: 600 }, (_, index) => ({
+    line: `{"msg":"retried id=7","id":${[7, 70, 17][index % 3]},"zone":"${"ab"[index % 2]}"}`,
+    metadata: { detected_level: index % 6 === 0 ? "error" : "info" },
+  }));
+  const querier = await createQuerierWith(entries);
+  for (const [text, expected] of [
+    ["id=7", 200],
+    ["id!=7", 400],
+    ["zone=a", 300],
+    ["level=error", 100],
+    ["level=info zone!=a", 300],
+  ] as const) {
+    const query = compileSearch(splitInput(text));
+    assert.equal(await countLines(querier, query), expected, text);
+    assert.equal((await measureCount(querier, query)).blocksRead, 0, text);
+  }
+});
+
 test("pruning keeps lines whose label comes from elsewhere than the regexp stage", async () => {
   const querier = await createQuerierWith([
     { line: "needle" },
@@ -296,17 +315,22 @@ test("counts by field or path read no text, although other lines lack the field"
     index % 3 === 0 ? "started" : `{"status":${index % 3 === 1 ? 200 : 502},"at":"/api/orders"}`,
   );
   const querier = await createQuerierWith(lines.map((line) => ({ line })));
-  const range = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };
   for (const text of ["status>=500", "status=502", "status!=200", "status=5xx", "/api/orders"]) {
-    const query = `sum(count_over_time(${compileSearch(splitInput(text))} [1m]))`;
-    const request = { kind: "range", query, ...range, limit: 1, direction: "forward" } as const;
-    const { stats } = await querier
-      .prepare([SINGLE_TENANT], request)
-      .run(new AbortController().signal);
-    assert.ok(stats.scan.indexedLines > 0, text);
-    assert.equal(stats.scan.blocksRead, 0, text);
+    const scan = await measureCount(querier, compileSearch(splitInput(text)));
+    assert.ok(scan.indexedLines > 0, text);
+    assert.equal(scan.blocksRead, 0, text);
   }
 });
+
+async function measureCount(querier: Querier, log: string) {
+  const range = { start: EPOCH, end: EPOCH + 60n * SECOND, stepMs: 60_000, interval: 0n };
+  const query = `sum(count_over_time(${log} [1m]))`;
+  const request = { kind: "range", query, ...range, limit: 1, direction: "forward" } as const;
+  const { stats } = await querier
+    .prepare([SINGLE_TENANT], request)
+    .run(new AbortController().signal);
+  return stats.scan;
+}
 
 /** Checks, in memory and from the index, which lines each search finds, by their positions. */
 async function assertFinds(lines: string[], expected: Record<string, number[]>): Promise<void> {

@@ -48,6 +48,7 @@ export interface Program {
 export type Substitute = (
   stage: LokiStage,
   context: { readonly hints: ParserHints; readonly names: NameTable },
+  compiled?: RowStage,
 ) => RowStage | undefined;
 
 interface Context {
@@ -83,7 +84,7 @@ function compileRowStages({ rowStages }: StageGroup, context: Context): RowStage
     const { isParser } = TRAITS[stage.kind];
     // If the query needs no parsed label, the parser was built only to validate it.
     if (isParser && context.hints.skipsParsers) return [];
-    const compiled = context.substitute?.(stage, context) ?? built;
+    const compiled = context.substitute?.(stage, context, built) ?? built;
     return isParser
       ? [new SetEarlyFiltersStage(compileEarlyFilters(stage, context)), compiled]
       : [compiled];

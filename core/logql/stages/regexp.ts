@@ -1,3 +1,4 @@
+import { getGroupNames, parseRegex } from "../../lib/regex/parse.ts";
 import { compileRegex, type Regex } from "../../lib/regex/regex.ts";
 import type { NameTable } from "./name-table.ts";
 import type { ParserHints } from "./parser-hints.ts";
@@ -6,14 +7,16 @@ import type { Row, RowStage } from "./row.ts";
 
 export class RegexpStage implements RowStage {
   readonly labelsOnly = false;
-  readonly #regex: Regex;
+  readonly #pattern: string;
+  /** Compiled on first use, since columns often stand in for the stage. The parser has checked it. */
+  #regex: Regex | undefined;
   /** The groups that the query needs, with the IDs of their label names. */
   readonly #captures: readonly { readonly group: number; readonly id: number }[];
   #previousLineMatched = false;
 
   constructor(pattern: string, hints: ParserHints, names: NameTable) {
-    this.#regex = compileRegex(pattern);
-    this.#captures = this.#regex.groupNames.flatMap((name, group) =>
+    this.#pattern = pattern;
+    this.#captures = getGroupNames(parseRegex(pattern)).flatMap((name, group) =>
       name !== "" && wantsName(hints, name) ? { group, id: names.id(name) } : [],
     );
   }
@@ -21,6 +24,7 @@ export class RegexpStage implements RowStage {
   run(row: Row): boolean {
     if (this.#captures.length === 0) return true;
     row.load();
+    this.#regex ??= compileRegex(this.#pattern);
     // Test the raw bytes first, to avoid decoding a line that does not match. Skip that test if the
     // previous line matched, since this one probably does too.
     if (!this.#previousLineMatched && !this.#regex.testBytes(row.text, row.start, row.end))

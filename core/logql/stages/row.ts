@@ -29,6 +29,8 @@ export class Row {
   changed = false;
   /** The size in bytes of the original line. */
   storedSize = 0;
+  /** Counts the uses of `line`, for all rows. */
+  lineReads = 0;
   readonly #metadata = new MetadataReader();
   #line: string | undefined;
   /** True while the changed line is not yet in `text`. */
@@ -68,6 +70,7 @@ export class Row {
 
   /** The line, decoded lazily. */
   get line(): string {
+    this.lineReads++;
     this.#line ??= decodeText(this.text, this.start, this.end);
     return this.#line;
   }

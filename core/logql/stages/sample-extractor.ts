@@ -71,6 +71,11 @@ const PUSHDOWN_OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
   "sum_over_time",
 ]);
 
+/** Whether the result for several series together is the sum of their results. */
+export function isAdditiveOp(op: RangeOp): boolean {
+  return PUSHDOWN_OPS.has(op);
+}
+
 /**
  * Pushes the grouping of a `sum` into its inner range aggregation, or returns undefined if it
  * cannot. For `sum by (a) (rate(…))`, samples then keep only the label `a`. The caller must still
@@ -79,7 +84,7 @@ const PUSHDOWN_OPS: ReadonlySet<RangeOp> = new Set<RangeOp>([
 export function pushGrouping(outer: VectorAggregation): RangeAggregation | undefined {
   const { op, inner } = outer;
   if (op !== "sum" || inner.kind !== "range") return undefined;
-  if (inner.grouping !== undefined || !PUSHDOWN_OPS.has(inner.op)) return undefined;
+  if (inner.grouping !== undefined || !isAdditiveOp(inner.op)) return undefined;
   return { ...inner, grouping: outer.grouping ?? { without: false, names: [] } };
 }
 

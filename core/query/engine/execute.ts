@@ -4,6 +4,7 @@ import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Limits } from "../../model/limits.ts";
 import type { QueryResult } from "../../model/result.ts";
 import type { LineEntry } from "../../ports/query-service.ts";
+import { createRankedSeries } from "./operators/columns/top-values.ts";
 import { groupLines } from "./operators/group-by-stream.ts";
 import { LogQuery } from "./operators/log-query.ts";
 import { collectLines } from "./operators/ordered-rows.ts";
@@ -12,7 +13,8 @@ import { attachSeriesLimit } from "./operators/range/series-limit.ts";
 import { buildMetricResult } from "./operators/vector/result.ts";
 import { planMetricScan } from "./plan/physical.ts";
 import type { LogPlan, MetricPlan, Plan } from "./plan/plan.ts";
-import { withRanking } from "./plan/ranking.ts";
+import { addToCount, withRanking } from "./plan/ranking.ts";
+import { addPaneGrids } from "./plan/reusable-panes.ts";
 import { rangeCrossesSplits } from "./plan/time-splits.ts";
 import { createBudget } from "./runtime/budget.ts";
 import type { QueryContext } from "./runtime/context.ts";
@@ -48,12 +50,16 @@ export function buildLogResult(plan: LogPlan, lines: readonly LineEntry[]): Quer
 async function runMetrics(plan: MetricPlan, limits: Limits, context: QueryContext) {
   const { steps } = plan;
   const budget = createBudget(limits.maxQueryMemoryBytes, context.memory);
-  const leaves = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
+  const limited = context.partialSeries ? plan.leaves : attachSeriesLimit(plan);
+  const leaves = context.scanner.cachesPanes ? addPaneGrids(plan, limited) : limited;
   const leafRuns = createLeafRuns({ leaves, steps }, budget);
-  for (const scan of plan.scans) {
-    const scanPlan = withRanking(planMetricScan({ scan, leaves, steps }), plan.root);
-    await context.scanner.aggregate(scanPlan, leafRuns, context);
-  }
   const pacer = new Pacer(context.clock, context.signal);
-  return await buildMetricResult(plan, leafRuns, { budget, context, pacer });
+  let { root } = plan;
+  for (const scan of plan.scans) {
+    const scanPlan = withRanking(planMetricScan({ scan, leaves, steps }), root);
+    await context.scanner.aggregate(scanPlan, leafRuns, context);
+    const { ranking } = scanPlan.consumers[0]!;
+    if (ranking) root = addToCount(root, await createRankedSeries(leafRuns[0]!, ranking, pacer));
+  }
+  return await buildMetricResult({ ...plan, root }, leafRuns, { budget, context, pacer });
 }

@@ -42,7 +42,12 @@ const MAX_AVERAGE_VALUE_BYTES = 12;
  */
 const MIN_REPEATS = 4;
 /**
- * Chunks that meet neither condition keep their values only if those total at most this many bytes.
+ * Values such as URL paths have a few frequent ones and a long tail, and dashboards rank them. They
+ * are kept at twice the usual size if they occur this often on average.
+ */
+const MIN_TAIL_REPEATS = 2;
+/**
+ * Chunks that meet no condition keep their values only if those total at most this many bytes.
  */
 const ALLOWANCE_BYTES = 8192;
 /** The longest suffix, such as "ms", with which a value still counts as a number. */
@@ -148,7 +153,10 @@ export class ColumnBuilder {
       }
       const areShort = bytes <= MAX_AVERAGE_VALUE_BYTES * valueCount;
       const areRepeated = MIN_REPEATS * distinct <= valueCount;
-      if (areShort || areRepeated) continue;
+      const haveLongTail =
+        MIN_TAIL_REPEATS * distinct <= valueCount &&
+        bytes <= 2 * MAX_AVERAGE_VALUE_BYTES * valueCount;
+      if (areShort || areRepeated || haveLongTail) continue;
       overBudgetRanges.push([from, position]);
       overBudgetBytes += bytes;
     }

@@ -147,6 +147,16 @@ test("columns drop a chunk's unique IDs and any overlong value, but keep unique 
   assert.deepEqual({ known, unknown }, { known: 2399, unknown: 701 });
 });
 
+test("columns keep paths with a long tail of rare values", async () => {
+  const random = new Random(3);
+  const rare = () => `/catalog/items/${random.int(0, 2e8)}/reviews`;
+  const entries = toEntries(
+    times(3000, (row) => `path=${row % 5 < 2 ? rare() : `/page/${row % 9}`}`),
+  );
+  const { group } = await indexChunks([entries]);
+  assert.equal((await compareFields(group, entries)).unknown, 0);
+});
+
 test("dropping a field's unique values in one chunk does not affect the next chunk", async () => {
   const random = new Random(2);
   const ids = times(1300, () => randomUuid(random));

@@ -27,6 +27,8 @@ import { FILTER_GRAM, findTerms, findWords, MARKERS, mayHaveGrams, PAGE_BYTES } 
  * are chosen.
  */
 const MAX_LOOKUPS = 6;
+/** A shorter word is part of so many terms that its rows cost more to list than they rule out. */
+const MIN_WORD_BYTES = 3;
 
 /** "k" and "s" also match non-ASCII characters (U+212A and U+017F) when case is ignored. */
 const LOWER_K = 0x6b;
@@ -141,7 +143,7 @@ export class TermIndex {
     const relevantMarkers: number[] = [MARKERS.split, MARKERS.dropped];
     if (isHex(words[0]!) || isHex(words.at(-1)!)) relevantMarkers.push(MARKERS.hex);
     const wordsToCheck = relevantMarkers.some((marker) => hasMarker(this.#postings, marker))
-      ? takeLongest(words)
+      ? dropShortWords(takeLongest(words))
       : [];
     const [certain, marked, matches] = await Promise.all([
       this.#postings.rowsContaining(phrase, ignoreCase, access),
@@ -162,6 +164,12 @@ export class TermIndex {
     const sets = await Promise.all(lookups);
     return { certain: sets[0]!, possible: sets.reduce(union) };
   }
+}
+
+/** Keeps the short words unless a longer one can be searched for, which a number cannot. */
+function dropShortWords(words: Uint8Array[]): Uint8Array[] {
+  const longer = words.filter(({ length }) => length >= MIN_WORD_BYTES);
+  return longer.every(isHex) ? words : longer;
 }
 
 interface StoredDictionary extends TermDictionary {

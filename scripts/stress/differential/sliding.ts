@@ -12,6 +12,8 @@ import { type ComparedOutcome, queryReference, queryServer, type TestRequest } f
 import { flush, NO_INDEX, post, push, type Testbed } from "./testbed.ts";
 
 const MAX_SHIFT_STEPS = 4;
+/** Stands in for the step of an instant query. */
+const REFRESH_SECONDS = 37.3;
 const DELETED_SECONDS = 600n;
 
 export class SlidingWindowTarget {
@@ -44,8 +46,8 @@ export class SlidingWindowTarget {
 
   /** Queries run one at a time, so that both servers have the same lines during each. */
   async query(request: TestRequest): Promise<ComparedOutcome[]> {
-    // Skip instant queries, which have no step, and log queries, which have a limit.
-    if (request.step === undefined || request.limit !== undefined) return [];
+    // Skip log queries, which have a limit.
+    if (request.limit !== undefined) return [];
     const outcomes = this.#previousQuery.then(() => this.#refresh(request));
     this.#previousQuery = outcomes;
     return await outcomes;
@@ -57,10 +59,11 @@ export class SlidingWindowTarget {
 
   async #refresh(request: TestRequest): Promise<ComparedOutcome[]> {
     const steps = this.#random.int(-MAX_SHIFT_STEPS, MAX_SHIFT_STEPS + 1);
-    const shift = BigInt(steps * Math.round(request.step! * Number(SECOND)));
-    const start = `${BigInt(request.start!) + shift}`;
-    const end = `${BigInt(request.end!) + shift}`;
-    await queryServer(this.#url, { ...request, start, end });
+    const shift = BigInt(steps * Math.round((request.step ?? REFRESH_SECONDS) * Number(SECOND)));
+    const shifted = Object.entries(request).map(([name, value]) =>
+      ["start", "end", "time"].includes(name) ? [name, `${BigInt(value) + shift}`] : [name, value],
+    );
+    await queryServer(this.#url, Object.fromEntries(shifted));
     await this.#changeData();
     const expected = await queryReference(this.#referenceUrl, request);
     const refreshed = await queryServer(this.#url, request);

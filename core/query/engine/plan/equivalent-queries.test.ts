@@ -144,9 +144,24 @@ const CASES: Readonly<Record<string, { blocks: number; queries: string[] }>> = {
     blocks: 0,
     queries: ["sum", "count"].map((op) => distinctQuery(op, `| json ${NO_ERROR_FILTER}`)),
   },
+  "a total of groups, or of scaled series": {
+    blocks: 0,
+    queries: [
+      `sum(${countQuery(`| json ${NO_ERROR_FILTER}`, "id, level")})`,
+      `sum by (level) (count_over_time({format="json"} | json ${NO_ERROR_FILTER} [15s]) * 4)`,
+      `max(${MAX_QUERY} by (id))`,
+    ],
+  },
+  "a projection instead of a grouping": {
+    blocks: 0,
+    queries: [
+      `count_over_time({format="json"} | json ${NO_ERROR_FILTER} | keep level [15s])`,
+      `max_over_time({format="json"} | json ${NO_ERROR_FILTER} | keep level, ms | unwrap ms [15s])`,
+    ],
+  },
   "filters that match any value": {
     blocks: 0,
-    queries: ['=~".*"', '=~".+"', '!~"(.+)"', '=".*"'].map((filter) =>
+    queries: ['=~".*"', '=~".+"', '!~"(.+)"', '=".*"', '!=""'].map((filter) =>
       countQuery(`| json | drop __error__, __error_details__ | msg${filter}`, "level"),
     ),
   },

@@ -3,13 +3,15 @@
  * others.
  */
 
-import { DETAILS, ERROR } from "../../../logql/stages/error-labels.ts";
+import { simplifyRegex } from "../../../lib/regex/simplify.ts";
+import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
 import { bareName } from "../../../logql/stages/name-table.ts";
 import type { UsedFields } from "../../../logql/stages/parser-hints.ts";
 import { templateFields, templateTexts } from "../../../logql/stages/template.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { Grouping, Unwrap } from "../../../logql/syntax/ast.ts";
 import type { LabelFilter, Stage } from "../../../logql/syntax/ast-stages.ts";
+import { BadRequest } from "../../../model/errors.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
 
 export type NameSet = ReadonlySet<string> | "all";
@@ -36,12 +38,14 @@ export interface LabelUsage {
 
 /**
  * Returns the labels that the stages, the `unwrap` and the result depend on. `output` is the
- * grouping of the result; undefined keeps every label.
+ * grouping of the result; undefined keeps every label. `parsed` are further labels that decide when
+ * a parser stops.
  */
 export function labelUsage(
   stages: readonly Stage[],
   output: Grouping | undefined,
   unwrap?: Unwrap,
+  parsed: readonly string[] = [],
 ): LabelUsage {
   const filters = stages.flatMap((stage) => (stage.kind === "label-filter" ? [stage.filter] : []));
   const comparisons = [...filters, ...(unwrap?.filters ?? [])].flatMap(collectComparisons);
@@ -51,18 +55,58 @@ export function labelUsage(
   if (output === undefined || (output.without && !output.bySource) || readsAllMetadata)
     return { required: "all", inspected: "all", verbatim: "all", comparisons };
   const verbatim = [...output.names, ...stages.flatMap(verbatimNames)];
-  const required = [
+  const inspected = [
     ...verbatim,
-    ...comparisons.map(comparedName),
+    ...comparisons.filter((comparison) => !testsOnlyEmptiness(comparison)).map(comparedName),
     ...(unwrap ? [unwrap.name] : []),
   ];
-  const inspected = new Set(required.flatMap(sourceNames));
+  const required = [...inspected, ...comparisons.map(comparedName), ...parsed];
   return {
-    required: output.bySource ? "all" : inspected,
-    inspected,
+    required: output.bySource ? "all" : new Set(required.flatMap(sourceNames)),
+    inspected: new Set(inspected.flatMap(sourceNames)),
     verbatim: new Set(verbatim.flatMap(sourceNames)),
     comparisons,
   };
+}
+
+/**
+ * Returns a grouping with all labels that can be left after the last `keep`, unless a parser follows
+ * it. Unlike a real grouping, it does not account for the details of a dropped error.
+ */
+export function findKeptLabels(stages: readonly Stage[]): Grouping | undefined {
+  const index = stages.findLastIndex(({ kind }) => kind === "keep" || TRAITS[kind].isParser);
+  const keep = stages[index];
+  if (keep?.kind !== "keep" || stages.some(readsUnnamedLabels)) return undefined;
+  // Later `label_format` stages are among the verbatim names anyway.
+  return { without: false, names: [...keep.names.map(({ name }) => name), PRESERVE] };
+}
+
+/** Whether the filter treats all values alike but the empty one, as do those for a dashboard's "All". */
+export function testsOnlyEmptiness(comparison: Comparison): boolean {
+  if (comparison.kind !== "string") return false;
+  const { op, value } = comparison.matcher;
+  if (!op.endsWith("~")) return value === "";
+  return /^(\(\?[is]+\))?(\.\+|\(\.\+\))$/.test(value) || matchesAnyValue(value);
+}
+
+/** Whether the stage is a label filter that every row passes. */
+export function passesAllRows(stage: Stage): boolean {
+  if (stage.kind !== "label-filter" || stage.filter.kind !== "string") return false;
+  const { name, op, value } = stage.filter.matcher;
+  return op === "=~" && name !== ANY_METADATA && matchesAnyValue(value);
+}
+
+function matchesAnyValue(pattern: string): boolean {
+  if (!pattern.includes(".*")) return false;
+  try {
+    return simplifyRegex(pattern, "label").some(
+      (filter) => filter.kind !== "regex" && filter.kind !== "equals" && filter.literal === "",
+    );
+  } catch (error) {
+    // The error is reported when the stage is built.
+    if (error instanceof BadRequest) return false;
+    throw error;
+  }
 }
 
 export function hasName(names: NameSet, name: string): boolean {
@@ -86,6 +130,8 @@ export function comparedName(comparison: Comparison): string {
  * Matches template syntax that can read any label without naming it: a `$` variable or a bare `.`.
  */
 const UNNAMED_LABELS = /\$|\.(?![A-Za-z_])/;
+/** Matches template syntax that may leave a part unevaluated. */
+const CONDITIONAL = /\b(if|with|and|or|logLevel)\b/;
 const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
 
 /**
@@ -94,6 +140,16 @@ const LINE_OR_TIME = /__line__|__timestamp__|\bnow\b/;
  */
 export function templateMayReadAnything(stage: Stage): boolean {
   return readsUnnamedLabels(stage) || templateTexts(stage).some((text) => LINE_OR_TIME.test(text));
+}
+
+/**
+ * Whether a template needs more than named labels for every row. If it reads the line only under a
+ * condition, that is found out row by row.
+ */
+export function templateNeedsRow(stage: Stage): boolean {
+  const needsRow = (text: string) =>
+    LINE_OR_TIME.test(CONDITIONAL.test(text) ? text.replaceAll("__line__", "") : text);
+  return readsUnnamedLabels(stage) || templateTexts(stage).some(needsRow);
 }
 
 /** Whether a template may use the current time, as `date` does for a value that is not a time. */

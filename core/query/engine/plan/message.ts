@@ -3,18 +3,20 @@
  * query (aggregation pushdown). The querier sends a fragment of its plan, and the ingester returns
  * a partial result. Each message carries a version, since the two may run different releases.
  */
+
 import { decodePlain, encodePlain } from "../../../lib/bytes/plain-data.ts";
 import { BadRequest } from "../../../model/errors.ts";
 import { NS_PER_MS } from "../../../model/time.ts";
 import { MAX_STEPS } from "./params.ts";
 import type { MetricFragment } from "./physical.ts";
+import { MIN_GRID_PANES } from "./reusable-panes.ts";
 
 /**
  * Change this whenever the structure or meaning of the syntax tree, `MetricFragment` or
  * `PartialResult` changes. Cluster members compare versions before they exchange a plan, and fall
  * back to Loki's RPCs on a mismatch.
  */
-export const PLAN_VERSION = "plan/2";
+export const PLAN_VERSION = "plan/3";
 
 /**
  * Size limits for a result, which must fit in one message, and for a plan. The querier runs
@@ -65,6 +67,9 @@ export function decodeFragment(bytes: Uint8Array): MetricFragment {
   for (const leaf of leaves) {
     checkNanoseconds("the range of a leaf", leaf?.range, 0n);
     checkNanoseconds("the offset of a leaf", leaf.offset);
+    if (leaf.paneLength === undefined) continue;
+    const minLength = 1n + leaf.range / (2n * MIN_GRID_PANES);
+    checkNanoseconds("the pane length of a leaf", leaf.paneLength, minLength);
   }
   // A leaf may be used only once, because each use adds a copy of its series to the result.
   const unused = new Set(leaves.keys());

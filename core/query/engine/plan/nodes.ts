@@ -7,7 +7,7 @@
  *         leaf 0 (rate)
  */
 import { createLabels } from "../../../lib/labels/labels.ts";
-import { pushGrouping } from "../../../logql/stages/sample-extractor.ts";
+import { isAdditiveOp, pushGrouping } from "../../../logql/stages/sample-extractor.ts";
 import { calculate, isSetOp, type NumberOp, type SetOp } from "../../../logql/syntax/arithmetic.ts";
 import type {
   BinaryExpr,
@@ -126,52 +126,92 @@ function absentLabels(matchers: readonly Matcher[]): Labels {
   return createLabels(fixed.map(({ name, value }) => [name, value]));
 }
 
-function buildAggregateNode(expr: VectorAggregation, leaves: LeafSet): VectorNode {
+/**
+ * What a parent needs of a vector. Series that agree on `names` may be merged, by `merge`. With
+ * "any", only the existence of the merged series matters.
+ */
+interface Need {
+  readonly names: readonly string[] | "all";
+  readonly merge: "sum" | "min" | "max" | "any";
+}
+
+/** The aggregations that yield one series for each group that has any. */
+export const GROUPING_OPS: ReadonlySet<VectorOp> = new Set([
+  "sum",
+  "min",
+  "max",
+  "count",
+  "avg",
+  "stddev",
+  "stdvar",
+]);
+
+function buildAggregateNode(expr: VectorAggregation, leaves: LeafSet, need?: Need): VectorNode {
   const { op, parameter, grouping = ONE_GROUP } = expr;
   return {
     kind: "aggregate",
     op,
     ...(parameter === undefined ? {} : { parameter }),
     grouping,
-    // Push the grouping down into the range aggregation where possible, so that it tracks fewer
-    // labels.
-    inner:
-      pushDownMinMax(expr, leaves) ??
-      pushDownExistence(expr, leaves) ??
-      buildVectorNode(pushGrouping(expr) ?? expr.inner, leaves),
+    inner: buildNeededNode(pushGrouping(expr) ?? expr.inner, leaves, getInnerNeed(expr, need)),
   };
 }
 
-/**
- * Pushes the grouping of `max(max_over_time(...))`, or its `min` equivalent, down into the leaf.
- * Unlike an explicit `by` on the range aggregation, this does not change what parsers extract or
- * which lines fail. Returns undefined for other expressions.
- */
-function pushDownMinMax(expr: VectorAggregation, leaves: LeafSet): VectorNode | undefined {
-  const { op, inner, grouping = ONE_GROUP } = expr;
-  if ((op !== "min" && op !== "max") || inner.kind !== "range") return undefined;
-  if (inner.op !== `${op}_over_time` || inner.grouping || grouping.without) return undefined;
-  // The unwrapped label is not part of the inner result, so it must not split the groups.
-  const names = grouping.names.filter((name) => name !== inner.range.unwrap?.name);
-  return { kind: "leaf", leaf: leaves.add(inner, { without: false, names }) };
+function getInnerNeed(
+  { op, grouping = ONE_GROUP }: VectorAggregation,
+  need?: Need,
+): Need | undefined {
+  const mergesAlike = need?.merge === op || (need?.merge === "any" && GROUPING_OPS.has(op));
+  if (mergesAlike && !grouping.without) return { ...need, names: keepNeeded(grouping.names, need) };
+  if (op === "count") return { names: "all", merge: "any" };
+  const merges = op === "sum" || op === "min" || op === "max";
+  return merges && !grouping.without ? { names: grouping.names, merge: op } : undefined;
+}
+
+function keepNeeded(names: readonly string[], need: Need): string[] {
+  return names.filter((name) => need.names === "all" || need.names.includes(name));
 }
 
 /**
- * In `count(count by (a) (count_over_time(...)))`, only the existence of each inner group matters,
- * so the leaf needs no other labels. Like `pushDownMinMax`, this does not affect the parsers. Returns
- * the inner aggregation, or undefined for other expressions.
+ * Passes a need down to the range aggregation, which then tracks fewer labels, as in
+ * `count(count by (a) (…))`, `max(max_over_time(…))` and `sum(rate(…) * 60)`. Unlike a `by` on the
+ * range aggregation, this does not change what parsers extract or which lines fail.
  */
-function pushDownExistence(
-  { op, inner }: VectorAggregation,
-  leaves: LeafSet,
-): VectorNode | undefined {
-  if (op !== "count" || inner.kind !== "vector-aggregation" || inner.op !== "count")
-    return undefined;
-  const { inner: range, grouping = ONE_GROUP } = inner;
-  if (range.kind !== "range" || range.op === "absent_over_time") return undefined;
-  if (range.range.unwrap || range.grouping || grouping.without) return undefined;
-  const leaf = leaves.add(range, grouping);
-  return { kind: "aggregate", op, grouping, inner: { kind: "leaf", leaf } };
+function buildNeededNode(expr: MetricExpr, leaves: LeafSet, need: Need | undefined): VectorNode {
+  if (expr.kind === "vector-aggregation") return buildAggregateNode(expr, leaves, need);
+  // Sharing a leaf, as a total does with its parts, is cheaper than a second one with fewer labels.
+  const output = expr.kind === "range" && need && !leaves.has(expr) && findOutput(expr, need);
+  if (output) return { kind: "leaf", leaf: leaves.add(expr, output) };
+  if (expr.kind === "binary" && need?.merge === "sum" && (expr.op === "*" || expr.op === "/")) {
+    const side = expr.op === "*" && expr.left.kind === "literal" ? "left" : "right";
+    const [factor, vector] = side === "left" ? [expr.left, expr.right] : [expr.right, expr.left];
+    if (factor.kind === "literal" && vector.kind === "range" && isRegular(factor.value)) {
+      const inner = buildNeededNode(vector, leaves, need);
+      return { kind: "scalar", op: expr.op, bool: expr.bool, scalar: factor.value, side, inner };
+    }
+  }
+  return buildVectorNode(expr, leaves);
+}
+
+/** Whether multiplying or dividing by the number commutes with a sum. */
+function isRegular(factor: number): boolean {
+  return factor !== 0 && Number.isFinite(factor);
+}
+
+/** Returns the labels that the samples must keep, unless they cannot be fewer. */
+function findOutput({ op, grouping, range }: RangeAggregation, need: Need): Grouping | undefined {
+  const canMerge = {
+    sum: isAdditiveOp(op),
+    min: op === "min_over_time",
+    max: op === "max_over_time",
+    any: op !== "absent_over_time" && op !== "rate_counter",
+  };
+  if (need.names === "all" || !canMerge[need.merge] || grouping?.without) return undefined;
+  // The unwrapped label is not part of the inner result, so it must not split the groups.
+  if (grouping === undefined)
+    return { without: false, names: need.names.filter((name) => name !== range.unwrap?.name) };
+  const names = keepNeeded(grouping.names, need);
+  return names.length < grouping.names.length ? { without: false, names } : undefined;
 }
 
 function buildBinaryNode({ op, bool, matching, ...sides }: BinaryExpr, leaves: LeafSet): Node {

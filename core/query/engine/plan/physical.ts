@@ -13,7 +13,14 @@ import {
   type RangeAggregation,
 } from "../../../logql/syntax/ast.ts";
 import type { Stage } from "../../../logql/syntax/ast-stages.ts";
-import { type LabelUsage, labelUsage, templateMayReadAnything, usedFields } from "./label-usage.ts";
+import {
+  findKeptLabels,
+  type LabelUsage,
+  labelUsage,
+  templateMayReadAnything,
+  templateNeedsRow,
+  usedFields,
+} from "./label-usage.ts";
 import {
   type LabelPredicate,
   type LineSearch,
@@ -70,10 +77,10 @@ export interface MetricConsumer extends PruningHints {
   readonly ranking?: Ranking;
 }
 
-/** The query keeps the `limit` values of `label` that have the most lines. */
+/** The query keeps the `limit` values of `label` that have the most lines, or counts the values. */
 export interface Ranking {
   readonly label: string;
-  readonly limit: number;
+  readonly limit: number | "count";
 }
 
 /**
@@ -134,7 +141,7 @@ export function needsText(stage: Stage): boolean {
     case "keep":
       return false;
     case "label-format":
-      return templateMayReadAnything(stage);
+      return templateNeedsRow(stage);
     default:
       return true;
   }
@@ -156,12 +163,16 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
   const projection = range.unwrap ? undefined : convertKeepToGrouping(allStages, grouping);
   const output = projection?.output ?? grouping;
   const originalStages = projection?.stages ?? allStages;
-  const { required } = labelUsage(originalStages, output, range.unwrap);
+  // Parsers look for the labels of a `by`, even if the output lacks them.
+  const parsed =
+    read.aggregation.grouping?.without === false ? read.aggregation.grouping.names : [];
+  const { required } = labelUsage(originalStages, output, range.unwrap, parsed);
   const stages = rewriteStages(originalStages, { labels: required, line: countsBytes(op) });
   const orderedOp = read.leaves
     .map((leaf) => leaves[leaf]!.op)
     .find((leafOp) => ORDER_DEPENDENT_OPS.has(leafOp));
   const textStage = findTextStage(stages);
+  const kept = required === "all" && !output?.bySource ? findKeptLabels(stages) : undefined;
   return {
     kind: "metric",
     aggregation: { ...read.aggregation, range: { ...range, log: { ...range.log, stages } } },
@@ -174,7 +185,7 @@ function planConsumer(read: ScanPipeline, leaves: readonly Leaf[]): MetricConsum
     leaves: read.leaves,
     linePredicate: linePredicate(stages),
     labelPredicates: labelPredicates(stages),
-    usage: labelUsage(stages, output, range.unwrap),
+    usage: labelUsage(stages, kept ?? output, range.unwrap, parsed),
     textReason: textStage
       ? describeTextNeed(textStage)
       : orderedOp && `${orderedOp} needs exact timestamps`,

@@ -8,8 +8,7 @@
 
 import { utf8 } from "../../../lib/bytes/text.ts";
 import type { Node } from "../../../lib/regex/ast.ts";
-import { parseRegex } from "../../../lib/regex/parse.ts";
-import { compileRegex } from "../../../lib/regex/regex.ts";
+import { getGroupNames, parseRegex } from "../../../lib/regex/parse.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
 import { getAlternatives } from "../../../logql/stages/line-filter.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
@@ -312,7 +311,7 @@ function hasLabel(name: string, parsers: readonly Stage[]): Predicate[] {
 /** Returns conditions of which a line must meet one for the parser to extract the label. */
 function extractionConditions(parser: Stage, name: string): Predicate[] {
   if (parser.kind === "regexp") {
-    const capturesName = compileRegex(parser.pattern).groupNames.includes(name);
+    const capturesName = getGroupNames(parseRegex(parser.pattern)).includes(name);
     return capturesName ? [deriveRegexCondition(parseRegex(parser.pattern))] : [];
   }
   // Only `json` and `logfmt` without extractions are analyzed. Other parsers may set the label on

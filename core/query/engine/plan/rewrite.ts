@@ -2,8 +2,9 @@
  * Optimizes a pipeline so that equivalent queries are equally fast: it moves filters forward, turns
  * simple regexes into literals and drops unused stages. No rewrite changes a query's result.
  */
+
 import { portableSearch } from "../../../lib/bytes/search.ts";
-import { compileRegex } from "../../../lib/regex/regex.ts";
+import { getGroupNames, parseRegex } from "../../../lib/regex/parse.ts";
 import { type Simplified, simplifyRegex } from "../../../lib/regex/simplify.ts";
 import { DETAILS, ERROR, PRESERVE } from "../../../logql/stages/error-labels.ts";
 import { compileLineFilter, getAlternatives } from "../../../logql/stages/line-filter.ts";
@@ -152,7 +153,7 @@ function hoistLabelFilters(stages: readonly Stage[]): Stage[] {
 
 /** Returns the labels that a `regexp` or `pattern` stage sets, or undefined for any other stage. */
 function getCaptureNames(stage: Stage): readonly string[] | undefined {
-  if (stage.kind === "regexp") return compileRegex(stage.pattern).groupNames;
+  if (stage.kind === "regexp") return getGroupNames(parseRegex(stage.pattern));
   if (stage.kind !== "pattern") return undefined;
   // Literal parts and unnamed captures set no label.
   return parsePatternParts(stage.pattern).flatMap((part) => ("name" in part && part.name) || []);

@@ -23,6 +23,8 @@ export interface Leaf {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
+  /** For a single step: its window is cut into panes at the multiples of this, in Unix time. */
+  readonly paneLength?: bigint;
   /**
    * Lets the leaf enforce the series limit of the query's result (its answer) during the scan. Set
    * only if each of the leaf's series, or each group of them under `grouping`, becomes a result
@@ -71,14 +73,15 @@ export class LeafSet {
     this.#steps = steps;
   }
 
+  has(aggregation: RangeAggregation): boolean {
+    const { leaf, key } = describeLeaf(aggregation);
+    return this.#leafIndexByKey.has(key + treeKey(leaf));
+  }
+
   /** Adds a range aggregation unless an identical one exists, and returns its index in `leaves`. */
   add(aggregation: RangeAggregation, output?: Grouping): number {
-    const { op, parameter } = aggregation;
-    const { log, unwrap, range, offset } = aggregation.range;
-    const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
-    // `absent_over_time` only asks whether any sample exists, so its samples need no labels.
-    const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
-    const key = treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) });
+    const { range, offset } = aggregation.range;
+    const { leaf, key } = describeLeaf(aggregation, output);
     const existing = this.#leafIndexByKey.get(key + treeKey(leaf));
     if (existing !== undefined) return existing;
     const index = this.leaves.push(leaf) - 1;
@@ -124,6 +127,16 @@ export class LeafSet {
       return { matchers: scanMatchers(logs), from, through, reads: [...reads.values()] };
     });
   }
+}
+
+/** Returns the leaf of a range aggregation, and the key of its pipeline. */
+function describeLeaf(aggregation: RangeAggregation, output?: Grouping) {
+  const { op, parameter } = aggregation;
+  const { log, unwrap, range, offset } = aggregation.range;
+  const leaf = { op, ...(parameter === undefined ? {} : { parameter }), range, offset };
+  // `absent_over_time` only asks whether any sample exists, so its samples need no labels.
+  const grouping = op === "absent_over_time" ? ONE_GROUP : aggregation.grouping;
+  return { leaf, key: treeKey({ log, unwrap, grouping, output, bytes: countsBytes(op) }) };
 }
 
 /** The grouping `by ()`, which puts all series in one group. */

@@ -118,4 +118,6 @@ export interface Scanner {
    * range aggregations.
    */
   aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext): Promise<void>;
+  /** Whether `aggregate` keeps the states of panes for later queries. */
+  readonly cachesPanes?: boolean;
 }

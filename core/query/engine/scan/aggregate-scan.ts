@@ -161,7 +161,7 @@ async function scanSpans(
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
   for (const result of remoteResults) await mergeResult(await result, leaves, context);
-  await index.finish();
+  index.finish();
 }
 
 /**

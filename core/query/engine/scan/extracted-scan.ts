@@ -42,9 +42,8 @@ const FILTERS = 1;
 const FIELDS = 2;
 
 /** Whether the second pass can give a consumer its samples. */
-export function mayExtract({ usage, needsExactTimes }: MetricConsumer): boolean {
-  const isPossible = usage.required !== "all" && !needsExactTimes;
-  return isPossible && FAST_PATHS.cachedColumns.isEnabled;
+export function mayExtract({ needsExactTimes }: MetricConsumer): boolean {
+  return !needsExactTimes && FAST_PATHS.cachedColumns.isEnabled;
 }
 
 export class ExtractedScan {

@@ -5,6 +5,7 @@
  * Each chunk to scan is a "target", and its rows within one row group are a "run". A "consumer" is
  * one pipeline of the query.
  */
+
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import { type StreamId, sumRows } from "../../../model/block.ts";
@@ -25,6 +26,7 @@ import { ColumnAggregator } from "../operators/columns/aggregate.ts";
 import type { ColumnBatch } from "../operators/columns/column-pipeline.ts";
 import { IndexPipeline } from "../operators/columns/index-pipeline.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
+import { toIndexCondition } from "../plan/index-condition.ts";
 import type { Consumer } from "../plan/physical.ts";
 import { and, combineForStream, countSearches, type Predicate, TRUE } from "../plan/predicate.ts";
 import type { ScanContext } from "../runtime/context.ts";
@@ -201,9 +203,9 @@ export class IndexScan {
     return unreadDirect;
   }
 
-  /** Completes the leaves of a metric query. Call it after all their other samples were added. */
-  async finish(): Promise<void> {
-    for (const aggregator of this.#aggregators) await aggregator.finish(this.#pacer);
+  /** Completes the leaves of a metric query. */
+  finish(): void {
+    for (const aggregator of this.#aggregators) aggregator.finish();
   }
 
   /** Removes and returns as many of the first groups as may be evaluated concurrently. */
@@ -413,7 +415,7 @@ class SearchUnitBuilder {
   #addVariant(key: string, { labels }: StreamId): PredicateVariant {
     const isStreamLabel = (name: string) => labels.some((label) => label[0] === name);
     const labelPredicates = this.#consumers.map((consumer) =>
-      combineForStream(consumer.labelPredicates, isStreamLabel),
+      toIndexCondition(combineForStream(consumer.labelPredicates, isStreamLabel)),
     );
     const variant = { labelPredicates, units: new Map() };
     this.#variants.set(key, variant);

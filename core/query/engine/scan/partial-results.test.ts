@@ -2,6 +2,7 @@
  * Tests the cache of partial results, with which a repeated metric query scans only what has
  * changed. A querier with the cache must agree with one without it, whatever happens to the data.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { rounds } from "../../../../fixtures/rounds.ts";
@@ -15,6 +16,8 @@ import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { type QueryResult, resultSeries } from "../../../model/result.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { ReadHints, Select } from "../../../ports/log-source.ts";
@@ -54,6 +57,18 @@ const QUERIES = [
   // `date` falls back to the current time for a value that is not a time, so this query must not be
   // cached.
   'sum by (t) (rate({app="x"} | label_format t=`{{ date "15:04" .pod }}` [5s]))',
+];
+
+const INSTANT_QUERIES = [
+  'sum by (pod) (count_over_time({app="x"} [3m]))',
+  'topk(3, sum by (n) (count_over_time({app="x"} | logfmt [3m])))',
+  'topk(2, sum by (n) (rate({app="x"} | pattern "n=<n>" [150s] offset 3s)))',
+  'count(sum by (n) (count_over_time({app="x"} | logfmt [2m])))',
+  '2 * count(count by (n) (count_over_time({app="x"} | logfmt | n > 20 [2m])))',
+  'sum(rate({app="x"} |= "n=1" [2m])) / sum(rate({app="x"} [2m]))',
+  'quantile_over_time(0.5, {app="x"} | logfmt | unwrap n [2m]) by (app)',
+  'stddev_over_time({app="x"} | logfmt | unwrap n [2m])',
+  'first_over_time({app="x"} | logfmt | unwrap n [2m])',
 ];
 
 /** An ingester and a bucket, with one querier that caches partial results and one that does not. */
@@ -125,24 +140,30 @@ class Testbed {
   }
 
   /** Asserts that both queriers agree, and returns the fraction of lines that was evaluated again. */
-  async compareAndMeasureRescan(query: string, end: bigint): Promise<number> {
-    const request = {
-      kind: "range",
-      query,
-      start: end - BigInt(WINDOW_SECONDS) * SECOND,
-      end,
-      stepMs: 1000 * STEP_SECONDS,
-      interval: 0n,
-      limit: 100,
-      direction: "forward",
-    } as const;
+  async compareAndMeasureRescan(query: string, end: bigint, isInstant = false): Promise<number> {
+    const options = { query, limit: 100, direction: "forward" } as const;
+    const start = end - BigInt(WINDOW_SECONDS) * SECOND;
+    const request = isInstant
+      ? ({ kind: "instant", time: end, ...options } as const)
+      : ({
+          kind: "range",
+          start,
+          end,
+          stepMs: 1000 * STEP_SECONDS,
+          interval: 0n,
+          ...options,
+        } as const);
     const { signal } = new AbortController();
     const expected = await this.#plain.prepare([SINGLE_TENANT], request).run(signal);
     const actual = await this.#caching.prepare([SINGLE_TENANT], request).run(signal);
-    if (!isSameMatrix(actual.result, expected.result))
+    if (!isSameMatrix(toMatrix(actual.result), toMatrix(expected.result)))
       assert.deepEqual(actual.result, expected.result, query);
     return actual.stats.scan.postFilterLines / expected.stats.scan.postFilterLines;
   }
+}
+
+function toMatrix(result: QueryResult): QueryResult {
+  return { kind: "matrix", series: resultSeries(result) };
 }
 
 function timeAt(second: number): bigint {
@@ -172,12 +193,50 @@ test("a refresh evaluates only the new lines, whether the others are stored or i
   assert.ok((await testbed.compareAndMeasureRescan(COUNT_QUERY, timeAt(165))) < 0.3);
 });
 
+test("a refreshed instant query evaluates only the ends of its window, even if that grows", async () => {
+  const random = new Random(1);
+  const testbed = new Testbed();
+  await testbed.push(random, 0, 200);
+  await testbed.flush();
+  await testbed.push(random, 200, 400);
+  await testbed.indexInMemory();
+  const rescan = (query: string, second: number) =>
+    testbed.compareAndMeasureRescan(query, timeAt(second), true);
+  for (const query of INSTANT_QUERIES.slice(0, -1)) {
+    assert.equal(await rescan(query, 300), 1, query);
+    for (const second of [301, 307, 310]) assert.ok((await rescan(query, second)) < 0.2, query);
+  }
+  assert.ok((await rescan(INSTANT_QUERIES[0]!.replace("3m", "190s"), 320)) < 0.2);
+});
+
+test("a top list counts the lines of both small and large streams", async (context) => {
+  const { thresholds } = FAST_PATHS.directRuns;
+  const saved = { ...thresholds };
+  context.after(() => Object.assign(thresholds, saved));
+  // The lines in memory then skip the cache, and are counted in a second pass.
+  Object.assign(thresholds, { cachedMinStreams: 0 });
+  const random = new Random(2);
+  const testbed = new Testbed();
+  await testbed.push(random, 0, 300);
+  await testbed.flush();
+  await testbed.push(random, 301, 400);
+  await testbed.indexInMemory();
+  const { uses } = FAST_PATHS.directRuns;
+  for (const range of ["110s", "400s"]) {
+    const query = `topk(3, sum by (n) (count_over_time({app="x"} | logfmt [${range}])))`;
+    await testbed.compareAndMeasureRescan(query, timeAt(400), true);
+  }
+  assert.ok(FAST_PATHS.directRuns.uses > uses);
+});
+
 test("sliding queries stay exact across late lines, flushes, deletes and hidden streams", async () => {
+  const queries = [...QUERIES, ...INSTANT_QUERIES];
   let reused = 0;
-  for (let seed = 0; seed < rounds(QUERIES.length); seed++) {
+  for (let seed = 0; seed < rounds(queries.length); seed++) {
     const random = new Random(seed);
     const testbed = new Testbed();
-    const query = QUERIES[seed % QUERIES.length]!;
+    const query = queries[seed % queries.length]!;
+    const isInstant = INSTANT_QUERIES.includes(query);
     const phaseNs = random.pick([0n, 0n, 500n]);
     for (let now = 100; now < 220; now += STEP_SECONDS) {
       const earlier = now - random.int(0, WINDOW_SECONDS);
@@ -190,8 +249,8 @@ test("sliding queries stay exact across late lines, flushes, deletes and hidden 
       const deleted = random.pick(['{pod="a"}', '{app="x"} |= "1"']);
       testbed.deletes = random.chance(0.15) ? deleteFrom(earlier, deleted) : undefined;
       const end = timeAt(now - random.pick([0, 0, 0, 2, 20])) + phaseNs;
-      if ((await testbed.compareAndMeasureRescan(query, end)) < 1) reused++;
+      if ((await testbed.compareAndMeasureRescan(query, end, isInstant)) < 1) reused++;
     }
   }
-  assert.ok(reused > 3 * rounds(QUERIES.length), `${reused} queries reused a result`);
+  assert.ok(reused > 3 * rounds(queries.length), `${reused} queries reused a result`);
 });

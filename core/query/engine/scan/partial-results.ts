@@ -2,7 +2,8 @@
  * Lets a repeated metric query, such as a dashboard's, scan only what has changed.
  *
  * A range aggregation keeps one state per series and pane, which is the time between two window
- * boundaries. After a scan, these states are cached together with a digest of each pane's inputs:
+ * boundaries, or a part of an instant query's window (see ../plan/reusable-panes.ts).
+ * After a scan, these states are cached together with a digest of each pane's inputs:
  * the stored chunks and the runs of in-memory segments that overlap it. Inputs are immutable. The
  * next query lists its own inputs as usual, reuses the longest sequence of panes whose bounds and
  * digests are unchanged, and scans the time before and after it.
@@ -29,8 +30,9 @@ import {
   shiftPanes,
 } from "../operators/range/packed-series.ts";
 import type { Panes } from "../operators/range/panes.ts";
-import { readsClock } from "../plan/label-usage.ts";
-import { type MetricScan, ORDER_DEPENDENT_OPS } from "../plan/physical.ts";
+import type { SavedValueCounts } from "../operators/range/value-counts.ts";
+import type { MetricScan } from "../plan/physical.ts";
+import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import { treeKey } from "../plan/scans.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { CachedColumns } from "./column-cache.ts";
@@ -38,7 +40,7 @@ import { getGroupId } from "./group-ids.ts";
 import { RangeDigests } from "./range-digests.ts";
 import { clipSpan, estimateLineBytes, type OrderedSpan, type ScanBounds } from "./scan-order.ts";
 
-const REGION_BYTES = 32 << 20;
+const REGION_BYTES = 64 << 20;
 const COLUMNS_REGION_BYTES = 128 << 20;
 /** Larger states are not cached, because copying them would block the event loop. */
 const MAX_STATE_BYTES = 8 << 20;
@@ -54,6 +56,8 @@ interface CachedScan {
   readonly inputs: PaneInputs;
   /** The state of each leaf that the scan feeds. */
   readonly states: readonly PackedSeries[];
+  /** The rest of the state of a query with a ranking, which has one leaf. */
+  readonly valueCounts: SavedValueCounts | undefined;
 }
 
 export interface PartialResultRegion {
@@ -95,8 +99,9 @@ export async function aggregateWithCache(
   const leafIndexes = plan.consumers.flatMap((consumer) => consumer.leaves);
   const leaves = leafIndexes.map((index) => allLeaves[index]!);
   const { panes } = leaves[0]!;
-  if (cache === undefined || context.bypassesCache || !isCacheable(plan, leafIndexes, panes))
-    return await scan(streams);
+  // A unit other than 1 ns means a very long range, whose timestamps are rounded.
+  const isCacheable = panes.scale.unit === 1 && hasReusablePanes(plan);
+  if (cache === undefined || context.bypassesCache || !isCacheable) return await scan(streams);
   if (!FAST_PATHS.paneReuse.isEnabled || areManyAndTiny(streams)) return await scan(streams);
 
   const pacer = new Pacer(context.clock, context.signal);
@@ -108,6 +113,7 @@ export async function aggregateWithCache(
     await scan(streams);
   } else {
     FAST_PATHS.paneReuse.uses++;
+    if (cached.valueCounts) leaves[0]!.getValueCounts().restore(cached.valueCounts, unchanged);
     for (const [index, leaf] of leaves.entries())
       await leaf.merge(shiftPanes(cached.states[index]!, unchanged), pacer);
     await scan(excludeTimeRange(streams, cached.inputs.getTimeRange(unchanged), plan.scan));
@@ -116,27 +122,13 @@ export async function aggregateWithCache(
   // A warning means that some lines could not be read, which may succeed next time.
   if (context.stats.warnings.length > 0) return;
   if (leaves.reduce((sum, leaf) => sum + leaf.stateBytes, 0) > MAX_STATE_BYTES) return;
+  const valueCounts = leaves[0]!.valueCounts?.save();
+  if (leaves[0]!.valueCounts && !valueCounts) return cache.region.panes.delete(key);
   const states = leaves.map((leaf) => leaf.pack());
-  const fixedBytes = ENTRY_OVERHEAD_BYTES + 2 * key.length + inputs.bytes;
+  const fixedBytes =
+    ENTRY_OVERHEAD_BYTES + 2 * key.length + inputs.bytes + (valueCounts?.bytes ?? 0);
   const bytes = states.reduce((sum, state) => sum + packedBytes(state), fixedBytes);
-  cache.region.panes.set(key, { inputs, states }, bytes);
-}
-
-/**
- * The leaves must share their panes, and their states must depend on nothing but the lines. The
- * states of ordered aggregations contain times relative to the query's start. An instant query has
- * a single pane, which moves with every refresh.
- */
-function isCacheable(plan: MetricScan, leafIndexes: readonly number[], panes: Panes): boolean {
-  // A unit other than 1 ns means a very long range, whose timestamps are rounded.
-  if (plan.steps.count === 1 || panes.scale.unit !== 1) return false;
-  if (plan.consumers.some(({ aggregation }) => aggregation.range.log.stages.some(readsClock)))
-    return false;
-  const leaves = leafIndexes.map((index) => plan.leaves[index]!);
-  const { range, offset } = leaves[0]!;
-  return leaves.every(
-    (leaf) => leaf.range === range && leaf.offset === offset && !ORDER_DEPENDENT_OPS.has(leaf.op),
-  );
+  cache.region.panes.set(key, { inputs, states, valueCounts }, bytes);
 }
 
 /** Estimates from a sample of the streams whether caching would cost more than it saves. */
@@ -151,16 +143,22 @@ function areManyAndTiny(streams: readonly SpansInOrder[]): boolean {
   );
 }
 
-/** Scans have the same key if they differ only in their time range, by whole steps. */
-function createKey({ scan, leaves, steps }: MetricScan, scope: string): string {
-  return treeKey({
-    scope,
-    pipelines: scan.reads.map(({ from: _from, through: _through, ...pipeline }) => pipeline),
-    leaves,
-    step: steps.step,
-    phase: steps.first % steps.step,
-    period: scan.through / ENTRY_PERIOD_NS,
-  });
+/**
+ * Scans have the same key if they differ only in their time range: by whole steps, or for a single
+ * step, in any way that keeps the length of the panes.
+ */
+function createKey({ scan, leaves, steps, consumers }: MetricScan, scope: string): string {
+  const isInstant = steps.count === 1;
+  const pipelines = scan.reads.map(({ aggregation, output, leaves: indexes }) => ({
+    aggregation: { ...aggregation, range: { ...aggregation.range, range: undefined } },
+    output,
+    leaves: indexes.map((index) => ({ ...leaves[index]!, ...(isInstant && { range: undefined }) })),
+  }));
+  if (isInstant)
+    return treeKey({ scope, pipelines, isRanked: consumers[0]!.ranking !== undefined });
+  const { step, first } = steps;
+  const period = scan.through / ENTRY_PERIOD_NS;
+  return treeKey({ scope, pipelines, step, phase: first % step, period });
 }
 
 /** Returns the parts of each stream before and after a time range, as separate streams. */

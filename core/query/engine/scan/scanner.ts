@@ -18,6 +18,7 @@ import type { LeafRun } from "../operators/range/leaf.ts";
 import { getDistributableStages } from "../plan/distribution.ts";
 import { encodeMessage } from "../plan/message.ts";
 import type { MetricScan } from "../plan/physical.ts";
+import { hasReusablePanes } from "../plan/reusable-panes.ts";
 import type { ScanContext, Scanner, ScanRequest } from "../runtime/context.ts";
 import { type AggregateOptions, aggregateSources } from "./aggregate-scan.ts";
 import { getDirectRunLimits } from "./direct-runs.ts";
@@ -50,6 +51,10 @@ export class SourceScanner implements Scanner {
     this.#tenant = tenant;
     this.#sources = sources;
     this.#options = options;
+  }
+
+  get cachesPanes(): boolean {
+    return this.#options.cache !== undefined && FAST_PATHS.paneReuse.isEnabled;
   }
 
   async *scan(request: ScanRequest, parentContext: ScanContext): AsyncGenerator<StreamBlock> {
@@ -122,7 +127,7 @@ export class SourceScanner implements Scanner {
       allowsPushdown: allowsPushdown && FAST_PATHS.pushdown.isEnabled,
       directRuns:
         allowsPushdown && !needsText
-          ? getDirectRunLimits(cache !== undefined && plan.steps.count > 1)
+          ? getDirectRunLimits(cache !== undefined && hasReusablePanes(plan))
           : undefined,
     };
     try {

@@ -12,23 +12,21 @@
 
 import { growArray } from "../../../../lib/bytes/copy.ts";
 import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
-import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import type { LabelSet } from "../../../../logql/stages/label-set.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { msToNs, NS_PER_MS, nsToMs } from "../../../../model/time.ts";
-import { type Codes, readCode, type Timestamps } from "../../../../ports/chunk-index.ts";
+import { type Codes, readCode } from "../../../../ports/chunk-index.ts";
 import type { MetricConsumer } from "../../plan/physical.ts";
 import type { Accumulator } from "../range/accumulator.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
 import type { BatchResult, Sample } from "./column-pipeline.ts";
-import { type CountedBatch, TopValueCounter } from "./top-values.ts";
+import { type CountedBatch, countValues } from "./top-values.ts";
 
 /**
  * Rows to aggregate, with their pipeline results. `rows[i]` has the result `outcomes[tuples[i]]`,
  * which is a sample only if it is an object.
  */
 export interface SampleBatch extends CountedBatch {
-  readonly timestamps: Timestamps;
   /** The line lengths. Set for aggregations that count bytes. */
   readonly lengths: Codes | undefined;
 }
@@ -40,7 +38,8 @@ const UNASSIGNED = -2;
 /** Adds the samples of one pipeline to all range aggregations (leaves) that share it. */
 export class ColumnAggregator {
   readonly #writers: readonly LeafWriter[];
-  readonly #topValues: TopValueCounter | undefined;
+  /** The leaf of a query with a ranking. */
+  readonly #rankedLeaf: LeafRun | undefined;
 
   constructor(consumer: MetricConsumer, leaves: readonly LeafRun[]) {
     const isCount = consumer.aggregation.range.unwrap === undefined;
@@ -55,7 +54,7 @@ export class ColumnAggregator {
           : 0,
       );
     });
-    this.#topValues = consumer.ranking && new TopValueCounter(leaves[0]!, consumer.ranking);
+    this.#rankedLeaf = consumer.ranking && leaves[0];
   }
 
   /**
@@ -70,13 +69,12 @@ export class ColumnAggregator {
   add(batch: SampleBatch): number {
     let samples = 0;
     for (const writer of this.#writers) samples = Math.max(samples, writer.add(batch));
-    return samples + (this.#topValues?.add(batch) ?? 0);
+    if (this.#rankedLeaf === undefined) return samples;
+    return samples + countValues(batch, this.#writers[0]!.edgesMs, this.#rankedLeaf);
   }
 
-  /** Completes the leaves. Call it last, when they also have the samples from text. */
-  async finish(pacer: Pacer): Promise<void> {
+  finish(): void {
     for (const writer of this.#writers) writer.flush();
-    await this.#topValues?.finish(pacer);
   }
 }
 
@@ -85,7 +83,7 @@ class LeafWriter {
   readonly ambiguousMs: number[] = [];
   readonly #leaf: LeafRun;
   /** The edges in Unix milliseconds, rounded up. */
-  readonly #edgesMs: Float64Array;
+  readonly edgesMs: Float64Array;
   readonly #slotBySeries = new Map<LabelSet, number>();
   readonly #accumulators: Accumulator[] = [];
   /** The number of slots for which the table has room. */
@@ -102,7 +100,7 @@ class LeafWriter {
     const nsPerMs = Number(NS_PER_MS);
     const unitsPerMs = nsPerMs / scale.unit;
     // Whole milliseconds are split off first, so that every intermediate value is exact.
-    this.#edgesMs = edges.map(Math.floor).map((edge) => {
+    this.edgesMs = edges.map(Math.floor).map((edge) => {
       const remainder = edge % unitsPerMs;
       const remainderNs = baseRemainderNs + remainder * scale.unit;
       const ms = baseMs + (edge - remainder) / unitsPerMs + Math.ceil(remainderNs / nsPerMs);
@@ -118,7 +116,7 @@ class LeafWriter {
     const { isInWindow } = this.#leaf.panes;
     const { extremeSign } = this.#leaf;
     const isCount = this.#maxTableSlots > 0 && extremeSign === 0;
-    const edges = this.#edgesMs;
+    const edges = this.edgesMs;
     const firstMs = edges[0]!;
     const lastMs = edges[edges.length - 1]!;
     const panesPerMs = (edges.length - 1) / (lastMs - firstMs);
@@ -135,6 +133,7 @@ class LeafWriter {
     )
       return this.#addCounts(outcomes, countByTupleAndPane(batch, edges), slots);
     let samples = 0;
+    let pane = 1;
     for (let position = 0; position < rows.length; position++) {
       const tuple = tuples[position]!;
       if (slots[tuple] === NO_SAMPLE || excluded[position] !== 0) continue;
@@ -142,7 +141,7 @@ class LeafWriter {
       const ms = baseMs + offsets[row]!;
       if (ms <= firstMs || ms > lastMs) continue;
       samples++;
-      const pane = findPane(edges, ms, panesPerMs);
+      if (ms > edges[pane]! || ms <= edges[pane - 1]!) pane = findPane(edges, ms, panesPerMs);
       if (isInWindow[pane] !== 1) continue;
       if (slots[tuple] === UNASSIGNED)
         slots[tuple] = this.#getSlot((outcomes[tuple] as Sample).series);
@@ -166,7 +165,7 @@ class LeafWriter {
   /** Adds the result of `countByTupleAndPane`, and returns the number of samples. */
   #addCounts(outcomes: BatchResult["outcomes"], counts: Int32Array, slots: Int32Array): number {
     const { isInWindow } = this.#leaf.panes;
-    const paneCount = this.#edgesMs.length;
+    const paneCount = this.edgesMs.length;
     let samples = 0;
     for (let tuple = 0; tuple < slots.length; tuple++) {
       if (slots[tuple] === NO_SAMPLE) continue;
@@ -186,7 +185,7 @@ class LeafWriter {
   flush(): void {
     const table = this.#table;
     if (table.length > 0) FAST_PATHS.flatTable.uses++;
-    const paneCount = this.#edgesMs.length;
+    const paneCount = this.edgesMs.length;
     for (let cell = 0; cell < table.length; cell++) {
       if (table[cell] === 0) continue;
       this.#accumulators[Math.floor(cell / paneCount)]!.add(
@@ -201,7 +200,7 @@ class LeafWriter {
     const known = this.#slotBySeries.get(series);
     if (known !== undefined) return known;
     const slot = this.#accumulators.push(this.#leaf.accumulator(series)) - 1;
-    const paneCount = this.#edgesMs.length;
+    const paneCount = this.edgesMs.length;
     // Grow the table if the new slot starts just past its end.
     if (slot < this.#maxTableSlots && slot * paneCount === this.#table.length)
       this.#table = growArray(
@@ -232,10 +231,20 @@ function countByTupleAndPane(
   const lastMs = edges[edges.length - 1]!;
   const panesPerMs = (edges.length - 1) / (lastMs - firstMs);
   const counts = new Int32Array(outcomes.length * edges.length);
+  // Consecutive rows are mostly in the same pane.
+  let pane = 0;
+  let paneStart = 0;
+  let paneEnd = 0;
   for (let position = 0; position < rows.length; position++) {
+    if (excluded[position] !== 0) continue;
     const ms = baseMs + offsets[rows[position]!]!;
-    if (ms > firstMs && ms <= lastMs && excluded[position] === 0)
-      counts[tuples[position]! * edges.length + findPane(edges, ms, panesPerMs)]!++;
+    if (ms > paneEnd || ms <= paneStart) {
+      if (ms <= firstMs || ms > lastMs) continue;
+      pane = findPane(edges, ms, panesPerMs);
+      paneStart = edges[pane - 1]!;
+      paneEnd = edges[pane]!;
+    }
+    counts[tuples[position]! * edges.length + pane]!++;
   }
   return counts;
 }
@@ -244,7 +253,7 @@ function createSlots(outcomes: BatchResult["outcomes"]): Int32Array {
   const slots = new Int32Array(outcomes.length);
   for (let tuple = 0; tuple < slots.length; tuple++) {
     const outcome = outcomes[tuple];
-    // A sample with a `labelColumn` is counted by `TopValueCounter` instead.
+    // A sample with a `labelColumn` is counted by `countValues` instead.
     const hasSeries = typeof outcome === "object" && outcome.labelColumn === undefined;
     slots[tuple] = hasSeries ? UNASSIGNED : NO_SAMPLE;
   }

@@ -22,6 +22,7 @@ import { NameTable } from "../../../../logql/stages/name-table.ts";
 import { logHints } from "../../../../logql/stages/parser-hints.ts";
 import { splitTail } from "../../../../logql/stages/pipeline.ts";
 import type { LokiStage } from "../../../../logql/stages/reorder.ts";
+import type { RowStage } from "../../../../logql/stages/row.ts";
 import { sampleHints, sampleStages } from "../../../../logql/stages/sample-extractor.ts";
 import { StageRunner, StreamState } from "../../../../logql/stages/stage-runner.ts";
 import { PLACEHOLDER_VALUE, StreamClasses } from "../../../../logql/stages/stream-classes.ts";
@@ -31,6 +32,7 @@ import type { StreamId } from "../../../../model/block.ts";
 import { LimitExceeded } from "../../../../model/errors.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import { getOrInsert } from "../../../../model/maps.ts";
+import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import {
   ABSENT,
   type Codes,
@@ -40,6 +42,7 @@ import {
   readCode,
 } from "../../../../ports/chunk-index.ts";
 import { Interner } from "../../../../storage/segment/interner.ts";
+import { templateMayReadAnything } from "../../plan/label-usage.ts";
 import {
   describeTextNeed,
   type LogConsumer,
@@ -178,6 +181,7 @@ export class ColumnPipeline implements FieldReader {
   readonly metadataNames: readonly string[] | "all";
   readonly regexps: ColumnRegexp[] = [];
   readonly #compileLineStage: CompileLineStage;
+  readonly #search: ByteSearch;
   readonly #runner: StageRunner;
   #parserCount = 0;
   #presenceTestCount = 0;
@@ -187,6 +191,8 @@ export class ColumnPipeline implements FieldReader {
    * filter rows out.
    */
   #textReason: string | undefined;
+  /** Whether labels are left out only because a `keep` removes them, and not the grouping. */
+  readonly #lacksKeptLabels: boolean;
   readonly #unwrap: UnwrapValue | undefined;
   /** The unwrapped or ranked label, whose values are later read from its column; otherwise -1. */
   readonly #trackedId: number;
@@ -231,6 +237,7 @@ export class ColumnPipeline implements FieldReader {
     this.metadataNames =
       required === "all" ? required : [...new Set([...required, ERROR, DETAILS])];
     this.#compileLineStage = compileLineStage;
+    this.#search = context.search;
     this.#labelRequirements = { usage: consumer.usage, unwrap };
     this.#textReason = metric ? textReason : REASON_RETURNS_LINES;
     const isLog = consumer.kind === "log";
@@ -248,8 +255,9 @@ export class ColumnPipeline implements FieldReader {
     this.#stateIds = new StreamClasses(
       consumer.usage.required,
       (stream) => this.#states.push(new StreamState(this.#runner, stream, projection)) - 1,
-      consumer.usage.inspected,
+      required === "all" ? consumer.usage.inspected : required,
     );
+    this.#lacksKeptLabels = required !== "all" && projection.kind !== "by";
     this.#unwrap = unwrap && new UnwrapValue(unwrap, names);
     const trackedName = unwrap?.name ?? metric?.ranking?.label;
     this.#trackedId = trackedName === undefined ? -1 : names.id(trackedName);
@@ -306,7 +314,7 @@ export class ColumnPipeline implements FieldReader {
    */
   *evaluate(batch: StreamRows, loaded: LoadedColumns): Steps<BatchResult> {
     const classify = (column: Column, labels: Iterable<string>) =>
-      classifyColumn(column, [...labels], batch.rows, this.#labelRequirements);
+      classifyColumn(column, [...labels], batch.rows, this.#labelRequirements, this.#search);
     const metadata = [];
     for (const [name, column] of loaded.metadata) {
       yield;
@@ -364,7 +372,7 @@ export class ColumnPipeline implements FieldReader {
   }
 
   /** Replaces each stage that reads the line, if need be with one that stops the evaluation. */
-  readonly #substitute: Substitute = (stage, { hints, names }) => {
+  readonly #substitute: Substitute = (stage, { hints, names }, compiled) => {
     const { required } = this.#labelRequirements.usage;
     const parser = this.#isReachable
       ? this.#compileLineStage(stage, { hints, names, required })
@@ -376,7 +384,7 @@ export class ColumnPipeline implements FieldReader {
       return { labelsOnly: true, run: () => this.#deferToText(reason) };
     }
     this.#hasFilter ||= TRAITS[stage.kind].isFilter === true;
-    if (parser === undefined) return undefined;
+    if (parser === undefined) return this.#deferIfLineIsRead(stage, compiled);
     if (parser === "nothing") return { labelsOnly: true, run: () => true };
     if (parser instanceof ColumnRegexp) return this.#addRegexp(parser);
     const index = this.#parserCount++;
@@ -389,6 +397,19 @@ export class ColumnPipeline implements FieldReader {
       },
     };
   };
+
+  /** The row has no line, so a template's result is wrong if it asks for one. */
+  #deferIfLineIsRead(stage: LokiStage, compiled: RowStage | undefined): RowStage | undefined {
+    if (compiled === undefined || !templateMayReadAnything(stage)) return undefined;
+    return {
+      labelsOnly: true,
+      run: (row) => {
+        const { lineReads } = row;
+        const passes = compiled.run(row);
+        return row.lineReads === lineReads ? passes : this.#deferToText(describeTextNeed(stage));
+      },
+    };
+  }
 
   #addRegexp(regexp: ColumnRegexp): ReturnType<Substitute> {
     const index = this.regexps.push(regexp) - 1;
@@ -516,7 +537,8 @@ export class ColumnPipeline implements FieldReader {
     const value = this.#unwrap === undefined ? 1 : this.#unwrap.read(row);
     if (value === undefined) return undefined;
     if (this.#textReason !== undefined) return this.#textReason;
-    if (labels.error !== "") return "a line with an error keeps all its labels";
+    if (labels.error !== "" || (labels.details !== "" && this.#lacksKeptLabels))
+      return "a line with an error keeps all its labels";
     const source = this.#trackedColumn?.numbers ? this.#trackedColumn : undefined;
     const labelColumn = this.#unwrap ? undefined : this.#findLabelColumn(labels);
     return { series: stream.sets.resolve(labels), value, source, labelColumn };

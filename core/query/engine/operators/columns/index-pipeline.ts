@@ -83,7 +83,7 @@ export class IndexPipeline {
         !hasName(usage.inspected, context.names.text(id));
       const plan = (code: number) => {
         const found = shapes[code] === undefined ? undefined : parser.plan(shapes[code] as never);
-        if (found === undefined || usage.inspected === usage.required) return found;
+        if (found === undefined || usage.inspected === "all") return found;
         const fields = found.fields.map((field) =>
           canSkip(field) ? { id: field.id, column: NOT_EMPTY } : field,
         );

@@ -3,12 +3,14 @@
  * stage after `json` and `logfmt` for the lines that those parsers miss, so most rows do not
  * depend on it.
  */
+
 import { getGroupNames, parseRegex } from "../../../../lib/regex/parse.ts";
 import type { LabelBuilder } from "../../../../logql/stages/label-builder.ts";
 import type { NameTable } from "../../../../logql/stages/name-table.ts";
 import { PLACEHOLDER_VALUE } from "../../../../logql/stages/stream-classes.ts";
-import type { IndexAccess, RowGroup } from "../../../../ports/chunk-index.ts";
+import type { IndexAccess, RowGroup, RowSet } from "../../../../ports/chunk-index.ts";
 import { hasRow } from "../../../../storage/segment/row-set.ts";
+import { toIndexCondition } from "../../plan/index-condition.ts";
 import { comparedName, hasName, sourceNames } from "../../plan/label-usage.ts";
 import { deriveRegexCondition, type Predicate } from "../../plan/predicate.ts";
 import { matchRows } from "../../scan/match-rows.ts";
@@ -25,7 +27,7 @@ export class ColumnRegexp {
     const node = parseRegex(pattern);
     const captured = getGroupNames(node).filter((name) => name !== "");
     this.#labelIds = captured.map((name) => names.id(name));
-    this.#condition = deriveRegexCondition(node);
+    this.#condition = toIndexCondition(deriveRegexCondition(node));
     this.isPresenceTest = captured.length === 1 && ignoresValue(captured[0]!, requirements);
   }
 
@@ -47,9 +49,14 @@ export class ColumnRegexp {
   ): Promise<Dimension> {
     const { possible } = await matchRows(this.#condition, group, access);
     const codes = new Uint8Array(group.rows);
-    if (possible !== "none") for (const row of rows) codes[row] = Number(hasRow(possible, row));
+    if (possible !== "none") flagRows(possible, rows, codes);
     return { codes, firstRow: 0, classes: Int32Array.of(0, 1), size: possible === "none" ? 1 : 2 };
   }
+}
+
+function flagRows(set: RowSet, rows: Uint32Array, flags: Uint8Array): void {
+  for (let position = 0; position < rows.length; position++)
+    if (hasRow(set, rows[position]!)) flags[rows[position]!] = 1;
 }
 
 function ignoresValue(name: string, { usage, unwrap }: LabelRequirements): boolean {

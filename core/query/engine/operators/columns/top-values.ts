@@ -1,27 +1,30 @@
 /**
  * Speeds up queries such as `topk(10, sum by (user) (count_over_time(…)))` by counting the label's
- * values without creating a series for each. Only values that can affect the ranking become series.
+ * values without creating a series for each. Only values that can affect the ranking become series,
+ * and a `count` of the values needs just one.
  * Within each row group of the index, rows are counted by the integer code of their value. The
  * counts of different groups are then combined by the values' bytes.
  */
-import { growArray, toDataView } from "../../../../lib/bytes/copy.ts";
+
+import { toDataView } from "../../../../lib/bytes/copy.ts";
+import { lowerBound } from "../../../../lib/bytes/lower-bound.ts";
 import { utf8 } from "../../../../lib/bytes/text.ts";
 import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { labelValue, printLabels } from "../../../../lib/labels/labels.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
 import type { Labels } from "../../../../model/labels.ts";
-import { type Column, codeAt } from "../../../../ports/chunk-index.ts";
-import { Interner } from "../../../../storage/segment/interner.ts";
+import { getOrInsert } from "../../../../model/maps.ts";
+import { type Column, codeAt, type Timestamps } from "../../../../ports/chunk-index.ts";
+import type { Interner } from "../../../../storage/segment/interner.ts";
 import type { Ranking } from "../../plan/physical.ts";
 import { Heap } from "../heap.ts";
 import { type LeafRun, NO_ORIGIN } from "../range/leaf.ts";
+import type { ValueCounts } from "../range/value-counts.ts";
 import type { BatchResult } from "./column-pipeline.ts";
 
-/** A query with one step has one pane. */
-const ONLY_PANE = 1;
-/** The memory of a count and of the interner's tables, for each value that they have room for. */
-const BYTES_PER_VALUE = 24;
+/** The window of a query with one step has this pane, and perhaps more. */
+const FIRST_PANE = 1;
 /** The number of counts from which the threshold for candidates is estimated. */
 const THRESHOLD_SAMPLES = 1024;
 const VALUES_PER_STEP = 4096;
@@ -31,75 +34,185 @@ export interface CountedBatch extends BatchResult {
   readonly rows: Uint32Array;
   /** `excluded[i]` is nonzero if `rows[i]` must be skipped. */
   readonly excluded: Uint8Array;
+  readonly timestamps: Timestamps;
 }
 
-export class TopValueCounter {
-  readonly #leaf: LeafRun;
-  readonly #ranking: Ranking;
-  readonly #values = new Interner();
-  /** By the ID of a value. A count is reset when it moves to the leaf. */
-  #counts = new Float64Array(0);
-  #reservedBytes = 0;
-
-  constructor(leaf: LeafRun, ranking: Ranking) {
-    this.#leaf = leaf;
-    this.#ranking = ranking;
-  }
-
-  /**
-   * Counts the rows whose sample has a `labelColumn`, and returns their number. All rows that are
-   * not excluded must lie in the query's window.
-   */
-  add(batch: CountedBatch): number {
-    const columns = batch.outcomes.map((outcome) =>
-      typeof outcome === "object" ? outcome.labelColumn : undefined,
-    );
-    let total = 0;
-    for (const column of new Set(columns)) {
-      if (column === undefined) continue;
-      const usesColumn = Uint8Array.from(columns, (other) => Number(other === column));
-      total += this.#addCounts(column, countCodes(batch, usesColumn, column));
+/** Counts the rows whose sample has a `labelColumn`, and returns their number. */
+export function countValues(batch: CountedBatch, edgesMs: Float64Array, leaf: LeafRun): number {
+  const columns = batch.outcomes.map((outcome) =>
+    typeof outcome === "object" ? outcome.labelColumn : undefined,
+  );
+  let rangesByPane: Map<number, number[]> | undefined;
+  let total = 0;
+  for (const column of new Set(columns)) {
+    if (column === undefined) continue;
+    rangesByPane ??= splitByPane(batch, edgesMs);
+    const usesColumn = Uint8Array.from(columns, (other) => Number(other === column));
+    const counts = leaf.getValueCounts();
+    const counter = new CodeCounter(column, counts.values);
+    for (const [pane, ranges] of rangesByPane) {
+      counter.count(batch, usesColumn, ranges);
+      counts.add(pane, counter.takePairs());
     }
-    const bytes = this.#values.bytes.length + BYTES_PER_VALUE * this.#values.hashes.length;
-    this.#leaf.reserve(bytes - this.#reservedBytes);
-    this.#reservedBytes = bytes;
-    return total;
+    total += counter.total;
+  }
+  return total;
+}
+
+/** Returns the ranges of positions in each pane, as pairs of start and end. */
+function splitByPane({ rows, timestamps }: CountedBatch, edgesMs: Float64Array) {
+  const { baseMs, offsets } = timestamps;
+  const rangesByPane = new Map<number, number[]>();
+  for (let start = 0, end = 0; start < rows.length; start = end) {
+    const pane = lowerBound(edgesMs, baseMs + offsets[rows[start]!]!, 0, edgesMs.length);
+    const low = (edgesMs[pane - 1] ?? -Infinity) - baseMs;
+    end = skipRowsWithin(rows, start + 1, offsets, low, (edgesMs[pane] ?? Infinity) - baseMs);
+    if (pane > 0 && pane < edgesMs.length)
+      getOrInsert(rangesByPane, pane, () => []).push(start, end);
+  }
+  return rangesByPane;
+}
+
+/** Returns the first position from `start` on whose row's time offset is not in (low, high]. */
+function skipRowsWithin(
+  rows: Uint32Array,
+  start: number,
+  offsets: Timestamps["offsets"],
+  low: number,
+  high: number,
+): number {
+  let position = start;
+  for (; position < rows.length; position++) {
+    const offset = offsets[rows[position]!]!;
+    if (offset <= low || offset > high) break;
+  }
+  return position;
+}
+
+/** Counts rows by the dictionary code of a column, and translates the codes to the IDs of values. */
+class CodeCounter {
+  total = 0;
+  readonly #column: Column;
+  readonly #values: Interner;
+  readonly #countByCode: Int32Array;
+  /** The ID of a code's value plus 1, or 0 before it is looked up. */
+  readonly #idByCode: Int32Array;
+  /** The first of each pair is a code with a count, until `takePairs` replaces it. */
+  readonly #pairs: Int32Array;
+  #pairsEnd = 0;
+
+  constructor(column: Column, values: Interner) {
+    const size = column.offsets.length;
+    const memory = new Int32Array(4 * size);
+    this.#column = column;
+    this.#values = values;
+    this.#countByCode = memory.subarray(0, size);
+    this.#idByCode = memory.subarray(size, 2 * size);
+    this.#pairs = memory.subarray(2 * size);
   }
 
-  /** Moves the counts that matter to the leaf, which must already have all other samples. */
-  async finish(pacer: Pacer): Promise<void> {
-    const valueCount = this.#values.count;
-    if (valueCount === 0) return;
-    FAST_PATHS.topValues.uses++;
+  /** Counts the rows in the ranges whose tuple's flag in `isCounted` is 1. */
+  count({ rows, tuples, excluded }: CountedBatch, isCounted: Uint8Array, ranges: number[]): void {
+    const { codes, firstRow = 0 } = this.#column;
+    const counts = this.#countByCode;
+    const pairs = this.#pairs;
+    let pairsEnd = 0;
+    for (let index = 0; index < ranges.length; index += 2) {
+      for (let position = ranges[index]!, end = ranges[index + 1]!; position < end; position++) {
+        if (excluded[position] !== 0 || isCounted[tuples[position]!] === 0) continue;
+        const code = codeAt(codes, rows[position]! - firstRow);
+        if (counts[code]!++ !== 0) continue;
+        pairs[pairsEnd] = code;
+        pairsEnd += 2;
+      }
+    }
+    this.#pairsEnd = pairsEnd;
+  }
+
+  /** Returns pairs of ID and count, which are valid until the next `count`. */
+  takePairs(): Int32Array {
+    const { text, offsets } = this.#column;
+    const view = toDataView(text);
+    const counts = this.#countByCode;
+    const ids = this.#idByCode;
+    const pairs = this.#pairs.subarray(0, this.#pairsEnd);
+    for (let index = 0; index < pairs.length; index += 2) {
+      const code = pairs[index]!;
+      if (ids[code] === 0)
+        ids[code] = 1 + this.#values.intern(view, offsets[code]!, offsets[code + 1]!, 0);
+      pairs[index] = ids[code]! - 1;
+      pairs[index + 1] = counts[code]!;
+      this.total += counts[code]!;
+      counts[code] = 0;
+    }
+    return pairs;
+  }
+}
+
+/**
+ * Creates the series of the counted values that matter, and returns how many of the others a count
+ * of values lacks. The leaf must already have all other samples.
+ */
+export async function createRankedSeries(leaf: LeafRun, ranking: Ranking, pacer: Pacer) {
+  if (leaf.valueCounts === undefined) return 0;
+  FAST_PATHS.topValues.uses++;
+  return await new ValueSelector(leaf, leaf.valueCounts, ranking.label).run(ranking.limit, pacer);
+}
+
+class ValueSelector {
+  readonly #leaf: LeafRun;
+  readonly #label: string;
+  readonly #values: Interner;
+  /** By the ID of a value. A count is reset when it moves to the leaf. */
+  readonly #counts: Float64Array;
+
+  constructor(leaf: LeafRun, { values, totals }: ValueCounts, label: string) {
+    this.#leaf = leaf;
+    this.#label = label;
+    this.#values = values;
+    this.#counts = totals.subarray(0, values.count);
+  }
+
+  async run(limit: Ranking["limit"], pacer: Pacer): Promise<number> {
+    const counts = this.#counts;
     // A value that was also found in text has only part of its count here, so it cannot be ranked.
     for (const labels of this.#leaf.listLabels()) {
-      const bytes = utf8(labelValue(labels, this.#ranking.label));
+      const bytes = utf8(labelValue(labels, this.#label));
       const id = this.#values.intern(toDataView(bytes), 0, bytes.length, 0);
       // A higher ID was added just now, so that value has no count here.
-      if (id < valueCount) this.#moveToLeaf(id);
+      if (id < counts.length) this.#moveToLeaf(id);
       const pause = pacer.step();
       if (pause !== undefined) await pause;
     }
-    const isCandidate = this.#createCandidateTest(valueCount);
-    for (let id = 0; id < valueCount; id++) {
-      if (isCandidate(id)) this.#moveToLeaf(id);
-      if (id % VALUES_PER_STEP === 0) await pacer.step();
+    const isCandidate = this.#createTest(limit);
+    let omitted = 0;
+    for (let start = 0; start < counts.length; start += VALUES_PER_STEP) {
+      omitted += this.#moveCandidates(start, isCandidate);
+      await pacer.step();
     }
+    return limit === "count" ? omitted : 0;
   }
 
-  #addCounts({ text, offsets }: Column, countByCode: Int32Array): number {
-    const view = toDataView(text);
-    let total = 0;
-    for (let code = 0; code < countByCode.length; code++) {
-      const count = countByCode[code]!;
-      if (count === 0) continue;
-      const id = this.#values.intern(view, offsets[code]!, offsets[code + 1]!, 0);
-      if (id === this.#counts.length)
-        this.#counts = growArray(this.#counts, this.#values.hashes.length);
-      this.#counts[id]! += count;
-      total += count;
+  /** Returns the number of values with a count that were not moved. */
+  #moveCandidates(start: number, isCandidate: (id: number) => boolean): number {
+    const counts = this.#counts;
+    const end = Math.min(counts.length, start + VALUES_PER_STEP);
+    let omitted = 0;
+    for (let id = start; id < end; id++) {
+      if (counts[id] === 0) continue;
+      if (isCandidate(id)) this.#moveToLeaf(id);
+      else omitted++;
     }
-    return total;
+    return omitted;
+  }
+
+  #createTest(limit: Ranking["limit"]): (id: number) => boolean {
+    // A value with two IDs has a split count, and would be counted twice.
+    if (this.#values.mayHaveDuplicates) return () => true;
+    if (limit !== "count") return this.#createCandidateTest(limit);
+    // Without any series, the count would have no result.
+    const first = this.#counts.findIndex((count) => count !== 0);
+    return (id) => id === first;
   }
 
   /**
@@ -111,12 +224,10 @@ export class TopValueCounter {
    * For example, take k = 2, the threshold 5, and the counts a=1 b=5 c=7 d=5 e=2 f=9. The second
    * value to reach 5 is c, so the candidates are a, b and c, and after them only f.
    */
-  #createCandidateTest(valueCount: number): (id: number) => boolean {
-    const { limit } = this.#ranking;
-    const counts = this.#counts.subarray(0, valueCount);
-    // A value with two IDs has a split count and cannot be ranked, so all values are then
-    // candidates.
-    if (valueCount <= limit || this.#values.mayHaveDuplicates) return () => true;
+  #createCandidateTest(limit: number): (id: number) => boolean {
+    const counts = this.#counts;
+    const valueCount = counts.length;
+    if (valueCount <= limit) return () => true;
     const threshold = Math.max(1, estimateQuantile(counts, 1 - Math.sqrt(limit / valueCount)));
     // Holds the first `limit` values in label order that reach the threshold, with the last of them
     // on top.
@@ -148,26 +259,10 @@ export class TopValueCounter {
     const count = this.#counts[id]!;
     if (count === 0) return;
     const { bytes, offsets } = this.#values;
-    const labels: Labels = [
-      [this.#ranking.label, decodeText(bytes, offsets[id]!, offsets[id + 1]!)],
-    ];
-    this.#leaf.accumulator({ key: printLabels(labels), labels }).add(ONLY_PANE, count, NO_ORIGIN);
+    const labels: Labels = [[this.#label, decodeText(bytes, offsets[id]!, offsets[id + 1]!)]];
+    this.#leaf.accumulator({ key: printLabels(labels), labels }).add(FIRST_PANE, count, NO_ORIGIN);
     this.#counts[id] = 0;
   }
-}
-
-/** Counts by dictionary code the rows of the tuples whose flag in `isCounted` is 1. */
-function countCodes(
-  { rows, tuples, excluded }: CountedBatch,
-  isCounted: Uint8Array,
-  { codes, firstRow = 0, offsets }: Column,
-): Int32Array {
-  const counts = new Int32Array(offsets.length);
-  for (let position = 0; position < rows.length; position++) {
-    if (excluded[position] !== 0) continue;
-    counts[codeAt(codes, rows[position]! - firstRow)]! += isCounted[tuples[position]!]!;
-  }
-  return counts;
 }
 
 /** Estimates a quantile below 1 from evenly spaced samples. */

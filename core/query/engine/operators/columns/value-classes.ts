@@ -14,13 +14,16 @@
  */
 
 import { rawBytes } from "../../../../lib/bytes/raw-text.ts";
+import { utf8 } from "../../../../lib/bytes/text.ts";
+import { type Simplified, simplifyRegex } from "../../../../lib/regex/simplify.ts";
 import { decodeText } from "../../../../logql/stages/decode-text.ts";
-import { matchesAt } from "../../../../logql/stages/find-bytes.ts";
+import { findBytes, matchesAt } from "../../../../logql/stages/find-bytes.ts";
 import { getThreshold } from "../../../../logql/stages/label-filter.ts";
 import { QUANTITIES, type Quantity } from "../../../../logql/stages/quantity.ts";
 import { unwrapQuantity } from "../../../../logql/stages/unwrap.ts";
 import type { Unwrap } from "../../../../logql/syntax/ast.ts";
 import { FAST_PATHS } from "../../../../model/fast-paths.ts";
+import type { ByteSearch } from "../../../../ports/byte-search.ts";
 import { type Column, FIRST_VALUE } from "../../../../ports/chunk-index.ts";
 import {
   type Comparison,
@@ -28,6 +31,7 @@ import {
   hasName,
   type LabelUsage,
   sourceNames,
+  testsOnlyEmptiness,
 } from "../../plan/label-usage.ts";
 import { toPresenceColumn } from "./presence.ts";
 import { type Dimension, flagUsedCodes, makeDimension } from "./tuples.ts";
@@ -66,6 +70,7 @@ export function classifyColumn(
   labels: readonly string[],
   rows: Uint32Array,
   { usage, unwrap }: LabelRequirements,
+  search: ByteSearch,
 ): ClassifiedColumn {
   const valueMatters = labels.some((name) => hasName(usage.inspected, name));
   const column = valueMatters ? storedColumn : toPresenceColumn(storedColumn, rows);
@@ -81,33 +86,18 @@ export function classifyColumn(
   if (
     needsExactText ||
     comparisons.length > FAST_PATHS.valueClasses.thresholds.maxComparisons ||
-    comparisons.some(matchesPattern) ||
+    // Only the pipeline itself evaluates an IP range.
+    comparisons.some(({ kind }) => kind === "ip") ||
     !FAST_PATHS.valueClasses.take()
   ) {
     classifier.separateAllValues();
   } else {
-    classifier.compareValues(comparisons);
+    classifier.compareValues(comparisons, search);
     if (unwrap && comesFromColumn(unwrap.name))
       numbers = classifier.parseValues(unwrapQuantity(unwrap));
   }
   const { codes, firstRow, classes, size } = classifier.finish();
   return { codes, firstRow, classes, size, text: column.text, offsets: column.offsets, numbers };
-}
-
-/**
- * Whether the filter is one of those that a dashboard sends for "All". It treats all values alike,
- * except for the empty one, which has its own class anyway.
- */
-function testsOnlyEmptiness(comparison: Comparison): boolean {
-  if (comparison.kind !== "string") return false;
-  const { op, value } = comparison.matcher;
-  return op.endsWith("~") && /^(\.[*+]|\(\.[*+]\))$/.test(value);
-}
-
-/** Whether the filter has a regex or an IP range. Only the pipeline itself evaluates those. */
-function matchesPattern(comparison: Comparison): boolean {
-  if (comparison.kind === "string") return comparison.matcher.op.endsWith("~");
-  return comparison.kind === "ip";
 }
 
 /** Computes the key of each value. Its arrays are indexed by dictionary code. */
@@ -132,13 +122,17 @@ class ValueClassifier {
   }
 
   /** Records the result of every comparison in the keys. */
-  compareValues(comparisons: readonly Comparison[]): void {
+  compareValues(comparisons: readonly Comparison[], search: ByteSearch): void {
     // Many stages treat an empty value like a missing label.
     this.#setBitsIfEqual("", OWN_CLASS);
     for (const [index, comparison] of comparisons.entries()) {
       const shift = BITS_PER_COMPARISON * index;
       if (comparison.kind === "string") {
-        this.#setBitsIfEqual(comparison.matcher.value, EQUAL << shift);
+        const { op, value } = comparison.matcher;
+        if (!op.endsWith("~")) this.#setBitsIfEqual(value, EQUAL << shift);
+        else
+          for (const filter of simplifyRegex(value, "label"))
+            this.#setBitsIfMatching(filter, EQUAL << shift, search);
       } else if (comparison.kind !== "ip") {
         const numbers = this.parseValues(QUANTITIES[comparison.kind]);
         this.#setOrderBits(numbers, getThreshold(comparison), shift);
@@ -184,6 +178,27 @@ class ValueClassifier {
     }
   }
 
+  #setBitsIfMatching(filter: Simplified<"label">, bits: number, search: ByteSearch): void {
+    if (filter.kind === "equals") {
+      this.#setBitsIfEqual(filter.literal, bits);
+      return;
+    }
+    const { text, offsets } = this.#column;
+    const keys = this.#keys;
+    const matches = createMatcher(filter);
+    const literal = filter.kind === "regex" ? filter.regex.requiredLiteral : utf8(filter.literal);
+    for (let code = FIRST_VALUE; code < keys.length; code++) {
+      // One search over the whole dictionary skips the values that lack a required literal.
+      if (literal !== undefined && literal.length > 0) {
+        const hit = search.indexOf(text, literal, offsets[code]!);
+        if (hit < 0) return;
+        while (offsets[code + 1]! <= hit) code++;
+      }
+      if (this.#isUsed[code] === 1 && matches(text, offsets[code]!, offsets[code + 1]!))
+        keys[code]! |= bits;
+    }
+  }
+
   #setOrderBits(numbers: Float64Array, threshold: number, shift: number): void {
     const keys = this.#keys;
     for (let code = FIRST_VALUE; code < keys.length; code++) {
@@ -192,4 +207,17 @@ class ValueClassifier {
       keys[code]! |= (atMost | atLeast) << shift;
     }
   }
+}
+
+function createMatcher(
+  filter: Simplified<"label">,
+): (text: Uint8Array, start: number, end: number) => boolean {
+  if (filter.kind === "regex")
+    return (text, start, end) => filter.regex.testBytes(text, start, end);
+  const literal = utf8(filter.literal);
+  if (filter.kind === "infix")
+    return (text, start, end) => findBytes(text, literal, start, end) >= 0;
+  return (text, start, end) =>
+    end - start >= literal.length &&
+    matchesAt(text, literal, filter.kind === "prefix" ? start : end - literal.length);
 }

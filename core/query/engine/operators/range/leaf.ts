@@ -26,6 +26,7 @@ import { Panes } from "./panes.ts";
 import { QuantileAccumulator } from "./quantile.ts";
 import { CounterAccumulator } from "./rate-counter.ts";
 import { createSeriesCounter } from "./series-limit.ts";
+import { ValueCounts } from "./value-counts.ts";
 
 /** The estimated heap size of a series' state, apart from its labels and samples. */
 const SERIES_STATE_BYTES = 300;
@@ -44,7 +45,7 @@ export class LeafRun {
   readonly panes: Panes;
   /** The memory that the series and their states have reserved. */
   stateBytes = 0;
-  readonly reserve: ReserveMemory;
+  readonly #reserve: ReserveMemory;
   /**
    * Enforces the series limit during the scan. It is set if the leaf has an `answer`, which says
    * how its series map to those of the query's result.
@@ -62,6 +63,9 @@ export class LeafRun {
   readonly isAdditive: boolean = false;
   /** 1 if only the largest sample of each pane matters, -1 for the smallest, and otherwise 0. */
   readonly extremeSign: number = 0;
+  /** Samples that have no series yet. `pack` leaves them out, so they stay in this process. */
+  valueCounts: ValueCounts | undefined;
+  readonly #reserveFromBudget: ReserveMemory;
   readonly #byLabelSet = new Map<LabelSet, SeriesState>();
   readonly #byKey = new Map<string, SeriesState>();
   /** Caches the previous sample's series, which the next sample usually shares. */
@@ -74,7 +78,8 @@ export class LeafRun {
       this.stateBytes += bytes;
     };
     this.panes = new Panes(steps, leaf);
-    this.reserve = reserve;
+    this.#reserve = reserve;
+    this.#reserveFromBudget = reserveFromBudget;
     this.#countSeries = leaf.answer && createSeriesCounter(leaf.answer);
     const { op, parameter = 0 } = leaf;
     const seconds = Number(leaf.range) / 1e9;
@@ -164,6 +169,11 @@ export class LeafRun {
     return this.#getOrCreateState(labelSet.key, labelSet.labels).accumulator;
   }
 
+  getValueCounts(): ValueCounts {
+    this.valueCounts ??= new ValueCounts(!this.panes.areDisjoint, this.#reserveFromBudget);
+    return this.valueCounts;
+  }
+
   /** Returns the labels of the series so far. */
   listLabels(): Labels[] {
     return Array.from(this.#byKey.values(), ({ labels }) => labels);
@@ -185,7 +195,7 @@ export class LeafRun {
     let state = this.#byKey.get(key);
     if (state === undefined) {
       this.#countSeries?.(key, labels);
-      this.reserve(SERIES_STATE_BYTES + labelsBytes(key));
+      this.#reserve(SERIES_STATE_BYTES + labelsBytes(key));
       state = { key, labels, accumulator: this.#newAccumulator() };
       this.#byKey.set(key, state);
     }

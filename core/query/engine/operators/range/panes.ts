@@ -18,6 +18,8 @@ export interface WindowShape {
   /** Nanoseconds. The window of a step at t is (t − offset − range, t − offset]. */
   readonly range: bigint;
   readonly offset: bigint;
+  /** Cuts the window of a single step at the multiples of this. */
+  readonly paneLength?: bigint;
 }
 
 /**
@@ -44,18 +46,21 @@ export class Panes {
    * than the step.
    */
   readonly isInWindow: Uint8Array;
-  /** Whether the windows do not overlap, as in most graphs. Each window is then one pane. */
+  /** Whether each window is one pane, as in most graphs, whose windows do not overlap. */
   readonly areDisjoint: boolean;
 
-  constructor(steps: Steps, { range, offset }: WindowShape) {
+  constructor(steps: Steps, { range, offset, paneLength }: WindowShape) {
     const base = steps.first - offset - range;
     this.baseTime = base;
     this.scale = new TimeScale(base, lastStep(steps) - steps.first + range);
     this.stepCount = steps.count;
     const step = this.scale.scaleDuration(steps.step);
     const windowLength = this.scale.scaleDuration(range);
-    this.areDisjoint = steps.count === 1 || windowLength <= step;
-    this.edges = computeEdges(step, windowLength, steps.count);
+    const hasGrid = steps.count === 1 && paneLength !== undefined && this.scale.unit === 1;
+    this.areDisjoint = !hasGrid && (steps.count === 1 || windowLength <= step);
+    this.edges = hasGrid
+      ? computeGridEdges(base, range, paneLength)
+      : computeEdges(step, windowLength, steps.count);
     this.first = new Int32Array(steps.count);
     this.last = new Int32Array(steps.count);
     this.firstStepByPane = new Int32Array(this.edges.length);
@@ -102,6 +107,13 @@ function computeEdges(step: number, windowLength: number, count: number): Float6
     edges[edgeCount++] = Math.min(start, end);
   }
   return edges.subarray(0, edgeCount);
+}
+
+function computeGridEdges(base: bigint, range: bigint, paneLength: bigint): Float64Array {
+  const edges = [0];
+  const phase = ((base % paneLength) + paneLength) % paneLength;
+  for (let edge = paneLength - phase; edge < range; edge += paneLength) edges.push(Number(edge));
+  return Float64Array.from([...edges, Number(range)]);
 }
 
 /** A double represents integers exactly up to this value, which is 104 days in nanoseconds. */

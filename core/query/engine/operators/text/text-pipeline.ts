@@ -17,7 +17,7 @@ import type { LineFilterStage, ParserStage } from "../../../../logql/syntax/ast-
 import { getOrInsert } from "../../../../model/maps.ts";
 import type { Column } from "../../../../ports/chunk-index.ts";
 import { unknownColumn } from "../../../../storage/segment/column.ts";
-import { hasName, labelUsage, type NameSet } from "../../plan/label-usage.ts";
+import { hasName, labelUsage, type NameSet, passesAllRows } from "../../plan/label-usage.ts";
 import { ONE_GROUP, treeKey } from "../../plan/scans.ts";
 import type { PipelineContext } from "../../runtime/context.ts";
 import {
@@ -90,12 +90,13 @@ export class TextPipeline {
     const metric = consumer.kind === "metric" ? consumer : undefined;
     const log = consumer.kind === "log" ? consumer.log : consumer.aggregation.range.log;
     const unwrap = metric?.aggregation.range.unwrap;
-    const labelStages = log.stages.filter(({ kind }) => kind !== "line-format");
-    this.#valueLabels = labelUsage(
-      labelStages,
-      metric ? metric.output : ONE_GROUP,
-      unwrap,
-    ).required;
+    const labelStages = log.stages.filter(
+      (stage) => stage.kind !== "line-format" && !passesAllRows(stage),
+    );
+    const output = metric === undefined ? ONE_GROUP : metric.output;
+    const { required } =
+      output?.without === false ? labelUsage(labelStages, output, unwrap) : consumer.usage;
+    this.#valueLabels = required;
     this.#countsBytes = metric !== undefined && countsBytes(metric.aggregation.op);
     this.pipeline = new ColumnPipeline(consumer, context, this.#compileLineStage);
   }
@@ -170,14 +171,14 @@ export class TextPipeline {
 
   #addParser(stage: ParserStage, context: ParserContext): ColumnParser | undefined {
     const format = getLineFormat(stage);
-    if (compileKernelParser(format) === undefined || this.#valueLabels === "all") return undefined;
     const valueLabels = this.#valueLabels;
-    const labels =
-      "extractions" in stage && stage.extractions.length > 0
-        ? [...listSources(stage)].flatMap(([field, label]) =>
-            valueLabels.has(label) ? [field] : [],
-          )
-        : [...valueLabels].filter((label) => isUsedLabel(label, context));
+    const sources = [...listSources(stage)];
+    const takesAnyKey = stage.kind === "unpack" || ("extractions" in stage && sources.length === 0);
+    if (compileKernelParser(format) === undefined || (takesAnyKey && valueLabels === "all"))
+      return undefined;
+    const labels = takesAnyKey
+      ? [...valueLabels].filter((label) => isUsedLabel(label, context))
+      : sources.flatMap(([field, label]) => (hasName(valueLabels, label) ? [field] : []));
     const step = { kind: "parse" as const, key: this.#lineKey + treeKey(format), format, labels };
     const lineParser: LineParser = {
       stage,
