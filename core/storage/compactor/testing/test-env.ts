@@ -38,6 +38,7 @@ import type { RetentionSettings } from "../retention.ts";
 /** An arbitrary day: 2023-10-28T00:00:00Z. */
 export const DAY_0 = 19_658 * DAY_MS;
 export const HOUR_MS = 3_600_000;
+const BLOCK_ROWS = 4000;
 
 const SCHEMA: Schema = [
   {
@@ -95,10 +96,11 @@ export class CompactorTestEnv {
   ): Promise<void> {
     for (const { tenant, labels, lines } of chunks) {
       const set = createLabels(labels);
-      const block = blockOf(
-        lines.map(({ timeMs, ...rest }) => ({ time: msToNs(timeMs), ...rest })),
+      const entries = lines.map(({ timeMs, ...rest }) => ({ time: msToNs(timeMs), ...rest }));
+      const blocks = Array.from({ length: Math.ceil(entries.length / BLOCK_ROWS) }, (_, block) =>
+        blockOf(entries.slice(block * BLOCK_ROWS, (block + 1) * BLOCK_ROWS)),
       );
-      const chunk = await encodeChunk([block], {
+      const chunk = await encodeChunk(blocks, {
         format: 4,
         encoding: ENCODINGS.none,
         codecs: CODECS,

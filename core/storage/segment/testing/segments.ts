@@ -158,9 +158,26 @@ async function indexByFlushing(chunks: Chunks): Promise<RowGroup> {
   return (await indexInputs(await Promise.all(inputs))).group;
 }
 
+/** Builds a stored group by copying each chunk from a segment that also has an unwanted one. */
+async function indexByCopying(chunks: Chunks): Promise<RowGroup> {
+  const builder = new SegmentBuilder(portableCodecs);
+  const inputs = chunks.map((entries) => makeChunk(entries));
+  for (const [source, input] of inputs.entries()) {
+    const unwanted = makeChunk(chunks[source]!.slice(-45), 7);
+    const { built, segment } = await indexInputs([unwanted, input]);
+    const { fingerprint, ref } = input;
+    const copy = { fingerprint, ref, source, sourceBytes: built.bytes, isLastOfGroup: true };
+    const isCopyable = segment.chunks().every(({ copyableGroup }) => copyableGroup !== undefined);
+    await (isCopyable ? builder.copy(copy) : builder.add(input));
+  }
+  const segment = await openSegment(memorySource((await builder.finish()).bytes), access);
+  return segment.find(inputs[0]!.fingerprint, inputs[0]!.ref)!.group;
+}
+
 /** Every way in which chunks become a row group. */
 export const GROUP_BUILDERS: Record<string, (chunks: Chunks) => Promise<RowGroup>> = {
   stored: async (chunks) => (await indexChunks(chunks)).group,
   "merged in memory": indexByMerging,
   "flushed from memory": indexByFlushing,
+  "copied from segments": indexByCopying,
 };
