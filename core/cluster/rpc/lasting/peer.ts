@@ -25,7 +25,10 @@ export interface LastingPeerDeps {
   readonly compresses: boolean;
 }
 
-const MAX_IDLE_STREAMS = 16;
+/** A querier runs 16 queries at once by default, and each may have two calls open. */
+const MAX_IDLE_STREAMS = 32;
+/** A stream that takes longer to open is probably waiting for the server's limit on streams. */
+const STALLED_OPENING_MS = 250;
 /** The time until the next probe, after a peer was unreachable or lacked lasting streams. */
 const UNREACHABLE_PAUSE_MS = 1000;
 const UNSUPPORTED_PAUSE_MS = 60_000;
@@ -47,6 +50,7 @@ class LastingPeer implements RpcPeer {
   /** The number of streams that the server has confirmed and not ended, and of those before that. */
   #readyCount = 0;
   #openingCount = 0;
+  #stalledCount = 0;
   #nextProbeMs = Number.NEGATIVE_INFINITY;
 
   constructor(peer: RpcPeer, deps: LastingPeerDeps) {
@@ -116,6 +120,7 @@ class LastingPeer implements RpcPeer {
   #open(): LastingStream {
     const stream = new LastingStream(this.#peer);
     this.#openingCount++;
+    void this.#makeRoomIfStalled(stream);
     void stream.ready.then(async (isReady) => {
       this.#openingCount--;
       if (isReady) this.#readyCount++;
@@ -130,6 +135,15 @@ class LastingPeer implements RpcPeer {
     return stream;
   }
 
+  async #makeRoomIfStalled({ ready }: LastingStream): Promise<void> {
+    const timeout = { clock: this.#deps.clock, ms: STALLED_OPENING_MS };
+    if ((await waitAtMost(timeout, ready)) !== undefined) return;
+    this.#stalledCount++;
+    for (const idle of this.#idle.splice(0)) idle.close();
+    await ready;
+    this.#stalledCount--;
+  }
+
   #finish(call: OutgoingCall): void {
     if (call.isFinished) return;
     const drained = call.finish();
@@ -139,8 +153,7 @@ class LastingPeer implements RpcPeer {
 
   #release(stream: LastingStream): void {
     if (stream.isEnded) return;
-    // A stream that is still opening may be waiting for the server's limit on concurrent streams.
-    if (this.#idle.length >= MAX_IDLE_STREAMS || this.#openingCount > 0) stream.close();
+    if (this.#idle.length >= MAX_IDLE_STREAMS || this.#stalledCount > 0) stream.close();
     else this.#idle.push(stream);
   }
 }
