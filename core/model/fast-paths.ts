@@ -53,6 +53,12 @@ export const FAST_PATHS = {
   snapshots: new FastPath({}),
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
+  /** A frontend sends a query of up to a day without a size estimate, and a recent one whole. */
+  smallQueries: new FastPath({
+    shardFraction: 1 / 2,
+    maxRangeMs: 90_000_000,
+    recentMs: 10_800_000,
+  }),
   /** Tasks run on other threads. Scanning a smaller task is faster than sending it. */
   workerThreads: new FastPath({ minTaskBytes: 1 << 20 }),
   /** A log query filters in tasks, after reading this fraction of a task's size by itself. */

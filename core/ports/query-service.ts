@@ -128,6 +128,10 @@ export interface QueryHints {
   readonly tags?: string;
   /** `X-Loki-Actor-Path`: the sub-queue within the tenant's queue. */
   readonly actor?: string;
+  /** Refuses the query, with status 412, if it lists more bytes of lines. */
+  readonly maxBytes?: number;
+  /** How the result is going to be encoded. It allows `encoded` in the output. */
+  readonly encoding?: { readonly categorize: boolean };
 }
 
 export interface RangeRequest {
@@ -197,6 +201,8 @@ export interface QueryOutput {
   readonly warnings: readonly string[];
   /** The cursor of the next page, if one was requested and more lines exist. */
   readonly cursor?: string;
+  /** The whole JSON response, and the number of its lines or samples. `result` is then empty. */
+  readonly encoded?: { readonly body: Uint8Array; readonly entries: number };
 }
 
 export interface LinesOutput {

@@ -27,6 +27,7 @@ import type {
   LinesOutput,
   LinesRequest,
   PreparedQuery,
+  QueryHints,
   QueryOutput,
   QueryRequest,
   QueryService,
@@ -121,8 +122,7 @@ export class Querier implements QueryService {
     const run = async (signal: AbortSignal) => {
       assignOwner(signal, tenants, request.tags);
       checkQueryPolicy(expr, request.query, query.scope.limits, request.tags);
-      if (startReading === undefined)
-        return await this.#run(query, signal, fullQuery, request.partialSeries);
+      if (startReading === undefined) return await this.#run(query, signal, fullQuery, request);
       return await this.#withMemory(signal, (memory) => {
         const lines = startReading(signal, memory);
         const budget = createBudget(query.scope.limits.maxQueryMemoryBytes, memory);
@@ -320,7 +320,7 @@ export class Querier implements QueryService {
     query: ValidatedQuery,
     signal: AbortSignal,
     fullQuery = query,
-    partialSeries = false,
+    { partialSeries = false, maxBytes }: QueryHints = {},
   ): Promise<QueryOutput> {
     const { clock } = this.#deps;
     if (query.isBeyondLookback)
@@ -335,7 +335,7 @@ export class Querier implements QueryService {
             : planWithinLimits(fullQuery.expr, fullQuery.params, clock.now());
         const { signal } = context;
         await checkBytesRead(listScans(fullPlan), params.limits, { ...scope, signal });
-        return await runPlan(plan, params.limits, { ...context, partialSeries });
+        return await runPlan(plan, params.limits, { ...context, partialSeries, maxBytes });
       };
       return runWithStats(clock, run, context.stats);
     });

@@ -2,7 +2,9 @@
  * Converts a querier's JSON response back to the engine's result and statistics types, so that a
  * frontend can merge it.
  */
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { byName } from "../../lib/labels/labels.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { groupBy } from "../../model/maps.ts";
 import type { QueryResult, ResultStream } from "../../model/result.ts";
@@ -62,6 +64,32 @@ export function parseQuerierResponse(
   for (const text of warnings) addWarning(stats.scan, text);
   const response = { result: readResult(data, time), stats, warnings: stats.scan.warnings };
   return data.cursor === undefined ? response : { ...response, cursor: data.cursor };
+}
+
+const RESULT_START = utf8(',"result":');
+const STATS_START = utf8(',"stats":{"summary":');
+
+/**
+ * Parses a lokits querier's response apart from its result, which stays encoded. The markers cannot
+ * occur before the result or after it, because quotes within strings are escaped.
+ */
+export function parseEnvelope(body: Uint8Array): QueryOutput {
+  const start = findMarker(body, RESULT_START, 1) + RESULT_START.length;
+  const end = findMarker(body, STATS_START, -1);
+  const text = `${fromUtf8(body.subarray(0, start))}[]${fromUtf8(body.subarray(end))}`;
+  const json: QuerierJsonResponse = JSON.parse(text);
+  const entries = json.data.stats?.summary?.["totalEntriesReturned"] ?? 0;
+  return { ...parseQuerierResponse(json), encoded: { body, entries } };
+}
+
+function findMarker(body: Uint8Array, marker: Uint8Array, step: 1 | -1): number {
+  const last = body.length - marker.length;
+  for (let offset = step > 0 ? 0 : last; offset >= 0 && offset <= last; offset += step) {
+    let length = 0;
+    while (length < marker.length && body[offset + length] === marker[length]) length++;
+    if (length === marker.length) return offset;
+  }
+  throw new Unavailable("a querier's response is cut short");
 }
 
 function readResult({ resultType: kind, result }: JsonResult, time?: bigint): QueryResult {

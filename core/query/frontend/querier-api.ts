@@ -25,12 +25,17 @@ import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
 import type { QueryMemory } from "../engine/runtime/query-memory.ts";
 import type { CacheGeneration } from "./cache-generation.ts";
 import { type HttpRequestInit, type HttpResponseMessage, headerMessages } from "./http-messages.ts";
-import { parseQuerierResponse } from "./parse-response.ts";
+import { parseEnvelope, parseQuerierResponse } from "./parse-response.ts";
 import { ACTOR_HEADER, type Queriers } from "./queriers.ts";
 
 export const API = "/loki/api/v1";
 /** Marks the requests of lokits frontends. */
 export const LOKITS_FRONTEND_HEADER = "X-Lokits-Frontend";
+/**
+ * A request's limit on the bytes that it lists. A querier that honors it refuses a larger query with
+ * status 412, and sets the same header in its other responses to a frontend's queries.
+ */
+export const MAX_BYTES_HEADER = "X-Lokits-Max-Bytes";
 export const ENCODING_FLAGS = "X-Loki-Response-Encoding-Flags";
 
 export type Params = Readonly<
@@ -101,8 +106,13 @@ interface QuerierApiOptions {
   readonly memory?: QueryMemory;
 }
 
+/** A querier has refused a request, because it lists more than its `maxBytes`. */
+export class NotSmall extends Error {}
+
 export class QuerierApi implements PatternSource {
   readonly #options: QuerierApiOptions;
+  /** What the last querier to answer a query has reported. All policies share it. */
+  #lastQuerier = { honorsMaxBytes: false };
   /** The label policy that every request carries, as a header value. */
   readonly #policy: string | undefined;
 
@@ -113,12 +123,18 @@ export class QuerierApi implements PatternSource {
 
   /** Returns a client that sends the policy, and accepts only responses that confirm it. */
   restrict(policy: LabelPolicy): QuerierApi {
-    return new QuerierApi(this.#options, policy);
+    const restricted = new QuerierApi(this.#options, policy);
+    restricted.#lastQuerier = this.#lastQuerier;
+    return restricted;
+  }
+
+  get honorsMaxBytes(): boolean {
+    return this.#lastQuerier.honorsMaxBytes;
   }
 
   /** Runs a query. Its result stays charged to `context.memory`. */
   async query(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
-    const body = await this.#fetchQueryBody(request, context);
+    const { body } = await this.#sendQuery(request, context, true);
     const time = request.kind === "instant" ? request.time : undefined;
     const response = parseQuerierResponse(parseJsonBody(body, context), time);
     context.memory.release(PARSING_FACTOR * body.length);
@@ -126,15 +142,31 @@ export class QuerierApi implements PatternSource {
     return response;
   }
 
-  #fetchQueryBody(request: QueryRequest, context: RequestContext): Promise<Uint8Array> {
-    const params = { ...queryParams(request), shards: request.shards };
-    if (request.kind === "instant") return this.#fetchBody(`${API}/query`, params, context);
-    const interval =
-      request.interval > 0n ? printDurationSeconds(Number(request.interval) / 1e6) : undefined;
-    // An empty cursor requests the first page, which the HTTP API spells `cursor=true`.
-    const cursor = request.cursor === "" ? "true" : request.cursor;
-    const range = { ...params, ...request.around, interval, cursor };
-    return this.#fetchBody(`${API}/query_range`, range, context);
+  /** Like `query`, but the result stays as the querier has written it, in the request's encoding. */
+  async relay(request: QueryRequest, context: RequestContext): Promise<QueryOutput> {
+    const categorize = request.encoding?.categorize ?? false;
+    const { body, honorsMaxBytes } = await this.#sendQuery(request, context, categorize);
+    context.memory.reserve(body.length);
+    // The JSON of Loki's queriers differs in details.
+    if (!honorsMaxBytes) throw new NotSmall();
+    return parseEnvelope(body);
+  }
+
+  async #sendQuery(request: QueryRequest, context: RequestContext, categorize: boolean) {
+    const [path, params] = describeQuery(request);
+    const headers = {
+      [MAX_BYTES_HEADER]: request.maxBytes?.toString(),
+      ...(!categorize && { [ENCODING_FLAGS]: undefined }),
+    };
+    try {
+      const response = await this.#send(path, params, context, headers);
+      const honorsMaxBytes = response.headers.some(({ key }) => key === MAX_BYTES_HEADER);
+      this.#lastQuerier.honorsMaxBytes = honorsMaxBytes;
+      return { body: response.body, honorsMaxBytes };
+    } catch (error) {
+      const isRefused = error instanceof BadRequest && error.status === 412;
+      throw isRefused && request.maxBytes !== undefined ? new NotSmall() : error;
+    }
   }
 
   count(request: CountRequest, context: RequestContext) {
@@ -196,10 +228,15 @@ export class QuerierApi implements PatternSource {
    * Unavailable once the retries are exhausted.
    */
   async get<T>(path: string, params: Params, context: RequestContext): Promise<T> {
-    return parseJsonBody(await this.#fetchBody(path, params, context), context);
+    return parseJsonBody((await this.#send(path, params, context)).body, context);
   }
 
-  async #fetchBody(path: string, params: Params, context: RequestContext): Promise<Uint8Array> {
+  async #send(
+    path: string,
+    params: Params,
+    context: RequestContext,
+    extraHeaders: Readonly<Record<string, string | undefined>> = {},
+  ): Promise<HttpResponseMessage> {
     const tenant = context.tenants.join("|");
     const headers = headerMessages({
       "X-Query-Tags": context.tags,
@@ -208,6 +245,7 @@ export class QuerierApi implements PatternSource {
       [ENCODING_FLAGS]: "categorize-labels",
       [POLICY_HEADER]: this.#policy,
       "X-Scope-Orgid": tenant,
+      ...extraHeaders,
     });
     const request = { method: "GET", url: `${path}?${queryString(params)}`, headers };
     const { memory } = context;
@@ -216,7 +254,7 @@ export class QuerierApi implements PatternSource {
       memory.release(PENDING_REQUEST_BYTES),
     );
     context.generation?.observe(response);
-    return response.body;
+    return response;
   }
 
   async #sendWithRetries(tenant: string, request: HttpRequestInit, signal: AbortSignal) {
@@ -247,6 +285,16 @@ function responseError({ code, headers, body }: HttpResponseMessage): Error {
   if (code >= 500) return new Unavailable(text);
   const retryAfter = Number(headers.find(({ key }) => key === "Retry-After")?.values[0]);
   return new BadRequest(text, { status: code, ...(retryAfter > 0 && { retryAfter }) });
+}
+
+function describeQuery(request: QueryRequest): [path: string, Params] {
+  const params = { ...queryParams(request), shards: request.shards };
+  if (request.kind === "instant") return [`${API}/query`, params];
+  const interval =
+    request.interval > 0n ? printDurationSeconds(Number(request.interval) / 1e6) : undefined;
+  // An empty cursor requests the first page, which the HTTP API spells `cursor=true`.
+  const cursor = request.cursor === "" ? "true" : request.cursor;
+  return [`${API}/query_range`, { ...params, ...request.around, interval, cursor }];
 }
 
 /** Returns the URL parameters that query and explain requests share. */

@@ -30,6 +30,7 @@ import { type MetadataOptions, metadataService } from "./metadata.ts";
 import { parseQuerierResponse } from "./parse-response.ts";
 import { API, queryParams, type RequestContext, runWithinMemory } from "./querier-api.ts";
 import { type FrontendQuery, runSharded } from "./sharding.ts";
+import { SmallQueries } from "./small-queries.ts";
 import { runSplits } from "./time-splits.ts";
 
 export interface FrontendOptions extends MetadataOptions {
@@ -46,12 +47,16 @@ const MAX_REQUEST_LIMIT = 2 ** 31 - 1;
  * Creates the frontend. The query queue cannot stream responses, so `tail` is unsupported and
  * `lines` paginates. A caller that has a local querier should override both.
  */
-export function createFrontend(options: FrontendOptions): QueryService {
+export function createFrontend(
+  options: FrontendOptions,
+  smallQueries = new SmallQueries(),
+): QueryService {
   const { api, clock, limits, memory, schema = [], isSharding = false } = options;
   const service: QueryService = {
     ...metadataService(options),
 
-    restrict: (policy) => createFrontend({ ...options, policy, api: api.restrict(policy) }),
+    restrict: (policy) =>
+      createFrontend({ ...options, policy, api: api.restrict(policy) }, smallQueries),
 
     prepare(tenants, request) {
       const scope = createQueryScope(tenants, { sources: [], limits });
@@ -140,6 +145,7 @@ export function createFrontend(options: FrontendOptions): QueryService {
       isSharding,
       send: (part, context) =>
         permits.run(() => parts.send(() => api.query(part, context)), context.signal),
+      relay: (whole, context) => api.relay(whole, context),
       async estimate(plan, signal) {
         const stats = listScans(plan).map(({ matchers, from: start, through: end }) =>
           service.indexStats(context.tenants, { matchers, start, end, isEstimate: true }, signal),
@@ -150,12 +156,18 @@ export function createFrontend(options: FrontendOptions): QueryService {
     };
     // Check the byte limit here, because each querier sees only its own part of the query.
     if (maxQueryBytesRead > 0) checkTotalBytes(await query.totalBytes(), maxQueryBytesRead);
-    if (request.kind === "instant") return await runSharded(query, request, context);
     // Do not split a query with context lines: they may lie in another split, and do not count
     // toward the limit.
-    if (expr.kind === "log" && request.around !== undefined)
+    if (request.kind === "range" && expr.kind === "log" && request.around !== undefined)
       return await query.send(request, context);
-    return await runSplits(query, request, context, options);
+    const runInParts = (query: FrontendQuery) =>
+      request.kind === "instant"
+        ? runSharded(query, request, context)
+        : runSplits(query, request, context, options);
+    const maySkipEstimate = totalBytes === undefined && api.honorsMaxBytes;
+    const output =
+      maySkipEstimate && (await smallQueries.tryRun(query, request, context, runInParts));
+    return output || (await runInParts(query));
   }
 }
 

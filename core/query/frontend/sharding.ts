@@ -35,6 +35,10 @@ export interface FrontendQuery extends ValidatedQuery {
   readonly isSharding: boolean;
   /** Sends a request to a querier, within `max_query_parallelism`. */
   send(request: QueryRequest, context: RequestContext): Promise<QueryOutput>;
+  /** Like `send`, for the client's whole request. The result stays encoded. */
+  relay(request: QueryRequest, context: RequestContext): Promise<QueryOutput>;
+  /** Set if `send` fails for a large request, so that no estimate is needed. */
+  readonly isSmall?: boolean;
   /** Estimates from the index how many bytes a plan reads. */
   estimate(plan: Plan, signal: AbortSignal): Promise<number>;
   /** Estimates the bytes that the whole query reads. The result is memoized. */

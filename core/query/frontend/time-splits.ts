@@ -156,7 +156,7 @@ class GapFetcher {
     const startMs = query.clock.ticksMs();
     const gaps = cached?.gaps ?? splits;
     // With at most two gaps, combining saves nothing, because the size estimate is itself a request.
-    const fraction = gaps.length > 2 ? await fractionPerRequest(query, plan) : 0;
+    const fraction = gaps.length > 2 || query.isSmall ? await fractionPerRequest(query, plan) : 0;
     const splitsPerRequest = Math.floor(fraction * splits.length);
     const responses = await this.#fetchRanges(gaps, splitsPerRequest).finally(() =>
       this.#controller.abort(new Error("the query does not need this split")),

@@ -6,6 +6,7 @@
 
 import { NS_PER_MS } from "../../model/time.ts";
 import type { QueryHints } from "../../ports/query-service.ts";
+import { MAX_BYTES_HEADER } from "../../query/frontend/querier-api.ts";
 import type { Form } from "./form.ts";
 
 /**
@@ -25,7 +26,9 @@ export function parseQueryHints({ headers }: Request, form: Form): QueryHints {
   const shards = form.all("shards");
   const bypassesCache = /\bno-(cache|store)\b/i.test(headers.get("cache-control") ?? "");
   const actor = headers.get("x-loki-actor-path") ?? "";
+  const maxBytes = Number(headers.get(MAX_BYTES_HEADER));
   return {
+    ...(maxBytes > 0 && { maxBytes }),
     ...(actor !== "" && { actor }),
     ...(shards.length > 0 && { shards }),
     ...(bypassesCache && { isFresh: bypassesCache }),

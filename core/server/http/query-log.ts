@@ -246,8 +246,8 @@ function responseFields(
   };
 }
 
-export function summarizeOutput({ result, stats, warnings }: QueryOutput): QuerySummary {
-  const entries = countResultEntries(result);
+export function summarizeOutput({ result, stats, warnings, encoded }: QueryOutput): QuerySummary {
+  const entries = encoded?.entries ?? countResultEntries(result);
   return { stats, warnings, entries, lines: result.kind === "streams" ? entries : 0 };
 }
 

@@ -62,6 +62,25 @@ export function chunkedResponse(
   return new Response(body, { headers });
 }
 
+const PIECE_BYTES = 1 << 20;
+
+/** Like `chunkedResponse`, for a body that is already encoded. */
+export function bytesResponse(bytes: Uint8Array, type: string, extraHeaders: Headers): Response {
+  const headers = { "Content-Type": type, ...extraHeaders };
+  if (bytes.length <= PIECE_BYTES) {
+    const sized = { ...headers, "Content-Length": String(bytes.length) };
+    return new Response(bytes as Uint8Array<ArrayBuffer>, { headers: sized });
+  }
+  let offset = 0;
+  const body = new ReadableStream<Uint8Array>({
+    pull(controller) {
+      if (offset >= bytes.length) controller.close();
+      else controller.enqueue(bytes.subarray(offset, (offset += PIECE_BYTES)));
+    },
+  });
+  return new Response(body, { headers });
+}
+
 function nextPiece(pieces: Iterator<string>): string | undefined {
   const next = pieces.next();
   return next.done ? undefined : next.value;

@@ -8,6 +8,7 @@ import { quote } from "../../lib/go/quote.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { resultBytes } from "../../model/result.ts";
 import type { QueryOutput, QueryRequest } from "../../ports/query-service.ts";
+import { LOKITS_FRONTEND_HEADER, MAX_BYTES_HEADER } from "../../query/frontend/querier-api.ts";
 import {
   type EncodeOptions,
   encodeLegacyResponse,
@@ -25,7 +26,7 @@ import { parseQueryHints } from "../http/query-hints.ts";
 import { type QueryInfo, summarizeOutput } from "../http/query-log.ts";
 import type { QueryTracker } from "../http/query-tracker.ts";
 import { parseReadRequest, type ReadRequest, type ReadRouteDeps } from "../http/read-request.ts";
-import { chargeUntilSent, chunkedResponse, JSON_TYPE } from "../http/responses.ts";
+import { bytesResponse, chargeUntilSent, chunkedResponse, JSON_TYPE } from "../http/responses.ts";
 import { type Route, type RouteCall, route } from "../http/route.ts";
 import {
   CONTEXT_PARAMETERS,
@@ -75,7 +76,8 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     readRequest: ReadRequest,
     parsed: QueryRequest,
   ): Promise<Response> {
-    let request = { ...parsed, ...parseQueryHints(call.request, readRequest.form) };
+    const encoding = { categorize: wantsCategorizedLabels(call.request) };
+    let request = { ...parsed, ...parseQueryHints(call.request, readRequest.form), encoding };
     let prepared = readRequest.service.prepare(readRequest.tenants, request);
     // Only metric queries are aligned. Their kind is known only after `prepare`, so they are
     // prepared again.
@@ -87,16 +89,19 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
     const info = { http: call.request, tenants: readRequest.tenants, request, kind: prepared.kind };
     const result = await runTracked(info, readRequest, run);
     const response = createQueryResponse(result, {
-      categorize: wantsCategorizedLabels(call.request),
+      ...encoding,
       instant: request.kind === "instant",
       direction: request.direction,
     });
+    if (call.request.headers.has(LOKITS_FRONTEND_HEADER))
+      response.headers.set(MAX_BYTES_HEADER, `${request.maxBytes ?? 0}`);
     return chargeResult(response, call, result);
   }
 
-  function chargeResult(response: Response, call: RouteCall, { result }: QueryOutput): Response {
+  function chargeResult(response: Response, call: RouteCall, output: QueryOutput): Response {
     const memory = deps.services.responseMemory;
-    return chargeUntilSent(response, call.request, memory, resultBytes(result));
+    const bytes = output.encoded?.body.length ?? resultBytes(output.result);
+    return chargeUntilSent(response, call.request, memory, bytes);
   }
 
   async function handleLegacy(call: RouteCall): Promise<Response> {
@@ -206,11 +211,9 @@ export function createQueryResponse(
   const isLines = response.result.kind === "streams";
   const linesType = instant ? JSON_TYPE.lowerCaseCharset : JSON_TYPE.upperCaseCharset;
   const type = isLines ? linesType : JSON_TYPE.noCharset;
-  return chunkedResponse(
-    encodeQueryResponse(response, options),
-    type,
-    warningHeaders(response.warnings),
-  );
+  const headers = warningHeaders(response.warnings);
+  if (response.encoded !== undefined) return bytesResponse(response.encoded.body, type, headers);
+  return chunkedResponse(encodeQueryResponse(response, options), type, headers);
 }
 
 /** Wraps `work` so that, with `strict=true`, an incomplete result is an error. */

@@ -50,6 +50,7 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   replicaDigests: ["replicas", COUNT],
   snapshots: ["cluster", BULK_COUNT],
   pushdown: ["cluster", BULK_COUNT],
+  smallQueries: ["frontend", BULK_COUNT],
   workerThreads: ["threads", BULK_COUNT],
   filterTasks: ["threads", RARE_VALUE],
   columns: ["indexed", COUNT],

@@ -29,6 +29,8 @@ export interface ScanContext {
   readonly allowsPushdown?: boolean;
   /** Ignores cached partial results, so that the statistics describe a full scan. */
   readonly bypassesCache?: boolean;
+  /** A scan that lists more bytes of lines fails with status 412, before it reads any. */
+  readonly maxBytes?: number | undefined;
 }
 
 export type PipelineContext = Pick<ScanContext, "search" | "clock" | "signal">;

@@ -8,6 +8,7 @@ import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { portableCodecs } from "../../../lib/compress/codecs.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import type { StreamBlock } from "../../../model/block.ts";
+import { BadRequest } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { LogSource, ReadHints, Select, StreamSpans } from "../../../ports/log-source.ts";
@@ -26,8 +27,8 @@ import { mayExtract } from "./extracted-scan.ts";
 import { createIdFilter } from "./id-filter.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { type NarrowSpans, readInOrder } from "./ordered-scan.ts";
-import { FETCH_BOUNDS, type FetchBounds } from "./prefetch.ts";
-import { listSpans, type ScanWindow } from "./scan-order.ts";
+import { FETCH_BOUNDS, type FetchBounds, isBeyondPage } from "./prefetch.ts";
+import { estimateLineBytes, listSpans, type ScanWindow } from "./scan-order.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
@@ -143,7 +144,7 @@ export class SourceScanner implements Scanner {
   async #findSpans(
     select: Omit<Select, "tenant">,
     hints: ReadHints,
-    { stats, signal, memory }: ScanContext & { readonly signal: AbortSignal },
+    { stats, signal, memory, maxBytes }: ScanContext & { readonly signal: AbortSignal },
   ): Promise<StreamSpans[][]> {
     // The list lives until the scan ends, which aborts its signal.
     const listMemory = memory.child();
@@ -151,8 +152,18 @@ export class SourceScanner implements Scanner {
     const tenantSelect = { ...select, tenant: this.#tenant, stats, signal, memory: listMemory };
     const found = [];
     for (const source of this.#sources) found.push(await source.streams(tenantSelect, hints));
+    if (maxBytes !== undefined) checkListedBytes(found.flat(), maxBytes);
     return found;
   }
+}
+
+/** The lines beyond an ingester's page do not count, because the page usually suffices. */
+function checkListedBytes(found: readonly StreamSpans[], maxBytes: number): void {
+  let bytes = 0;
+  for (const { spans } of found)
+    for (const span of spans) if (!isBeyondPage(span)) bytes += estimateLineBytes(span);
+  if (bytes > maxBytes)
+    throw new BadRequest(`the query lists more than ${maxBytes} bytes`, { status: 412 });
 }
 
 /**
