@@ -59,8 +59,11 @@ export const FAST_PATHS = {
     maxRangeMs: 90_000_000,
     recentMs: 10_800_000,
   }),
-  /** Tasks run on other threads. Scanning a smaller task is faster than sending it. */
-  workerThreads: new FastPath({ minTaskBytes: 1 << 20 }),
+  /**
+   * Tasks run on other threads. Scanning a smaller task is faster than sending it, and scanning
+   * smaller files is faster than starting a thread.
+   */
+  workerThreads: new FastPath({ minTaskBytes: 1 << 20, minFileBytes: 32 << 20 }),
   /** A log query filters in tasks, after reading this fraction of a task's size by itself. */
   filterTasks: new FastPath({ localFraction: 1 / 2 }),
 
@@ -76,6 +79,8 @@ export const FAST_PATHS = {
   tupleCounts: new FastPath({ minRowsPerCell: 1 }),
   /** An instant `topk` counts dictionary codes, and builds only the series that may rank. */
   topValues: new FastPath({}),
+  /** A `regexp` stage after a parser reads only the rows that the parser and the index leave open. */
+  regexpFallback: new FastPath({}),
 
   /** Kernels parse a block's lines into columns. For fewer rows, the stages are faster. */
   textColumns: new FastPath({ minRows: 48 }),
@@ -98,6 +103,20 @@ export const FAST_PATHS = {
   sharedStreamState: new FastPath({}),
   /** A count whose stages read only stream labels runs them once for a block. */
   uniformSamples: new FastPath({}),
+
+  /** The lines of a file are selected in its raw text, before timestamps and labels are detected. */
+  fileSelector: new FastPath({}),
+  /**
+   * A slow selection gives half of each large buffer to a thread, which takes about 250 ms to start.
+   * The speed is judged after a trial, when the search's code has been compiled.
+   */
+  fileSecondCore: new FastPath({ minBytes: 128 << 10, trialBytes: 32 << 20, minRemainingMs: 400 }),
+  /** Kernels read the timestamps of a file's lines. */
+  timestampKernel: new FastPath({}),
+  /** A kernel reads the levels of a file's JSON lines. */
+  levelKernel: new FastPath({}),
+  /** A metric query on files runs on a time span that is estimated from samples, to save a pass. */
+  estimatedSpan: new FastPath({}),
 };
 
 export type FastPathName = keyof typeof FAST_PATHS;

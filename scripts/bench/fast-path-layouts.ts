@@ -1,4 +1,9 @@
-/** The ways in which fast-paths.ts stores its lines. Each is a querier in the calling process. */
+/** The ways in which fast-paths.ts stores its lines. Each runs queries in the calling process. */
+
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { openFiles } from "../../cmd/library/library.ts";
 import { runtime } from "../../cmd/platform/runtime.ts";
 import { queryWorkers } from "../../cmd/platform/workers.ts";
 import { decodeProto } from "../../core/ingest/codec/decode-proto.ts";
@@ -23,14 +28,19 @@ import { MemoryObjectStore } from "../../core/sim/store.ts";
 import { Bucket } from "../../core/storage/store/bucket.ts";
 import { startInlineBuild } from "../../core/storage/store/segments/build.ts";
 import { encodePushes } from "./fleet/pushes.ts";
+import type { Query } from "./fleet/queries.ts";
 import { type Entry, START_SECONDS } from "./fleet/workload.ts";
 
+export type RunQuery = (query: Query) => Promise<unknown>;
+
 interface Layout {
-  create(): Promise<Querier>;
+  create(): Promise<RunQuery>;
   /** The queries to run, if not all. */
   readonly families?: readonly string[];
 }
 
+/** A search uses a second core only after tens of megabytes. */
+const FILE_BYTES = 256 << 20;
 const WIDE_STREAMS = 20_000;
 /** Each flush writes a segment. */
 const FLUSHES = 6;
@@ -82,6 +92,10 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
     }),
     replicas: layout(() => store(bare, { hasSegments: true, copies: 2 }), ["day_count"]),
     cluster: layout(() => replicate(bare), ["day_count"]),
+    files: {
+      create: async () => writeFile(entries),
+      families: ["file_regex", "file_count", "file_levels"],
+    },
   };
 }
 
@@ -91,8 +105,34 @@ function layout(
   options: Partial<QuerierDeps> = {},
 ): Layout {
   const workers = inlineExchange(deps);
-  const create = async () => new Querier({ ...deps, workers, ...options, sources: [await open()] });
+  const create = async (): Promise<RunQuery> => {
+    const querier = new Querier({ ...deps, workers, ...options, sources: [await open()] });
+    return (query) =>
+      querier.prepare([SINGLE_TENANT], toRequest(query)).run(new AbortController().signal);
+  };
   return { create, ...(families && { families }) };
+}
+
+function toRequest(query: Query) {
+  const start = BigInt(query.start) * NS_PER_SECOND;
+  const end = BigInt(query.end) * NS_PER_SECOND;
+  const range = query.instant
+    ? ({ kind: "instant", time: end } as const)
+    : ({ kind: "range", start, end, stepMs: 1000 * query.stepSeconds, interval: 0n } as const);
+  return { ...range, query: query.logql, limit: 1000, direction: "backward" } as const;
+}
+
+/** Writes the JSON lines to a file. Queries on it have no time range. */
+function writeFile(entries: readonly Entry[]): RunQuery {
+  const folder = mkdtempSync(join(tmpdir(), "lokits-bench-"));
+  process.on("exit", () => rmSync(folder, { recursive: true }));
+  const lines = entries.map(({ line }) => line).filter((line) => line.startsWith('{"time"'));
+  const copies = Math.ceil(FILE_BYTES / lines.reduce((sum, line) => sum + line.length, 0));
+  const path = join(folder, "app.log");
+  for (const line of lines) appendFileSync(path, `${line}\n`.repeat(copies));
+  const logs = openFiles(path);
+  return ({ logql }) =>
+    logql.startsWith("{") ? Array.fromAsync(logs.lines(logql)) : logs.series(logql);
 }
 
 function once<T>(create: () => T): () => T {

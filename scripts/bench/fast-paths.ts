@@ -14,11 +14,8 @@ import {
   FAST_PATH_NAMES,
   takeFastPathUses,
 } from "../../core/model/fast-paths.ts";
-import { SINGLE_TENANT } from "../../core/model/tenant.ts";
-import { NS_PER_SECOND } from "../../core/model/time.ts";
-import type { Querier } from "../../core/query/engine/querier.ts";
 import { median } from "../harness/statistics.ts";
-import { createLayouts } from "./fast-path-layouts.ts";
+import { createLayouts, type RunQuery } from "./fast-path-layouts.ts";
 import { ALL_STREAMS, drawQueries, type Query } from "./fleet/queries.ts";
 import { Workload } from "./fleet/workload.ts";
 
@@ -47,19 +44,19 @@ const best = new Map(
 for (const name of flags.layouts?.split(",") ?? Object.keys(layouts)) {
   const layout = layouts[name];
   if (layout === undefined) throw new Error(`--layouts: want some of ${Object.keys(layouts)}`);
-  const querier = await layout.create();
+  const run = await layout.create();
   for (const query of queries.filter(({ family }) => layout.families?.includes(family) ?? true)) {
     if (flags.queries?.split(",").includes(query.family) === false) continue;
-    await timeQuery(querier, query);
+    await timeQuery(run, query);
     takeFastPathUses();
-    await timeQuery(querier, query);
+    await timeQuery(run, query);
     for (const path of Object.keys(takeFastPathUses())) {
       const bestRatio = best.get(path)?.ratio ?? Infinity;
       if (bestRatio >= Number(flags.enough)) continue;
-      const first = await compare(querier, query, path);
+      const first = await compare(run, query, path);
       // The best of many noisy ratios is too high, so a narrow gain is measured again.
       const isNarrow = first.ratio > bestRatio && first.ratio < Number(flags.enough);
-      const { ratio, ms } = isNarrow ? await compare(querier, query, path) : first;
+      const { ratio, ms } = isNarrow ? await compare(run, query, path) : first;
       const where = `${name}, ${query.family} (${ms.toFixed(1)} ms)`;
       console.error(formatRow(path, ratio, where));
       if (ratio > bestRatio) best.set(path, { ratio, where });
@@ -86,6 +83,10 @@ function listQueries(): Query[] {
     pattern_count: `sum by (method) (count_over_time(${access} | pattern \`<_> "<method> <_>\` [5m]))`,
     one_user: `${json} | json user="${user}" | user="u1234"`,
     users: `count(sum by (${user}) (count_over_time(${json} | json | __error__="" [1d])))`,
+    field_or_text: `sum by (${user}) (count_over_time(${json} | json | regexp \`user=(?P<${user}>\\w+)\` | ${user}="u1234" [5m]))`,
+    file_regex: '{filename=~".+"} |~ `[a-f]{8}-[a-f]{3}`',
+    file_count: 'sum(count_over_time({filename=~".+"} [1h]))',
+    file_levels: 'sum by (detected_level) (count_over_time({filename=~".+"} [1h]))',
   };
   return [
     ...Object.entries(shapes).map(([family, logql]) => ({
@@ -98,30 +99,23 @@ function listQueries(): Query[] {
   ];
 }
 
-async function compare(querier: Querier, query: Query, path: string) {
+async function compare(run: RunQuery, query: Query, path: string) {
   const off = `${path}=off`;
-  await timeQuery(querier, query, off);
+  await timeQuery(run, query, off);
   const pairs: { ms: number; ratio: number }[] = [];
   const endMs = performance.now() + MIN_COMPARISON_MS;
   while (pairs.length < MIN_PAIRS || performance.now() < endMs) {
     // The order alternates, so that neither side always pays for the other's garbage.
-    const offMs = pairs.length % 2 === 0 ? await timeQuery(querier, query, off) : undefined;
-    const ms = await timeQuery(querier, query);
-    pairs.push({ ms, ratio: (offMs ?? (await timeQuery(querier, query, off))) / ms });
+    const offMs = pairs.length % 2 === 0 ? await timeQuery(run, query, off) : undefined;
+    const ms = await timeQuery(run, query);
+    pairs.push({ ms, ratio: (offMs ?? (await timeQuery(run, query, off))) / ms });
   }
   return { ratio: median(pairs.map(({ ratio }) => ratio)), ms: median(pairs.map(({ ms }) => ms)) };
 }
 
-async function timeQuery(querier: Querier, query: Query, fastPaths = ""): Promise<number> {
-  const start = BigInt(query.start) * NS_PER_SECOND;
-  const end = BigInt(query.end) * NS_PER_SECOND;
-  const range = query.instant
-    ? ({ kind: "instant", time: end } as const)
-    : ({ kind: "range", start, end, stepMs: 1000 * query.stepSeconds, interval: 0n } as const);
+async function timeQuery(run: RunQuery, query: Query, fastPaths = ""): Promise<number> {
   configureFastPaths(fastPaths);
   const startMs = performance.now();
-  await querier
-    .prepare([SINGLE_TENANT], { ...range, query: query.logql, limit: 1000, direction: "backward" })
-    .run(new AbortController().signal);
+  await run(query);
   return performance.now() - startMs;
 }

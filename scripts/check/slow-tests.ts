@@ -202,6 +202,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "scripts/generate/wasm.test.ts",
   "scripts/stress/differential.test.ts",
   "scripts/stress/differential/counts.test.ts",
+  "scripts/stress/differential/files.test.ts",
   "scripts/stress/fuzz.test.ts",
   "scripts/stress/random-kills.test.ts",
   "scripts/stress/storage/run.test.ts",

@@ -3,11 +3,13 @@
  * The fast path counts matches directly in the raw bytes. When that is not possible, the caller
  * runs the full query and passes its result to `countResultLines`.
  */
+
 import { bunSearch } from "../../../adapters/runtime/bun/byte-search.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { LineBounds } from "../../../core/analysis/logfile/line-splitter.ts";
 import { labelValue } from "../../../core/lib/labels/labels.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
+import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
 import { hasColours, selectFiles, sumBytes } from "../../../core/query/engine/files/file-reader.ts";
 import { ParallelSelector } from "../../../core/query/engine/files/parallel-selector.ts";
 import { planLogScan } from "../../../core/query/engine/plan/physical.ts";
@@ -50,7 +52,7 @@ export function createQueryCounter(
     worker: selectWorker,
     inputBytes: sumBytes(inputs),
   });
-  return selector.local.isExact ? selector : undefined;
+  return selector.local.isExact && FAST_PATHS.fileSelector.take() ? selector : undefined;
 }
 
 /**

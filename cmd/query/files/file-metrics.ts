@@ -14,6 +14,7 @@ import {
   collectSelectors,
 } from "../../../core/logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../../core/model/errors.ts";
+import { FAST_PATHS } from "../../../core/model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../../core/model/tenant.ts";
 import type { InstantRequest, RangeRequest } from "../../../core/ports/query-service.ts";
 import type { TextResult } from "../../../core/query/engine/exchange/tasks.ts";
@@ -104,6 +105,7 @@ async function runOnEstimatedSpan(
     if (spans.length === 0) return undefined;
     samples.push(...spans);
   }
+  if (!FAST_PATHS.estimatedSpan.take()) return undefined;
   const estimate = requestFor(samples);
   const run = await runRequest(estimate, userQuery, files).catch((error) => {
     // A wrong estimate can cause these errors, so fall back to the exact span.

@@ -12,6 +12,7 @@ import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { TIME_FORMATS } from "../../lib/log-format/formats.ts";
 import { unwrap } from "../../lib/log-format/unwrap.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions, type DateShape } from "./date-parser.ts";
 import type { Rows } from "./line-splitter.ts";
@@ -190,6 +191,7 @@ export class TimestampDetector {
     if (this.#majorityFormat?.shape !== "year-first") return undefined;
     const { location } = this.#majorityFormat;
     if (location !== "json" && location !== "start") return undefined;
+    if (!FAST_PATHS.timestampKernel.take()) return undefined;
     return scanRows(location === "json" ? "jsonTime" : "leadingTime", TIME_FIELD_TABLE, text, rows);
   }
 

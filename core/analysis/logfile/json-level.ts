@@ -1,7 +1,9 @@
 /** Speeds up log level detection by reading the `level` field straight from a JSON line's bytes. */
+
 import { isLetter } from "../../lib/bytes/ascii.ts";
 import { encodeWordTable, scanRows } from "../../lib/bytes/scan-kernel.ts";
 import { LEVELS_BY_FIELD_VALUE } from "../../lib/log-format/message-level.ts";
+import { FAST_PATHS } from "../../model/fast-paths.ts";
 import { LEVELS } from "../../model/levels.ts";
 import type { Rows } from "./line-splitter.ts";
 import { findInJson } from "./time-fields.ts";
@@ -64,5 +66,5 @@ const LEVEL_TABLE = encodeWordTable(
  * result is the level's 1-based index in `LEVELS`, or `UNDECIDED` if the line needs `messageLevel`.
  */
 export function scanJsonLevels(text: Uint8Array, rows: Rows): Int32Array | undefined {
-  return scanRows("jsonLevel", LEVEL_TABLE, text, rows);
+  return FAST_PATHS.levelKernel.take() ? scanRows("jsonLevel", LEVEL_TABLE, text, rows) : undefined;
 }

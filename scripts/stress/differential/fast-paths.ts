@@ -37,8 +37,12 @@ const CAPTURES = instant(
 );
 const ABSENT_ID = lines('{app="json"} |= "0123456789abcdef"');
 const RARE_VALUE = lines('{app="json"} | json | user="u13" | ms > 4000');
+const BULK_ERRORS = lines('{app="bulk"} |= "error"');
 
-/** For each path, a setup that must take it, and a request that does so for any seed. */
+/**
+ * For each path, a setup that must take it, and a request that does so for any seed. The setup
+ * "files" is files.test.ts.
+ */
 const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   idFilter: ["indexed", ABSENT_ID],
   idSummary: ["long-range", ABSENT_ID],
@@ -62,6 +66,10 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
     "indexed",
     instant('topk(3, sum by (user) (count_over_time({pod="json-0"} | json [3h])))'),
   ],
+  regexpFallback: [
+    "indexed",
+    instant('sum by (user) (count_over_time({app="json"} | json | regexp `(?P<user>u\\d+)` [3h]))'),
+  ],
   unusedMetadata: ["threads", COUNT],
   blockPrefilter: ["threads", instant('sum(count_over_time({app="json"} |= "u13" [3h]))')],
   needleKernel: ["threads", lines('{app="json"} |~ "(?i)panic disk"')],
@@ -72,6 +80,11 @@ const PROBES: Record<FastPathName, readonly [setup: string, TestRequest]> = {
   uniformSamples: ["threads", COUNT],
   textColumns: ["threads", CAPTURES],
   cachedColumns: ["indexed", CAPTURES],
+  fileSelector: ["files", BULK_ERRORS],
+  fileSecondCore: ["files", BULK_ERRORS],
+  timestampKernel: ["files", COUNT],
+  levelKernel: ["files", lines('{app="json"} | detected_level="error"')],
+  estimatedSpan: ["files", graph('sum(count_over_time({app="bulk"} [30m]))')],
 };
 
 /** Returns the paths that a setup must take, and the requests that take them. */

@@ -120,7 +120,7 @@ export async function queryLibrary(
   { query, time, start, end, step, limit, direction }: TestRequest,
 ): Promise<QueryOutcome> {
   const rows: Row[] = [];
-  const window = { from: start!, to: end! };
+  const window = start === undefined ? {} : { from: start, to: end! };
   try {
     if (limit !== undefined) {
       const lines = logs.lines(query, { ...window, limit, direction: direction! });

@@ -11,6 +11,7 @@ import { LineTimestamper } from "../../../analysis/logfile/line-timestamper.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { templateTexts } from "../../../logql/stages/template.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { newScanStats } from "../../../model/stats.ts";
 import { sortedByTime } from "../../../storage/chunk/sort.ts";
 import type { TaskWorkers, TextResult, TextTask } from "../exchange/tasks.ts";
@@ -54,8 +55,6 @@ interface FileScannerOptions extends LineOptions {
   readonly onResult?: (result: TextResult) => void;
 }
 
-/** Smaller inputs use no workers, because scanning them is faster than starting a thread. */
-const WORKER_THRESHOLD_BYTES = 32 << 20;
 /** The maximum number of results queued behind an unfinished task. */
 const MAX_QUEUED_RESULTS = 16;
 
@@ -146,7 +145,8 @@ async function* readBlocks(
   for await (const input of readFileParts(file)) {
     await pacer.step();
     const filter = chooseFilter(input.text);
-    const selector = input.isMultiline || partsToSkip-- > 0 ? undefined : filter.selector;
+    const canSelect = !input.isMultiline && partsToSkip-- <= 0 && filter.selector !== undefined;
+    const selector = canSelect && FAST_PATHS.fileSelector.take() ? filter.selector : undefined;
     if (needsAllLines || selector === undefined) bounds.split(input.text);
     else await selector.select(input.text, bounds, file.stream);
     stats.headBytes += input.text.length;
@@ -191,7 +191,7 @@ async function* runTextTasks(
   context: ScanContext,
   { workers, maxMemoryBytes = 0 }: FileScannerOptions,
 ): AsyncGenerator<TextResult> {
-  const isLarge = sumBytes(files) > WORKER_THRESHOLD_BYTES;
+  const isLarge = sumBytes(files) > FAST_PATHS.workerThreads.thresholds.minFileBytes;
   // The calling thread reads the files, and runs a task itself whenever all workers are busy.
   const threads = isLarge && workers ? workers.maxThreads - 1 : 0;
   let busyThreads = 0;

@@ -3,9 +3,11 @@
  * second half of each buffer while the calling thread works on the first. Nothing is read ahead, so
  * callers still see one buffer at a time.
  */
+
 import { LineBounds, type Rows } from "../../../analysis/logfile/line-splitter.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { StreamId } from "../../../model/block.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import { type LogConsumer, planLogScan } from "../plan/physical.ts";
@@ -31,12 +33,6 @@ interface ParallelSelectorOptions {
   readonly inputBytes: number;
 }
 
-/** A smaller buffer is not worth a message. */
-const MIN_SPLIT_BYTES = 1 << 17;
-/** The speed of a search is judged after this much text, when its code has been compiled. */
-const TRIAL_BYTES = 32 << 20;
-/** The remaining work must be worth a thread, which takes about 250 ms to start and warm up. */
-const MIN_REMAINING_MS = 400;
 /** The least time to wait for the worker's half before the calling thread takes it over. */
 const MIN_WAIT_MS = 5;
 const NEWLINE = 10;
@@ -69,9 +65,9 @@ export class ParallelSelector {
   /** Has the same result as `LineSelector.select`. */
   async select(text: Uint8Array, bounds: LineBounds, stream: StreamId): Promise<void> {
     const { clock, worker } = this.#options;
-    if (worker === undefined || text.length < MIN_SPLIT_BYTES) {
+    if (worker === undefined || text.length < FAST_PATHS.fileSecondCore.thresholds.minBytes) {
       this.local.select(text, bounds, stream);
-    } else if (this.#workerState === "idle") {
+    } else if (this.#workerState === "idle" && FAST_PATHS.fileSecondCore.take()) {
       await this.#selectInHalves(text, bounds, stream);
     } else {
       const startMs = clock.ticksMs();
@@ -79,7 +75,7 @@ export class ParallelSelector {
       if (this.#workerState === "unneeded")
         this.#recordSpeed(text.length, clock.ticksMs() - startMs);
       // Files are read synchronously, so a late reply needs this turn of the event loop.
-      else await clock.sleep(0);
+      else if (this.#workerState === "unavailable") await clock.sleep(0);
     }
   }
 
@@ -87,7 +83,8 @@ export class ParallelSelector {
     this.#searchedBytes += bytes;
     this.#minMsPerByte = Math.min(this.#minMsPerByte, elapsedMs / bytes);
     const remainingMs = (this.#options.inputBytes - this.#searchedBytes) * this.#minMsPerByte;
-    if (this.#searchedBytes >= TRIAL_BYTES && remainingMs >= MIN_REMAINING_MS)
+    const { trialBytes, minRemainingMs } = FAST_PATHS.fileSecondCore.thresholds;
+    if (this.#searchedBytes >= trialBytes && remainingMs >= minRemainingMs)
       this.#workerState = "idle";
   }
 

@@ -69,6 +69,7 @@ export class IndexPipeline {
     const { usage } = consumer;
     if (stage.kind === "regexp" && this.#parsers.length > 0) {
       if (this.#regexpCount++ >= FAST_PATHS.columns.thresholds.maxColumns) return undefined;
+      if (!FAST_PATHS.regexpFallback.take()) return undefined;
       const unwrap = consumer.kind === "metric" ? consumer.aggregation.range.unwrap : undefined;
       return new ColumnRegexp(stage.pattern, context.names, { usage, unwrap });
     }
