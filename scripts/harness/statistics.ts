@@ -11,12 +11,15 @@ export function median(values: readonly number[]): number {
 
 /** Values below 1 are treated as 1, because a single zero would make the mean zero. */
 export function geometricMean(values: readonly number[]): number {
-  const sum = values.reduce((total, value) => total + Math.log(Math.max(value, 1)), 0);
-  return Math.exp(sum / values.length);
+  return Math.exp(mean(values.map((value) => Math.log(Math.max(value, 1)))));
+}
+
+export function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0);
 }
 
 export function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
+  return sum(values) / values.length;
 }
 
 export function formatPercentiles(times: readonly number[]): string {

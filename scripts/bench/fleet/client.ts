@@ -13,10 +13,14 @@ export interface TimedResponse {
   readonly body: ArrayBuffer;
 }
 
-export async function sendQuery(server: Server, query: Query): Promise<TimedResponse> {
+export async function sendQuery(
+  server: Pick<Server, "queryUrl">,
+  query: Query,
+  headers: Record<string, string> = {},
+): Promise<TimedResponse> {
   const startMs = performance.now();
   const response = await fetch(server.queryUrl(query), {
-    headers: { "Accept-Encoding": "identity" },
+    headers: { ...headers, "Accept-Encoding": "identity" },
   });
   const body = await response.arrayBuffer();
   return { query, ms: performance.now() - startMs, status: response.status, body };
@@ -24,7 +28,7 @@ export async function sendQuery(server: Server, query: Query): Promise<TimedResp
 
 /** Reduces a response to its error or, if it can be compared between servers, to its digest. */
 export function inspectResponse(
-  server: Server,
+  server: Pick<Server, "language">,
   { query, ms, status, body }: TimedResponse,
   { isComparable = server.language === "LogQL" } = {},
 ): QueryMeasurement {

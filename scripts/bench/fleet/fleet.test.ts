@@ -1,7 +1,9 @@
 /** Tests the fleet benchmark's workload generator and its report. */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { snappyDecodeBlock } from "../../../core/lib/compress/snappy.ts";
+import { createClusterPlan } from "./cluster-plan.ts";
 import { createLivePlan } from "./live-plan.ts";
 import { drawQueries } from "./queries.ts";
 import { type Column, digestResponse, findProblems, formatTable } from "./report.ts";
@@ -82,5 +84,35 @@ test("the summary names the worst family, and compares compacted bytes", () => {
   assert.deepEqual(lines.slice(2), [
     "| stored: worst family | 3.00 (volume) |",
     "| stored: bytes after compaction | 1.20 |",
+  ]);
+});
+
+test("the cluster workload has the streams that were asked for, and finds its IDs", () => {
+  const plan = createClusterPlan({ seed: 5, rate: 1, streams: 2000, only: /^id_/, nowMs: 1e12 });
+  const [history, recent] = [plan.history, plan.recent].map(({ before, during, after }) => {
+    const bodies = [...before, ...during, ...after];
+    return Buffer.concat(bodies.map((body) => snappyDecodeBlock(body, 2 << 20))).toString("latin1");
+  });
+  for (const { logql } of plan.queries.stored) assert.ok(history!.includes(getSearchedId(logql)));
+  for (const { logql } of plan.queries.recent) assert.ok(recent!.includes(getSearchedId(logql)));
+  // Some pods are replaced during the load.
+  const streams = new Set(recent!.match(/pod="[^"]+"/g)).size;
+  assert.ok(streams >= 2000 && streams < 2800, `${streams} streams`);
+});
+
+test("the cluster's summary divides by Loki's cluster or by one process", () => {
+  const column = (name: string, ms: number, puts: number): Column => ({
+    name,
+    answers: [],
+    rows: { "recent: all queries ms": ms, "history: PUT requests": puts },
+  });
+  const cluster = [
+    column("lokits", 1, 100),
+    column("lokits, roles", 5, 150),
+    column("Loki, roles", 20, 300),
+  ];
+  assert.deepEqual(formatSummary({ cluster }, []).split("\n").slice(2), [
+    "| recent queries, × Loki's cluster | 0.25 | – |",
+    "| PUT requests, × one process | 1.50 | – |",
   ]);
 });

@@ -27,7 +27,8 @@ const BURST_SPEEDUP = 100;
 export const LAST_HOUR: Window = { seconds: 3600, stepSeconds: 15 };
 const LAST_15_MINUTES: Window = { seconds: 900, stepSeconds: 5 };
 const LAST_2_HOURS: Window = { seconds: 7200, stepSeconds: 30 };
-const FAMILIES_WITHOUT_PANEL = ["absent_id", "id_in_line"];
+export const RECENT_WINDOWS = [LAST_15_MINUTES, LAST_HOUR, LAST_2_HOURS];
+export const FAMILIES_WITHOUT_PANEL = ["absent_id", "id_in_line"];
 
 export interface LivePlan {
   /** The Unix time at which the history ends and the steady pushes begin. */
@@ -66,10 +67,8 @@ export function createLivePlan({ seed, rate, only, nowMs }: LiveOptions): LivePl
       if (seconds < burstStartSeconds) return seconds;
       return burstStartSeconds + (seconds - burstStartSeconds) / BURST_SPEEDUP;
     },
-    sampledLines: {
-      first: rate * (HISTORY_SECONDS - MAX_ID_AGE_SECONDS),
-      count: rate * MAX_ID_AGE_SECONDS,
-    },
+    sampledFraction: (index) =>
+      (index - rate * (HISTORY_SECONDS - MAX_ID_AGE_SECONDS)) / (rate * MAX_ID_AGE_SECONDS),
   });
   const encodeNext = (seconds: number, linesPerPush: number) => [
     ...encodePushes(take(entries, rate * seconds), linesPerPush),
@@ -93,13 +92,13 @@ export function createLivePlan({ seed, rate, only, nowMs }: LiveOptions): LivePl
     steadyIntervalMs: (1000 * linesPerSteadyPush) / rate,
     bursts,
     panels: getDraw(0).filter(({ family }) => !FAMILIES_WITHOUT_PANEL.includes(family)),
-    firstQueries: [LAST_15_MINUTES, LAST_HOUR, LAST_2_HOURS].flatMap((window, index) =>
+    firstQueries: RECENT_WINDOWS.flatMap((window, index) =>
       getDraw(index + 1).map((query) => moveToWindow(query, window, nowSeconds)),
     ),
   };
 }
 
 /** Yields the next `count` entries, and leaves the iterator open. */
-function* take(entries: Iterator<Entry>, count: number): Generator<Entry> {
+export function* take(entries: Iterator<Entry>, count: number): Generator<Entry> {
   for (let index = 0; index < count; index++) yield entries.next().value;
 }

@@ -2,12 +2,15 @@
  * The entry point of `npm run bench`. This benchmark ingests and queries the generated logs of a
  * fleet of services, and compares lokits with VictoriaLogs, Loki or another checkout.
  */
+
 import { randomInt } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { createStealMeter, formatStealTime } from "../steal-time.ts";
+import { createClusterPlan } from "./cluster-plan.ts";
+import { runCluster } from "./cluster-workload.ts";
 import {
   createHourPlan,
   createRefreshPlan,
@@ -68,7 +71,11 @@ wide: many tenants, and many streams in memory
 shapes: the queries of public dashboards, on recent and on stored lines
 searches: searches as they are typed, and the LogQL that an expert would write
 refresh: instant queries over 6 hours, asked again every 30 seconds
-  --lines N        default: a million`;
+  --lines N        default: a million
+
+cluster: one process, the reference roles, the chart, and Loki's roles
+  --rate N         lines a second; default: 30
+  --streams N      active streams; default: about 300`;
 
 const PEER_MODULE = "github.com/VictoriaMetrics/VictoriaLogs/app/victoria-logs@v1.52.2";
 
@@ -135,6 +142,13 @@ const runners = {
   shapes: createDashboardRunner(createHourPlan, measureShapes),
   searches: createDashboardRunner(createHourPlan, measureSearches),
   refresh: createDashboardRunner(createRefreshPlan, measureRefreshes),
+  cluster: (folder: string) => {
+    console.error(`seed ${seed}: generating the cluster's lines`);
+    const sizes = { rate: flags.rate ? rate : 30, streams: flags.streams ? streams : undefined };
+    const plan = createClusterPlan({ seed, ...sizes, only, nowMs: Date.now() });
+    if (plan.queries.recent.length === 0) exitWithUsageError(`no family matches ${only}`);
+    return runCluster(subjects, plan, folder);
+  },
 };
 
 console.log(`Seed ${seed}. In parentheses: the first column divided by this one.`);

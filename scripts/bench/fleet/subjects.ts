@@ -95,15 +95,15 @@ export class VictoriaLogs implements Subject {
 }
 
 export class Loki implements Subject {
-  readonly #program: Program;
+  readonly program: Program;
 
   constructor(path: string) {
     // Servers run in their own folder, where a relative path would not be found.
-    this.#program = { command: [resolve(Bun.which(path) ?? path)], env: {} };
+    this.program = { command: [resolve(Bun.which(path) ?? path)], env: {} };
   }
 
   start(storage: Storage, overrides: Settings = {}): Promise<Server> {
-    return startMembers(this.#program, storage, ["all"], (name, { getAddress }) => {
+    return startMembers(this.program, storage, ["all"], (name, { getAddress }) => {
       const memberlist = { bind_addr: [HOST], bind_port: getAddress(name).port + 2 };
       return mergeSettings({ memberlist }, overrides);
     });
@@ -112,10 +112,10 @@ export class Loki implements Subject {
 
 export class Lokits implements Subject {
   readonly runsSearches = true;
-  readonly #program: Program;
+  readonly program: Program;
 
   private constructor(program: Program) {
-    this.#program = program;
+    this.program = program;
   }
 
   static async open(checkout?: string): Promise<Lokits> {
@@ -123,7 +123,7 @@ export class Lokits implements Subject {
   }
 
   start(storage: Storage, overrides: Settings = {}): Promise<Server> {
-    return startMembers(this.#program, storage, ["all"], () => overrides);
+    return startMembers(this.program, storage, ["all"], () => overrides);
   }
 
   /**
@@ -132,7 +132,7 @@ export class Lokits implements Subject {
    * member, and every ingester gets every line.
    */
   startCluster(storage: Storage, members = READ_ROLES): Promise<Server> {
-    return startMembers(this.#program, storage, members, (name, layout) => {
+    return startMembers(this.program, storage, members, (name, layout) => {
       const { target, ingester, memberlist, frontend_worker } = memberSettings(name, layout);
       const common = {
         path_prefix: join(storage.folder, name),
@@ -151,7 +151,7 @@ export class Lokits implements Subject {
     });
     const file = join(storage.folder, "compact.yaml");
     writeFileSync(file, JSON.stringify(settings));
-    const args = [...this.#program.command.with(-1, "compact"), `--config.file=${file}`];
+    const args = [...this.program.command.with(-1, "compact"), `--config.file=${file}`];
     if (compaction.join) args.push("--join-after=1h");
     if (compaction.pack) args.push("--pack-after=1h");
     const runPass = () => new Child(args, join(storage.folder, "compact.log")).wait();
@@ -191,17 +191,21 @@ async function startMembers(
     readyUrl: `${url}/ready`,
     pushUrl: `${url}/loki/api/v1/push`,
     flushUrls: roles.filter(holdsLines).map((name) => `${cluster.url(name)}/flush`),
-    queryUrl: ({ logql: query, start, end, stepSeconds, instant }) => {
-      if (instant)
-        return `${url}/loki/api/v1/query?${new URLSearchParams({ query, time: `${end}` })}`;
-      const params = {
-        query,
-        start: `${start}`,
-        end: `${end}`,
-        step: `${stepSeconds}`,
-        limit: LINE_LIMIT,
-      };
-      return `${url}/loki/api/v1/query_range?${new URLSearchParams(params)}`;
-    },
+    queryUrl: (query) => getLogqlUrl(url, query),
   };
+}
+
+export function getLogqlUrl(
+  url: string,
+  { logql: query, start, end, stepSeconds, instant }: Query,
+) {
+  if (instant) return `${url}/loki/api/v1/query?${new URLSearchParams({ query, time: `${end}` })}`;
+  const params = {
+    query,
+    start: `${start}`,
+    end: `${end}`,
+    step: `${stepSeconds}`,
+    limit: LINE_LIMIT,
+  };
+  return `${url}/loki/api/v1/query_range?${new URLSearchParams(params)}`;
 }

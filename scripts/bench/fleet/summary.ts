@@ -2,7 +2,9 @@
  * Condenses the results of all workloads into one table of ratios between lokits and each of the
  * other servers (peers).
  */
+
 import { mean, median } from "../../harness/statistics.ts";
+import { formatClusterSummary } from "./cluster-workload.ts";
 import { type Column, formatMarkdown, type Rows } from "./report.ts";
 
 export const WORKLOADS = [
@@ -14,6 +16,7 @@ export const WORKLOADS = [
   "shapes",
   "searches",
   "refresh",
+  "cluster",
 ] as const;
 export type WorkloadName = (typeof WORKLOADS)[number];
 export type Results = Record<WorkloadName, Column[]>;
@@ -75,6 +78,10 @@ const FIGURES: Record<WorkloadName, readonly Figure[]> = {
   shapes: ["recent, first", "stored, first", "recent, again", "stored, again"].map(compareGroup),
   searches: ["recent, written", "stored, written"].map(compareGroup),
   refresh: ["first", "refreshed"].map(compareGroup),
+  cluster: [
+    { title: "one process, recent queries", compare: compareRow("recent: all queries ms") },
+    { title: "one process, CPU to ingest", compare: compareRow("history: CPU ms") },
+  ],
 };
 
 /** Pairs of row groups that compare lokits with itself. */
@@ -110,6 +117,7 @@ export function formatSummary(results: Partial<Results>, peers: readonly string[
     const ratios = summarizeRatios(getGroup(rows, group), getGroup(rows, base));
     if (ratios !== undefined) parts.push(`${workload}: ${group} divided by ${base}: ${ratios}`);
   }
+  if (results.cluster) parts.push(formatClusterSummary(results.cluster));
   return parts.join("\n\n");
 }
 

@@ -19,6 +19,8 @@ export interface WorkloadOptions {
   readonly seed: number;
   readonly lines: number;
   readonly days: number;
+  /** About this many pods run at a time, instead of a few hundred. */
+  readonly streams?: number | undefined;
 }
 
 /** Says when the lines were written, and which of them queries may search for. */
@@ -27,8 +29,8 @@ export interface Timeline {
   readonly startSeconds: number;
   /** Returns the seconds from the start to the line with this index. */
   offsetSeconds(index: number): number;
-  /** The lines whose IDs are sampled. */
-  readonly sampledLines: { readonly first: number; readonly count: number };
+  /** Rises from 0 to 1 over the lines whose IDs are sampled. */
+  sampledFraction(index: number): number;
 }
 
 export interface Entry {
@@ -75,11 +77,13 @@ export class Workload {
   readonly requestIds: string[] = [];
   readonly traceIds: string[] = [];
   readonly #lines: number;
+  readonly #streams: number | undefined;
   readonly #vocabulary: readonly string[];
 
-  constructor({ seed, lines, days }: WorkloadOptions) {
+  constructor({ seed, lines, days, streams }: WorkloadOptions) {
     this.random = new CorpusRandom(seed);
     this.#lines = lines;
+    this.#streams = streams;
     this.spanSeconds = days * 86_400;
     this.#vocabulary = generateList(VOCABULARY_SIZE, () => this.#word());
     this.namespaces = generateList(5, () => this.#word());
@@ -91,13 +95,19 @@ export class Workload {
    * over the timeline's sampled lines.
    */
   *entries(timeline = this.#evenTimeline()): Generator<Entry> {
-    const { startSeconds, sampledLines } = timeline;
+    const { startSeconds } = timeline;
     const pods = new Map<string, Pod>();
+    const lastReplicas = new Map<Service, number>();
     for (let index = 0; index < this.#lines; index++) {
       const service = this.services[this.#zipf(SERVICE_COUNT)]!;
       const second = timeline.offsetSeconds(index);
       const ms = Math.floor((startSeconds + second) * 1000);
-      const replica = this.#intBelow(service.replicas);
+      // Very many pods take turns, because chance would leave some without a line.
+      const replica =
+        this.#streams === undefined
+          ? this.#intBelow(service.replicas)
+          : ((lastReplicas.get(service) ?? 0) + 1) % service.replicas;
+      lastReplicas.set(service, replica);
       const generation = Math.floor(second / service.podSeconds);
       const key = `${service.name}/${replica}/${generation}`;
       const level = this.#level();
@@ -106,7 +116,7 @@ export class Workload {
       const id = this.#chance(0.4) ? this.#uuid() : undefined;
       const trace = service.hasOtel &&
         this.#chance(0.4) && { trace_id: this.#hex(32), span_id: this.#hex(16) };
-      const sampledFraction = Math.min(1, (index - sampledLines.first) / sampledLines.count);
+      const sampledFraction = Math.min(1, timeline.sampledFraction(index));
       // Subtracting 0.5 takes each sample from the middle of its share of the lines.
       const samplesDue = DRAWS * sampledFraction - 0.5;
       if (id && samplesDue > this.requestIds.length) this.requestIds.push(id);
@@ -126,7 +136,7 @@ export class Workload {
     return {
       startSeconds: START_SECONDS,
       offsetSeconds: (index) => (this.spanSeconds * index) / this.#lines,
-      sampledLines: { first: 0, count: this.#lines },
+      sampledFraction: (index) => index / this.#lines,
     };
   }
 
@@ -186,13 +196,16 @@ export class Workload {
   #createService(index: number): Service {
     const templates = generateList(TEMPLATES_PER_SERVICE, () => this.#createTemplate());
     const categories = generateList(4 + this.#intBelow(12), () => this.#word());
+    // This is how often `#zipf` draws the service.
+    const lineShare = Math.log((index + 2) / (index + 1)) / Math.log(SERVICE_COUNT + 1);
     return {
       name: this.#word(),
       // The rotation shifts after every five services, so that each namespace has all five formats.
       namespace: this.namespaces[(index + Math.floor(index / 5)) % 5]!,
       format: FORMATS[index % 5]!,
       hasOtel: index % 2 === 0,
-      replicas: 2 + this.#intBelow(12),
+      replicas:
+        this.#streams === undefined ? 2 + this.#intBelow(12) : Math.ceil(this.#streams * lineShare),
       podSeconds: 3600 * (3 + this.#intBelow(20)),
       fields: {
         lowCardinality: this.#word(),

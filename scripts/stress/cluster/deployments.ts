@@ -1,4 +1,5 @@
 /** The clusters that rollout.ts operates: that of our Helm chart, and the roles of Loki's. */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseAllDocuments } from "yaml";
@@ -13,6 +14,7 @@ import type { Testbed } from "../../harness/testbed.ts";
 import { startMemcached } from "../../integration/daemon.ts";
 import { freePorts } from "../../integration/free-port.ts";
 import { runHelm } from "../../integration/helm.ts";
+import type { TEST_KEYS } from "../../integration/s3-service.ts";
 import { referenceSettings } from "./topology.ts";
 
 export interface Deployment {
@@ -21,7 +23,7 @@ export interface Deployment {
   readonly replicaName: string;
   /** The names of the members that take each kind of request, in order of preference. */
   readonly services: Readonly<Record<"write" | "read", readonly string[]>>;
-  readonly headers?: Readonly<Record<"write" | "read", Record<string, string>>>;
+  readonly headers?: Readonly<Record<"write" | "read" | "admin", Record<string, string>>>;
   /** Returns the generator of members' settings for a checkout. */
   configure(checkout: string): typeof memberSettings;
   /** What an operator must do before removing a replica for good. */
@@ -31,10 +33,15 @@ export interface Deployment {
 const CREDENTIALS = ["write-token", "read-token", "admin-token", "metrics-token", "cluster-secret"];
 const PROBE_PORT_OFFSET = 3;
 
-/** Only paths, names, addresses and the bucket's keys differ from the chart's configuration. */
 export async function prepareChart(testbed: Testbed): Promise<Deployment> {
-  const { folder } = testbed;
-  const { endpoint, keys } = await testbed.startMinio();
+  return createChart(testbed.folder, await testbed.startMinio());
+}
+
+/** Only paths, names, addresses and the bucket's keys differ from the chart's configuration. */
+export function createChart(
+  folder: string,
+  { endpoint, keys }: { endpoint: string; keys: typeof TEST_KEYS },
+): Deployment {
   for (const name of CREDENTIALS) writeFileSync(join(folder, name), name.repeat(4));
   const authorize = (token: string) => ({ Authorization: `Bearer ${token.repeat(4)}` });
   const s3 = { access_key_id: keys.accessKeyId, secret_access_key: keys.secretAccessKey };
@@ -42,7 +49,11 @@ export async function prepareChart(testbed: Testbed): Promise<Deployment> {
     members: ["lokits-0", "lokits-1", "lokits-2"],
     replicaName: "lokits",
     services: { write: ["lokits"], read: ["lokits"] },
-    headers: { write: authorize("write-token"), read: authorize("read-token") },
+    headers: {
+      write: authorize("write-token"),
+      read: authorize("read-token"),
+      admin: authorize("admin-token"),
+    },
     configure(checkout) {
       const text = renderChart(checkout, folder, endpoint).replaceAll(
         "/etc/lokits/credentials",
@@ -117,7 +128,7 @@ function renderChart(checkout: string, home: string, endpoint: string): string {
 }
 
 /** A member joins all others, as it would through a headless Service. */
-function gossipSettings(name: string, layout: ClusterLayout): Settings {
+export function gossipSettings(name: string, layout: ClusterLayout): Settings {
   return {
     ...(memberSettings(name, layout)["memberlist"] as Settings),
     node_name: name,
