@@ -33,6 +33,8 @@ const REFRESH_SECONDS = 30;
 const REFRESHES = 5;
 /** Compilation and garbage collection that end within this time count toward their query. */
 const SETTLE_MS = 50;
+/** Loki's default, which lokits does not assume for a configuration file of unknown age. */
+const SETTINGS = { limits_config: { discover_log_levels: true } };
 
 interface DashboardPlan {
   readonly pushes: readonly PushBody[];
@@ -206,7 +208,7 @@ class Session {
 
   async load(): Promise<void> {
     console.error(`${this.#name}: loading the dashboards' logs`);
-    this.#server = await this.#subject.start({ folder: this.#folder });
+    this.#server = await this.#subject.start({ folder: this.#folder }, SETTINGS);
     this.rows["load CPU ms"] = await measureCpuMs(this.#pid, async () => {
       await pushAll(this.#server, this.#plan.pushes, 1);
       await this.#warmUp();
@@ -219,7 +221,7 @@ class Session {
       for (const url of this.#server.flushUrls) await timeRequest(url, "POST");
     });
     await stopServer(this.#server);
-    this.#server = await this.#subject.start({ folder: this.#folder });
+    this.#server = await this.#subject.start({ folder: this.#folder }, SETTINGS);
     await this.#warmUp();
     await waitUntilIdle(this.#pid);
   }
