@@ -21,9 +21,9 @@ function getTables(): Table[] {
 /** Below this, copying into the kernel costs more than the kernel saves. */
 const MIN_KERNEL_SIZE = 256;
 /** How far back the kernel's folding algorithm reads (see core/lib/bytes/kernels/crc32c.as). */
-const FOLD_REACH = 836;
+export const FOLD_REACH = 836;
 /** From this size on, folding is faster than the tables. */
-const MIN_FOLD_SIZE = 3 * FOLD_REACH;
+export const MIN_FOLD_SIZE = 3 * FOLD_REACH;
 
 /** Returns the CRC-32C of bytes[start, end). `seed` is the CRC of the preceding data, or 0. */
 export function crc32c(bytes: Uint8Array, start = 0, end = bytes.length, seed = 0): number {

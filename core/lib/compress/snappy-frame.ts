@@ -162,7 +162,7 @@ function decodeFrame(bytes: Uint8Array, frame: Frame, out: Uint8Array, offset: n
     throw new Corrupt(`snappy frame at ${start} is damaged`);
   }
   out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, outputEnd), offset);
-  return kernel.crc32c(FRAGMENT_OUTPUT_OFFSET, outputEnd);
+  return kernel.consumeCrc32c(FRAGMENT_OUTPUT_OFFSET, outputEnd);
 }
 
 /**
@@ -204,7 +204,7 @@ function encodeInto(
   const end = kernel.encode(INPUT_OFFSET, INPUT_OFFSET + text.length, FRAGMENT_OUTPUT_OFFSET);
   out.set(memory.subarray(FRAGMENT_OUTPUT_OFFSET, end), elementsOffset);
   return {
-    crc: kernel.crc32c(INPUT_OFFSET, INPUT_OFFSET + text.length),
+    crc: kernel.consumeCrc32c(INPUT_OFFSET, INPUT_OFFSET + text.length),
     end: elementsOffset + end - FRAGMENT_OUTPUT_OFFSET,
   };
 }

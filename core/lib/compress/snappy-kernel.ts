@@ -13,10 +13,15 @@
  * Both loops move 16 bytes at a time, so they may read and write up to 15 bytes past the end (the
  * next element overwrites them). `PADDING_BYTES` reserves space for that.
  *
- *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | input, padding, output, padding
+ *   memory:  crc tables 16 KiB | tags 2 KiB | hash table 32 KiB | padding, input, padding, output, padding
  */
 import { toDataView } from "../bytes/copy.ts";
-import { CRC32C_TABLES_SIZE, installCrc32cTables } from "../bytes/crc32c.ts";
+import {
+  CRC32C_TABLES_SIZE,
+  FOLD_REACH,
+  installCrc32cTables,
+  MIN_FOLD_SIZE,
+} from "../bytes/crc32c.ts";
 import { SNAPPY_WASM } from "../bytes/kernels.gen.ts";
 import { startKernel } from "../bytes/wasm-kernel.ts";
 
@@ -25,8 +30,8 @@ export interface SnappyKernel {
   decode(start: number, end: number, out: number, outEnd: number): boolean;
   /** Encodes up to 64 KiB from [start, end) to the offset `out`, and returns the end of the output. */
   encode(start: number, end: number, out: number): number;
-  /** CRC-32C of memory[start, end). */
-  crc32c(start: number, end: number): number;
+  /** Returns the CRC-32C of memory[start, end), and overwrites that and the padding before it. */
+  consumeCrc32c(start: number, end: number): number;
   /**
    * Grows the memory to hold `size` bytes at `INPUT_OFFSET` and returns it. Earlier views become
    * invalid.
@@ -71,10 +76,10 @@ const MAX_HASH_BITS = 14;
 const MIN_HASH_BITS = 8;
 const PAGE_SIZE = 65_536;
 
+/** Bytes to leave free around input and output. The checksum needs the most. */
+export const PADDING_BYTES = 64 * Math.ceil(FOLD_REACH / 64);
 /** The offset in the kernel's memory to which input is copied. */
-export const INPUT_OFFSET = HASH_TABLE_OFFSET + 2 * (1 << MAX_HASH_BITS);
-/** Bytes to leave free after input and after output. */
-export const PADDING_BYTES = 64;
+export const INPUT_OFFSET = HASH_TABLE_OFFSET + 2 * (1 << MAX_HASH_BITS) + PADDING_BYTES;
 
 /**
  * Shorter inputs are encoded as one literal, because the search for matches could read past their
@@ -103,19 +108,24 @@ interface Exports {
   decode(start: number, end: number, out: number, outEnd: number): number;
   encode(start: number, end: number, out: number, table: number, bits: number): number;
   crc32c(start: number, end: number, crc: number): number;
+  fold(start: number, end: number, crc: number): number;
 }
 
 function instantiate(): SnappyKernel | undefined {
   const wasmExports = startKernel(SNAPPY_WASM) as Exports | undefined;
   if (wasmExports === undefined) return undefined;
-  const { memory, decode, encode, crc32c } = wasmExports;
+  const { memory, decode, encode, crc32c, fold } = wasmExports;
   let bytes = new Uint8Array(memory.buffer);
   installCrc32cTables(bytes);
   installTags(bytes);
   return {
     decode: (start, end, out, outEnd) => decode(start, end, out, outEnd) === outEnd,
     encode: (start, end, out) => encode(start, end, out, HASH_TABLE_OFFSET, hashBits(end - start)),
-    crc32c: (start, end) => crc32c(start, end, 0) >>> 0,
+    consumeCrc32c: (start, end) => {
+      if (end - start < MIN_FOLD_SIZE) return crc32c(start, end, 0) >>> 0;
+      bytes.fill(0, start - PADDING_BYTES, start);
+      return fold(start, end, 0) >>> 0;
+    },
     reserve: (size) => {
       const missing = INPUT_OFFSET + size - bytes.length;
       if (missing > 0) {

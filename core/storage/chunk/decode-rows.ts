@@ -50,7 +50,7 @@ export function splitRows(text: Uint8Array, options: RowsOptions): Block {
     if (row === maxRows)
       throw new Corrupt(`more than the ${maxRows} rows of the block at ${cursor.offset}`);
     const first = row;
-    row = readRowsFast(view, cursor, columns, row, tail);
+    row = readRowsFast(view, cursor, columns, row, tail, symbols === undefined);
     // The fast path made no progress, so the general decoder reads one row.
     if (row === first) readRow(cursor, columns, row++);
     // Of the rows just read, only the last can have metadata.
@@ -79,7 +79,8 @@ interface Columns {
 }
 
 /**
- * Reads consecutive rows that have the typical layout, stopping after the first row with metadata.
+ * Reads consecutive rows that have the typical layout, stopping after the first row with metadata
+ * that it cannot skip.
  * Returns the next row number, and leaves the cursor after the last line read.
  */
 function readRowsFast(
@@ -88,6 +89,7 @@ function readRowsFast(
   columns: Columns,
   firstRow: number,
   tail: RowTail,
+  skipsMetadata: boolean,
 ): number {
   const { lanes, starts, ends } = columns;
   // `| 0` keeps offsets integers. The JIT stops optimizing DataView reads once it has seen a double
@@ -119,8 +121,11 @@ function readRowsFast(
     ends[row++] = position;
     cursor.offset = position;
     if (!hasTail) continue;
-    if (!isSized || position + 2 > size || view.getUint16(position) !== EMPTY_TAIL) break;
-    position += 2;
+    if (!isSized || position + 4 > size) break;
+    const word = view.getInt32(position);
+    if (word >>> 16 === EMPTY_TAIL) position += 2;
+    else if (skipsMetadata && (word & ONE_PAIR_MASK) === ONE_PAIR_TAIL) position += 4;
+    else break;
   }
   return row;
 }
@@ -241,6 +246,9 @@ function readIndex(cursor: ByteCursor): number {
 const ROW_HEADER_SIZE = 12;
 /** The metadata of a row that has none: size 1, count 0. */
 export const EMPTY_TAIL = 0x0100;
+/** That of a row with one pair, typically its level: size 3, count 1, and two indexes below 128. */
+const ONE_PAIR_TAIL = 0x03010000;
+const ONE_PAIR_MASK = 0xffff8080 | 0;
 /** The varint continuation bits of four bytes. */
 const CONTINUATION_BITS = 0x80808080 | 0;
 

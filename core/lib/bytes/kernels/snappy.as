@@ -1,7 +1,7 @@
 // Snappy's block decoder and encoder in AssemblyScript. core/lib/compress/snappy-kernel.ts describes
 // the format and the memory layout. A block is a sequence of elements: literals (raw bytes), and
 // copies of `size` bytes from `offset` bytes back. An element's first byte is its tag.
-export { crc32c } from "./crc32c";
+export { crc32c, fold } from "./crc32c";
 
 /** The table of four 16-bit fields per tag, which follows the CRC tables. */
 const TAGS = 16 * 1024;
