@@ -47,9 +47,21 @@ export interface ScalarResult {
 }
 
 /** Returns an entry's labels without its metadata and parsed labels. */
-export function streamLabels(labels: Labels, { metadata, parsed }: ResultEntry): Labels {
-  const others = new Set([...(metadata ?? []), ...(parsed ?? [])].map(([name]) => name));
-  return others.size === 0 ? labels : labels.filter(([name]) => !others.has(name));
+export function streamLabels(labels: Labels, { metadata = [], parsed = [] }: ResultEntry): Labels {
+  if (metadata.length + parsed.length === 0) return labels;
+  // Both are subsets, and one pass finds them if they are in the same order.
+  let nextMetadata = 0;
+  let nextParsed = 0;
+  const rest = labels.filter((label) => {
+    const isMetadata = nextMetadata < metadata.length && metadata[nextMetadata]![0] === label[0];
+    const isParsed = nextParsed < parsed.length && parsed[nextParsed]![0] === label[0];
+    if (isMetadata) nextMetadata++;
+    if (isParsed) nextParsed++;
+    return !isMetadata && !isParsed;
+  });
+  if (nextMetadata === metadata.length && nextParsed === parsed.length) return rest;
+  const others = new Set([...metadata, ...parsed].map(([name]) => name));
+  return rest.filter(([name]) => !others.has(name));
 }
 
 /** Converts a matrix, vector or scalar result to a list of series. */
@@ -84,5 +96,5 @@ export function resultBytes(result: QueryResult): number {
 }
 
 function labelsBytes(labels: Labels): number {
-  return labels.reduce((sum, [, value]) => sum + LABEL_BYTES + value.length, LABEL_SET_BYTES);
+  return labels.reduce((sum, label) => sum + LABEL_BYTES + label[1].length, LABEL_SET_BYTES);
 }

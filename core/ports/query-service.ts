@@ -228,8 +228,6 @@ export interface LineEntry {
 
 /** An entry's final labels, and the subsets that came from structured metadata and from parsers. */
 export interface EntryLabels {
-  /** The formatted text of `labels`, if it is already available. */
-  readonly key?: string;
   readonly labels: Labels;
   readonly metadata: Labels;
   readonly parsed: Labels;

@@ -9,17 +9,18 @@ import { printLabels } from "./labels.ts";
 
 /** Equivalent to `compareText` on the results of `printLabels`. */
 export function comparePrinted(a: Labels, b: Labels): number {
-  if (a.length !== b.length) return compareText(printLabels(a), printLabels(b));
-  for (let index = 0; index < a.length; index++) {
+  const size = Math.min(a.length, b.length);
+  for (let index = 0; index < size; index++) {
     const left = a[index]!;
     const right = b[index]!;
     if (left === right) continue;
-    if (left[0] !== right[0]) return compareText(printLabels(a), printLabels(b));
-    if (left[1] === right[1]) continue;
-    const order = compareQuoted(left[1], right[1]);
-    return order !== 0 ? order : compareText(printLabels(a), printLabels(b));
+    if (left[0] === right[0] && left[1] === right[1]) continue;
+    const order = left[0] === right[0] ? compareQuoted(left[1], right[1]) : 0;
+    // Neither printed label is a prefix of the other, so these two decide.
+    return order !== 0 ? order : compareText(printLabels([left]), printLabels([right]));
   }
-  return 0;
+  // The closing brace sorts after a comma.
+  return size > 0 ? b.length - a.length : compareText(printLabels(a), printLabels(b));
 }
 
 const QUOTE = 0x22;

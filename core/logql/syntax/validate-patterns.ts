@@ -2,6 +2,7 @@
  * Validates the regexes and patterns in a query's strings, as far as Loki does at parse time. Also
  * parses the count of the `first` and `last` stages.
  */
+import { Memo } from "../../lib/cache/cache.ts";
 import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { compileRegex } from "../../lib/regex/regex.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -10,10 +11,21 @@ import { ParseError } from "./errors.ts";
 import { readInteger } from "./literals.ts";
 import { captureName, listCaptureNames, splitPattern } from "./pattern-text.ts";
 
+/** The group names of recent valid patterns. Queries repeat them with other ranges and groupings. */
+const validPatterns = new Memo<readonly string[]>(256);
+const MAX_CACHED_CHARS = 1024;
+
+function checkOnce(key: string, check: () => readonly string[]): readonly string[] {
+  return key.length > MAX_CACHED_CHARS ? check() : validPatterns.get(key, check);
+}
+
 /** Rejects a matcher whose pattern is not valid RE2. */
 export function checkMatcher(matcher: Matcher): void {
   if (matcher.op === "=" || matcher.op === "!=") return;
-  asParseError("", () => compileMatcher(matcher));
+  checkOnce(`matcher ${matcher.value}`, () => {
+    asParseError("", () => compileMatcher(matcher));
+    return [];
+  });
 }
 
 /** Rejects an invalid `label_replace` pattern. */
@@ -26,7 +38,10 @@ const LABEL_NAME = /^[a-zA-Z_][a-zA-Z0-9_]*$/;
 /** Returns the pattern if its named groups are valid, distinct label names. */
 export function checkRegexpParser(pattern: string): string {
   const prefix = "invalid regexp parser: ";
-  const { groupNames } = asParseError(prefix, () => compileRegex(pattern));
+  const groupNames = checkOnce(
+    `regexp ${pattern}`,
+    () => asParseError(prefix, () => compileRegex(pattern)).groupNames,
+  );
   const names = groupNames.filter((name) => name !== "");
   names.forEach((name, index) => {
     if (!LABEL_NAME.test(name)) {

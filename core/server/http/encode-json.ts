@@ -104,7 +104,7 @@ function* encodeStreams(
   streams: readonly ResultStream[],
   { categorize }: EncodeOptions,
 ): Generator<string> {
-  const encodeBatch = categorize ? encodeCategorizedBatch : encodePlainBatch;
+  const encodeBatch = categorize ? createCategorizedEncoder() : encodePlainBatch;
   const encodeLabels = createStreamLabelEncoder();
   let text = "[";
   let separator = "";
@@ -127,21 +127,29 @@ function* encodeStreams(
 /** Works like `jsonStreamLabels`, but reuses the text of the labels that the last stream had too. */
 function createStreamLabelEncoder(): (labels: Labels) => string {
   let previous: Labels = [];
-  const prefixes: string[] = [];
-  const members: string[] = [];
+  // The text before each value, the value, and finally the end. One `join` copies them all.
+  const parts: string[] = [];
   return (labels) => {
-    members.length = labels.length;
+    if (labels.length === 0) return "{}";
+    if (labels.length !== previous.length) parts.length = 2 * labels.length;
     for (let index = 0; index < labels.length; index++) {
       const label = labels[index]!;
-      const isNewName = label[0] !== previous[index]?.[0];
-      if (isNewName) prefixes[index] = `${JSON.stringify(label[0])}:`;
-      if (isNewName || label[1] !== previous[index]![1])
-        members[index] = prefixes[index] + JSON.stringify(label[1]);
+      const earlier = index < previous.length ? previous[index] : undefined;
+      if (label === earlier) continue;
+      if (label[0] !== earlier?.[0])
+        parts[2 * index] = `${index === 0 ? "{" : '",'}${JSON.stringify(label[0])}:"`;
+      const value = label[1];
+      parts[2 * index + 1] = MAY_NEED_ESCAPE.test(value)
+        ? JSON.stringify(value).slice(1, -1)
+        : value;
     }
+    parts[2 * labels.length] = '"}';
     previous = labels;
-    return `{${members.join(",")}}`;
+    return parts.join("");
   };
 }
+
+const MAY_NEED_ESCAPE = /["\\\x00-\x1f\ud800-\udfff]/;
 
 /** A batch of encoded entries, separated by commas. */
 interface EncodedBatch {
@@ -166,28 +174,33 @@ function encodePlainBatch(entries: readonly ResultEntry[], first: number): Encod
 }
 
 /**
- * Encodes one batch with each entry's own labels. The batch is limited by its encoded length,
- * because labels may be far longer than their line.
+ * Returns a function that encodes one batch with each entry's own labels. The batch is limited by its
+ * encoded length, because labels may be far longer than their line.
  */
-function encodeCategorizedBatch(entries: readonly ResultEntry[], first: number): EncodedBatch {
-  let text = "";
-  let index = first;
-  for (; index < entries.length && text.length < BATCH_CHARS; index++)
-    text += `${index === first ? "" : ","}${encodeEntry(entries[index]!, { categorize: true })}`;
-  return { text, count: index - first };
+function createCategorizedEncoder() {
+  const encoders = { metadata: createStreamLabelEncoder(), parsed: createStreamLabelEncoder() };
+  return (entries: readonly ResultEntry[], first: number): EncodedBatch => {
+    let text = "";
+    let index = first;
+    for (; index < entries.length && text.length < BATCH_CHARS; index++)
+      text += `${index === first ? "" : ","}${encodeEntry(entries[index]!, { categorize: true }, encoders)}`;
+    return { text, count: index - first };
+  };
 }
+
+const LABEL_ENCODERS = { metadata: jsonStreamLabels, parsed: jsonStreamLabels };
 
 /** Encodes `["<ns>","line"]`, adding the entry's own labels if `categorize` is set. */
-export function encodeEntry(entry: ResultEntry, { categorize }: EncodeOptions): string {
-  const pair = `["${entry.time}",${quoteJson(entry.line)}`;
-  return categorize ? `${pair},${encodeCategories(entry)}]` : `${pair}]`;
-}
-
-function encodeCategories({ metadata = [], parsed = [] }: ResultEntry): string {
-  const members: string[] = [];
-  if (metadata.length > 0) members.push(`"structuredMetadata":${jsonStreamLabels(metadata)}`);
-  if (parsed.length > 0) members.push(`"parsed":${jsonStreamLabels(parsed)}`);
-  return `{${members.join(",")}}`;
+export function encodeEntry(
+  { time, line, metadata = [], parsed = [] }: ResultEntry,
+  { categorize }: EncodeOptions,
+  encoders = LABEL_ENCODERS,
+): string {
+  const pair = `["${time}",${quoteJson(line)}`;
+  if (!categorize) return `${pair}]`;
+  const first = metadata.length > 0 ? `"structuredMetadata":${encoders.metadata(metadata)}` : "";
+  const second = parsed.length > 0 ? `"parsed":${encoders.parsed(parsed)}` : "";
+  return `${pair},{${first}${first && second ? "," : ""}${second}}]`;
 }
 
 /** Regroups entries by stream labels alone. Streams are in order of first appearance. */

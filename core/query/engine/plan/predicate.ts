@@ -285,8 +285,8 @@ function fromLabelFilter(filter: LabelFilter, sources: LabelSources): LabelPredi
     return [{ names: [], predicate: hasValue(name, value, false) }];
   // Labels with two underscores are set by the stages themselves.
   if (name.startsWith("__") || sources.formatted.has(name)) return [];
-  const requiresLabel = (op === "=" && value !== "") || (op === "!=" && value === "");
-  const predicates = requiresLabel ? hasLabel(name, sources.parsers) : [];
+  // An equality requires the label too, but its name is in most lines and costly to search for.
+  const predicates = op === "!=" && value === "" ? hasLabel(name, sources.parsers) : [];
   if (!op.startsWith("!")) {
     const isParsed = sources.parsers.length > 0;
     const values = op === "=" ? [value] : simplifyRegex(value, "label").map(exactValue);

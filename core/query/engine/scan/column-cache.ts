@@ -5,7 +5,7 @@
  * An entry belongs to one row group and one step of an extraction, such as a `pattern` or the
  * `json` of an unwrapped line. Row groups are immutable, so nothing is invalidated. An entry fills
  * as queries ask for rows and labels. The first query extracts only its own labels. When another
- * misses a label, all that repeat enough are extracted, so text is rarely read more than twice.
+ * misses a label, all that have few values are extracted, since those cost little.
  */
 
 import { lowerBound } from "../../../lib/bytes/lower-bound.ts";

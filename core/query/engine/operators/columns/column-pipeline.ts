@@ -60,7 +60,7 @@ import {
 import { ColumnRegexp } from "./regexp.ts";
 import {
   type Dimension,
-  flagUsedCodes,
+  flagCodesOfRuns,
   makeDimension,
   pickRepresentatives,
   refineTuples,
@@ -279,13 +279,13 @@ export class ColumnPipeline implements FieldReader {
    */
   planFields(
     parsers: readonly ShapeCodes[],
-    rows: Uint32Array,
+    batch: StreamRows,
     { hasStableColumns = false } = {},
   ): FieldPlan | undefined {
     const labelsByColumn = new Map<number, Set<string>>();
     const shapes = parsers.map(({ codes, size, plan }): ShapeColumn => {
       const plans = new Array<ShapePlan | undefined>(size);
-      const used = flagUsedCodes({ codes }, size, rows);
+      const used = flagCodesOfRuns(codes, size, batch);
       const keys = new Int32Array(size);
       const signatures = new Int32Array(size);
       const distinct = new Map<string, number>();

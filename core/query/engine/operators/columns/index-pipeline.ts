@@ -84,7 +84,7 @@ export class IndexPipeline {
         !hasName(usage.inspected, context.names.text(id));
       const plan = (code: number) => {
         const found = shapes[code] === undefined ? undefined : parser.plan(shapes[code] as never);
-        if (found === undefined || usage.inspected === "all") return found;
+        if (usage.inspected === "all" || !found?.fields.some(canSkip)) return found;
         const fields = found.fields.map((field) =>
           canSkip(field) ? { id: field.id, column: NOT_EMPTY } : field,
         );
@@ -105,14 +105,15 @@ export class IndexPipeline {
     return metadata && parsed ? { metadata, ...parsed } : "the query needs too many columns";
   }
 
-  async #loadFields({ group, rows }: ColumnBatch) {
+  async #loadFields(batch: ColumnBatch) {
+    const { group, rows } = batch;
     const context = this.#context;
     const loading = this.#parsers.map(async ({ kind, planShapes }) =>
       planShapes(await (kind === "json" ? group.jsonShapes(context) : group.logfmtShapes(context))),
     );
     const shapes = await Promise.all(loading);
     await this.#pacer.step();
-    const plan = this.#pipeline.planFields(shapes, rows);
+    const plan = this.#pipeline.planFields(shapes, batch);
     if (plan === undefined) return undefined;
     const numbers = [...plan.labelsByColumn.keys()];
     const found = await Promise.all(numbers.map((column) => group.field(column, context, rows)));

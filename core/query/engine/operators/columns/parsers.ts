@@ -108,7 +108,7 @@ export function createColumnParser(stage: ParserStage, context: ParserContext): 
 }
 
 export function isUsedLabel(name: string, { hints, required }: ParserContext): boolean {
-  return name !== "" && wantsName(hints, name) && hasName(required, name);
+  return hasName(required, name) && name !== "" && wantsName(hints, name);
 }
 
 /** Returns the name that `json` gives to the field with this path. */
@@ -116,9 +116,16 @@ export function flattenPath(path: readonly PathStep[]): string {
   return path.reduce<string>((prefix, key) => nestedLabelName(prefix, `${key}`), "");
 }
 
-/** Returns the field as a one-element list if the query uses it, and otherwise an empty list. */
-function fieldIfUsed(name: string, column: number, context: ParserContext) {
-  return isUsedLabel(name, context) ? [{ id: context.names.id(name), column }] : [];
+function listUsedFields(
+  fields: readonly { readonly name: string; readonly column: number }[],
+  context: ParserContext,
+) {
+  const used = [];
+  for (let index = 0; index < fields.length; index++) {
+    const { name, column } = fields[index]!;
+    if (isUsedLabel(name, context)) used.push({ id: context.names.id(name), column });
+  }
+  return used;
 }
 
 /**
@@ -161,6 +168,19 @@ function setLabelsLastWins(plan: ShapePlan, labels: LabelBuilder, row: FieldRead
   return true;
 }
 
+/** The shapes of a row group outlive a query, so the names of their fields are built once. */
+const FLAT_SHAPES = new WeakMap<object, ReturnType<typeof flatten>>();
+
+function flatten(fields: JsonShape<PathStep>["fields"]) {
+  return {
+    scalars: fields
+      .filter(({ type }) => type === "scalar")
+      .map(({ path, column }) => ({ name: flattenPath(path), column })),
+    hasArray: fields.some(({ type }) => type === "array"),
+    isTooDeep: fields.some(({ path }) => path.length >= MAX_DEPTH),
+  };
+}
+
 /** Implements `| json` without explicit extractions. */
 function createJsonParser(
   { arrays }: JsonStage,
@@ -168,12 +188,10 @@ function createJsonParser(
 ): ColumnParser<JsonShape<PathStep>> {
   const plan = ({ start, fields, error }: JsonShape<PathStep>): ShapePlan | undefined => {
     if (start !== "object") return { fields: [], error: JSON_ERROR_DETAILS.object };
-    if (fields.some(({ type, path }) => (arrays && type === "array") || path.length >= MAX_DEPTH))
-      return undefined;
-    const usedFields = fields.flatMap(({ type, path, column }) =>
-      type === "scalar" ? fieldIfUsed(flattenPath(path), column, context) : [],
-    );
-    return { fields: usedFields, error };
+    if (!FLAT_SHAPES.has(fields)) FLAT_SHAPES.set(fields, flatten(fields));
+    const { scalars, hasArray, isTooDeep } = FLAT_SHAPES.get(fields)!;
+    if (isTooDeep || (arrays && hasArray)) return undefined;
+    return { fields: listUsedFields(scalars, context), error };
   };
   return { plan, apply: setLabelsFirstWins };
 }
@@ -228,9 +246,7 @@ function createLogfmtParser(
   context: ParserContext,
 ): ColumnParser<LogfmtShape> {
   const plan = ({ fields, isLoose }: LogfmtShape): ShapePlan | undefined =>
-    isLoose && (strict || keepEmpty)
-      ? undefined
-      : { fields: fields.flatMap(({ name, column }) => fieldIfUsed(name, column, context)) };
+    isLoose && (strict || keepEmpty) ? undefined : { fields: listUsedFields(fields, context) };
   return {
     plan,
     apply(shape, labels, row) {
@@ -291,7 +307,7 @@ function createCaptureParser(
   const options = { stopsEarly: kind === "pattern" };
   return {
     plan: ({ fields }) => ({
-      fields: fields.flatMap(({ name, column }) => fieldIfUsed(name, column, context)),
+      fields: listUsedFields(fields, context),
     }),
     apply: (plan, labels, row) => setLabelsFirstWins(plan, labels, row, options),
   };
@@ -304,11 +320,8 @@ function createUnpackParser(context: ParserContext): ColumnParser<PackedShape> {
         return { fields: [], error: NOT_AN_OBJECT_ERROR };
       if (findPackedEntry(shape) === undefined) return { fields: [] };
       const members = shape.strings.filter(({ key }) => key !== ENTRY_KEY);
-      return {
-        fields: members.flatMap(({ key, column }) =>
-          fieldIfUsed(sanitizeName(key), column, context),
-        ),
-      };
+      const named = members.map(({ key, column }) => ({ name: sanitizeName(key), column }));
+      return { fields: listUsedFields(named, context) };
     },
     apply({ fields, error }, labels, row) {
       if (error !== undefined) labels.fail(JSON_ERROR, error);

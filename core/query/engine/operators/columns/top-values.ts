@@ -28,6 +28,8 @@ const FIRST_PANE = 1;
 /** The number of counts from which the threshold for candidates is estimated. */
 const THRESHOLD_SAMPLES = 1024;
 const VALUES_PER_STEP = 4096;
+/** Sorting more would block the event loop. */
+const MAX_SIMULATED_VALUES = 16_384;
 
 /** Rows to count, with their pipeline results. */
 export interface CountedBatch extends BatchResult {
@@ -209,7 +211,11 @@ class ValueSelector {
   #createTest(limit: Ranking["limit"]): (id: number) => boolean {
     // A value with two IDs has a split count, and would be counted twice.
     if (this.#values.mayHaveDuplicates) return () => true;
-    if (limit !== "count") return this.#createCandidateTest(limit);
+    if (limit !== "count") {
+      const isCandidate = this.#createCandidateTest(limit);
+      const entered = this.#simulateHeap(limit, isCandidate);
+      return entered === undefined ? isCandidate : (id) => entered.has(id);
+    }
     // Without any series, the count would have no result.
     const first = this.#counts.findIndex((count) => count !== 0);
     return (id) => id === first;
@@ -243,16 +249,36 @@ class ValueSelector {
     return (id) => counts[id]! > threshold || this.#compareValues(id, lastId) <= 0;
   }
 
+  /** Returns the candidates that do enter the heap, which are about k × ln(n / k). */
+  #simulateHeap(limit: number, isCandidate: (id: number) => boolean): Set<number> | undefined {
+    const counts = this.#counts;
+    const ids: number[] = [];
+    for (let id = 0; id < counts.length && ids.length <= MAX_SIMULATED_VALUES; id++)
+      if (counts[id] !== 0 && isCandidate(id)) ids.push(id);
+    if (ids.length > MAX_SIMULATED_VALUES) return undefined;
+    const largest = new Heap<number>((a, b) => a < b);
+    const entered = new Set<number>();
+    for (const id of ids.sort((a, b) => this.#compareValues(a, b))) {
+      if (largest.size === limit && counts[id]! <= largest.peek()!) continue;
+      if (largest.size === limit) largest.pop();
+      largest.push(counts[id]!);
+      entered.add(id);
+    }
+    return entered;
+  }
+
   /** Compares bytes, which for UTF-8 is the order of labels. */
   #compareValues(a: number, b: number): number {
-    const values = this.#values;
-    const { bytes, offsets } = values;
-    const commonSize = Math.min(values.size(a), values.size(b));
-    for (let index = 0; index < commonSize; index++) {
-      const order = bytes[offsets[a]! + index]! - bytes[offsets[b]! + index]!;
+    const { bytes, offsets } = this.#values;
+    const startA = offsets[a]!;
+    const startB = offsets[b]!;
+    const sizeA = offsets[a + 1]! - startA;
+    const sizeB = offsets[b + 1]! - startB;
+    for (let index = 0, end = Math.min(sizeA, sizeB); index < end; index++) {
+      const order = bytes[startA + index]! - bytes[startB + index]!;
       if (order !== 0) return order;
     }
-    return values.size(a) - values.size(b);
+    return sizeA - sizeB;
   }
 
   #moveToLeaf(id: number): void {

@@ -11,7 +11,7 @@
  *     codes of `status`                   8  8  6  8
  *     tuples after refining by `status`   0  1  2  0
  */
-import { codeAt, type RowCodes } from "../../../../ports/chunk-index.ts";
+import { type Codes, codeAt, type RowCodes } from "../../../../ports/chunk-index.ts";
 
 /**
  * A column to group by. `codes` holds each row's dictionary code, and codes that the query treats
@@ -35,6 +35,30 @@ export function flagUsedCodes(
   const used = new Uint8Array(codeCount);
   for (let position = 0; position < rows.length; position++)
     used[codeAt(codes, rows[position]! - firstRow)] = 1;
+  return used;
+}
+
+/** A native search for each code beats a loop over the rows, if the codes are this few. */
+const MAX_SEARCHED_CODES = 48;
+const MIN_ROWS_PER_SEARCH = 64;
+
+/** Like `flagUsedCodes`, for rows that ascend between the bounds and a code for every row. */
+export function flagCodesOfRuns(
+  codes: Codes,
+  codeCount: number,
+  { rows, bounds }: { readonly rows: Uint32Array; readonly bounds: readonly number[] },
+): Uint8Array {
+  const searches = codeCount * (bounds.length - 1);
+  if (codeCount > MAX_SEARCHED_CODES || rows.length < MIN_ROWS_PER_SEARCH * searches)
+    return flagUsedCodes({ codes }, codeCount, rows);
+  const used = new Uint8Array(codeCount);
+  for (let run = 1; run < bounds.length; run++) {
+    const count = bounds[run]! - bounds[run - 1]!;
+    if (count === 0) continue;
+    const range = codes.subarray(rows[bounds[run - 1]!], rows[bounds[run]! - 1]! + 1);
+    if (range.length !== count) return flagUsedCodes({ codes }, codeCount, rows);
+    for (let code = 0; code < codeCount; code++) used[code] ||= Number(range.includes(code));
+  }
   return used;
 }
 

@@ -74,7 +74,7 @@ const MAX_DISTINCT_BYTES_PER_ROW = 64;
 const MAX_SKELETONS_PER_ROW = 1 / 4;
 /** The limits on the columns that no query has asked for yet. */
 const MAX_OTHER_COLUMNS = 32;
-const MAX_OTHER_VALUES_PER_ROW = 3 / 4;
+const MAX_OTHER_VALUES_PER_ROW = 1 / 8;
 
 const NO_TIMES = new BigInt64Array(0);
 
@@ -174,7 +174,7 @@ class ParseRunner {
   readonly #labels: ReadonlySet<string>;
   readonly #parse: (kernel: ExtractKernel) => void;
   readonly #skeletons: SkeletonReader;
-  /** The columns that were not asked for, and turned out to be nearly unique. */
+  /** The columns that were not asked for, and turned out to have many values. */
   readonly #skippedColumns = new Set<string>();
 
   constructor(kernel: ExtractKernel, step: ParseStep) {

@@ -108,7 +108,7 @@ export class TextPipeline {
     metadata: ReadonlyMap<string, Column>,
   ): Steps<BatchResult | undefined> {
     const shapes = this.#shapeGetters.map((getShapes) => getShapes(columns));
-    const plan = this.pipeline.planFields(shapes, batch.rows, { hasStableColumns: true });
+    const plan = this.pipeline.planFields(shapes, batch, { hasStableColumns: true });
     if (plan === undefined) return undefined;
     const fields = new Map<number, Column>();
     for (const [number, labels] of plan.labelsByColumn) {
