@@ -20,6 +20,7 @@ const LOCAL_FILE_SYSTEMS = {
   zfs: 0x2fc12fc1,
 };
 const MAX_READ_BYTES = 256 << 10;
+const FIRST_READ = new Uint8Array(32 << 10);
 const BUDGET_MS = 2;
 /** After a read that alone exceeds the budget, inline reads pause for this many times as long. */
 const PAUSE_FACTOR = 10;
@@ -77,6 +78,11 @@ export class InlineReader {
 function readIfSmall(path: string, offset: number, size: number): Uint8Array | undefined {
   const file = openSync(path, "r");
   try {
+    if (offset === 0 && !Number.isFinite(size)) {
+      // A short read shows the size of a small file for less than `fstat` costs.
+      const length = readSync(file, FIRST_READ, 0, FIRST_READ.length, 0);
+      if (length > 0 && length < FIRST_READ.length) return FIRST_READ.slice(0, length);
+    }
     const length = Number.isFinite(size) ? size : fstatSync(file).size - offset;
     if (length <= 0 || length > MAX_READ_BYTES) return undefined;
     const bytes = new Uint8Array(length);

@@ -357,6 +357,9 @@ export interface CompressedRows {
  */
 export type SymbolsTest = (symbolBytes: Uint8Array) => boolean;
 
+/** With this test, the names and values need not even be decompressed. */
+export const NEEDS_NO_METADATA: SymbolsTest = () => false;
+
 /** A block with exact bounds, decoded on demand. */
 export interface BlockHandle {
   readonly minTime: bigint;

@@ -22,9 +22,19 @@ export function chunkKey(
   { fromMs, throughMs, checksum }: Pick<ChunkRef, "fromMs" | "throughMs" | "checksum">,
 ): string {
   const separator = hasStreamFolders(schema) ? "/" : ":";
-  const rest = `${fromMs.toString(16)}:${throughMs.toString(16)}:${checksum.toString(16)}`;
+  const rest = `${toHex(fromMs)}:${toHex(throughMs)}:${toHex(checksum)}`;
   return `${tenant}/${fingerprint.toString(16)}${separator}${rest}`;
 }
+
+/** Converts in two halves, since engines take a slow path for numbers beyond 31 bits. */
+function toHex(value: number): string {
+  const high = Math.floor(value / HEX_HALF);
+  if (high <= 0 || !Number.isInteger(value)) return value.toString(16);
+  // Adding a leading digit and cutting it off pads the lower half with zeros.
+  return high.toString(16) + ((value - high * HEX_HALF + HEX_HALF) | 0).toString(16).slice(1);
+}
+
+const HEX_HALF = 2 ** 24;
 
 /** Parses a chunk key of any schema. Returns undefined for other strings. */
 export function parseChunkKey(key: string): ChunkName | undefined {
@@ -49,8 +59,8 @@ const CHUNK_KEY_PATTERN =
  * Older keys are encoded whole.
  */
 export function filesystemKey(key: string): string {
-  if (key.split("/").length !== 3) return toBase64(utf8(key));
-  const split = key.lastIndexOf("/") + 1;
+  const split = key.indexOf("/", key.indexOf("/") + 1) + 1;
+  if (split === 0 || key.includes("/", split)) return toBase64(utf8(key));
   // This part is ASCII, so it needs no conversion to bytes.
   return key.slice(0, split) + btoa(key.slice(split));
 }

@@ -93,6 +93,13 @@ export class IdIndex {
     return bitmap ?? "none";
   }
 
+  /** Returns the numbers of the row groups that may have a key. */
+  async findGroups(key: number, access: IndexAccess): Promise<number[]> {
+    const { groups } = this.#footer.directory;
+    const blocks = await this.#findBlocksWithAllKeys([key], access);
+    return blocks.map((block) => groups.findLastIndex(({ firstBlock }) => firstBlock <= block));
+  }
+
   async #findBlocksWithAllKeys(keys: readonly number[], access: IndexAccess): Promise<number[]> {
     const { firstPage, pages, slotsPerPage } = this.#footer.directory.ids;
     if (pages === 0) return [];

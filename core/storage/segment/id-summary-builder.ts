@@ -8,19 +8,18 @@ import type { IndexAccess } from "../../ports/chunk-index.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkTable } from "./chunk-table.ts";
 import { encodeFooter, type Footer, type SummaryEntry } from "./footer.ts";
+import { describeGroups } from "./group-search.ts";
 import { choosePageCount, decodeIdPage, encodeIdPage, SLOT_COUNT } from "./id-pages.ts";
-import { HAS_ALL_NAMES, HAS_NO_ESCAPES, SummaryChunks } from "./id-summary.ts";
+import { SummaryChunks } from "./id-summary.ts";
 import { IntList } from "./int-list.ts";
 import type { Pause } from "./line-parser.ts";
 import type { Segment } from "./reader.ts";
 import { type Section, SectionWriter } from "./section-writer.ts";
-import { MARKERS } from "./terms.ts";
 
 /** Pages of about 4 KiB keep a part's footer small. */
 const MAX_ENTRIES_PER_PAGE = 2048;
 /** The approximate size of an entry in a member's page. */
 const MEMBER_ENTRY_BYTES = 3;
-const MAX_METADATA_NAMES = 4096;
 const MAX_BLOCKS = 0xffff;
 const CONCURRENT_READS = 8;
 
@@ -79,23 +78,9 @@ export class IdSummaryBuilder {
 
   /** `parts` and `members` are the names under which those objects are stored. */
   async buildHead(names: Pick<SummaryEntry, "parts" | "members">): Promise<SummaryObject> {
-    const metadataNames = new Set<string>();
     const groups = this.#members.flatMap(({ footer }) => footer.directory.groups);
-    const flags = Uint8Array.from(groups, ({ coverage, markers, metadata, hasAllMetadata }) => {
-      const hasRoom = metadataNames.size + metadata.length <= MAX_METADATA_NAMES;
-      if (hasRoom) for (const { name } of metadata) metadataNames.add(name);
-      const hasEscapes = (markers & (1 << MARKERS.escaped)) !== 0;
-      return (
-        coverage |
-        (hasEscapes ? 0 : HAS_NO_ESCAPES) |
-        (hasAllMetadata && hasRoom ? HAS_ALL_NAMES : 0)
-      );
-    });
-    const summary = {
-      ...names,
-      pagesPerPart: this.#pagesPerPart,
-      metadataNames: [...metadataNames],
-    };
+    const { flags, metadataNames } = describeGroups(groups);
+    const summary = { ...names, pagesPerPart: this.#pagesPerPart, metadataNames };
     const summaryParts = [flags, (await this.#listChunks()).bytes];
     return await this.#write(new SectionWriter(), { summary }, summaryParts);
   }

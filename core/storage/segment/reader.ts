@@ -11,6 +11,8 @@ import type { BlockRanges } from "./block-ranges.ts";
 import type { SegmentChunkRef } from "./chunk-table.ts";
 import { decodeFooter, type Footer, type GroupEntry, readFooterSize } from "./footer.ts";
 import { GroupReader } from "./group-reader.ts";
+import { describeGroups, GroupSearch } from "./group-search.ts";
+import { mix } from "./hash.ts";
 import { IdIndex } from "./id-index.ts";
 import type { SegmentSource } from "./section-reader.ts";
 import { createDamageError, readExactly, SectionReader } from "./section-reader.ts";
@@ -65,6 +67,8 @@ export class Segment {
   readonly footer: Footer;
   readonly sections: SectionReader;
   readonly #groups: readonly GroupReader[];
+  readonly #ids: IdIndex;
+  #groupSearch: GroupSearch | undefined;
   /** By the position of their first chunk in the chunk table. Queries share these objects. */
   readonly #located = new Map<number, LocatedChunks>();
   /** For each block that begins a chunk, the chunk's position. */
@@ -73,9 +77,9 @@ export class Segment {
   constructor(source: SegmentSource, footer: Footer, memoryBytes: number) {
     this.footer = footer;
     this.sections = new SectionReader(source, footer.offsets);
-    const ids = new IdIndex(footer, this.sections);
+    this.#ids = new IdIndex(footer, this.sections);
     this.#groups = footer.directory.groups.map(
-      (entry) => new GroupReader(entry, this.sections, ids),
+      (entry) => new GroupReader(entry, this.sections, this.#ids),
     );
     this.rows = sumRows(this.#groups);
     this.memoryBytes = memoryBytes + LOCATED_CHUNK_BYTES * footer.chunks.count;
@@ -84,6 +88,16 @@ export class Segment {
   /** Whether the ID index can be part of another. */
   get isMergeable(): boolean {
     return this.footer.directory.ids.isMergeable === true;
+  }
+
+  /** A search of all row groups at once. Segments of earlier releases have none. */
+  get groupSearch(): GroupSearch | undefined {
+    if (!this.isMergeable) return undefined;
+    this.#groupSearch ??= new GroupSearch(
+      describeGroups(this.footer.directory.groups),
+      (key, access) => this.#ids.findGroups(key, access),
+    );
+    return this.#groupSearch;
   }
 
   /** Locates a chunk's rows. Returns undefined if the segment does not index that chunk. */
@@ -133,6 +147,13 @@ export class Segment {
       chunks.push(this.#create(next, next, 1));
     }
     return chunks;
+  }
+
+  mixChecksums(position: number, count: number): number {
+    let mixed = 0;
+    for (let index = 0, next = position; index < count; index++, next = this.#findNext(next))
+      mixed = mix(mixed, this.footer.chunks.checksum[next]!);
+    return mixed | 0;
   }
 
   /** Returns the position of the chunk whose blocks come next, or -1. */
@@ -209,6 +230,8 @@ export class LocatedChunks implements IndexedChunk {
   declare readonly blocks: number;
   declare readonly minTime: bigint;
   declare readonly maxTime: bigint;
+  /** Combines the checksums of the chunks. */
+  declare readonly checksum: number;
   declare private readonly position: number;
 
   /** `first` and `last` are positions in the chunk table. */
@@ -223,6 +246,11 @@ export class LocatedChunks implements IndexedChunk {
     this.minTime = chunks.minTime[first]!;
     this.maxTime = chunks.maxTime[last]!;
     this.position = first;
+    this.checksum = count === 1 ? chunks.checksum[first]! : segment.mixChecksums(first, count);
+  }
+
+  get groupNumber(): number {
+    return this.segment.footer.chunks.group[this.position]!;
   }
 
   get blockRows(): ArrayLike<number> {

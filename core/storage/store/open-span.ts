@@ -22,6 +22,7 @@ import type {
   SpanData,
   SymbolsTest,
 } from "../../ports/log-source.ts";
+import { NEEDS_NO_METADATA } from "../../ports/log-source.ts";
 import type { BlockMeta, ChunkTable } from "../chunk/decode.ts";
 import {
   type BlockCodecs,
@@ -122,6 +123,7 @@ function createBlockDecoder(
 ) {
   let encodedSymbols: ReturnType<typeof readEncodedSymbols> | undefined;
   let symbols: readonly string[] | undefined;
+  let readRows = 0;
   let getSymbol: ((index: number) => string) | undefined;
   return async (
     meta: BlockMeta,
@@ -129,13 +131,20 @@ function createBlockDecoder(
     mayNeedMetadata?: SymbolsTest,
   ): Promise<Block> => {
     const rowCodecs = rows === "all" ? blockCodecs : withRowSelection(codecs, rows, chunk);
+    if (mayNeedMetadata === NEEDS_NO_METADATA)
+      return await readBlock(chunk, table, meta, undefined, rowCodecs);
     if (symbols !== undefined && rows === "all")
       return await readBlock(chunk, table, meta, symbols, rowCodecs);
     encodedSymbols ??= readEncodedSymbols(chunk, table, codecs);
     const { bytes, count } = await encodedSymbols;
     if (mayNeedMetadata?.(bytes) === false)
       return await readBlock(chunk, table, meta, undefined, rowCodecs);
-    if (isSparse(rows, meta)) {
+    // A scan that skips the first block may read few of them, until it has shown otherwise.
+    const skipsBlocks =
+      selection !== undefined || getSymbol !== undefined || meta !== table.blocks[0];
+    readRows += rows === "all" ? meta.rows : rows.length;
+    const isFew = skipsBlocks && symbols === undefined && readRows <= MAX_SPARSE_FRACTION * count;
+    if (isSparse(rows, meta) || isFew) {
       getSymbol ??= createSymbolLookup(bytes, count);
       // The block is read with an empty symbol table, and then gets only the symbols that it uses.
       return compactSymbols(await readBlock(chunk, table, meta, [], rowCodecs), getSymbol);

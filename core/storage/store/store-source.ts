@@ -25,7 +25,7 @@ import type { IndexedSeries } from "../tsdb/series-cache.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { estimateVolume, SMALL_BYTES } from "./index/estimate-volume.ts";
 import { type Indexes, indexWindow, type SeriesSelect } from "./index/index-lookup.ts";
-import type { Lookup, SegmentCatalog } from "./segments/catalog.ts";
+import type { Lookup, Sample, SegmentCatalog } from "./segments/catalog.ts";
 import { ChunkPruner } from "./segments/chunk-pruner.ts";
 import type { SegmentFinder } from "./segments/finder.ts";
 import {
@@ -69,8 +69,9 @@ export class StoreSource implements LogSource {
   }
 
   async streams(select: Select, hints?: ReadHints): Promise<StreamSpans[]> {
-    const { limits, meter, clock } = this.#options;
-    const found = await this.#findSeries(select, hints);
+    const { limits, meter, clock, segments } = this.#options;
+    const samples: Sample[] = [];
+    const found = await this.#findSeries(select, samples, hints);
     const { maxChunksPerQuery } = limits.forTenant(select.tenant);
     // Statistics and errors must not reveal the streams that a label policy hides.
     const { wants } = select;
@@ -87,7 +88,11 @@ export class StoreSource implements LogSource {
     const pacer = new Pacer(clock, select.signal);
     const streams: StreamSpans[] = [];
     const context = this.#createReadContext(select);
-    if (this.#joinsChunks(found, select, hints)) return await this.#joinChunks(found, context);
+    if (this.#joinsChunks(found, select, hints)) {
+      const { tenant, stats, signal } = select;
+      await segments.openFor(samples, { tenant, stats: stats!, signal, purpose: "columns" });
+      return await this.#joinChunks(found, context);
+    }
     for (const { stream, chunks } of found) {
       const { fingerprint } = stream;
       streams.push({
@@ -132,25 +137,33 @@ export class StoreSource implements LogSource {
     return streams;
   }
 
+  /** Adds a chunk of each index file to `samples`, if it may be looked up in the segments. */
   #findSeries(
     select: Select,
-    { groupFilter, locatesChunks }: ReadHints = {},
+    samples: Sample[],
+    { groupFilter, locatesChunks, allowsRuns }: ReadHints = {},
   ): Promise<IndexedSeries[]> {
     const { indexes, segments } = this.#options;
     const { wants, tenant, stats, signal } = select;
-    if (stats === undefined) return indexes.series(select);
-    if (groupFilter === undefined && !locatesChunks) return indexes.series(select);
+    const isCertain = groupFilter !== undefined || locatesChunks;
+    if (stats === undefined || !segments.isEnabled || !(isCertain || allowsRuns))
+      return indexes.series(select);
     const lookup: Lookup = { tenant, stats, signal, purpose: groupFilter ? "ids" : "columns" };
-    const prefetching: SeriesSelect = {
+    const sampling: SeriesSelect = {
       ...select,
-      onDays: (days) => segments.prefetchListings(days, lookup),
-      onSample: (fingerprint, ref) => segments.prefetch({ fingerprint, ref }, lookup),
+      onDays: (days) => isCertain && segments.prefetchListings(days, lookup),
+      onSample: (fingerprint, ref) => {
+        samples.push({ fingerprint, ref });
+        if (isCertain) segments.prefetch({ fingerprint, ref }, lookup);
+      },
     };
-    if (groupFilter === undefined || !segments.isEnabled) return indexes.series(prefetching);
+    if (groupFilter === undefined) return indexes.series(sampling);
     const request = { groupFilter, wants, tenant, stats, signal, window: indexWindow(select) };
-    return indexes.chosenSeries(prefetching, (selections) =>
-      this.#pruner.prune(selections, request),
-    );
+    return indexes.chosenSeries(sampling, async (selections) => {
+      // The samples are used up here, because most of their segments will be ruled out.
+      await segments.openFor(samples.splice(0), lookup);
+      return await this.#pruner.prune(selections, request);
+    });
   }
 
   labelNames(select: Select): Promise<string[]> {

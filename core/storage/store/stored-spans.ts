@@ -19,7 +19,6 @@ import type {
   SpanData,
   StoredSpan,
 } from "../../ports/log-source.ts";
-import { mix } from "../segment/hash.ts";
 import type { LocatedChunks } from "../segment/reader.ts";
 import type { ChunkStore } from "./chunks/chunk-store.ts";
 import { openSpan, readBlockOrWarn } from "./open-span.ts";
@@ -119,7 +118,7 @@ export class StoredChunkSpan implements StoredSpan, ChunkLocation {
     const startMs = clock.ticksMs();
     try {
       const blocks = selection?.some(isEmpty) ? await this.#fetchBlocks(selection) : undefined;
-      const chunk = blocks ?? (await chunks.get(this, signal, stats))?.chunk;
+      const chunk = blocks ?? (await chunks.getForQuery(this, signal, stats));
       if (stats !== undefined) stats.chunksDownloadMs += clock.ticksMs() - startMs;
       if (chunk === undefined) throw new Corrupt("no such object");
       this.fetchedBytes = chunk.length;
@@ -197,27 +196,29 @@ export class ChunkRunSpan implements StoredSpan {
   }
 
   get lineBytes(): number {
-    return 1024 * this.chunk.ref.kb;
+    return 1024 * this.kb;
   }
 
   get bytes(): number {
-    return this.chunk.ref.kb * COMPRESSED_BYTES_PER_KB;
+    return this.kb * COMPRESSED_BYTES_PER_KB;
   }
 
   /** A key that names no object, and differs for any other set of chunks. */
   get chunk(): StoredSpan["chunk"] {
-    const { context, fingerprint, refs, first, located } = this;
-    const end = first + located.count;
-    let checksum = 0;
-    let kb = 0;
-    for (let index = first; index < end; index++) {
-      checksum = mix(checksum, refs[index]!.checksum);
-      kb += estimateKb(refs[index]!, context);
-    }
+    const { context, fingerprint, refs, first, located, kb } = this;
+    const { checksum, count, rows: entries } = located;
     const { fromMs } = refs[first]!;
-    const { throughMs } = refs[end - 1]!;
-    const ref = { fromMs, throughMs, checksum: checksum >>> 0, kb, entries: located.rows };
+    const { throughMs } = refs[first + count - 1]!;
+    const ref = { fromMs, throughMs, checksum, kb, entries };
     return { tenant: context.select.tenant, fingerprint, ref };
+  }
+
+  private get kb(): number {
+    const { context, refs, first, located } = this;
+    let kb = 0;
+    for (let index = first; index < first + located.count; index++)
+      kb += estimateKb(refs[index]!, context);
+    return kb;
   }
 
   split(): readonly StoredChunkSpan[] {

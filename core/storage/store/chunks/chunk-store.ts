@@ -6,6 +6,7 @@
  */
 
 import { toSharedMemory } from "../../../lib/bytes/copy.ts";
+import { crc32c } from "../../../lib/bytes/crc32c.ts";
 import { type CacheRegion, MemoryCache } from "../../../lib/cache/cache.ts";
 import { Corrupt, StoreUnreachable } from "../../../model/errors.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
@@ -17,7 +18,7 @@ import type { Meter } from "../../../ports/meter.ts";
 import type { GetOptions, ObjectStore } from "../../../ports/object-store.ts";
 import { readTable } from "../../chunk/decode.ts";
 import { chunkKey, filesystemKey, hasStreamFolders } from "../../chunk/keys.ts";
-import { type ChunkObject, openObject } from "../../chunk/object.ts";
+import { type ChunkObject, chunkInObject, openObject } from "../../chunk/object.ts";
 import type { BlockRanges } from "../../segment/block-ranges.ts";
 import { objectExists } from "../objects/visibility.ts";
 import { hasLegacySkipFiles, legacySkipKey } from "../segments/legacy-skip-files.ts";
@@ -67,6 +68,8 @@ const PROBED_DELETIONS = 16;
  * to a worker thread is faster.
  */
 const MIN_SHARED_KB = 512;
+/** A chunk with at most this many uncompressed KiB is read in less time than caching it takes. */
+const MAX_SMALL_KB = 64;
 /** The estimated memory of a cached chunk's key, labels and object headers. */
 const ENTRY_OVERHEAD_BYTES = 1024;
 const SIZE_CACHE_BYTES = 1 << 20;
@@ -147,6 +150,27 @@ export class ChunkStore {
   }
 
   /**
+   * Like `get`, but returns only the chunk. A small one on a local disk is not worth caching, and
+   * its checksum is a cheaper proof of its identity than its header.
+   */
+  async getForQuery(location: ChunkLocation, signal?: AbortSignal, stats?: ScanStats) {
+    const { kb, entries, checksum } = location.ref;
+    if (this.#options.form !== "filesystem" || kb > MAX_SMALL_KB || entries === 0)
+      return (await this.get(location, signal, stats))?.chunk;
+    let bytes: Uint8Array | undefined;
+    let chunk: Uint8Array | undefined;
+    try {
+      bytes = await this.#read(location, signal ? { signal } : {}, stats);
+      if (bytes === undefined) return undefined;
+      const isIntact = crc32c(bytes) === checksum;
+      chunk = isIntact ? chunkInObject(bytes) : openAndCheck(location, bytes).chunk;
+      return chunk;
+    } finally {
+      this.#countDownload(bytes, chunk !== undefined, signal, stats);
+    }
+  }
+
+  /**
    * Returns a chunk that has only the `wanted` blocks. Returns undefined if the caller should `get`
    * the whole chunk: it is cached, little would be saved, or a piece is missing or damaged.
    */
@@ -210,18 +234,12 @@ export class ChunkStore {
   }
 
   async #fetch(location: ChunkLocation, signal?: AbortSignal, stats?: ScanStats) {
-    const { meter } = this.#options;
     const isShared = location.ref.kb >= MIN_SHARED_KB;
+    let bytes: Uint8Array | undefined;
     let chunk: ChunkObject | undefined;
     try {
-      const bytes = await this.#read(
-        location,
-        { shared: isShared, ...(signal && { signal }) },
-        stats,
-      );
+      bytes = await this.#read(location, { shared: isShared, ...(signal && { signal }) }, stats);
       if (bytes === undefined) return undefined;
-      if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
-      meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, { source: "store" });
       // A cached chunk is copied to shared memory once, not for each task that reads it.
       chunk = openAndCheck(
         location,
@@ -229,11 +247,26 @@ export class ChunkStore {
       );
       return chunk;
     } finally {
-      const status = chunk ? "success" : "failure";
-      // A download that the caller aborted is not counted as a failure.
-      if (chunk || !signal?.aborted)
-        meter?.count("loki_store_chunks_downloaded_total", 1, { status });
+      this.#countDownload(bytes, chunk !== undefined, signal, stats);
     }
+  }
+
+  #countDownload(
+    bytes: Uint8Array | undefined,
+    isUsable: boolean,
+    signal?: AbortSignal,
+    stats?: ScanStats,
+  ) {
+    const { meter } = this.#options;
+    if (bytes !== undefined) {
+      if (stats !== undefined) stats.chunkRequestBytes += bytes.length;
+      meter?.observe("loki_chunk_fetcher_fetched_size_bytes", bytes.length, { source: "store" });
+    }
+    // A download that the caller aborted is not counted as a failure.
+    if (!isUsable && signal?.aborted) return;
+    meter?.count("loki_store_chunks_downloaded_total", 1, {
+      status: isUsable ? "success" : "failure",
+    });
   }
 
   /**

@@ -59,6 +59,8 @@ export interface Lookup extends IndexAccess {
   readonly purpose: ReadPurpose;
 }
 
+export type Sample = Omit<ChunkKey, "tenant">;
+
 const LISTING_TTL_MS = 60_000;
 /**
  * If a listing's segments do not cover all requested chunks, the lookup is repeated with a listing
@@ -156,16 +158,26 @@ export class SegmentCatalog implements ChunkIndex {
   }
 
   /**
+   * Loads the listings and footers for some chunks. Without that, a search for many chunks would go
+   * through all of them once for each round trip.
+   */
+  openFor(samples: readonly Sample[], lookup: Lookup): Promise<void> {
+    return this.search(lookup, (finder) => {
+      for (const { fingerprint, ref } of samples) {
+        if (lookup.purpose !== "ids" || finder.findInSummary(fingerprint, ref) === "none")
+          finder.findRun(fingerprint, [ref], 0, 1);
+      }
+    });
+  }
+
+  /**
    * Starts to load the listing and the footers that a lookup will need for a chunk. On a remote
    * store, their two round trips then overlap the caller's search for further chunks.
    */
-  prefetch({ fingerprint, ref }: Omit<ChunkKey, "tenant">, lookup: Lookup): void {
+  prefetch(sample: Sample, lookup: Lookup): void {
     if (!this.isEnabled || !this.#remote || this.#runningPrefetches >= MAX_PREFETCHES) return;
     this.#runningPrefetches++;
-    this.search(lookup, (finder) => {
-      if (lookup.purpose !== "ids" || finder.findInSummary(fingerprint, ref) === "none")
-        finder.findRun(fingerprint, [ref], 0, 1);
-    })
+    this.openFor([sample], lookup)
       // Only a cancellation gets here, and the lookup reports that.
       .catch(() => {})
       .finally(() => this.#runningPrefetches--);

@@ -62,7 +62,7 @@ function createPruner(locate: (ref: ChunkRef) => { group: object; blocks: number
     findInSummary: () => "none",
     findRun(_: bigint, refs: readonly ChunkRef[], first: number) {
       const found = locate(refs[first]!);
-      return found && { ...found, count: 1, firstRow: 0, rows: 1 };
+      return found && { ...found, segment: {}, count: 1, firstRow: 0, rows: 1 };
     },
   } as unknown as SegmentFinder;
   return new ChunkPruner({ search: async (_, attempt) => attempt(finder), countLookups() {} });

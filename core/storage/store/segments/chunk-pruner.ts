@@ -2,8 +2,8 @@
  * Speeds up a search for a rare value, such as a trace ID, by ruling out thousands of chunks at
  * once.
  *
- * `ChunkPruner` searches each ID summary once, and each row group of the segments that no summary
- * covers. It keeps only the chunks that may match and those that are not indexed. It remembers
+ * `ChunkPruner` searches each ID summary once. Of the segments that no summary covers, it searches the
+ * ID index and then the row groups that remain. It keeps only the chunks that may match and those that are not indexed. It remembers
  * where each chunk is, so later searches with the same stream selector do no work for a chunk that
  * is ruled out. Chunks and indexes are immutable, so this never goes stale.
  */
@@ -14,7 +14,8 @@ import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { IndexAccess, RowSearch, RowSet } from "../../../ports/chunk-index.ts";
 import type { GroupFilter, Select } from "../../../ports/log-source.ts";
 import { IdSummary } from "../../segment/id-summary.ts";
-import { countRows } from "../../segment/row-set.ts";
+import type { LocatedChunks } from "../../segment/reader.ts";
+import { countRows, hasRow } from "../../segment/row-set.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
 import type { IndexedSeries } from "../../tsdb/series-cache.ts";
 import type { SegmentCatalog } from "./catalog.ts";
@@ -48,7 +49,7 @@ export class ChunkPruner {
     const { tenant, stats, signal, window } = request;
     const tables = selections.map((selection) => this.#getLocations(selection));
     // This also keeps the indexes alive until they have been searched.
-    const indexes = new Set<RowSearch>();
+    const indexes = new Map<RowSearch, Parent | undefined>();
     let located = 0;
     await this.#segments.search({ tenant, stats, signal, purpose: "ids" }, (finder) => {
       for (const table of tables) {
@@ -70,10 +71,21 @@ export class ChunkPruner {
     return locations;
   }
 
-  async #search(indexes: ReadonlySet<RowSearch>, tables: ChunkLocations[], request: PruneRequest) {
+  async #search(indexes: Indexes, tables: ChunkLocations[], request: PruneRequest) {
     const search = request.groupFilter(new Set(tables.flatMap((table) => [...table.labelNames])));
+    const parents = new Map<RowSearch | undefined, RowSet | "unreadable">();
+    for (const parent of indexes.values()) parents.set(parent?.index.deref(), "all");
+    await mapConcurrent([...parents.keys()], CONCURRENT_GROUPS, async (index) => {
+      if (index !== undefined) parents.set(index, await search(index));
+    });
     const matches = new Map<RowSearch | undefined, RowSet>();
-    await mapConcurrent([...indexes], CONCURRENT_GROUPS, async (index) => {
+    const remaining: RowSearch[] = [];
+    for (const [index, parent] of indexes) {
+      const groups = (parent && parents.get(parent.index.deref())) ?? "all";
+      if (groups === "unreadable" || hasRow(groups, parent?.row ?? 0)) remaining.push(index);
+      else matches.set(index, "none");
+    }
+    await mapConcurrent(remaining, CONCURRENT_GROUPS, async (index) => {
       if (index instanceof IdSummary) FAST_PATHS.idSummary.uses++;
       const rows = await search(index);
       if (rows !== "unreadable") matches.set(index, rows);
@@ -83,6 +95,14 @@ export class ChunkPruner {
     return matches;
   }
 }
+
+/** The search of a whole segment, and the row that stands for one of its groups. */
+interface Parent {
+  readonly index: WeakRef<RowSearch>;
+  readonly row: number;
+}
+
+type Indexes = Map<RowSearch, Parent | undefined>;
 
 /** The chunks [first, end) of a series. */
 interface ChunkRange {
@@ -102,6 +122,7 @@ interface LocatedRange extends ChunkRange {
 class IndexEntries {
   /** The reference is weak, so that a segment which leaves the cache is freed. */
   readonly index: WeakRef<RowSearch>;
+  readonly parent: Parent | undefined;
   readonly ranges: LocatedRange[] = [];
   /** The bounds of all chunks. */
   readonly extent = { fromMs: Infinity, throughMs: -Infinity };
@@ -110,8 +131,10 @@ class IndexEntries {
   chunks = 0;
   blocks = 0;
 
-  constructor(index: RowSearch) {
+  constructor(index: RowSearch, run?: LocatedChunks) {
     this.index = new WeakRef(index);
+    const parent = run?.segment.groupSearch;
+    this.parent = parent && { index: new WeakRef(parent), row: run.groupNumber };
   }
 
   /** The chunks of a range follow one another in time. */
@@ -190,14 +213,14 @@ class ChunkLocations {
     const run = finder.findRun(stream.fingerprint, chunks, first, end);
     if (run === undefined) return 0;
     const { group, count, firstRow, rows, blocks } = run;
-    this.#add(group, { series, first, end: first + count, firstRow, rows, blocks });
+    this.#add(group, { series, first, end: first + count, firstRow, rows, blocks }, run);
     return count;
   }
 
-  #add(index: RowSearch, range: LocatedRange): void {
+  #add(index: RowSearch, range: LocatedRange, run?: LocatedChunks): void {
     let entries = this.#entriesByIndex.get(index);
     if (entries === undefined) {
-      entries = new IndexEntries(index);
+      entries = new IndexEntries(index, run);
       this.#entries.push(entries);
       this.#entriesByIndex.set(index, entries);
     }
@@ -205,10 +228,10 @@ class ChunkLocations {
   }
 
   /** Adds the indexes that may have chunks in the window. */
-  addIndexes(window: Window, indexes: Set<RowSearch>): void {
+  addIndexes(window: Window, indexes: Indexes): void {
     for (const entries of this.#entries) {
       const index = overlaps(entries.extent, window) ? entries.index.deref() : undefined;
-      if (index !== undefined) indexes.add(index);
+      if (index !== undefined) indexes.set(index, entries.parent);
     }
   }
 
