@@ -2,8 +2,8 @@
  * Tests that index segments written by earlier releases still give correct results. A change to a
  * hash function or the tokenizer would pass round-trip tests, but lose matches in stored segments.
  *
- * There are two fixtures, built from `entries` and `hintsEntries`. The second has the optional
- * hints that were added later, such as whether a column knows exactly which rows have a value.
+ * The fixtures are built from `entries`, `hintsEntries` and `mergeableChunks`. The later ones have
+ * optional parts that were added since, such as whether a column knows which rows have a value.
  */
 
 import assert from "node:assert/strict";
@@ -11,17 +11,32 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { entries } from "../../../fixtures/segment/entries.ts";
 import { hintsEntries, OVERLONG_VALUE } from "../../../fixtures/segment/hints-entries.ts";
+import { mergeableChunks, mergeableEntries } from "../../../fixtures/segment/mergeable-chunks.ts";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { nsToMsCeil } from "../../model/time.ts";
 import { ABSENT, type RowGroup, UNKNOWN } from "../../ports/chunk-index.ts";
+import { readTable } from "../chunk/decode.ts";
+import { SegmentBuilder, type SegmentInput } from "./builder.ts";
 import { decodeFooter, readFooterSize } from "./footer.ts";
-import { openSegment } from "./reader.ts";
+import { IdSummary } from "./id-summary.ts";
+import { openSegment, type Segment } from "./reader.ts";
 import { binaryText, cell, compareFields, createCheckedSearch, hasRow } from "./testing/compare.ts";
 import { access, indexChunks, memorySource } from "./testing/segments.ts";
 
+function readFixture(name: string): Uint8Array {
+  return new Uint8Array(
+    readFileSync(new URL(`../../../fixtures/segment/${name}`, import.meta.url)),
+  );
+}
+
+function openStored(name: string): Promise<Segment> {
+  return openSegment(memorySource(readFixture(name)), access);
+}
+
 /** Returns the only row group of a stored segment. */
 async function openFixture(name: string): Promise<RowGroup> {
-  const bytes = readFileSync(new URL(`../../../fixtures/segment/${name}`, import.meta.url));
-  const segment = await openSegment(memorySource(new Uint8Array(bytes)), access);
+  const segment = await openStored(name);
   const { fingerprint, ref } = segment.chunks()[0]!;
   return segment.find(fingerprint, ref)!.group;
 }
@@ -99,3 +114,41 @@ for (const storedName of ["http_method", "http.method"]) {
     assert.equal(hasRow(rows, 0), !isNormalized);
   });
 }
+
+test("a stored segment of 0.5.0 locates the blocks of a large chunk, and can be copied from", async () => {
+  const [{ fingerprint, ref }, large] = mergeableChunks as [SegmentInput, SegmentInput];
+  const segment = await openStored("version-1-mergeable.segment");
+  const ranges = await segment.find(large.fingerprint, large.ref)!.blockRanges(access);
+  assert.deepEqual(
+    ranges!.blocks,
+    readTable(large.chunk).blocks.map((meta) => ({ ...meta, offset: meta.offset + 200 })),
+  );
+
+  const builder = new SegmentBuilder(portableCodecs);
+  const sourceBytes = readFixture("version-1-mergeable.segment");
+  await builder.copy({ fingerprint, ref, source: 0, sourceBytes, isLastOfGroup: true });
+  const copy = await openSegment(memorySource((await builder.finish()).bytes), access);
+  const { group } = copy.find(fingerprint, ref)!;
+  assert.equal((await compareFields(group, mergeableEntries)).known, 1200);
+  const search = createCheckedSearch(group, mergeableEntries);
+  for (let row = 0; row < mergeableEntries.length; row += 7) {
+    const { line, metadata } = mergeableEntries[row]!;
+    assert.ok(hasRow(await group.searchMetadata(...metadata[0]!, access), row));
+    await search(binaryText(line).slice(row % 20, 70));
+  }
+});
+
+test("a stored ID summary lists its chunks, and has the IDs of their lines and metadata", async () => {
+  const { footer } = await openStored("summary-head.segment");
+  const summary = new IdSummary(footer, async (name) => (await openStored(name)).sections);
+  for (const { fingerprint, ref } of mergeableChunks)
+    assert.equal(summary.chunks.group[summary.chunks.find(fingerprint, ref)], 0);
+  const hasId = async (id: string) =>
+    hasRow((await summary.searchLines(utf8(id), false, access)).possible, 0);
+  for (const { line, metadata } of mergeableEntries.slice(0, 100)) {
+    assert.ok(await hasId(JSON.parse(line as string).http.id));
+    assert.ok(hasRow(await summary.searchMetadata(...metadata[0]!, access), 0));
+  }
+  assert.equal(await hasId("0123456789abcdef"), false);
+  assert.equal(await summary.searchMetadata("trace", "0123456789abcdef", access), "none");
+});
