@@ -4,10 +4,12 @@
  * serves requests in order. The fields of a request select the operation:
  *
  * - `opening` returns a summary of each matching stream, the chunks of the streams that the ingester
- *   owns, and its status. With `page`, a second response has the first lines of those streams.
+ *   owns, and its status. With `page`, a second response has the first lines of those streams, up to
+ *   their share of the limit, and only the chunks that matter for that page.
  * - `describe` returns the chunks of some streams, with their digests.
  * - `windows` (time ranges of streams) with `work`, an encoded plan, returns their aggregate.
- * - `windows` with `page` returns their first lines in time order.
+ * - `windows` with `page` returns their first lines in time order. With a `start` in place of
+ *   windows, it continues the page of the owned streams.
  * - `windows` alone returns the lines of each, or as many as fit into `maxBytes`.
  *
  * Requests and responses may be split into several messages, ending with `isLast`. An empty
@@ -42,8 +44,10 @@ const OPENING = message({
   isBackward: [7, bool],
 });
 
+const TIME = message({ time: [1, int64] });
+
 /** A `limit` of 0 is none. */
-const PAGE = message({ limit: [1, uint], maxBytes: [2, uint] });
+const PAGE = message({ limit: [1, uint], maxBytes: [2, uint], start: [3, TIME] });
 
 export const SNAPSHOT_REQUEST = message({
   opening: [1, OPENING],
@@ -65,7 +69,11 @@ const STREAMS = message({
 });
 
 /** Set if a page is incomplete. It then has exactly the lines that come before this timestamp. */
-const PAGE_END = message({ time: [1, int64] });
+const PAGE_END = message({
+  time: [1, int64],
+  /** The page has ended at the ingester's share of the limit. */
+  isShare: [2, bool],
+});
 
 export const SNAPSHOT_RESPONSE = message({
   /** Streams are identified by their position among all summaries. */

@@ -17,11 +17,13 @@ export interface Copy<Listing> {
   readonly listing: Listing;
   /** The stream's position in the listing. */
   readonly position: number;
+  /** Set on a group's second copy if the first need not be read where the two differ. */
+  replacesFirst?: boolean | undefined;
 }
 
 interface DistinctCopy<Listing> extends Copy<Listing> {
   readonly summary: CopySummary;
-  /** The other members that have the same lines. It is not kept for a group's first copy. */
+  /** The other members that have the same lines. */
   equalMembers?: RingIdentity[];
 }
 
@@ -30,7 +32,8 @@ interface DistinctCopy<Listing> extends Copy<Listing> {
  * ingesters that do not count toward a quorum.
  *
  * Copies that differ from the first and are no larger have usually missed a push. They are left out
- * if their members and the gaps are too few to have acknowledged a line among themselves.
+ * if their members and the gaps are too few to have acknowledged a line among themselves. By the
+ * same rule, a first copy that no other member confirms yields to a larger one.
  */
 export function chooseCopies<Listing extends MemberSummaries>(
   listings: readonly Listing[],
@@ -52,14 +55,18 @@ export function chooseCopies<Listing extends MemberSummaries>(
   }
   return Array.from(groups.values(), (group) => {
     if (group.length === 1) return group;
-    const { rows } = group[0]!.summary;
+    const first = group[0]!;
+    const { rows } = first.summary;
     const ignored = [...gaps];
-    return group.filter(({ listing, summary, equalMembers = [] }, index) => {
+    const chosen = group.filter(({ listing, summary, equalMembers = [] }, index) => {
       if (index === 0 || summary.rows < 0 || summary.rows > rows) return true;
       if (!isMinority([...ignored, listing.member, ...equalMembers], replication)) return true;
       ignored.push(listing.member, ...equalMembers);
       return false;
     });
+    if (chosen.length === 2 && first.equalMembers === undefined && chosen[1]!.summary.rows > rows)
+      chosen[1]!.replacesFirst = isMinority([...ignored, first.listing.member], replication);
+    return chosen;
   });
 }
 
@@ -73,7 +80,7 @@ function addCopy<Listing extends MemberSummaries>(
   if (group === undefined) return void groups.set(summary.token, [{ listing, position, summary }]);
   const equal = group.find((other) => areEqual(other.summary, summary));
   if (equal === undefined) group.push({ listing, position, summary });
-  else if (equal !== group[0]) (equal.equalMembers ??= []).push(listing.member);
+  else (equal.equalMembers ??= []).push(listing.member);
 }
 
 function areEqual(one: CopySummary, other: CopySummary): boolean {

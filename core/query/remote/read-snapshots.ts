@@ -87,15 +87,15 @@ export class SnapshotReader {
     if (access === undefined) return undefined;
 
     const options = { ...read, withFailover: createFailover({ ...read, ...access }) };
-    const groups = await describeCopies(chooseCopies(listings, access.gaps, replication), options);
+    const copies = await describeCopies(chooseCopies(listings, access.gaps, replication), options);
     const value = request
-      ? await listPageSpans(groups, {
+      ? await listPageSpans(copies, {
           ...options,
           request,
           direction: hints.page!.direction,
           maxSpanBytes: 2 * windowBytes,
         })
-      : listChunkSpans(groups, { ...options, allowsPushdown: hints.allowsPushdown ?? false });
+      : listChunkSpans(copies, { ...options, allowsPushdown: hints.allowsPushdown ?? false });
     return { value, flushed: listings.flatMap(({ flushed }) => flushed) };
   }
 }

@@ -5,24 +5,24 @@
  * - A log query gets the lines that each ingester has sent as its page, and spans that fetch the
  *   rest. They are seldom opened, unless a wrapper of the source hides lines.
  *
- * Where copies differ, digests narrow them down to the differing times.
+ * Of a stream's further copies, only the times at which they differ from the first are read.
  */
 
 import type { ChunkDescription, StreamDescription } from "../../cluster/rpc/snapshot.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { Block, StreamId } from "../../model/block.ts";
 import type { Digests } from "../../model/digests.ts";
-import { getOrInsert, groupBy } from "../../model/maps.ts";
-import { msToNs } from "../../model/time.ts";
+import { getOrInsert } from "../../model/maps.ts";
+import { msToNs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { RemoteSpan, Select, StreamSpans, StreamWindow } from "../../ports/log-source.ts";
 import type { Direction } from "../../ports/query-service.ts";
 import { decodeDigests } from "../../storage/segment/digests.ts";
 import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
 import { toBlockHandle } from "../../storage/store/open-span.ts";
-import { dropDuplicates } from "../engine/scan/replicas.ts";
-import { byLow, clipSpan, type OrderedSpan, widenToWholeMs } from "../engine/scan/scan-order.ts";
 import type { Copy } from "./choose-copies.ts";
+import { findDifferences, type Interval, invertIntervals, sliceDigests } from "./differences.ts";
+import { extendPages } from "./pages.ts";
 import type { Listing, Page, PageRequest } from "./snapshot.ts";
 import type { StreamCache } from "./stream-cache.ts";
 import { clipWindow, coverBlocks, type SizedWindow } from "./windows.ts";
@@ -38,68 +38,95 @@ export interface SpanOptions {
 interface DescribedCopy extends Copy<Listing> {
   readonly stream: StreamId;
   readonly chunks: readonly ChunkDescription[];
-  /** Whether the copy is in the page that came with the listing. */
-  readonly isOwned: boolean;
+  /** The times at which the copy is read, if not all. */
+  intervals: readonly Interval[] | undefined;
 }
 
-/** Returns the copies by group. Those that must be compared come with their digests. */
+/** Leaves out the streams of which a complete page has nothing to report. */
 export async function describeCopies(
   groups: readonly (readonly Copy<Listing>[])[],
-  { select, streamCache }: SpanOptions,
-): Promise<DescribedCopy[][]> {
-  const pending: Promise<unknown>[] = [];
-  const described = groups.map((group) => {
-    const copies: DescribedCopy[] = [];
-    group.forEach(({ listing, position }, index) => {
-      const owned = listing.owned.get(position);
-      const add = ({ labels, chunks }: StreamDescription) => {
-        const stream = streamCache.fromText(labels);
-        copies[index] = { listing, position, stream, chunks, isOwned: owned !== undefined };
-      };
-      if (owned !== undefined && group.length === 1) add(owned);
-      else pending.push(listing.snapshot.describe(position).then(add));
-    });
-    return copies;
+  { select, clock, streamCache }: SpanOptions,
+): Promise<DescribedCopy[]> {
+  const toCopy = (copy: Copy<Listing>, { labels, chunks }: StreamDescription): DescribedCopy => ({
+    listing: copy.listing,
+    position: copy.position,
+    replacesFirst: copy.replacesFirst,
+    stream: streamCache.fromText(labels),
+    chunks,
+    intervals: undefined,
   });
-  await Promise.all(pending);
+  const describe = async (copy: Copy<Listing>) =>
+    toCopy(copy, await copy.listing.snapshot.describe(copy.position));
+  const confirmed: Copy<Listing>[] = [];
+  const pending: Promise<DescribedCopy[]>[] = [];
+  for (const group of groups) {
+    if (group.length === 1 && isOwned(group[0]!)) confirmed.push(group[0]!);
+    else pending.push(Promise.all(group.map(describe)));
+  }
+  const pages = Array.from(new Set(confirmed.map(({ listing }) => listing)), ({ page }) => page);
+  const [compared] = await Promise.all([Promise.all(pending), Promise.all(pages)]);
+  const copies: DescribedCopy[] = [];
+  for (const copy of confirmed) {
+    const description = copy.listing.owned.get(copy.position);
+    if (description !== undefined) copies.push(toCopy(copy, description));
+  }
+  const range = { fromMs: nsToMsCeil(select.from), endMs: nsToMsCeil(select.through) + 1 };
+  const pacer = new Pacer(clock, select.signal);
+  for (const group of compared) {
+    for (const other of group.slice(1)) narrowToDifferences(group[0]!, other, range);
+    copies.push(...group);
+    await pacer.step();
+  }
   const { wants } = select;
-  return wants
-    ? described.map((copies) => copies.filter(({ stream }) => wants(stream)))
-    : described;
+  return wants ? copies.filter(({ stream }) => wants(stream)) : copies;
+}
+
+function isOwned({ listing, position }: Copy<Listing>): boolean {
+  return listing.summaries[position]!.rank === 0;
+}
+
+function narrowToDifferences(first: DescribedCopy, other: DescribedCopy, range: Interval): void {
+  // Different streams may share a token.
+  if (first.stream.fingerprint !== other.stream.fingerprint) return;
+  if ([...first.chunks, ...other.chunks].some(({ digests }) => !digests?.length)) return;
+  const decode = ({ digests }: ChunkDescription) => decodeDigests(digests!);
+  other.intervals = findDifferences(first.chunks.map(decode), other.chunks.map(decode), range);
+  if (other.replacesFirst) first.intervals = invertIntervals(other.intervals);
 }
 
 export function listChunkSpans(
-  groups: readonly (readonly DescribedCopy[])[],
+  copies: readonly DescribedCopy[],
   { allowsPushdown, withFailover }: SpanOptions & { readonly allowsPushdown: boolean },
 ): StreamSpans[] {
-  const found: StreamSpans[] = [];
-  for (const copies of groups) {
-    for (const copy of copies) {
-      const { stream, chunks, listing, position } = copy;
-      const pushdown = allowsPushdown ? { reader: listing.snapshot, stream: position } : undefined;
-      const spans = chunks.map((_, index) => createChunkSpan(copy, index, pushdown));
-      // A query that may push down is repeated if it loses an ingester.
-      found.push({
-        stream,
-        spans: pushdown ? spans : spans.map((one) => withFailover(one, stream)),
-      });
+  return copies.map((copy) => {
+    const { stream, chunks, listing, position, intervals } = copy;
+    const pushdown = allowsPushdown ? { reader: listing.snapshot, stream: position } : undefined;
+    const spans: RemoteSpan[] = [];
+    for (let index = 0; index < chunks.length; index++) {
+      for (const interval of intervals ?? WHOLE) {
+        const span = createChunkSpan(copy, { index, interval }, pushdown);
+        // A query that may push down is repeated if it loses an ingester.
+        if (span !== undefined) spans.push(pushdown ? span : withFailover(span, stream));
+      }
     }
-  }
-  return found;
+    return { stream, spans };
+  });
 }
 
+const WHOLE: readonly Interval[] = [{ fromMs: -Infinity, endMs: Infinity }];
+
 function createChunkSpan(
-  { listing, position, chunks }: DescribedCopy,
-  index: number,
-  pushdown?: RemoteSpan["pushdown"],
-): RemoteSpan {
+  { listing: { snapshot, summaries }, position, chunks }: DescribedCopy,
+  { index, interval }: { index: number; interval: Interval },
+  pushdown: RemoteSpan["pushdown"],
+): RemoteSpan | undefined {
   const chunk = chunks[index]!;
-  const { minTime, maxTime, lineBytes } = toWindow(chunk);
-  const { snapshot, summaries } = listing;
-  const { open } = snapshot.windowSpan({ stream: position, minTime, maxTime }, lineBytes);
-  const digests = async () => {
+  const window = toWindow(chunk, interval);
+  if (window === undefined) return undefined;
+  const { minTime, maxTime, lineBytes } = window;
+  const digests = async (): Promise<Digests | undefined> => {
     const encoded = chunk.digests ?? (await snapshot.describe(position)).chunks[index]!.digests!;
-    return encoded.length === 0 ? undefined : decodeDigests(encoded);
+    return encoded.length === 0 ? undefined : sliceDigests(decodeDigests(encoded), interval);
   };
   return {
     kind: "remote",
@@ -109,13 +136,18 @@ function createChunkSpan(
     storedAs: chunk.storedAs && toUnsizedRef(chunk.storedAs),
     rank: summaries[position]!.rank,
     version: chunk.version,
-    open,
+    open: () => snapshot.openWindow({ stream: position, minTime, maxTime }),
     digests,
     pushdown,
   };
 }
 
-function toWindow({ minMs, maxMs, lineBytes }: ChunkDescription): SizedWindow {
+function toWindow(chunk: ChunkDescription, { fromMs, endMs } = WHOLE[0]!): SizedWindow | undefined {
+  const minMs = Math.max(chunk.minMs, fromMs);
+  const maxMs = Math.min(chunk.maxMs, endMs - 1);
+  if (minMs > maxMs) return undefined;
+  const fraction = (maxMs - minMs + 1) / (chunk.maxMs - chunk.minMs + 1);
+  const lineBytes = Math.ceil(fraction * chunk.lineBytes);
   return { minTime: msToNs(minMs - 1) + 1n, maxTime: msToNs(maxMs), lineBytes };
 }
 
@@ -126,94 +158,53 @@ interface PageOptions extends SpanOptions {
   readonly maxSpanBytes: number;
 }
 
-/** What is read of a copy. */
-interface PagePart {
-  readonly copy: DescribedCopy;
-  readonly windows: readonly SizedWindow[];
-  readonly isWhole: boolean;
-}
-
 export async function listPageSpans(
-  groups: readonly (readonly DescribedCopy[])[],
+  copies: readonly DescribedCopy[],
   options: PageOptions,
 ): Promise<StreamSpans[]> {
-  const pacer = new Pacer(options.clock, options.select.signal);
-  const parts: PagePart[] = [];
   const unpaged = new Map<Listing, StreamWindow[]>();
-  for (const group of groups) {
-    const differences = group.length > 1 ? await findDifferences(group, options, pacer) : undefined;
-    for (const copy of group) {
-      const isWhole = copy.isOwned || differences === undefined;
-      const windows = coverBlocks(
-        isWhole ? copy.chunks.map(toWindow) : (differences.get(copy) ?? []),
-      );
-      parts.push({ copy, windows, isWhole });
-      if (copy.isOwned) continue;
-      for (const window of windows)
-        getOrInsert(unpaged, copy.listing, () => []).push({ ...window, stream: copy.position });
-    }
+  const owners = new Set<Listing>();
+  for (const copy of copies) {
+    if (isOwned(copy)) owners.add(copy.listing);
+    for (const window of isOwned(copy) ? [] : listWindows(copy))
+      getOrInsert(unpaged, copy.listing, () => []).push({ ...window, stream: copy.position });
   }
-  const laterPages = new Map(
-    await Promise.all(
-      Array.from(unpaged, async ([listing, windows]) => {
-        return [listing, await listing.snapshot.page(windows, options.request)] as const;
-      }),
-    ),
-  );
-  const firstPages = new Map<Listing, Page | undefined>();
+  const requestPage = async ([listing, windows]: [Listing, StreamWindow[]]) =>
+    [listing, await listing.snapshot.page(windows, options.request)] as const;
+  const [ownedPages, otherPages] = await Promise.all([
+    extendPages([...owners], options),
+    Promise.all(Array.from(unpaged, requestPage)).then((pages) => new Map(pages)),
+  ]);
   const found: StreamSpans[] = [];
-  for (const part of parts) {
-    const { copy, windows } = part;
-    const { listing, isOwned, stream } = copy;
-    if (windows.length === 0) continue;
-    if (isOwned && !firstPages.has(listing)) firstPages.set(listing, await listing.page);
-    const page = (isOwned ? firstPages : laterPages).get(listing)!;
-    const spans = createPageSpans(part, page, options);
-    if (spans.length > 0) found.push({ stream, spans });
+  for (const copy of copies) {
+    const page = (isOwned(copy) ? ownedPages : otherPages).get(copy.listing);
+    const spans = page === undefined ? [] : createPageSpans(copy, page, options);
+    if (spans.length > 0) found.push({ stream: copy.stream, spans });
   }
   return found;
 }
 
-/** Returns the windows of each copy that no copy of a lower rank has. */
-async function findDifferences(
-  group: readonly DescribedCopy[],
-  { select }: SpanOptions,
-  pacer: Pacer,
-): Promise<Map<DescribedCopy, SizedWindow[]>> {
-  const bounds = widenToWholeMs({ low: select.from, high: select.through - 1n });
-  const differences = new Map<DescribedCopy, SizedWindow[]>();
-  // Different streams may share a token.
-  for (const copies of groupBy(group, ({ stream }) => stream).values()) {
-    const digests = new Map<OrderedSpan, Digests | undefined>();
-    for (const [age, copy] of copies.entries()) {
-      for (const index of copy.chunks.keys()) {
-        const span = createChunkSpan(copy, index);
-        const [clipped] = clipSpan({ span, age, low: span.minTime, high: span.maxTime }, bounds);
-        if (clipped !== undefined) digests.set(clipped, await span.digests!());
-      }
-    }
-    const spans = [...digests.keys()].sort(byLow);
-    for (const { span, age, low, high } of await dropDuplicates(spans, digests, pacer)) {
-      const whole = { minTime: span.minTime, maxTime: span.maxTime, lineBytes: span.bytes };
-      const window = clipWindow(whole, { minTime: low, maxTime: high })!;
-      getOrInsert(differences, copies[age]!, () => []).push(window);
-    }
-  }
-  return differences;
+/** An owner's page covers its whole copy. */
+function listWindows(copy: DescribedCopy): SizedWindow[] {
+  const intervals = (isOwned(copy) ? undefined : copy.intervals) ?? WHOLE;
+  return coverBlocks(
+    copy.chunks.flatMap((chunk) => intervals.flatMap((part) => toWindow(chunk, part) ?? [])),
+  );
 }
 
 function createPageSpans(
-  { copy: { listing, position, stream, chunks }, windows, isWhole }: PagePart,
+  copy: DescribedCopy,
   { blocks, end }: Page,
   { select, direction, maxSpanBytes, withFailover }: PageOptions,
 ): RemoteSpan[] {
+  const { listing, position, stream, chunks } = copy;
   const sent = blocks.get(position);
   const spans = sent === undefined ? [] : [wrapBlocks(sent)];
   // These spans have no lines of their own. They tell the scan to skip the stored copies.
-  for (const chunk of isWhole ? chunks : []) {
+  for (const chunk of chunks) {
     if (chunk.storedAs === undefined) continue;
     const storedAs = toUnsizedRef(chunk.storedAs);
-    const { minTime, maxTime } = toWindow(chunk);
+    const { minTime, maxTime } = toWindow(chunk)!;
     spans.push({ kind: "remote", minTime, maxTime, bytes: 0, storedAs, open: async () => [] });
   }
   if (end === undefined) return spans;
@@ -221,13 +212,14 @@ function createPageSpans(
     direction === "forward"
       ? { minTime: end, maxTime: select.through - 1n }
       : { minTime: select.from, maxTime: end };
-  for (const window of windows) {
+  for (const window of listWindows(copy)) {
     const part = clipWindow(window, rest);
     if (part === undefined) continue;
-    const { lineBytes } = part;
+    const { minTime, maxTime, lineBytes } = part;
     const bytes = Math.max(1, Math.min(lineBytes, maxSpanBytes));
-    const span = listing.snapshot.windowSpan({ ...part, stream: position }, bytes);
-    spans.push(withFailover({ ...span, lineBytes, isBeyondPage: true }, stream));
+    const open = () => listing.snapshot.openWindow({ stream: position, minTime, maxTime });
+    const span = { kind: "remote", minTime, maxTime, bytes, lineBytes, open } as const;
+    spans.push(withFailover({ ...span, isBeyondPage: true }, stream));
   }
   return spans;
 }

@@ -60,7 +60,10 @@ export interface SnapshotDeps extends Pick<Select, "memory"> {
 export interface Listing {
   readonly snapshot: Snapshot;
   readonly summaries: readonly CopySummary[];
-  /** The streams that the ingester owns, by their position among the summaries. */
+  /**
+   * The streams that the ingester owns, by their position among the summaries. With a page, they are
+   * listed when it has arrived.
+   */
   readonly owned: ReadonlyMap<number, StreamDescription>;
   readonly status: ReplicaStatus | undefined;
   readonly flushed: readonly FlushedChunk[];
@@ -73,6 +76,8 @@ export interface Page {
   readonly blocks: ReadonlyMap<number, readonly Block[]>;
   /** If set, the page has only the lines that the scan reaches before this timestamp. */
   readonly end: bigint | undefined;
+  /** Whether it has ended at the ingester's share of the limit. */
+  readonly isShare: boolean;
 }
 
 /**
@@ -146,7 +151,7 @@ export class Snapshot implements RemoteReader {
       this.close();
       throw error;
     }
-    const firstPage = page && this.#exchange(() => this.#receivePage());
+    const firstPage = page && this.#exchange(() => this.#receivePage(owned));
     firstPage?.catch(() => {});
     return { snapshot: this, summaries, owned, status, flushed, page: firstPage };
   }
@@ -159,7 +164,7 @@ export class Snapshot implements RemoteReader {
   page(windows: readonly StreamWindow[], page: PageRequest): Promise<Page> {
     return this.#exchange(() => {
       this.#send({ page }, windows);
-      return this.#receivePage();
+      return this.#receivePage(new Map());
     });
   }
 
@@ -183,8 +188,13 @@ export class Snapshot implements RemoteReader {
   /** Returns a span that fetches the window's lines when it is opened. */
   windowSpan(window: StreamWindow, lineBytes: number): RemoteSpan {
     const { minTime, maxTime } = window;
-    const open = () => this.#openBatch.add(window);
+    const open = () => this.openWindow(window);
     return { kind: "remote", minTime, maxTime, bytes: lineBytes, open };
+  }
+
+  /** Calls in one tick share a request. */
+  openWindow(window: StreamWindow): Promise<BlockHandle[]> {
+    return this.#openBatch.add(window);
   }
 
   #describeAll(positions: readonly number[]): Promise<StreamDescription[]> {
@@ -208,16 +218,17 @@ export class Snapshot implements RemoteReader {
     this.#deps.memory?.reserve(bytes);
   }
 
-  async #receivePage(): Promise<Page> {
+  async #receivePage(described: Map<number, StreamDescription>): Promise<Page> {
     const blocks = new Map<number, Block[]>();
-    let end: bigint | undefined;
-    await this.#receive(MAX_MISSED_KEEPALIVES, ({ rows, pageEnd }) => {
-      this.#deps.memory?.reserve(rows.length);
-      for (const { position, block } of decodeRows(rows))
+    let end: SnapshotResponse["pageEnd"];
+    await this.#receive(MAX_MISSED_KEEPALIVES, (response) => {
+      this.#deps.memory?.reserve(response.rows.length);
+      for (const { position, block } of decodeRows(response.rows))
         getOrInsert(blocks, position, () => []).push(block);
-      end ??= pageEnd?.time;
+      this.#addStreams(response, described);
+      end ??= response.pageEnd;
     });
-    return { blocks, end };
+    return { blocks, end: end?.time, isShare: end?.isShare ?? false };
   }
 
   #fetchAll(windows: readonly StreamWindow[], maxBytes: number): Promise<BlockHandle[][]> {

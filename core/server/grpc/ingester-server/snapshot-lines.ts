@@ -45,8 +45,14 @@ interface Page extends Pick<Select, "from" | "through"> {
 interface LinesResponse {
   readonly rows?: Uint8Array;
   readonly unsent?: Uint8Array;
-  readonly pageEnd?: { readonly time: bigint } | undefined;
   readonly isLast?: boolean;
+}
+
+interface PageOutcome {
+  /** The streams that have lines in the page. */
+  readonly positions: ReadonlySet<number>;
+  /** Set if lines remain from this time on. `isFull` if the page has reached `maxBytes`. */
+  readonly end: { readonly time: bigint; readonly isFull: boolean } | undefined;
 }
 
 /** A page ends between two timestamps, so it reads this many lines past its limit to find one. */
@@ -72,7 +78,10 @@ export class SnapshotLines {
   }
 
   /** Runs the same ordered scan as a single process does. */
-  async *page(windows: readonly StreamWindow[], page: Page): AsyncGenerator<LinesResponse> {
+  async *page(
+    windows: readonly StreamWindow[],
+    page: Page,
+  ): AsyncGenerator<LinesResponse, PageOutcome> {
     const { memory } = this.#deps;
     const read = (reservation: MemoryReservation) => this.#readPage(windows, page, reservation);
     const { rows, end } = await (memory?.runPart(read, this.#scan.select.signal) ??
@@ -80,17 +89,20 @@ export class SnapshotLines {
     const byStream = new Map<StreamId, PageRow[]>();
     if (this.#scan.direction === "backward") rows.reverse();
     for (const row of rows)
-      if (row.time !== end) getOrInsert(byStream, row.stream, () => []).push(row);
+      if (row.time !== end?.time) getOrInsert(byStream, row.stream, () => []).push(row);
     const batch = new RowBatch();
-    for (const { stream: position } of windows) {
+    const positions = new Set<number>();
+    for (const { stream: position } of byStream.size > 0 ? windows : []) {
       const { stream } = this.#streams[position]!;
       const streamRows = byStream.get(stream);
       if (streamRows === undefined) continue;
       byStream.delete(stream);
+      positions.add(position);
       const block = toBlock(streamRows);
       yield* batch.add(position, block, Uint32Array.from(streamRows.keys()));
     }
-    yield { ...batch.take(), pageEnd: end === undefined ? end : { time: end }, isLast: true };
+    if (positions.size > 0) yield batch.take();
+    return { positions, end };
   }
 
   /**
@@ -152,7 +164,8 @@ export class SnapshotLines {
       for (const row of batch) {
         rows.push(row);
         bytes += sizeOfRow(row);
-        if (rows.length >= limit || bytes >= page.maxBytes) return { rows, end: row.time };
+        const isFull = bytes >= page.maxBytes;
+        if (isFull || rows.length >= limit) return { rows, end: { time: row.time, isFull } };
       }
       memory.reserve(batch.reduce((sum, row) => sum + sizeOfRow(row), 0));
     }

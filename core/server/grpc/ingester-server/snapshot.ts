@@ -49,6 +49,8 @@ import { SnapshotLines } from "./snapshot-lines.ts";
 
 export type Response = MessageInit<typeof SNAPSHOT_RESPONSE>;
 
+type PageRequest = NonNullable<SnapshotRequest["page"]>;
+
 export interface SnapshotOptions extends Pick<PushdownOptions, "workers" | "memory"> {
   readonly release: string;
   readonly partialResults?: PartialResultRegion;
@@ -64,6 +66,8 @@ const BASE_WINDOW_LIMIT = 100_000;
 const WINDOWS_PER_STREAM = 32;
 /** The encoded size of a chunk's description without its digests. */
 const CHUNK_OVERHEAD_BYTES = 64;
+/** The first page has this multiple of the lines that the owned streams are expected to contribute. */
+const SHARE_MARGIN = 1.25;
 const NO_DIGESTS = new Uint8Array(0);
 
 export async function* serveSnapshot(
@@ -96,9 +100,9 @@ export async function* serveSnapshot(
     const copies = await listCopies(deps.ingester, select, new Pacer(deps.clock, signal));
     const log = opening.log.length > 0 ? decodeMessage<LogExpr>(opening.log) : parsed;
     const snapshot = new Snapshot(copies, { select, opening, log }, deps);
-    yield* snapshot.list();
-    if (first!.page !== undefined)
-      yield* withKeepalives(snapshot.respond(first!, snapshot.listOwnedWindows()), deps.clock);
+    const { page } = first!;
+    yield* snapshot.list({ describes: page === undefined });
+    if (page !== undefined) yield* withKeepalives(snapshot.sendFirstPage(page), deps.clock);
     const windows: StreamWindow[] = [];
     for await (const request of requests) {
       addWindows(windows, request.windows, copies.length);
@@ -133,7 +137,7 @@ class Snapshot {
   }
 
   /** The status is taken after the lines, as the rule for complete reads requires. */
-  *list(): Generator<Response> {
+  *list({ describes }: { describes: boolean }): Generator<Response> {
     const { getStatus, uploaded } = this.#deps;
     const copies = this.#copies;
     const summariesPerMessage = Math.floor(MESSAGE_BYTES / SUMMARY_BYTES);
@@ -147,10 +151,38 @@ class Snapshot {
       yield { flushed: encodeFlushed(chunks.splice(-chunksPerMessage)) };
     const flushed = encodeFlushed(chunks);
     const last = { summaries: encodeSummaries(copies.slice(first)), status, flushed };
-    yield* this.#describe(this.listOwnedWindows(), { withDigests: false, last });
+    yield* this.#describe(describes ? this.#listOwnedWindows() : [], { withDigests: false, last });
   }
 
-  listOwnedWindows(): StreamWindow[] {
+  /**
+   * If the page is complete, the querier needs to know only its streams, and those whose stored
+   * chunks it can skip.
+   */
+  async *sendFirstPage({ limit, maxBytes }: PageRequest): AsyncGenerator<Response> {
+    const windows = this.#listOwnedWindows();
+    const share = Math.min(limit, Math.ceil(SHARE_MARGIN * limit * this.#estimateOwnedFraction()));
+    const { end, positions } = yield* this.#sendPage(windows, { limit: share, maxBytes });
+    const needed = windows.filter(
+      ({ stream }) =>
+        end !== undefined ||
+        positions.has(stream) ||
+        this.#copies[stream]!.chunks!.some(({ span }) => span.storedAs !== undefined),
+    );
+    const pageEnd = end && { time: end.time, isShare: share < limit && !end.isFull };
+    yield* this.#describe(needed, { withDigests: false, last: { pageEnd } });
+  }
+
+  #estimateOwnedFraction(): number {
+    let ownedRows = 1;
+    let allRows = 1;
+    for (const { rank, rows } of this.#copies) {
+      allRows += Math.abs(rows);
+      if (rank === 0) ownedRows += Math.abs(rows);
+    }
+    return ownedRows / allRows;
+  }
+
+  #listOwnedWindows(): StreamWindow[] {
     const { from: minTime, through } = this.#scan.select;
     const maxTime = through - 1n;
     const windows: StreamWindow[] = [];
@@ -162,18 +194,34 @@ class Snapshot {
 
   async *respond(request: SnapshotRequest, windows: StreamWindow[]): AsyncGenerator<Response> {
     if (request.describe) return yield* this.#describe(windows, { withDigests: true, last: {} });
+    const { work, page, maxBytes } = request;
+    if (page !== undefined) {
+      const { end } = yield* this.#sendPage(page.start ? this.#listOwnedWindows() : windows, page);
+      return yield { pageEnd: end && { time: end.time }, isLast: true };
+    }
     for (const window of windows) this.#prepareRead(window);
-    if (request.work.length > 0) return yield* this.#aggregate(request.work, windows);
+    yield* work.length > 0
+      ? this.#aggregate(work, windows)
+      : this.#getLines().fetch(windows, maxBytes);
+  }
+
+  #sendPage(
+    windows: readonly StreamWindow[],
+    { limit, maxBytes, start }: Omit<PageRequest, "start"> & Partial<PageRequest>,
+  ) {
+    // The ends of the range are exact here, so that no other line counts toward the limit.
+    let { from, through, isBackward } = this.#scan.opening;
+    if (start !== undefined && isBackward) through = start.time + 1n;
+    else if (start !== undefined) from = start.time;
+    for (const window of windows) this.#prepareRead(window);
+    return this.#getLines().page(windows, { limit, maxBytes, from, through });
+  }
+
+  #getLines(): SnapshotLines {
     const { select, opening, log } = this.#scan;
     const direction = opening.isBackward ? "backward" : "forward";
     this.#lines ??= new SnapshotLines({ select, log, direction }, this.#streams, this.#deps);
-    if (request.page === undefined) return yield* this.#lines.fetch(windows, request.maxBytes);
-    // The ends of the range are exact here, so that no other line counts toward the limit.
-    yield* this.#lines.page(windows, {
-      ...request.page,
-      from: opening.from,
-      through: opening.through,
-    });
+    return this.#lines;
   }
 
   *#describe(
