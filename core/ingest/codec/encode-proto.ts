@@ -16,6 +16,7 @@ import { TAG } from "./decode-proto.ts";
  * The typical overhead of an entry. Buffers are presized because growing them dominates the cost.
  */
 const ENTRY_OVERHEAD_BYTES = 24;
+const PAIR_BYTES = 40;
 
 /** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
 const MAX_SCRATCH_BYTES = 512 << 10;
@@ -30,7 +31,10 @@ const afterLine = new ByteWriter(256);
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
   const sizes = streams.map(
     ({ labelText, rows }) =>
-      labelText.length + lineBytes(rows) + ENTRY_OVERHEAD_BYTES * (rows.rows + 1),
+      labelText.length +
+      lineBytes(rows) +
+      ENTRY_OVERHEAD_BYTES * (rows.rows + 1) +
+      PAIR_BYTES * countPairs(rows),
   );
   const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
   const largest = sizes.reduce((max, size) => Math.max(max, size), 0);
@@ -53,6 +57,10 @@ export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuff
     out.raw(stream.view());
   }
   return out.view();
+}
+
+function countPairs({ rows, metadata }: Block): number {
+  return metadata === undefined ? 0 : metadata.pairStarts[rows]! - metadata.pairStarts[0]!;
 }
 
 /**

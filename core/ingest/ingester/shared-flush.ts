@@ -68,6 +68,8 @@ type Response = MessageInit<typeof STORED_CHUNKS_RESPONSE>;
 type StreamRequest = MessageOf<typeof STORED_CHUNKS_REQUEST>["streams"][number];
 
 const CALL_TIMEOUT_MS = 5000;
+/** Sweeps may be far more frequent than the index uploads that a chunk waits for. */
+const MIN_ASK_INTERVAL_MS = 15_000;
 const REQUEST_BYTES = 256 << 10;
 const STREAM_OVERHEAD_BYTES = 200;
 /** An urgent chunk waits only while the other replica keeps uploading, and at most this long. */
@@ -93,8 +95,12 @@ export class SharedFlush {
 
   /** Leaves in `chunks` only what this replica must upload now. It never rejects. */
   async selectUploads(streams: readonly DueChunks[], sweep: SweepState): Promise<void> {
-    const { settings, logger } = this.#deps;
+    const { settings, logger, clock } = this.#deps;
     this.#markOverdue(streams);
+    const nowMs = clock.ticksMs();
+    const isWaiting = ({ deferredMs = -Infinity, urgentSinceMs }: MemChunk) =>
+      urgentSinceMs === undefined && nowMs - deferredMs < MIN_ASK_INTERVAL_MS;
+    for (const due of streams) if (due.chunks.every(isWaiting)) due.chunks = [];
     const findings = await this.#askReplicas(streams, sweep);
     const select = async (due: DueChunks) => {
       const { stored, awaited } = findings.get(due)!;
@@ -106,6 +112,7 @@ export class SharedFlush {
       due.chunks = due.chunks.filter((chunk) => {
         if (awaited.length === 0 || !this.#mayWait(chunk, awaited)) return true;
         if (chunk.urgentSinceMs !== undefined) sweep.urgentCount++;
+        chunk.deferredMs = nowMs;
         return false;
       });
     };

@@ -168,6 +168,8 @@ export interface MemChunk {
   digests?: ChunkDigests | undefined;
   /** Since when the chunk is due, and since when it must be stored soon, by the monotonic clock. */
   dueSinceMs?: number | undefined;
+  /** When it was last left to another replica, in monotonic milliseconds. */
+  deferredMs?: number | undefined;
   urgentSinceMs?: number | undefined;
   /** The checksums of the other replicas' stored chunks whose lines it no longer has. */
   comparedWith?: readonly number[];

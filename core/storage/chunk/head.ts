@@ -85,6 +85,9 @@ export class HeadBlock {
   /** The row numbers of the earliest and the latest timestamp. */
   #earliestRow = 0;
   #latestRow = 0;
+  /** Each read of a BigInt64Array allocates, and sweeps and queries read these for every head. */
+  #minTime: bigint | undefined;
+  #maxTime: bigint | undefined;
   #isAscending = true;
   #duplicates: DuplicateDetector | undefined;
   /** The cached result of block(), valid until the next append. */
@@ -127,11 +130,13 @@ export class HeadBlock {
 
   /** The earliest timestamp, in Unix nanoseconds. The head must not be empty. */
   get minTime(): bigint {
-    return this.#times[this.#earliestRow]!;
+    this.#minTime ??= this.#times[this.#earliestRow]!;
+    return this.#minTime;
   }
 
   get maxTime(): bigint {
-    return this.#times[this.#latestRow]!;
+    this.#maxTime ??= this.#times[this.#latestRow]!;
+    return this.#maxTime;
   }
 
   /** Copies a row into the head, unless it is a duplicate. Format 3 drops the row's metadata. */
@@ -226,12 +231,15 @@ export class HeadBlock {
    */
   #commitRow(row: number, order: number, pairs: Uint32Array, lineSize: number): void {
     if (this.#format >= 4) this.#writePairs(pairs);
-    if (order >= 0) this.#latestRow = row;
-    else {
+    if (order >= 0) {
+      this.#latestRow = row;
+      this.#maxTime = undefined;
+    } else {
       this.#isAscending = false;
       if (compareTimes(this.#lanes, row, this.#lanes, this.#earliestRow) < 0)
         this.#earliestRow = row;
     }
+    if (row === this.#earliestRow) this.#minTime = undefined;
     this.#rows = row + 1;
     this.#size += lineSize + (PAIR_SIZE * pairs.length) / 2;
     if (this.#duplicates?.isIndexing)

@@ -36,6 +36,8 @@ const UNSUPPORTED_PAUSE_MS = 60_000;
 const CANCEL_WAIT_MS = 2000;
 const MAX_DISCARDED_MESSAGES = 8;
 const MIN_COMPRESSED_BYTES = 1024;
+/** For less, setting up zstd costs more than the rest of the call. */
+const MIN_ZSTD_BYTES = 16 << 10;
 /** The server has ended the stream without reading the call. */
 const NOT_SERVED = new RpcFailure(RPC_CODES.unavailable, "the member is stopping");
 
@@ -166,9 +168,9 @@ function compressOnce(request: Uint8Array, codecs: Codecs) {
     encoding,
     bytes: await codecs.compress(encoding, request),
   });
+  const encoding = request.length < MIN_ZSTD_BYTES ? ENCODINGS.snappy : ENCODINGS.zstd;
   // Every runtime reads zstd, which is several times as fast as gzip, but not all write it.
-  const result =
-    COMPRESSED.get(request) ?? compress(ENCODINGS.zstd).catch(() => compress(ENCODINGS.gzip));
+  const result = COMPRESSED.get(request) ?? compress(encoding).catch(() => compress(ENCODINGS.gzip));
   COMPRESSED.set(request, result);
   return result;
 }
