@@ -53,6 +53,8 @@ export const FAST_PATHS = {
   snapshots: new FastPath({}),
   /** Remote ingesters aggregate their own lines. */
   pushdown: new FastPath({}),
+  /** Other queriers aggregate shares of the stored lines. One that is this late is also run here. */
+  spread: new FastPath({ minBytes: 64 << 20, graceMs: 2000 }),
   /** A frontend sends a query of up to a day without a size estimate, and a recent one whole. */
   smallQueries: new FastPath({
     shardFraction: 1 / 2,

@@ -157,6 +157,8 @@ export interface StoredSpan extends BaseSpan {
    * each `located`. A run can be read like a chunk, but its chunks are read much more efficiently.
    */
   split?(): readonly StoredSpan[];
+  /** Returns its chunks, by which another process can read it. A span that was changed has none. */
+  listRefs?(): readonly ChunkRef[];
   /** Whether pending delete requests hide rows that the index still contains. */
   readonly hasDeletes: boolean;
   /** Returns the memory that the span uses once it is open. */

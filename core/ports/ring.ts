@@ -14,6 +14,8 @@ export const RING_KEYS = {
   compactor: "compactor",
   ruler: "rulers",
   "pattern-ingester": "pattern-ring",
+  /** Loki has no such ring. */
+  querier: "lokits-querier",
 } as const;
 
 export type RingName = keyof typeof RING_KEYS;

@@ -19,6 +19,7 @@ const PAGE_PATHS: Readonly<Record<RingName, string>> = {
   compactor: "/compactor/ring",
   ruler: "/ruler/ring",
   "pattern-ingester": "/pattern/ring",
+  querier: "/querier/ring",
 };
 
 const NO_DISTRIBUTOR_RING_MESSAGE =

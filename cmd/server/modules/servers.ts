@@ -3,6 +3,7 @@
  * and handlers of each role that this process runs.
  */
 
+import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import type { RpcHandlers } from "../../../core/ports/rpc.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import { serveCompactor } from "../../../core/server/grpc/compactor/compactor-service.ts";
@@ -16,7 +17,7 @@ import {
 } from "../../../core/server/lifecycle/module.ts";
 import type { FrontendRole } from "../../../core/server/roles/frontend.ts";
 import type { IngesterRole } from "../../../core/server/roles/ingester.ts";
-import { createTenantLister } from "../../../core/server/roles/querier.ts";
+import { createShareService, createTenantLister } from "../../../core/server/roles/querier.ts";
 import type { RulerRole } from "../../../core/server/roles/ruler.ts";
 import { sharesRings } from "../../../core/server/settings/ring-settings.ts";
 import { ringsToJoin } from "../cluster/cluster.ts";
@@ -133,11 +134,15 @@ export function grpcModule(
   const { config } = settings.loaded;
   const serves = (role: "query-scheduler" | "index-gateway") =>
     hasRole(role) || (sharesRings(config) && ringsToJoin(settings, roles).includes(role));
+  let shares: ReturnType<typeof createShareService>;
   return defineModule({
     name: "grpc",
     needs: ["server", ...(serves("query-scheduler") ? ["scheduler"] : [])],
-    open: () =>
-      cluster.instance.serve({
+    open: async () => {
+      if (hasRole("querier"))
+        shares = createShareService(context.shared, { ...cluster.instance, buckets });
+      const listener = await cluster.instance.serve({
+        ...shares?.handlers,
         ...serveHttpOverGrpc(server.instance.handleRpc),
         ...ingester?.createHandlers(),
         ...(hasRole("query-frontend") && frontend.instance?.handlers),
@@ -148,8 +153,14 @@ export function grpcModule(
           serveCompactor(deletes.instance.requests, deletes.instance.isActive)),
         ...patterns?.createHandlers(),
         ...(hasRole("ruler") && rules.instance.handlers),
-      }),
-    close: (instance) => instance?.stop(GRPC_STOP_MS),
+      });
+      shares?.join();
+      return listener;
+    },
+    close: async (instance) => {
+      await waitAtMost({ clock: context.shared.clock, ms: GRPC_STOP_MS }, shares?.leave());
+      await instance?.stop(GRPC_STOP_MS);
+    },
   });
 }
 

@@ -23,6 +23,7 @@ import {
 import { RULES_REQUEST, RULES_RESPONSE } from "./ruler.ts";
 import { string, uint } from "./scalars.ts";
 import * as queue from "./scheduler.ts";
+import { SHARE_REQUEST, SHARE_RESPONSE } from "./share.ts";
 import { SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE } from "./snapshot.ts";
 
 /** `Req` and `Res` are the decoded types; `ReqInit` and `ResInit` are what the encoders accept. */
@@ -90,6 +91,9 @@ export const QUERIER = {
 
 /** A bidirectional stream. Loki's ingesters and those before 0.5.0 do not implement it. */
 export const SNAPSHOT = method("/lokits.Ingester/Read", SNAPSHOT_REQUEST, SNAPSHOT_RESPONSE);
+
+/** A bidirectional stream between queriers since 0.5.0. */
+export const SHARE = method("/lokits.Querier/Aggregate", SHARE_REQUEST, SHARE_RESPONSE);
 
 const indexService = "/indexgatewaypb.IndexGateway";
 

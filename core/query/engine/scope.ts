@@ -10,6 +10,7 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { LogSource } from "../../ports/log-source.ts";
 import { inShards } from "../../storage/store/index/shard.ts";
 import { joinSources } from "../../storage/store/merged-source.ts";
+import type { PeerQueriers } from "./exchange/spread.ts";
 import { mergeTenantLimits, TenantSource } from "./multi-tenant.ts";
 import type { Scanner } from "./runtime/context.ts";
 import type { QueryMemory } from "./runtime/query-memory.ts";
@@ -39,6 +40,8 @@ export interface ScopeDeps extends Pick<ScannerOptions, "fetch" | "workers" | "t
   readonly memory?: QueryMemory;
   /** Lets repeated metric queries scan only what has changed. */
   readonly partialResults?: PartialResultRegion;
+  /** The other queriers of a cluster. */
+  readonly peers?: PeerQueriers | undefined;
   /** Names the label policy that `sources` apply, so that each policy has its own partial results. */
   readonly policyKey?: string;
   /** If set, lines are read through this scanner, and the sources provide only labels and sizes. */
@@ -64,7 +67,16 @@ export function createQueryScope(
     region: partialResults,
     scope: JSON.stringify([tenants, shards, policyKey]),
   };
-  const options = { cache, fetch, workers, taskBytes, permits: memory?.permits, maxMemoryBytes };
+  const spread = deps.peers && tenants.length === 1 ? { peers: deps.peers, tenant } : undefined;
+  const options = {
+    cache,
+    spread,
+    fetch,
+    workers,
+    taskBytes,
+    permits: memory?.permits,
+    maxMemoryBytes,
+  };
   return {
     tenant,
     source: joinSources(tenantSources),

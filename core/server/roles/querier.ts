@@ -11,6 +11,7 @@ import { FETCH_BOUNDS } from "../../query/engine/scan/prefetch.ts";
 import type { SubscribeToTail } from "../../query/engine/tail.ts";
 import { createClusterSource, createStandaloneSource } from "../../query/remote/cluster-source.ts";
 import { chooseSliceBytes, IngestersSource } from "../../query/remote/ingesters-source.ts";
+import { RingQueriers, serveShares } from "../../query/remote/peer-queriers.ts";
 import { tailIngesters } from "../../query/remote/tail-ingesters.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { ListTenants } from "../http/tenant.ts";
@@ -31,10 +32,19 @@ export interface QuerierPorts extends ClusterAccess {
 
 export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Querier {
   const { config, schema, limits, search, clock, workers, partialResults } = context;
+  const { rings, peers } = ports;
   const sources = querierSources(config, createQuerySources(context, ports));
   return new Querier({
     sources: sources.map(ports.withoutDeletedLines),
     follow: createTailSource(context, ports),
+    peers: rings.isShared
+      ? new RingQueriers({
+          ring: rings.ring("querier"),
+          self: rings.lifecycler("querier").identity,
+          peers,
+          clock,
+        })
+      : undefined,
     memory: context.queryMemory,
     fetch: readFetchBounds(config),
     schema,
@@ -44,6 +54,25 @@ export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Qu
     workers,
     partialResults,
   });
+}
+
+/**
+ * Lets other queriers pass shares of their queries to this one. Call `join` once the handlers are
+ * served. It may fail, as with a read-only token for the ring's store, and queries work without it.
+ */
+export function createShareService(
+  context: RoleContext,
+  { rings, buckets }: Pick<QuerierPorts, "rings" | "buckets">,
+) {
+  if (!rings.isShared) return undefined;
+  const lifecycler = rings.lifecycler("querier");
+  const warn = (err: unknown) =>
+    context.logger.log("warn", "failed to update the queriers' ring", { err });
+  return {
+    handlers: serveShares({ ...context, buckets }),
+    join: () => void lifecycler.join().catch(warn),
+    leave: () => lifecycler.leave().catch(warn),
+  };
 }
 
 /** A standalone process reads its own ingester directly, without gRPC. */

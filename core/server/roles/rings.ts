@@ -41,7 +41,7 @@ export interface Rings {
 /** How a role finds and calls the other processes. */
 export interface ClusterAccess {
   readonly rings: Rings;
-  /** The pool of gRPC connections to ingesters and pattern ingesters. */
+  /** The pool of gRPC connections to ingesters, pattern ingesters and queriers. */
   readonly peers: PeerPool;
   readonly calls: MemberCalls;
 }
@@ -118,15 +118,16 @@ export function createClusterAccess(
   return { rings, peers, calls };
 }
 
-/** Creates the pool of connections to the ingesters and pattern ingesters in the rings. */
+/** Creates the pool of connections to the ingesters, pattern ingesters and queriers in the rings. */
 function createIngesterPool(
-  { config, clock }: Pick<RoleContext, "config" | "clock">,
+  { config, clock, roles }: Pick<RoleContext, "config" | "clock" | "roles">,
   rings: Rings,
   dialer: RpcDialer,
 ): PeerPool {
   const peerRings: RingName[] = config.bool("pattern_ingester.enabled")
     ? ["ingester", "pattern-ingester"]
     : ["ingester"];
+  if (roles.includes("querier")) peerRings.push("querier");
   const addresses = () =>
     peerRings.flatMap((name) => rings.ring(name).instances()).map(({ address }) => address);
   // Read each ring once now. With Consul or etcd, the first read only starts the watch and returns

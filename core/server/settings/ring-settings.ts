@@ -12,7 +12,7 @@ import { RING_KEYS, type RingName } from "../../ports/ring.ts";
 
 /**
  * The configuration block of each ring. The ingester's block has different key names from the
- * others. The pattern ingester ring reuses that block.
+ * others. The rings of pattern ingesters and queriers reuse that block.
  */
 const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
   ingester: "ingester.lifecycler",
@@ -22,6 +22,7 @@ const CONFIG_BLOCKS: Readonly<Record<RingName, string>> = {
   compactor: "compactor.compactor_ring",
   ruler: "ruler.ring",
   "pattern-ingester": "ingester.lifecycler",
+  querier: "ingester.lifecycler",
 };
 
 /** The number of heartbeat timeouts after which an unhealthy member is removed from each ring. */
@@ -32,6 +33,7 @@ const TIMEOUTS_UNTIL_FORGOTTEN: Readonly<Record<Exclude<RingName, "ingester">, n
   compactor: 10,
   ruler: 2,
   "pattern-ingester": 2,
+  querier: 2,
 };
 
 export interface RingConfig {
@@ -115,6 +117,7 @@ export function findRingStoreProblem(config: Config): string | undefined {
 
 export function ringConfig(config: Config, name: RingName): RingConfig {
   if (name === "pattern-ingester") return readPatternRing(config);
+  if (name === "querier") return readQuerierRing(config);
   return name === "ingester" ? readIngesterRing(config) : readStandardRing(config, name);
 }
 
@@ -143,6 +146,21 @@ function readPatternRing(config: Config): RingConfig {
       // With a heartbeat timeout of 0, members are never forgotten.
       forgetAfterMs: heartbeatTimeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name] || undefined,
     },
+    tokensFile: "",
+  };
+}
+
+/** A failed call shows that a querier is gone, so rare heartbeats suffice. Its token is not used. */
+function readQuerierRing(config: Config): RingConfig {
+  const name = "querier";
+  const heartbeatTimeoutMs = 120_000;
+  const forgetAfterMs = heartbeatTimeoutMs * TIMEOUTS_UNTIL_FORGOTTEN[name];
+  return {
+    ...readIngesterRing(config),
+    name,
+    key: ringKey(config, name),
+    lookup: { ...DEFAULT_RING, replicationFactor: 1, heartbeatTimeoutMs, quorum: "one" },
+    lifecycler: { ...DEFAULT_LIFECYCLER, heartbeatPeriodMs: 30_000, forgetAfterMs },
     tokensFile: "",
   };
 }

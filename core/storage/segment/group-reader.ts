@@ -37,8 +37,11 @@ import { decodeShapes } from "./shapes.ts";
 import { StoredPostings, TermIndex } from "./term-index.ts";
 import { MARKERS } from "./terms.ts";
 
+type GroupPlace = NonNullable<RowGroup["place"]>;
+
 export class GroupReader implements RowGroup {
   readonly rows: number;
+  readonly place: GroupPlace;
   readonly #entry: GroupEntry;
   readonly #sections: SectionReader;
   readonly #idIndex: IdIndex;
@@ -46,7 +49,8 @@ export class GroupReader implements RowGroup {
   readonly #termIndex: TermIndex;
   #metadataByName: Map<string, MetadataEntry[]> | undefined;
 
-  constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex) {
+  constructor(entry: GroupEntry, sections: SectionReader, ids: IdIndex, place: GroupPlace) {
+    this.place = place;
     this.rows = entry.rows;
     this.#entry = entry;
     this.#sections = sections;

@@ -79,7 +79,8 @@ export class Segment {
     this.sections = new SectionReader(source, footer.offsets);
     this.#ids = new IdIndex(footer, this.sections);
     this.#groups = footer.directory.groups.map(
-      (entry) => new GroupReader(entry, this.sections, this.#ids),
+      (entry, index, { length: count }) =>
+        new GroupReader(entry, this.sections, this.#ids, { segment: source.size, index, count }),
     );
     this.rows = sumRows(this.#groups);
     this.memoryBytes = memoryBytes + LOCATED_CHUNK_BYTES * footer.chunks.count;

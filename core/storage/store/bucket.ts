@@ -96,6 +96,7 @@ export class Bucket implements ChunkSink {
   readonly source: LogSource;
   /** Creates the handle through which a query reads one stored chunk. */
   readonly span: StoreSource["span"];
+  readonly locatedSpans: StoreSource["locatedSpans"];
   readonly schema: Schema | undefined;
   readonly objects: ObjectStore;
   readonly indexObjects: ObjectStore;
@@ -161,6 +162,7 @@ export class Bucket implements ChunkSink {
     const source = new StoreSource({ chunks, indexes, segments, codecs, clock, limits, meter });
     this.source = meteredSource(source, sharedDeps);
     this.span = source.span.bind(source);
+    this.locatedSpans = source.locatedSpans.bind(source);
   }
 
   /** Whether a chunk with this time range belongs in this bucket. */

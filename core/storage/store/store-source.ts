@@ -196,6 +196,16 @@ export class StoreSource implements LogSource {
     return new StoredChunkSpan(this.#createReadContext(select), stream.fingerprint, ref);
   }
 
+  /** Creates the spans of chunks that another process has listed, in the order of `found`. */
+  async locatedSpans(select: Select, found: readonly IndexedSeries[]): Promise<StreamSpans[]> {
+    const context = this.#createReadContext(select);
+    if (this.#options.segments.isEnabled) return await this.#joinChunks(found, context);
+    return found.map(({ stream, chunks }) => ({
+      stream,
+      spans: chunks.map((ref) => new StoredChunkSpan(context, stream.fingerprint, ref)),
+    }));
+  }
+
   #createReadContext(select: Select): ChunkReadContext {
     const averageSize = this.#averageSize;
     return { ...this.#options, select, averageSize, defaultKb: Math.ceil(averageSize.kb) };

@@ -101,6 +101,10 @@ export class StoredChunkSpan implements StoredSpan, ChunkLocation {
     return msToNs(this.ref.throughMs);
   }
 
+  listRefs(): readonly ChunkRef[] {
+    return [this.ref];
+  }
+
   heldBytes(): number {
     return this.fetchedBytes;
   }
@@ -229,6 +233,10 @@ export class ChunkRunSpan implements StoredSpan {
         (chunk, index) => new StoredChunkSpan(context, fingerprint, refs[first + index]!, chunk),
       );
     return this.parts;
+  }
+
+  listRefs(): readonly ChunkRef[] {
+    return this.refs.slice(this.first, this.first + this.located.count);
   }
 
   heldBytes(): number {

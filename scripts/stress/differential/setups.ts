@@ -9,6 +9,7 @@
 
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { DiskObjectStore } from "../../../adapters/disk/object-store.ts";
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { openBucket } from "../../../cmd/library/library.ts";
@@ -202,7 +203,6 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
     const url = cluster.url("querier");
     return {
       ...queryOnce({ url }),
-      // The probes are so small that the querier fetches their lines instead of pushing down.
       async pathUsage() {
         const { rows, stats } = await countLines(url, "bulk");
         const bulkBytes = testbed.data.streams
@@ -378,6 +378,40 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
   },
 
   /**
+   * Three members with all roles, which spread the stored lines among them. One has missed some of
+   * the lines in memory, and is not the one that is asked.
+   */
+  async pods(testbed) {
+    const { streams } = testbed.data;
+    const names = ["all-0", "all-1", "all-2"];
+    const settings = {
+      ...REPLICATED,
+      ingester: { ...KEEPS_CHUNKS.ingester, wal: { flush_on_shutdown: true } },
+      ingester_client: { remote_timeout: "2s" },
+    };
+    const cluster = await testbed.cluster(names, settings, "spread.minBytes=0");
+    const url = cluster.url("all-0");
+    await eventually(() => push(url, timeSlice(streams, 0, 0.3)));
+    await flush(url);
+    await push(url, timeSlice(streams, 0.3, 0.6));
+    for (const name of names) await cluster.restart(name, "SIGTERM");
+    await eventually(() => push(url, timeSlice(streams, 0.6, 0.7)));
+    await cluster.restart("all-1", "SIGKILL", async () => {
+      await push(url, timeSlice(streams, 0.7, 0.8));
+      // The distributor stops retrying after `remote_timeout`.
+      await sleep(2500);
+    });
+    await push(url, timeSlice(streams, 0.8, 1));
+    await testbed.requestDeletions(url);
+    return {
+      ...queryOnce({ url }),
+      pathUsage: async () => ({
+        "missed pushes": await readMetric(url, "loki_distributor_ingester_append_failures_total"),
+      }),
+    };
+  },
+
+  /**
    * A querier with less memory than the lines take, so that it reads chunks and ingesters piece by
    * piece. Queries whose result does not fit are skipped.
    */
@@ -425,6 +459,7 @@ export const SETUPS: Readonly<Record<string, (testbed: Testbed) => Promise<Query
       limits_config: { tsdb_max_bytes_per_shard: "200KB", max_entries_limit_per_query: 1000 },
     });
     return {
+      url,
       async query(request) {
         const { start, end, query } = request;
         if (start === undefined || end === undefined) return [await queryServer(url, request)];

@@ -174,7 +174,7 @@ export class Testbed {
     return { url, pid: child.pid!, configFile: join(cwd, "config.yaml"), stop };
   }
 
-  cluster(roles: readonly string[], settings: Settings): Promise<TestCluster> {
+  cluster(roles: readonly string[], settings: Settings, fastPaths = ""): Promise<TestCluster> {
     const port = this.#clusterPort && this.#clusterPort + PORTS_PER_CLUSTER * this.#clusters.length;
     const cluster = new TestCluster({
       folder: this.createFolder(),
@@ -182,6 +182,8 @@ export class Testbed {
       settings: mergeSettings(SHARED_SETTINGS, settings),
       ...(port !== undefined && { port }),
     });
+    const { command, env } = cluster.program;
+    cluster.program = { command, env: { ...env, LOKITS_FAST_PATHS: fastPaths } };
     this.#clusters.push(cluster);
     return cluster.start();
   }
@@ -250,8 +252,8 @@ export async function flush(url: string): Promise<void> {
   const chunks = await readMetric(url, "loki_ingester_chunks_created_total");
   await post(`${url}/flush`);
   await eventually(async () => {
-    if ((await readMetric(url, "loki_ingester_chunks_flushed_total")) < chunks)
-      throw new Error("the flush does not end");
+    const stored = "(?:loki_ingester_chunks_flushed|lokits_ingester_chunks_stored_by_replicas)_total";
+    if ((await readMetric(url, stored)) < chunks) throw new Error("the flush does not end");
     if ((await readMetric(url, "lokits_segment_pending_chunks")) > 0)
       throw new Error("the flushed chunks are not indexed");
   }, 600);

@@ -114,8 +114,8 @@ export interface RunOptions {
 }
 
 export async function runStorage(seed: number, { setup, print }: RunOptions = {}): Promise<Report> {
-  // The simulated days are too small for several segments.
-  configureFastPaths("idSummary.minSegments=1");
+  // The simulated days are too small for several segments, and for other queriers to get a share.
+  configureFastPaths("idSummary.minSegments=1,spread.minBytes=0");
   takeFastPathUses();
   try {
     return await new StorageRun(new SimEnvironment(seed, print), setup).run();

@@ -6,7 +6,7 @@
 import { type MemoryReservation, unlimitedMemory } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
-import { newScanStats } from "../../../model/stats.ts";
+import { addStats, newScanStats, type ScanStats } from "../../../model/stats.ts";
 import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { StreamSpans, StreamWindow } from "../../../ports/log-source.ts";
@@ -24,6 +24,8 @@ import type { TaskWorkers } from "./tasks.ts";
 export interface PushdownOptions {
   /** The available streams. `StreamWindow.stream` is an index into this list. */
   readonly streams: readonly StreamSpans[];
+  /** The statistics to which stored spans add. They become part of the result. */
+  readonly stats?: ScanStats;
   readonly workers: TaskWorkers;
   /** The memory pool of all queries in this process. */
   readonly memory?: QueryMemory | undefined;
@@ -52,9 +54,11 @@ export async function aggregateWindows(
   const streams: SpansInOrder[] = [];
   for (const { stream: index, minTime: low, maxTime: high } of windows) {
     const { stream, spans } = options.streams[index]!;
-    const clippedSpans = spans.flatMap((span, age) =>
-      clipSpan({ span, age, low: span.minTime, high: span.maxTime }, { low, high }),
-    );
+    const clippedSpans = spans.flatMap((span, age) => {
+      const chunk = span.kind === "stored" ? span.located : undefined;
+      const { minTime, maxTime } = chunk ?? span;
+      return clipSpan({ span, age, low: minTime, high: maxTime, chunk }, { low, high });
+    });
     streams.push({ stream, spans: clippedSpans.sort(byLow) });
     await pacer.step();
   }
@@ -69,6 +73,7 @@ export async function aggregateWindows(
     } finally {
       controller.abort();
     }
+    if (options.stats !== undefined) addStats(stats, options.stats);
     return encodeMessage(packResult(plan, leaves, stats));
   };
   return await (options.memory?.runPart(aggregate, options.signal) ?? aggregate(unlimitedMemory()));

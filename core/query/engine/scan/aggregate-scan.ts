@@ -4,7 +4,7 @@
  *
  * 1. Time ranges whose spans are unchanged since an earlier query are taken from the cache.
  * 2. Duplicate data from replicas is dropped, by comparing digests.
- * 3. Ingesters aggregate the rows that only they hold.
+ * 3. Ingesters aggregate the rows that only they hold, and other queriers shares of the stored ones.
  * 4. Indexed rows are aggregated from the index's columns, or from cached columns of their text.
  * 5. Workers decode and aggregate the remaining lines.
  *
@@ -17,6 +17,7 @@ import { numbersByLabels } from "../../../lib/labels/stream-numbers.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { newScanStats } from "../../../model/stats.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
 import {
   createTaskFetcher,
@@ -25,10 +26,17 @@ import {
   type SpansInOrder,
 } from "../exchange/partition.ts";
 import { Pushdown } from "../exchange/pushdown.ts";
+import { type PeerQueriers, Spread } from "../exchange/spread.ts";
 import { type MetricTask, TASK_BYTES, type TaskWorkers } from "../exchange/tasks.ts";
-import { mergeResult, type PartialResult } from "../operators/partial-aggregate.ts";
+import {
+  createLeafRuns,
+  mergeResult,
+  type PartialResult,
+  packResult,
+} from "../operators/partial-aggregate.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
 import type { MetricScan } from "../plan/physical.ts";
+import { createBudget } from "../runtime/budget.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import { splitOffDirectRuns } from "./direct-runs.ts";
 import { isIndexFailure } from "./index-failure.ts";
@@ -56,6 +64,8 @@ export interface AggregateOptions {
   /** Bytes of lines in a task. */
   readonly taskBytes?: number | undefined;
   readonly cache?: PartialResultCache | undefined;
+  /** The other queriers, which can read this tenant's chunks. */
+  readonly spread?: { readonly peers: PeerQueriers; readonly tenant: string } | undefined;
 }
 
 /** A task that reserves fewer bytes than this runs without a permit. */
@@ -144,24 +154,49 @@ async function scanSpans(
   const pacer = new Pacer(context.clock, context.signal);
   const pushdown = new Pushdown();
   const targets: ScanTarget[] = [];
-  const localStreams = await dropReplicas(streamSpans, context, pacer);
-  for (let position = 0; position < localStreams.length; position++) {
-    const distinct = localStreams[position]!;
-    const unclaimed = pushdown.claimWindows(distinct);
-    localStreams[position] = unclaimed;
-    addTargets(unclaimed, targets);
-    // Also offer to yield after each stream in which ingesters have claimed some windows.
-    if (unclaimed !== distinct || (position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
+  const unclaimed = await dropReplicas(streamSpans, context, pacer);
+  for (let position = 0; position < unclaimed.length; position++) {
+    const distinct = unclaimed[position]!;
+    unclaimed[position] = pushdown.claimWindows(distinct);
+    if (unclaimed[position] !== distinct) await pacer.step();
   }
   const remoteResults = pushdown.start(plan).map(deferRejection);
+  const spread = options.spread && Spread.create(unclaimed, options.spread);
+  const finishShares = spread?.start(plan, context);
+  const localStreams = spread?.own ?? unclaimed;
+  for (let position = 0; position < localStreams.length; position++) {
+    addTargets(localStreams[position]!, targets);
+    if ((position + 1) % STREAMS_PER_STEP === 0) await pacer.step();
+  }
   const unreadDirect = await index.run(targets, undefined, direct);
   const unreadStreams = listUnreadSpans(localStreams, targets).concat(
     await groupByStream(unreadDirect, plan, context),
   );
   for await (const result of runTasks(unreadStreams, plan, context, options))
     await mergeResult(result, leaves, context);
+  const scanHere = (share: readonly SpansInOrder[], signal: AbortSignal) =>
+    scanShare(share, plan, { ...context, signal }, options);
+  remoteResults.push(...(finishShares?.(scanHere) ?? []).map(deferRejection));
   for (const result of remoteResults) await mergeResult(await result, leaves, context);
   index.finish();
+}
+
+/** Scans another querier's share into leaves of its own, because that querier may yet be first. */
+async function scanShare(
+  share: readonly SpansInOrder[],
+  plan: MetricScan,
+  parent: ScanContext,
+  { spread: _spread, ...options }: AggregateOptions,
+): Promise<PartialResult> {
+  const context = { ...parent, stats: newScanStats(), memory: parent.memory.child() };
+  try {
+    const leaves = createLeafRuns(plan, createBudget(options.maxMemoryBytes, context.memory));
+    const index = createIndexScan(plan, leaves, context, options);
+    await scanSpans(share, plan, leaves, context, options, index);
+    return packResult(plan, leaves, context.stats);
+  } finally {
+    context.memory.close();
+  }
 }
 
 /**

@@ -32,7 +32,8 @@ import { estimateLineBytes, listSpans, type ScanWindow } from "./scan-order.ts";
 
 export type LineSource = Pick<LogSource, "streams">;
 
-export interface ScannerOptions extends Pick<AggregateOptions, "permits" | "taskBytes" | "cache"> {
+export interface ScannerOptions
+  extends Pick<AggregateOptions, "permits" | "taskBytes" | "cache" | "spread"> {
   readonly fetch?: FetchBounds | undefined;
   /** Without workers, tasks run on the calling thread with the portable codecs. */
   readonly workers?: TaskWorkers | undefined;

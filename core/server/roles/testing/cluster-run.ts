@@ -6,6 +6,7 @@
 
 import { utf8 } from "../../../lib/bytes/text.ts";
 import { assert } from "../../../model/errors.ts";
+import { configureFastPaths } from "../../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { msToNs } from "../../../model/time.ts";
 import { Random } from "../../../sim/random.ts";
@@ -63,6 +64,8 @@ export async function runCluster(
   const gossipIntervalMs = scenario.mayFailRequests ? 1000 : 200;
   const cluster = new SimCluster(random, { layout: scenario.layout, gossipIntervalMs, bug });
   const removeBug = injection?.install?.();
+  // A run has too few lines for other queriers to get a share.
+  configureFastPaths("spread.minBytes=0");
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
   } catch (cause) {
@@ -72,6 +75,7 @@ export async function runCluster(
     });
   } finally {
     removeBug?.();
+    configureFastPaths("");
   }
 }
 
@@ -81,6 +85,8 @@ class ClusterRun {
   readonly #bug: InjectedBug | undefined;
   /** The timestamp of each acknowledged line. */
   readonly #acknowledged = new Map<string, number>();
+  /** The same for all lines. */
+  readonly #sent = new Map<string, number>();
   readonly #counts = { refused: 0, queries: 0, queriesFailed: 0 };
   readonly #problems: string[] = [];
   #lineCount = 0;
@@ -164,6 +170,7 @@ class ClusterRun {
     const { clock, random } = this.#cluster;
     const timeMs = clock.nowMs() - (random.chance(0.1) ? LATE_MS : 0);
     const lines = Array.from({ length: LINES_PER_PUSH }, () => `line${this.#lineCount++};`);
+    for (const line of lines) this.#sent.set(line, timeMs);
     const firstStream = random.int(0, STREAM_COUNT);
     for (let attempt = 0; attempt < PUSH_ATTEMPTS; attempt++) {
       const member = this.#pickRunning("distributor");
@@ -198,8 +205,9 @@ class ClusterRun {
     const { name, isServing, running } = member;
     const fromMs = clock.nowMs() - LATE_MS - HOUR_MS;
     const throughMs = random.chance(0.1) ? clock.nowMs() - LATE_MS : clock.nowMs();
-    const expected = [...this.#acknowledged].filter(([, timeMs]) => timeMs <= throughMs);
+    const acknowledged = [...this.#acknowledged].filter(([, timeMs]) => timeMs <= throughMs);
     const kind = random.pick(["forward", "backward", "metric"] as const);
+    const limit = kind !== "metric" && random.chance(0.5) ? random.int(1, 100) : undefined;
     this.#counts.queries++;
     const request = {
       kind,
@@ -208,6 +216,7 @@ class ClusterRun {
       fromMs,
       throughMs,
       stepMs: HOUR_MS,
+      limit,
     };
     const found = await queryLines(running!.server.querier!, request).catch(String);
     if (member.running !== running) return;
@@ -219,6 +228,12 @@ class ClusterRun {
     const distinct = new Set(found);
     if (distinct.size !== found.length)
       this.#report(`${name} has ${found.length - distinct.size} lines twice (${kind})`);
+    // A result that reaches its limit has all the lines that come before its last timestamp.
+    const times = found.map((line) => this.#sent.get(line)!);
+    const expected = acknowledged.filter(([, timeMs]) => {
+      if (found.length !== limit) return true;
+      return kind === "forward" ? timeMs < Math.max(...times) : timeMs > Math.min(...times);
+    });
     const missing = expected.filter(([line]) => !distinct.has(line));
     if (missing.length > 0)
       this.#report(

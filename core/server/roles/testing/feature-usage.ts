@@ -7,7 +7,14 @@ import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { RoleContext } from "../context.ts";
 
-const FEATURES = ["spilled", "indexedInMemory", "reusedResults", "waitedForMemory"] as const;
+const FEATURES = [
+  "spilled",
+  "indexedInMemory",
+  "reusedResults",
+  "waitedForMemory",
+  "storedByReplicas",
+  "spreadShares",
+] as const;
 
 export type FeatureCounts = Record<(typeof FEATURES)[number], number>;
 
@@ -16,7 +23,8 @@ const MIN_BATCH_SEEDS = 50;
 
 /** The meter of all servers of one run. */
 export class FeatureUsage implements Meter {
-  readonly #counts = { spilled: 0, indexedInMemory: 0 };
+  readonly #counts = { spilled: 0, indexedInMemory: 0, storedByReplicas: 0 };
+  readonly #sharesBefore = FAST_PATHS.spread.uses;
   readonly #reusesBefore = FAST_PATHS.paneReuse.uses;
   readonly #contexts: RoleContext[] = [];
 
@@ -24,7 +32,10 @@ export class FeatureUsage implements Meter {
     this.#contexts.push(context);
   }
 
-  count(): void {}
+  count(name: string, value: number): void {
+    if (name === "lokits_ingester_chunks_stored_by_replicas_total")
+      this.#counts.storedByReplicas += value;
+  }
 
   gauge(name: string, value: number): void {
     if (value === 0) return;
@@ -37,7 +48,8 @@ export class FeatureUsage implements Meter {
   summarize(): FeatureCounts {
     const reusedResults = FAST_PATHS.paneReuse.uses - this.#reusesBefore;
     const waitedForMemory = this.#contexts.reduce((sum, { memory }) => sum + memory.waitCount, 0);
-    return { ...this.#counts, reusedResults, waitedForMemory };
+    const spreadShares = FAST_PATHS.spread.uses - this.#sharesBefore;
+    return { ...this.#counts, reusedResults, waitedForMemory, spreadShares };
   }
 }
 

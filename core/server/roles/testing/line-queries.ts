@@ -15,6 +15,7 @@ export interface LineQuery {
   readonly fromMs: number;
   readonly throughMs: number;
   readonly stepMs: number;
+  readonly limit?: number | undefined;
 }
 
 /**
@@ -23,7 +24,7 @@ export interface LineQuery {
  */
 export async function queryLines(
   querier: Querier,
-  { kind, tenant, query, fromMs, throughMs, stepMs }: LineQuery,
+  { kind, tenant, query, fromMs, throughMs, stepMs, limit = 5000 }: LineQuery,
 ): Promise<string[]> {
   // The windows tile the range, and are aligned so that a later query can reuse them.
   const countByLine = `sum by (id) (count_over_time(${query} | pattern "<id>;<_>" [${stepMs}ms]))`;
@@ -34,7 +35,7 @@ export async function queryLines(
     end: msToNs((Math.floor(throughMs / stepMs) + 1) * stepMs),
     stepMs,
     interval: 0n,
-    limit: 5000,
+    limit,
     direction: kind === "backward" ? kind : "forward",
   };
   const { result, warnings } = await querier

@@ -43,7 +43,7 @@ import { DiskCaches } from "../disk-caches.ts";
 import { createDistributorRole } from "../distributor.ts";
 import { IngesterRole } from "../ingester.ts";
 import { PeerHistory } from "../peer-history.ts";
-import { createQuerierRole } from "../querier.ts";
+import { createQuerierRole, createShareService } from "../querier.ts";
 import type { ClusterAccess } from "../rings.ts";
 import { createClusterAccess, createRings, STANDALONE_DIALER } from "../rings.ts";
 import { createRoleBuckets } from "../store.ts";
@@ -97,6 +97,7 @@ export class SimServer {
   readonly querier: Querier | undefined;
   readonly compactor: Compactor | undefined;
   readonly #network: SimNetwork | undefined;
+  readonly #shares: ReturnType<typeof createShareService>;
   readonly #cacheTasks: readonly { run(signal: AbortSignal): Promise<void> }[];
   readonly #shutdown = new AbortController();
 
@@ -162,6 +163,7 @@ export class SimServer {
       });
     }
     if (roles.includes("querier")) {
+      this.#shares = createShareService(context, ports);
       this.querier = createQuerierRole(context, {
         ...ports,
         index: buckets.source,
@@ -190,14 +192,17 @@ export class SimServer {
         // Status 1 is SERVING in the gRPC health protocol.
         ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
         ...this.ingester?.createHandlers(),
+        ...this.#shares?.handlers,
       }),
     );
+    this.#shares?.join();
     for (const task of this.#cacheTasks) void task.run(signal);
     await this.ingester?.start(signal);
     this.compactor?.start();
   }
 
   async stop(): Promise<void> {
+    await this.#shares?.leave();
     await this.compactor?.stop();
     await this.ingester?.stop();
     this.#shutdown.abort();

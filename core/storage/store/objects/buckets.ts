@@ -7,9 +7,11 @@
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import type { StreamId } from "../../../model/block.ts";
 import type { ChunkRef } from "../../../model/chunk-ref.ts";
+import { BadRequest } from "../../../model/errors.ts";
+import { groupBy } from "../../../model/maps.ts";
 import type { Schema } from "../../../model/schema.ts";
 import type { Tenant } from "../../../model/tenant.ts";
-import type { LogSource, Select, Span } from "../../../ports/log-source.ts";
+import type { LogSource, Select, Span, StreamSpans } from "../../../ports/log-source.ts";
 import type { Bucket } from "../bucket.ts";
 import { createUnsupportedSource, type UnsupportedPeriod } from "../index/unsupported-periods.ts";
 import { joinSources } from "../merged-source.ts";
@@ -52,6 +54,24 @@ export class Buckets implements ChunkSink {
   spans(select: Select, stream: StreamId, refs: readonly ChunkRef[]): Span[] {
     if (select.wants?.(stream) === false) return [];
     return refs.flatMap((ref) => this.findBucket(ref)?.span(select, stream, ref) ?? []);
+  }
+
+  /** Like `spans` for each item, but looks its chunks up in the segments. They share one bucket. */
+  async locatedSpans(
+    select: Select,
+    items: readonly { readonly stream: StreamId; readonly refs: readonly ChunkRef[] }[],
+  ): Promise<StreamSpans[]> {
+    const located = new Array<StreamSpans>(items.length);
+    const byBucket = groupBy(items.keys(), (index) => this.findBucket(items[index]!.refs[0]!));
+    for (const [bucket, indexes] of byBucket) {
+      if (bucket === undefined)
+        throw new BadRequest("no period of schema_config has a chunk's time");
+      const found = indexes.map((index) => ({ ...items[index]!, chunks: items[index]!.refs }));
+      (await bucket.locatedSpans(select, found)).forEach((spans, position) => {
+        located[indexes[position]!] = spans;
+      });
+    }
+    return located;
   }
 
   /** Returns the sorted tenants of all indexes. */
