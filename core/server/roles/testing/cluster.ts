@@ -57,6 +57,7 @@ export const HEARTBEAT_TIMEOUT_MS = 20_000;
 const SIM_LIMITS: Limits = {
   ...DEFAULT_LIMITS,
   maxEntriesLimitPerQuery: 0,
+  maxQuerySeries: 10_000,
   perStreamRateLimit: 0,
 };
 
@@ -86,6 +87,8 @@ export interface SimMember {
   readonly host: string;
   disk: SimDisk;
   indexFolder: MemoryObjectStore;
+  /** Replaces the cluster's store, as if each member had its own file system. */
+  ownStore?: MemoryObjectStore;
   /** Whether the member is partitioned from all others. */
   isPartitioned: boolean;
   /** Whether it is cut off from gossip only, as when it cannot look up its peers. */
@@ -109,7 +112,8 @@ interface MemberProcess {
 interface ClusterOptions {
   readonly layout: Layout;
   readonly gossipIntervalMs: number;
-  readonly bug: InjectedBug | undefined;
+  readonly bug?: InjectedBug | undefined;
+  readonly config?: SimServerOptions["config"];
 }
 
 export class SimCluster {
@@ -127,7 +131,7 @@ export class SimCluster {
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
 
-  constructor(random: Random, { layout, gossipIntervalMs, bug }: ClusterOptions) {
+  constructor(random: Random, { layout, gossipIntervalMs, bug, config }: ClusterOptions) {
     this.#gossipIntervalMs = gossipIntervalMs;
     this.#bug = bug;
     this.random = random;
@@ -136,6 +140,7 @@ export class SimCluster {
       ...(layout === "chart" && CHART_SETTINGS),
       "storage_config.index_segments": random.chance(0.3),
       ...(bug && INJECTED_BUGS[bug].settings),
+      ...config,
     };
     this.members = MEMBER_ROLES[layout].map((roles, index) => ({
       name: `member-${index}`,
@@ -239,7 +244,7 @@ export class SimCluster {
 
   /** A write takes time, so that of a killed process never arrives. */
   #openStore(member: SimMember, clock: MemberClock): ObjectStore {
-    const objects = this.#objects;
+    const objects = member.ownStore ?? this.#objects;
     return {
       get: (...request) => objects.get(...request),
       list: (...request) => objects.list(...request),

@@ -1,0 +1,227 @@
+/** Tests how the replicas of a cluster divide the work of indexing, storing and querying. */
+
+import assert from "node:assert/strict";
+import { afterEach, test } from "node:test";
+import { utf8 } from "../../lib/bytes/text.ts";
+import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
+import { msToNs } from "../../model/time.ts";
+import { storedChunks } from "../../ports/log-source.ts";
+import { Random } from "../../sim/random.ts";
+import { MemoryObjectStore } from "../../sim/store.ts";
+import { SimCluster, type SimMember } from "./testing/cluster.ts";
+import { type LineQuery, queryLines } from "./testing/line-queries.ts";
+import type { SimServerOptions } from "./testing/sim-server.ts";
+
+const STREAMS = 9;
+const HOUR_MS = 3_600_000;
+
+afterEach(() => configureFastPaths(""));
+
+class Pods {
+  readonly cluster: SimCluster;
+  readonly members: readonly SimMember[];
+  /** The pushed lines in time order. */
+  readonly lines: string[] = [];
+  readonly #startMs: number;
+  #lastMs: number;
+
+  constructor(config: SimServerOptions["config"] = {}) {
+    this.cluster = new SimCluster(new Random(1), {
+      layout: "chart",
+      gossipIntervalMs: 200,
+      config: { "compactor.compaction_interval": msToNs(100 * HOUR_MS), ...config },
+    });
+    this.members = this.cluster.members.slice(0, 3);
+    this.#startMs = this.#lastMs = this.cluster.clock.nowMs() - HOUR_MS;
+  }
+
+  /** Advances the clock until the work is done. */
+  async run<T>(work: Promise<T>): Promise<T> {
+    let isDone = false;
+    const outcome = work.finally(() => {
+      isDone = true;
+    });
+    outcome.catch(() => {});
+    for (let step = 0; !isDone; step++) {
+      assert.ok(step < 3000, "the work does not end");
+      await this.cluster.clock.advance(100);
+    }
+    return await outcome;
+  }
+
+  async start(members = this.members): Promise<this> {
+    await this.run(Promise.all(members.map((member) => this.cluster.start(member))));
+    await this.wait(10_000);
+    return this;
+  }
+
+  wait(ms: number): Promise<void> {
+    return this.cluster.clock.advance(ms);
+  }
+
+  /** Pushes lines that are a second apart. */
+  async push(count: number, pickStream = (line: number) => line % STREAMS): Promise<void> {
+    const streams = Array.from({ length: count }, () => {
+      const number = this.lines.length;
+      this.lines.push(`line${number};`);
+      this.#lastMs += 1000;
+      const stream = { app: "x", stream: `${pickStream(number)}` };
+      return { stream, values: [[`${msToNs(this.#lastMs)}`, `line${number};`]] };
+    });
+    const bytes = utf8(JSON.stringify({ streams }));
+    const body = { bytes, contentType: "application/json", contentEncoding: "" };
+    await this.run(this.members[0]!.running!.server.distributor!.push(SINGLE_TENANT, body));
+    await this.wait(500);
+  }
+
+  /** Pushes lines that the member never gets. */
+  async pushWithout(member: SimMember, count: number): Promise<void> {
+    this.cluster.kill(member);
+    await this.push(count);
+    await this.wait(3000);
+    await this.start([member]);
+  }
+
+  async flush(members = this.members): Promise<void> {
+    const flush = ({ running }: SimMember) => running!.server.ingester!.lifecycle.flusher.flush();
+    await this.run(Promise.all(members.map(flush)));
+  }
+
+  query(kind: LineQuery["kind"], limit?: number): Promise<string[]> {
+    const range = { fromMs: this.#startMs, throughMs: this.#lastMs, stepMs: HOUR_MS };
+    const query = { kind, tenant: SINGLE_TENANT, query: '{app="x"}', ...range, limit };
+    return this.run(queryLines(this.members[0]!.running!.server.querier!, query));
+  }
+
+  async assertFinds(kind: LineQuery["kind"]): Promise<void> {
+    assert.deepEqual((await this.query(kind)).sort(), this.lines.toSorted());
+  }
+
+  /** Returns the number of lines in each chunk that a member's store has indexed. */
+  async listStored({ running }: SimMember = this.members[0]!): Promise<number[]> {
+    const { buckets } = running!.server;
+    buckets.expireListings();
+    const matchers = [{ name: "app", op: "=", value: "x" }] as const;
+    const range = { from: msToNs(this.#startMs), through: msToNs(this.#lastMs + 1) };
+    const found = await this.run(
+      buckets.source.streams({ tenant: SINGLE_TENANT, matchers, ...range }),
+    );
+    const chunks = found.flatMap(({ spans }) => storedChunks(spans));
+    return [...new Map(chunks.map(({ ref }) => [ref.checksum, ref.entries])).values()];
+  }
+
+  /** Afterwards only the store has the lines. */
+  async replaceAll(): Promise<void> {
+    for (const member of this.members) this.cluster.kill(member, { losesDisk: true });
+    await this.start();
+  }
+}
+
+const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
+
+test("replicas store each line once, also if one of them has missed some", async () => {
+  const pods = await new Pods().start();
+  await pods.push(90);
+  await pods.pushWithout(pods.members[1]!, 45);
+  await pods.push(90);
+  await pods.flush();
+  assert.equal(sum(await pods.listStored()), pods.lines.length);
+  await pods.replaceAll();
+  await pods.assertFinds("forward");
+});
+
+test("a replica stores the lines of an owner that cannot", async () => {
+  for (const fault of ["failsUploads", "isPartitioned"] as const) {
+    const pods = await new Pods().start();
+    await pods.push(90);
+    pods.members[1]![fault] = true;
+    await pods.flush([pods.members[0]!]);
+    assert.equal(sum(await pods.listStored()), pods.lines.length, fault);
+  }
+});
+
+test("replicas that each have a store of their own all store every line", async () => {
+  const pods = new Pods();
+  for (const member of pods.members) member.ownStore = new MemoryObjectStore();
+  await pods.start();
+  await pods.push(90);
+  await pods.flush();
+  for (const member of pods.members) assert.equal(sum(await pods.listStored(member)), 90);
+});
+
+test("replicas cut their chunks at the same lines, whenever they have started", async () => {
+  const pods = await new Pods({
+    "ingester.sync_period": msToNs(100_000),
+    "ingester.sync_min_utilization": 0,
+  }).start();
+  await pods.push(250, () => 0);
+  pods.cluster.kill(pods.members[1]!);
+  await pods.start([pods.members[1]!]);
+  await pods.push(250, () => 0);
+  await pods.flush();
+  const chunks = await pods.listStored();
+  assert.equal(sum(chunks), 500);
+  assert.ok(chunks.length <= 6 && Math.max(...chunks) === 100, `chunks of ${chunks} lines`);
+});
+
+test("only the owner of a stream indexes it in memory", async () => {
+  const pods = await new Pods({ "storage_config.index_segments": true }).start();
+  await pods.push(1800);
+  await pods.assertFinds("metric");
+  await pods.wait(20_000);
+  const indexed = pods.members.flatMap(({ running }) => {
+    const instance = running!.server.ingester!.ingester.find(SINGLE_TENANT)!;
+    return [...instance.index.select([{ name: "app", op: "=", value: "x" }])]
+      .filter(({ chunks }) => chunks.some(({ coverage }) => coverage !== undefined))
+      .map(({ labelText }) => labelText);
+  });
+  assert.ok(indexed.length > 0);
+  assert.equal(new Set(indexed).size, indexed.length);
+});
+
+test("a query finds the lines that an owner has missed", async () => {
+  const pods = await new Pods().start();
+  await pods.push(900);
+  await pods.pushWithout(pods.members[1]!, 90);
+  await pods.push(900);
+  await pods.pushWithout(pods.members[2]!, 90);
+  for (const kind of ["forward", "backward", "metric"] as const) await pods.assertFinds(kind);
+});
+
+test("a limit gives the first lines, however they are spread over the owners", async () => {
+  const pods = await new Pods().start();
+  await pods.push(300, () => 1);
+  await pods.push(900);
+  await pods.push(300, () => 2);
+  const byNumber = (a: string, b: string) => Number(a.slice(4, -1)) - Number(b.slice(4, -1));
+  for (const limit of [1, 100, 290, 500, 1499]) {
+    const [first, last] = [await pods.query("forward", limit), await pods.query("backward", limit)];
+    assert.deepEqual(first.sort(byNumber), pods.lines.slice(0, limit));
+    assert.deepEqual(last.sort(byNumber), pods.lines.slice(-limit));
+  }
+});
+
+test("stored lines are spread over the queriers, and a dead or slow one changes no result", async () => {
+  const pods = await new Pods({ "storage_config.index_segments": false }).start();
+  await pods.push(360, (line) => line % 30);
+  await pods.flush();
+  await pods.replaceAll();
+  configureFastPaths("spread.minBytes=0,paneReuse=off");
+  const countShares = async () => {
+    takeFastPathUses();
+    await pods.assertFinds("metric");
+    return takeFastPathUses().spread ?? 0;
+  };
+  assert.equal(await countShares(), 2);
+  for (const fault of [{ delayMs: 30_000 }, { isPartitioned: true }]) {
+    Object.assign(pods.members[1]!, fault);
+    const startMs = pods.cluster.clock.ticksMs();
+    assert.equal(await countShares(), 2);
+    assert.ok(pods.cluster.clock.ticksMs() - startMs < 5000);
+    assert.equal(await countShares(), 1);
+    Object.assign(pods.members[1]!, { delayMs: 0, isPartitioned: false });
+    await pods.wait(65_000);
+    assert.equal(await countShares(), 2);
+  }
+});
