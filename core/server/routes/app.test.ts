@@ -153,8 +153,16 @@ test("query_range and query call the querier and set the content type by result 
       interval: 0n,
       limit: 100,
       direction: "backward",
+      encoding: { categorize: false },
     },
-    { kind: "instant", query: "1+1", time: 5n * 10n ** 9n, limit: 7, direction: "forward" },
+    {
+      kind: "instant",
+      query: "1+1",
+      time: 5n * 10n ** 9n,
+      limit: 7,
+      direction: "forward",
+      encoding: { categorize: false },
+    },
   ]);
 });
 

@@ -252,7 +252,8 @@ export async function flush(url: string): Promise<void> {
   const chunks = await readMetric(url, "loki_ingester_chunks_created_total");
   await post(`${url}/flush`);
   await eventually(async () => {
-    const stored = "(?:loki_ingester_chunks_flushed|lokits_ingester_chunks_stored_by_replicas)_total";
+    const stored =
+      "(?:loki_ingester_chunks_flushed|lokits_ingester_chunks_stored_by_replicas)_total";
     if ((await readMetric(url, stored)) < chunks) throw new Error("the flush does not end");
     if ((await readMetric(url, "lokits_segment_pending_chunks")) > 0)
       throw new Error("the flushed chunks are not indexed");

@@ -170,7 +170,8 @@ function compressOnce(request: Uint8Array, codecs: Codecs) {
   });
   const encoding = request.length < MIN_ZSTD_BYTES ? ENCODINGS.snappy : ENCODINGS.zstd;
   // Every runtime reads zstd, which is several times as fast as gzip, but not all write it.
-  const result = COMPRESSED.get(request) ?? compress(encoding).catch(() => compress(ENCODINGS.gzip));
+  const result =
+    COMPRESSED.get(request) ?? compress(encoding).catch(() => compress(ENCODINGS.gzip));
   COMPRESSED.set(request, result);
   return result;
 }
