@@ -80,10 +80,15 @@ export function createLayouts(entries: readonly Entry[]): Record<string, Layout>
   // The lines are too few to start worker threads by themselves.
   process.env["LOKITS_THREAD_START_BYTES"] = "0";
   const partialResults = createPartialResultRegion(new MemoryCache());
+  // The other panels of a dashboard share no results with this one, but only its columns.
+  const noPanes: typeof partialResults.panes = new MemoryCache().region("panes", { maxBytes: 0 });
   return {
     wide: layout(() => holdInMemory(wide, true), ["plain_count", "absent_id"]),
     indexed: layout(indexed),
     refresh: layout(indexed, ["pattern_count"], { partialResults }),
+    panels: layout(indexed, ["pattern_count", "regexp_status"], {
+      partialResults: { ...partialResults, panes: noPanes },
+    }),
     bare: layout(bareText),
     text: layout(() => store(entries, { hasSegments: false })),
     "wide-text": layout(() => holdInMemory(wide, false), ["plain_count"]),
