@@ -2,7 +2,7 @@
  * Decodes the escape sequences in quoted JSON and logfmt strings: `\" \\ \/ \b \f \n \r \t \uXXXX`.
  */
 import { hexValue } from "../../lib/bytes/ascii.ts";
-import { decodeText } from "./decode-text.ts";
+import { decodeText, encodeInto } from "./decode-text.ts";
 
 const BACKSLASH = 0x5c;
 const QUOTE = 0x22;
@@ -17,6 +17,8 @@ for (const [index, char] of [...'"\\/bfnrt'].entries()) {
 }
 const APOSTROPHE = 0x27;
 
+const scratch = new Uint8Array(16 << 10);
+
 export interface UnescapeOptions {
   /** In logfmt, `\'` is also an escape, and a lone surrogate becomes U+FFFD. */
   readonly logfmt?: boolean;
@@ -30,36 +32,40 @@ export function unescapeText(
   options: UnescapeOptions = {},
 ): string | undefined {
   const logfmt = options.logfmt ?? false;
-  let out = "";
-  let literalStart = start;
+  // No escape is shorter than its UTF-8, and one decoding costs less than one for each piece.
+  const out = end - start <= scratch.length ? scratch : new Uint8Array(end - start);
+  let size = 0;
   for (let offset = start; offset < end; offset++) {
     const byte = bytes[offset]!;
-    if (byte !== BACKSLASH) continue;
+    if (byte !== BACKSLASH) {
+      out[size++] = byte;
+      continue;
+    }
     if (offset + 1 >= end) return undefined;
-    out += decodeText(bytes, literalStart, offset);
     const next = bytes[offset + 1]!;
     if (next === LETTER_U) {
       const unit = parseHexUnit(bytes, offset + 2, end);
       if (unit < 0) return undefined;
-      const size = unicodeEscapeLength(bytes, offset, end, unit, logfmt);
-      if (size === 0) return undefined;
+      const length = unicodeEscapeLength(bytes, offset, end, unit, logfmt);
+      if (length === 0) return undefined;
       // A surrogate pair takes 12 bytes, `\uXXXX\uXXXX`, and its second group of digits starts at
       // byte 8.
-      out +=
-        size === 12
+      const char =
+        length === 12
           ? decodeSurrogatePair(unit, parseHexUnit(bytes, offset + 8, end))
           : decodeUnit(unit);
-      offset += size - 1;
+      if (unit < 0x80) out[size++] = unit;
+      else size += encodeInto(char, out.subarray(size));
+      offset += length - 1;
     } else {
       let char = next < 0x80 ? SHORT_ESCAPES[next]! : 0;
       if (logfmt && next === APOSTROPHE) char = APOSTROPHE;
       if (char === 0) return undefined;
-      out += String.fromCharCode(char);
+      out[size++] = char;
       offset += 1;
     }
-    literalStart = offset + 1;
   }
-  return out + decodeText(bytes, literalStart, end);
+  return decodeText(out, 0, size);
 }
 
 /**

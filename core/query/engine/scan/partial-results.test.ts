@@ -16,7 +16,7 @@ import { MemoryBudget } from "../../../lib/concurrency/memory-budget.ts";
 import { createLabels, labelValue } from "../../../lib/labels/labels.ts";
 import type { StreamId } from "../../../model/block.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
-import { FAST_PATHS } from "../../../model/fast-paths.ts";
+import { configureFastPaths, FAST_PATHS } from "../../../model/fast-paths.ts";
 import { type QueryResult, resultSeries } from "../../../model/result.ts";
 import { SINGLE_TENANT } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
@@ -119,11 +119,16 @@ class Testbed {
   }
 
   /** Pushes a line for each second in [from, end). Many lie on or next to a window boundary. */
-  async push(random: Random, from: number, end: number): Promise<void> {
+  async push(
+    random: Random,
+    from: number,
+    end: number,
+    drawValue = () => random.int(0, 30),
+  ): Promise<void> {
     const entries = Array.from({ length: end - from }, (_, index) => ({
       labels: createLabels({ app: "x", pod: random.pick(PODS) }),
       time: timeAt(from + index) + random.pick([0n, 1n, -1n, 501n, SECOND / 2n]),
-      line: `n=${random.int(0, 30)}`,
+      line: `n=${drawValue()}`,
       metadata: [],
     }));
     await push(this.#ingester, entries, {});
@@ -210,16 +215,15 @@ test("a refreshed instant query evaluates only the ends of its window, even if t
 });
 
 test("a top list counts the lines of both small and large streams", async (context) => {
-  const { thresholds } = FAST_PATHS.directRuns;
-  const saved = { ...thresholds };
-  context.after(() => Object.assign(thresholds, saved));
+  context.after(() => configureFastPaths(""));
   // The lines in memory then skip the cache, and are counted in a second pass.
-  Object.assign(thresholds, { cachedMinStreams: 0 });
+  configureFastPaths("directRuns.cachedMinStreams=0");
   const random = new Random(2);
   const testbed = new Testbed();
   await testbed.push(random, 0, 300);
   await testbed.flush();
-  await testbed.push(random, 301, 400);
+  // These values are too rare in the stored lines to rank there.
+  await testbed.push(random, 301, 400, () => random.int(7, 10));
   await testbed.indexInMemory();
   const { uses } = FAST_PATHS.directRuns;
   for (const range of ["110s", "400s"]) {
