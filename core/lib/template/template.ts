@@ -54,11 +54,33 @@ export function compileTemplate(
   };
 }
 
-/** Returns the label if the template is just `{{.label}}`. Throws TemplateError for invalid syntax. */
-export function findSelectedLabel(text: string): string | undefined {
-  const [part, ...others] =
-    toSimpleParts(parseTemplate("line", text, hasFunction).get("line")!) ?? [];
-  return part !== undefined && "label" in part && others.length === 0 ? part.label : undefined;
+/** A template whose output is the value of a label. With a fallback, only if that is not empty. */
+interface LabelSelection {
+  readonly label: string;
+  readonly hasFallback: boolean;
+}
+
+/**
+ * Matches `{{.label}}`, and `{{if .label}}{{.label}}{{else}}…{{end}}` with a fallback that cannot fail.
+ * Throws TemplateError for invalid syntax.
+ */
+export function findSelectedLabel(text: string): LabelSelection | undefined {
+  const nodes = parseTemplate("line", text, hasFunction).get("line")!;
+  const node = nodes.length === 1 ? nodes[0] : undefined;
+  if (node?.kind !== "action" && node?.kind !== "if") return undefined;
+  const label = matchLabelReference(node.pipe);
+  if (label === undefined) return undefined;
+  if (node.kind === "action") return { label, hasFallback: false };
+  const body = node.list.length === 1 ? node.list[0] : undefined;
+  if (body?.kind !== "action" || node.elseList?.some(mayFail)) return undefined;
+  return matchLabelReference(body.pipe) === label ? { label, hasFallback: true } : undefined;
+}
+
+function mayFail(node: Node): boolean {
+  if (node.kind !== "action") return node.kind !== "text";
+  const argument = getOnlyArgument(node.pipe);
+  const isLine = argument?.kind === "identifier" && argument.name === "__line__";
+  return !isLine && matchLabelReference(node.pipe) === undefined;
 }
 
 /** Literal text, or the name of a label. */
@@ -81,11 +103,14 @@ function toSimpleParts(nodes: readonly Node[]): readonly Part[] | undefined {
   return parts;
 }
 
-function matchLabelReference({ variables, commands }: PipeNode): string | undefined {
+function matchLabelReference(pipe: PipeNode): string | undefined {
+  const field = getOnlyArgument(pipe);
+  return field?.kind === "field" && field.names.length === 1 ? field.names[0] : undefined;
+}
+
+function getOnlyArgument({ variables, commands }: PipeNode) {
   const args = commands.length === 1 && variables.length === 0 ? commands[0]!.args : [];
-  const [field] = args;
-  const isLabel = args.length === 1 && field?.kind === "field" && field.names.length === 1;
-  return isLabel ? field.names[0] : undefined;
+  return args.length === 1 ? args[0] : undefined;
 }
 
 function joinParts(parts: readonly Part[], data: TemplateData): string {

@@ -92,6 +92,7 @@ const UNWRAPPING_STAGES = {
     '| json | line_format "{{.log}}"',
     '| json | line_format "{{.log}}"',
     '| json | stream="stdout" | line_format "{{ .log }}"',
+    '| json | line_format "{{if .log}}{{.log}}{{else}}{{__line__}}{{end}}"',
     '| json body="log" | line_format "{{.body}}"',
   ],
   cri: [

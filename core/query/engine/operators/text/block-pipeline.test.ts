@@ -163,6 +163,16 @@ test("a regex has the same groups in the kernel as in the stage", () => {
   assert.ok(decidedRows > 15 * rounds(250), `${decidedRows} rows`);
 });
 
+test("a template's fallback applies to an empty or missing value", () => {
+  const lines = ['{"log":"a=1"}', '{"log":"","b":"a=2"}', '{"b":"a=3"}'];
+  const template = "{{if .log}}{{.log}}{{else}}{{.b}}{{end}}";
+  const query = `sum by (a) (count_over_time({app="x"} | json | line_format "${template}" | logfmt [1m]))`;
+  const block = createBlock(Array.from({ length: 90 }, (_, row) => lines[row % 3]!));
+  const { actual, expected, decided } = extractBothWays(query, [{ stream: STREAM, block }]);
+  assert.deepEqual(actual, expected);
+  assert.equal(decided, 30);
+});
+
 test("lines beyond a window's size, depth or steps are left to the stages", () => {
   const wrap = (line: string) => JSON.stringify({ log: line });
   const usual = Array.from({ length: 9000 }, (_, row) =>

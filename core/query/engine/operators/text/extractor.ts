@@ -37,7 +37,8 @@ import {
 import { compileKernelParser } from "./kernel-parsers.ts";
 import { type LineFormat, MAX_SKELETON_BYTES, type Skeleton, SkeletonReader } from "./skeletons.ts";
 
-export type ExtractionStep = ReadStep | { readonly kind: "replace" | "decolorize" };
+/** `skip-empty` leaves the rows whose line is empty to the stages. */
+export type ExtractionStep = ReadStep | { readonly kind: "replace" | "decolorize" | "skip-empty" };
 
 /** A step that yields columns. Equal keys mean equal columns for the same stored lines. */
 export type ReadStep = ParseStep | FilterStep;
@@ -142,10 +143,16 @@ export class Extractor {
     for (const { kind } of this.#steps) {
       if (kind === "replace") functions.useDerivedLines(rows);
       else if (kind === "decolorize") functions.decolorize(rows);
+      else if (kind === "skip-empty") skipEmptyLines(this.#kernel);
       else if (!this.#runners[index]!(columns[index++]!, firstRow)) isDecided = false;
     }
     if (!isDecided) this.undecidedRows += rows;
   }
+}
+
+function skipEmptyLines({ starts, ends, rows }: ExtractKernel): void {
+  for (let row = 0; row < rows; row++)
+    if (starts[row] === ends[row] && starts[row] !== ABSENT_ROW) starts[row] = UNDECIDED_ROW;
 }
 
 function runFilter(kernel: ExtractKernel, filter: LineFilter, codes: Uint16Array): true {

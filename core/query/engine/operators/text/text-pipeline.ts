@@ -205,7 +205,7 @@ export class TextPipeline {
     template: string,
     { names }: ParserContext,
   ): Pick<ColumnParser, "apply"> | undefined {
-    const label = findSelectedLabel(template);
+    const { label, hasFallback } = findSelectedLabel(template) ?? {};
     // Stages set the labels with two underscores.
     if (label === undefined || label.startsWith("__")) return undefined;
     const source = findSource(this.#lineParsers, label);
@@ -216,10 +216,16 @@ export class TextPipeline {
       lineColumn: columns.includes(column) ? this.#getColumnNumber(parser, column) : undefined,
     }));
     this.#replaceLine(parser, { column });
+    // The skeleton does not tell whether the value is empty.
+    if (hasFallback) {
+      this.#lineKey += "not empty ";
+      this.#pendingChanges.push(() => this.steps.push({ kind: "skip-empty" }));
+    }
     const id = names.id(label);
     return {
       apply({ lineColumn }, labels, row) {
         const labelColumn = labels.get(id) ? (row.getAssignedColumn(id) ?? "other") : undefined;
+        if (hasFallback && labelColumn === undefined) return undefined;
         return labelColumn === lineColumn || undefined;
       },
     };

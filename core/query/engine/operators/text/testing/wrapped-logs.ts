@@ -154,7 +154,13 @@ export class WrappedLogs extends Random {
       logfmt: [label === "log" ? "| logfmt" : `| logfmt ${label}="log"`],
       prefix: [`| pattern "<b> F <${label}>"`, `| regexp "^(?P<b>.*?) F (?P<${label}>(?s:.*))"`],
     };
-    return [this.pick(parsers[wrapper]), `| line_format "{{ .${label} }}"`];
+    const value = `{{ .${label} }}`;
+    const template = this.pick([
+      value,
+      value,
+      `{{ if .${label} }}${value}{{ else }}{{ __line__ }}{{ end }}`,
+    ]);
+    return [this.pick(parsers[wrapper]), `| line_format "${template}"`];
   }
 
   #parser(content: Content): string {
