@@ -244,7 +244,8 @@ test("each operation changes exactly the expected metrics", async (t) => {
       loki_chunk_store_chunks_per_query_count: 1,
       loki_logql_querystats_ingester_sent_lines_total: 4,
     });
-    await assertDeltas("a query with a line filter", () => query('{app="a"} |= "t"'), {
+    // The filter passes every line, so the count is the same before and after they are indexed.
+    await assertDeltas("a query with a line filter", () => query('{app="a"} != "four"'), {
       ...queryDeltas("filter"),
       ...indexLookupDeltas("chunk_refs"),
       loki_chunk_store_chunks_per_query_count: 1,

@@ -45,7 +45,12 @@ async function runSeeds(): Promise<boolean> {
     if (seed % 100 === 0) console.error(`seeds ${from} to ${seed}: ${failed} failed`);
   }
   console.log(`${count - failed} of ${count} seeds passed: ${JSON.stringify(totals)}`);
-  const unused = listUnusedFeatures(totals, count, ["overlapsByCommand", "overlapsByServer", "diskCacheHits", "summarySearches"]);
+  const unused = listUnusedFeatures(totals, count, [
+    "overlapsByCommand",
+    "overlapsByServer",
+    "diskCacheHits",
+    "summarySearches",
+  ]);
   if (unused.length > 0) console.error(`no seed used these features: ${unused.join(", ")}`);
   return failed === 0 && unused.length === 0;
 }

@@ -121,10 +121,8 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   const tables = new TableNames(options, indexFiles);
   const markedForDeletion = new ChunkRefTable();
   for await (const id of options.marked ?? []) markedForDeletion.add(id, { kb: 0, entries: 0 });
-  const { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles } = await scanExistingIndex(
-    indexFiles,
-    options,
-  );
+  const { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles } =
+    await scanExistingIndex(indexFiles, options);
   const { chunks, jobs } = await groupChunksIntoJobs(
     tables,
     indexedChunks,

@@ -19,8 +19,8 @@ import {
 import { portableCodecs } from "../../lib/compress/codecs.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
-import { literalTenant } from "../../model/tenant.ts";
 import { DAY_MS } from "../../model/schema.ts";
+import { literalTenant } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -364,6 +364,9 @@ test("rebuildIndex() adds a chunk that crosses midnight to the table that lost i
   await bucket.uploadIndex();
   await objects.delete((await listKeys(objects, "team-a/")).find((key) => key.endsWith(":1"))!);
   await runRebuild(objects);
-  assert.deepEqual((await readRefs(objects)).filter((text) => !text.includes("later")), expected);
+  assert.deepEqual(
+    (await readRefs(objects)).filter((text) => !text.includes("later")),
+    expected,
+  );
   assert.equal((await runRebuild(objects)).report.written, 0);
 });
