@@ -255,10 +255,11 @@ function* printMeasurement(measure: ScanMeasurement & StageCounts): Generator<st
     const stageCounts = stages.map((stage) => `${stage.lines} after ${stage.stage}`);
     yield [`${pluralize(lines, "line")} in the time range`, ...stageCounts].join(", ");
   }
-  if (stats.chunksRef === 0) return;
-  yield `index: ${pluralize(stats.indexedLines, "line")} evaluated without text; ` +
-    printRequests(stats.segmentRequests, stats.segmentRequestBytes, stats.segmentCacheHits);
-  yield `chunks: ${printRequests(stats.chunkRequests, stats.chunkRequestBytes, stats.chunkCacheHits)}`;
+  if (stats.chunksRef > 0) {
+    yield `index: ${pluralize(stats.indexedLines, "line")} evaluated without text; ` +
+      printRequests(stats.segmentRequests, stats.segmentRequestBytes, stats.segmentCacheHits);
+    yield `chunks: ${printRequests(stats.chunkRequests, stats.chunkRequestBytes, stats.chunkCacheHits)}`;
+  }
   for (const [reason, count] of Object.entries(stats.textReasons))
     yield `text read from ${pluralize(count, "chunk")}: ${reason}`;
 }

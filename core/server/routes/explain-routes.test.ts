@@ -69,6 +69,14 @@ test("analyze prints the number of lines after each stage and the size of the re
   }
 });
 
+test("analyze says why text was read when no line is stored yet", async () => {
+  const server = await new InMemoryServer().start();
+  await server.push({ app: "a" }, [[1, "GET /cart 200"]]);
+  const query = 'sum by (path) (count_over_time({app="a"} | pattern "<_> <path> <_>" [5m]))';
+  const lines = await explainLines(server, { query, time: QUERY_TIME, analyze: "true" });
+  assert.match(lines.join("\n"), /text read from 1 chunk: pattern reads the line/);
+});
+
 test("each scan of a metric query is reported separately", async () => {
   const server = await setup({ flushed: true });
   const query =
