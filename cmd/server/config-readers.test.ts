@@ -86,7 +86,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "core/server/settings/ingester-settings.ts": {
     ingester:
-      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_returned_stream_errors",
+      "accept_late_lines chunk_block_size chunk_encoding chunk_idle_period chunk_retain_period chunk_target_size concurrent_flushes flush_check_period max_chunk_age max_returned_stream_errors sync_min_utilization sync_period",
     "ingester.wal":
       "checkpoint_duration disk_full_threshold enabled flush_on_shutdown replay_memory_ceiling sync",
   },
@@ -230,10 +230,13 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     ),
   },
   "cmd/server/storage/server-storage.ts": {
-    "storage_config.tsdb_shipper":
-      "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
-    "storage_config.boltdb_shipper":
-      "active_index_directory cache_location cache_ttl query_ready_num_days resync_interval",
+    "storage_config.tsdb_shipper": "active_index_directory query_ready_num_days",
+    "storage_config.boltdb_shipper": "active_index_directory query_ready_num_days",
+  },
+  "core/server/roles/disk-caches.ts": {
+    storage_config: "disk_cache_bytes",
+    "storage_config.tsdb_shipper": "cache_location cache_ttl resync_interval",
+    "storage_config.boltdb_shipper": "cache_location cache_ttl resync_interval",
   },
   "cmd/stores/providers.ts": {
     "storage_config.named_stores": "azure bos gcs alibabacloud cos",
