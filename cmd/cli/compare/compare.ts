@@ -148,7 +148,7 @@ async function compare(rawArgs: readonly string[]): Promise<number> {
         });
   if (range === undefined)
     throw new Error(
-      `found no time in the last 7 days at which both servers have lines of ${probes[0]!.selector}; check --org-id, or pass --from and --to`,
+      `found no time in the last 7 days at which both servers have lines of ${probes[0]!.selector}; check --org-id, or pass --from and --to. A read-only server has only the lines that Loki has flushed and indexed`,
     );
   const isQuiet = flags.isEnabled("quiet");
   if (!isQuiet) {
