@@ -123,6 +123,18 @@ test("the panels of a dashboard read the text twice at most", async () => {
   assert.deepEqual(all.sort(), [0, 0, 600, 600]);
 });
 
+test("a parser that the columns cannot stand in for reads the line", async () => {
+  const caching = await createLayoutQuerier(DOCKER_LINES.slice(0, 30), CACHING);
+  const plain = await createLayoutQuerier(DOCKER_LINES.slice(0, 30), MEMORY);
+  const manySteps = '| pattern "<p> <_>" '.repeat(16);
+  for (const query of [
+    'count_over_time({app="x"} | json | pattern "<p> <_>" [5s])',
+    'sum without (p) (count_over_time({app="x"} | pattern "<p> <_>" | logfmt [5s]))',
+    `sum by (p, log) (count_over_time({app="x"} ${manySteps} | json [5s]))`,
+  ])
+    assert.deepEqual((await ask(caching, query)).result, (await ask(plain, query)).result, query);
+});
+
 test("a wider range reads only the blocks of the rows that are new to the cache", async () => {
   configureFastPaths("paneReuse=off");
   const querier = await createLayoutQuerier(DOCKER_LINES, { ...CACHING, blockSize: 2000 });

@@ -377,7 +377,8 @@ export class ColumnPipeline implements FieldReader {
     const parser = this.#isReachable
       ? this.#compileLineStage(stage, { hints, names, required })
       : undefined;
-    if (!this.#isReachable || (parser === undefined && needsText(stage))) {
+    const readsLine = needsText(stage) || TRAITS[stage.kind].isParser;
+    if (!this.#isReachable || (parser === undefined && readsLine)) {
       const reason = describeTextNeed(stage);
       this.#isReachable = false;
       this.#textReason ??= reason;
