@@ -9,7 +9,7 @@ import { printPromDuration } from "../../lib/go/duration.ts";
 import { pluralize } from "../../lib/text/pluralize.ts";
 import { printStage } from "../../logql/syntax/print.ts";
 import { maxBigInt, minBigInt } from "../../model/bigints.ts";
-import type { StreamBlock, StreamId } from "../../model/block.ts";
+import type { StreamBlock } from "../../model/block.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { QueryResult } from "../../model/result.ts";
 import { addStats, newScanStats, type ScanStats } from "../../model/stats.ts";
@@ -75,7 +75,7 @@ export async function explainQuery(
   const scanner = new MeasuringScanner(context.scanner);
   const startMs = clock.ticksMs();
   const found = printResultSize(await runPlan(plan, params.limits, { ...context, scanner }));
-  scanner.finishSequences?.();
+  scanner.finishLines?.();
   const ms = clock.ticksMs() - startMs;
   const scans: (ScanMeasurement & StageCounts)[] = [];
   for (const [index, measure] of scanner.measurements.entries()) {
@@ -116,46 +116,46 @@ export interface ScanMeasurement {
 /** Wraps a scanner to record separate statistics for each scan. */
 class MeasuringScanner implements Scanner {
   readonly measurements: ScanMeasurement[] = [];
-  /** The time range that was scanned, if the query stopped the scan early. */
+  /** The time range that a log query has scanned. It may stop early. */
   scannedRange: Pick<ScanRequest, "from" | "through"> | undefined;
   readonly sequences: Scanner["sequences"];
-  /**
-   * Finishes measuring a `sequences` scan, which reads local files in file order. Call it when the
-   * query ends.
-   */
-  finishSequences: (() => void) | undefined;
+  /** Finishes the measurement that all scans of a log query share. Call it when the query ends. */
+  finishLines: (() => void) | undefined;
   readonly #scanner: Scanner;
+  #lineStats: ScanStats | undefined;
+  readonly #streams = new Set<bigint>();
 
   constructor(scanner: Scanner) {
     this.#scanner = scanner;
     const { sequences } = scanner;
     if (sequences === undefined) return;
-    this.sequences = (request, context) => {
-      const { stats, finish } = this.#startMeasuring(context);
-      this.finishSequences = finish;
-      return sequences(request, { ...context, stats });
-    };
+    this.sequences = (request, context) =>
+      sequences(request, { ...context, stats: this.#measureLines(context) });
   }
 
   async *scan(request: ScanRequest, context: ScanContext): AsyncIterable<StreamBlock> {
-    const { stats, finish } = this.#startMeasuring(context);
-    const streams = new Set<StreamId>();
-    try {
-      for await (const next of this.#scanner.scan(request, { ...context, stats })) {
-        stats.streams = streams.add(next.stream).size;
-        const { times, rows } = next.block;
-        const { from, through } = request;
-        // Record how far the scan has come, in case the consumer stops at this block.
-        this.scannedRange =
-          request.direction === "forward"
-            ? { from, through: next.watermark ?? times[0]! }
-            : { from: (next.watermark ?? times[rows - 1]!) + 1n, through };
-        yield next;
-      }
-      this.scannedRange = undefined;
-    } finally {
-      finish();
+    const stats = this.#measureLines(context);
+    const isForward = request.direction === "forward";
+    // A long range is scanned in windows, each of which continues the previous one.
+    const { from, through } = this.scannedRange ?? request;
+    for await (const next of this.#scanner.scan(request, { ...context, stats })) {
+      stats.streams = this.#streams.add(next.stream.fingerprint).size;
+      const { times, rows } = next.block;
+      // Record how far the scan has come, in case the consumer stops at this block.
+      this.scannedRange = isForward
+        ? { from, through: next.watermark ?? times[0]! }
+        : { from: (next.watermark ?? times[rows - 1]!) + 1n, through };
+      yield next;
     }
+    this.scannedRange = isForward
+      ? { from, through: request.through }
+      : { from: request.from, through };
+  }
+
+  #measureLines(context: ScanContext): ScanStats {
+    if (this.#lineStats === undefined)
+      ({ stats: this.#lineStats, finish: this.finishLines } = this.#startMeasuring(context));
+    return this.#lineStats;
   }
 
   async aggregate(plan: MetricScan, leaves: readonly LeafRun[], context: ScanContext) {

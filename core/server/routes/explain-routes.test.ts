@@ -69,6 +69,18 @@ test("analyze prints the number of lines after each stage and the size of the re
   }
 });
 
+test("analyze adds up the windows in which a log query reads many days", async () => {
+  const server = await setup({ flushed: true });
+  const day = 86_400n * 10n ** 9n;
+  const range = { start: String(START - 12n * day), end: String(START + 12n * day) };
+  for (const direction of ["forward", "backward"]) {
+    const params = { query: '{app="a"} |= "error"', ...range, direction, analyze: "true" };
+    const text = (await explainLines(server, params)).join("\n");
+    assert.equal(text.match(/actual: 1 stream, 3 chunks/g)?.length, 1, text);
+    assert.match(text, /100 lines in the time range, 25 after/);
+  }
+});
+
 test("analyze says why text was read when no line is stored yet", async () => {
   const server = await new InMemoryServer().start();
   await server.push({ app: "a" }, [[1, "GET /cart 200"]]);
