@@ -24,7 +24,7 @@ try {
   rmSync(BUNDLES, { recursive: true, force: true });
   renameSync(made, BUNDLES);
   // npm sets this variable for `--omit=dev`.
-  if (process.env.npm_command === "ci" && process.env.NODE_ENV === "production") removeSourceMaps();
+  if (process.env.npm_command === "ci" && process.env.NODE_ENV === "production") removeUnusedFiles();
 } catch (error) {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   console.error(`no bundle of lokits was made (has npm ci run here?): ${error.message}`);
@@ -32,9 +32,12 @@ try {
   if (["pack", "publish"].includes(process.env.npm_command)) process.exitCode = 1;
 }
 
-/** The dependencies' source maps are a tenth of a production install, and nothing there reads them. */
-function removeSourceMaps() {
+/**
+ * The dependencies' source maps and CommonJS type declarations are over a tenth of a production
+ * install, and nothing there reads them.
+ */
+function removeUnusedFiles() {
   const modules = fileURLToPath(new URL("../../node_modules", import.meta.url));
   for (const name of readdirSync(modules, { recursive: true }))
-    if (/\.[cm]?[jt]s\.map$/.test(name)) rmSync(join(modules, name));
+    if (/\.([cm]?[jt]s\.map|d\.cts)$/.test(name)) rmSync(join(modules, name));
 }
