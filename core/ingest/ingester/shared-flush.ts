@@ -75,6 +75,11 @@ const STREAM_OVERHEAD_BYTES = 200;
 /** An urgent chunk waits only while the other replica keeps uploading, and at most this long. */
 const MAX_STALL_MS = 10_000;
 const MAX_URGENT_WAIT_MS = 120_000;
+/**
+ * A sweep asks the other replicas, whose sweeps ask back. Without a pause, two that wait for a third
+ * would keep each other busy.
+ */
+const MIN_SWEEP_INTERVAL_MS = 200;
 /** Bounds the chunks that are read from the store at once. */
 const MAX_READ_BYTES = 8 << 20;
 
@@ -84,6 +89,8 @@ export class SharedFlush {
   uploadCount = 0;
   readonly #deps: SharedFlushDeps;
   readonly #storedLines: StoredLines;
+  /** Until then, only a chunk that has just become urgent starts another sweep. */
+  #nextSweepMs = -Infinity;
   /** By member ID, with the monotonic time at which the count last changed. */
   readonly #progress = new Map<string, { readonly uploadCount: number; readonly atMs: number }>();
 
@@ -139,7 +146,10 @@ export class SharedFlush {
       }));
       return isPending || chunks.length > 0 ? [{ position, isPending, chunks }] : [];
     });
-    if (mustFlush) startFlush();
+    if (mustFlush && clock.ticksMs() >= this.#nextSweepMs) {
+      this.#nextSweepMs = clock.ticksMs() + MIN_SWEEP_INTERVAL_MS;
+      startFlush();
+    }
     return { streams, uploadCount: this.uploadCount };
   }
 
@@ -163,7 +173,9 @@ export class SharedFlush {
       if (!request.isUrgent) continue;
       if (!chunk.closed) chunk.closeReason = "forced";
       chunk.closed = true;
-      if (isAhead) chunk.urgentSinceMs ??= clock.ticksMs();
+      if (!isAhead || chunk.urgentSinceMs !== undefined) continue;
+      chunk.urgentSinceMs = clock.ticksMs();
+      this.#nextSweepMs = -Infinity;
     }
     return isPending;
   }

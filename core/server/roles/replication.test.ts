@@ -225,3 +225,23 @@ test("stored lines are spread over the queriers, and a dead or slow one changes 
     assert.equal(await countShares(), 2);
   }
 });
+
+test("repeated urgent requests do not make waiting replicas start each other's sweeps", async (t) => {
+  const pods = await new Pods().start();
+  await pods.push(STREAMS);
+  const { flusher } = pods.members[0]!.running!.server.ingester!.lifecycle;
+  const requestSweep = t.mock.method(flusher, "requestSweep", () => {});
+  const streams = Array.from({ length: STREAMS }, (_, stream) => ({
+    tenant: SINGLE_TENANT,
+    labels: `{app="x", stream="${stream}"}`,
+    isUrgent: true,
+    minTime: 0n,
+    maxTime: pods.cluster.clock.now(),
+  }));
+  const ask = () => flusher.sharing!.respond({ id: pods.members[1]!.name, streams });
+  for (let count = 0; count < 10; count++) ask();
+  assert.equal(requestSweep.mock.callCount(), 1);
+  await pods.wait(1000);
+  ask();
+  assert.equal(requestSweep.mock.callCount(), 2);
+});
