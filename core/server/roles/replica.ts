@@ -32,6 +32,8 @@ const INCOMPLETE_MARKER = "replica-incomplete";
 /** This one tells a disk that has received no lines from a new one. */
 const IN_USE_MARKER = "replica-in-use";
 const WAL_FILE_NAME = /^(checkpoint\.)?\d+$/;
+/** A request to join under this identity only reads the roster. */
+const ANONYMOUS: RingIdentity = { id: "", address: "", zone: "" };
 const CHECK_PERIOD_MS = 5000;
 const RETRY_MS = 1000;
 const CALL_TIMEOUT_MS = 2000;
@@ -96,10 +98,12 @@ export class Replica {
   async join(): Promise<void> {
     const { config, logger } = this.#context;
     this.#beginEpoch();
+    // Once one member has admitted this one, others may adopt it, and it would seem to have been there.
+    const earlierRosters = this.#hasNewDisk ? await this.#readRosters() : undefined;
     const responses = await this.#introduceSelf();
     const rosters = [
       this.#ring.instances(),
-      ...responses.map((response) => response?.roster ?? []),
+      ...responses.map(({ id, response }) => earlierRosters?.get(id) ?? response?.roster ?? []),
     ];
     const wasMember = rosters.flat().some(({ id }) => id === this.#self.id);
     if ((this.#hasNewDisk && wasMember) || this.#ports.lifecycle.wasWalDamaged) {
@@ -111,7 +115,8 @@ export class Replica {
       await this.#becomeIncomplete(2 * config.ms("ingester_client.remote_timeout"));
     } else if (this.#hasNewDisk && responses.length > 0 && !this.#hasSingleCopies) {
       // A new member has acknowledged nothing, so it lacks nothing that a quorum relies on.
-      if (!responses.some((response) => response?.hasSingleCopies)) await this.#becomeComplete();
+      if (!responses.some(({ response }) => response?.hasSingleCopies))
+        await this.#becomeComplete();
     }
     await this.#noteIfAlone();
   }
@@ -167,7 +172,7 @@ export class Replica {
     return {
       ...handleUnary(REPLICA.join, async (member) => {
         const known = { roster: this.#roster.list(), retired: this.#roster.listRetired() };
-        this.#roster.admit(member);
+        if (member.id !== ANONYMOUS.id) this.#roster.admit(member);
         await this.#noteIfAlone();
         return { ...known, hasSingleCopies: this.#hasSingleCopies };
       }),
@@ -278,16 +283,29 @@ export class Replica {
 
   /** Puts this ingester on the others' rosters, and returns the responses that arrive. */
   async #introduceSelf() {
-    const calls = this.#listOthers().map((member) => this.#call(member, REPLICA.join, this.#self));
-    const responses = (await Promise.allSettled(calls)).flatMap((call) =>
-      call.status === "fulfilled" ? [call.value] : [],
-    );
-    for (const response of responses)
+    const responses = await this.#callJoin(this.#self);
+    for (const { response } of responses)
       if (response) this.#roster.adopt(response.roster, response.retired);
     // A quorum without that ingester would miss its lines.
-    if (responses.some((response) => response?.hasSingleCopies)) await this.#becomeIncomplete();
+    if (responses.some(({ response }) => response?.hasSingleCopies)) await this.#becomeIncomplete();
     this.hasReachedQuorum = responses.length >= Math.floor(this.#settings.replicationFactor / 2);
     return responses;
+  }
+
+  /** Returns the rosters of the members that respond, by their IDs, without joining them. */
+  async #readRosters() {
+    const responses = await this.#callJoin(ANONYMOUS);
+    return new Map(responses.map(({ id, response }) => [id, response?.roster]));
+  }
+
+  async #callJoin(identity: RingIdentity) {
+    const calls = this.#listOthers().map(async (member) => ({
+      id: member.id,
+      response: await this.#call(member, REPLICA.join, identity),
+    }));
+    return (await Promise.allSettled(calls)).flatMap((call) =>
+      call.status === "fulfilled" ? [call.value] : [],
+    );
   }
 
   /** Resolves to undefined if the member runs Loki or an earlier release. */

@@ -91,13 +91,8 @@ async function partitionForLong(cluster: SimCluster): Promise<void> {
 
 async function restartAll(cluster: SimCluster): Promise<void> {
   const ingesters = cluster.listServing("ingester");
-  if (ingesters.length > 3) {
-    // Members that join at the same moment may take their new disks for lost ones. The default
-    // readiness delay covers that repair, but the simulation's is shorter.
-    await cluster.clock.sleep(REPAIR_MS);
-    // The crash leaves some lines with two copies, even in a ring with spare members.
-    await injectFault(cluster, ingesters[0]!, "killed", 4000);
-  }
+  // The crash leaves some lines with two copies, even in a ring with spare members.
+  if (ingesters.length > 3) await injectFault(cluster, ingesters[0]!, "killed", 4000);
   for (const member of ingesters.toReversed()) {
     await cluster.stop(member);
     await cluster.clock.sleep(cluster.random.int(500, 3000));
