@@ -70,6 +70,12 @@ export const TOPOLOGIES = {
     "read-a": ["querier", "compactor"],
     "read-b": ["querier", "compactor"],
   },
+  replicated: {
+    "write-a": ["ingester"],
+    "write-b": ["ingester"],
+    "write-c": ["ingester"],
+    read: ["querier", "compactor"],
+  },
 } satisfies Record<string, Record<string, Role[]>>;
 
 export interface Setup {
@@ -123,8 +129,17 @@ function createLimits(retention: Retention): LimitsProvider {
 }
 
 /** The delete delay is just above the documented minimum. */
-function deleteDelayMs({ topology }: Setup): number {
-  return (topology === "cluster" ? 21 : 3) * MINUTE_MS;
+function deleteDelayMs(setup: Setup): number {
+  return (isClustered(setup) ? 21 : 3) * MINUTE_MS;
+}
+
+function isClustered({ topology }: Setup): boolean {
+  return topology === "cluster" || topology === "replicated";
+}
+
+/** A single copy shows every lost line. Three show those that replicas leave to each other. */
+export function getReplicationFactor({ topology }: Setup): number {
+  return topology === "replicated" ? 3 : 1;
 }
 
 function createConfig(setup: Setup, retention: Retention): Record<string, Value> {
@@ -139,8 +154,7 @@ function createConfig(setup: Setup, retention: Retention): Record<string, Value>
     "ingester.chunk_block_size": 512,
     "ingester.chunk_target_size": 4096,
     "ingester.wal.checkpoint_duration": minutes(15),
-    // No replica may mask a lost line.
-    "ingester.lifecycler.ring.replication_factor": 1,
+    "ingester.lifecycler.ring.replication_factor": getReplicationFactor(setup),
     // Heartbeats and health checks would take most of a run's time.
     "ingester.lifecycler.heartbeat_period": 0n,
     "ingester.lifecycler.ring.heartbeat_timeout": 0n,
@@ -220,7 +234,7 @@ export class Deployment {
     this.#setup = setup;
     this.#onError = onError;
     this.deleteDelayMs = deleteDelayMs(setup);
-    this.#isClustered = setup.topology === "cluster";
+    this.#isClustered = isClustered(setup);
     this.#network = new SimRpc({ clock });
     this.servers = Object.entries<Role[]>(TOPOLOGIES[setup.topology]).map(([name, roles]) => {
       return {
@@ -374,6 +388,7 @@ export class Deployment {
         ...NOOP_METER,
         gauge: (name, value) => this.usage.gauge(name, value),
         count: (name, add, labels) => {
+          this.usage.count(name, add);
           if (name === "lokits_compactor_duplicate_lines_total")
             this.counts.overlapsByServer += add;
           if (name === "lokits_disk_cache_segment_reads_total" && labels?.["result"] === "hit")

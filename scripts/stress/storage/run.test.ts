@@ -17,7 +17,7 @@ const ALL_FAULTS_SETUP = {
   action: undefined,
 };
 
-for (const [seed, topology] of (["single", "cron", "cluster"] as const).entries()) {
+for (const [seed, topology] of (["single", "cron", "cluster", "replicated"] as const).entries()) {
   test(`the storage invariants hold under faults: ${topology}`, async () => {
     const { violations, counts } = await runStorage(seed, {
       setup: { ...ALL_FAULTS_SETUP, topology },

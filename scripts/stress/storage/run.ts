@@ -15,7 +15,14 @@ import { queryLines } from "../../../core/server/roles/testing/line-queries.ts";
 import { AMPLE_BUDGET_BYTES } from "../../../core/server/roles/testing/sim-server.ts";
 import { parseRequestKey } from "../../../core/storage/deletes/request-objects.ts";
 import { parseListing, partitionPrefix } from "../../../core/storage/store/segments/keys.ts";
-import { Deployment, PASS_INTERVAL_MS, RETENTION_MS, type Setup } from "./deployment.ts";
+import {
+  Deployment,
+  getReplicationFactor,
+  PASS_INTERVAL_MS,
+  RETENTION_MS,
+  type Server,
+  type Setup,
+} from "./deployment.ts";
 import {
   type FaultRates,
   HOUR_MS,
@@ -146,7 +153,7 @@ class StorageRun {
     const { random } = env;
     this.#env = env;
     this.#setup = {
-      topology: random.pick(["single", "cron", "cluster"] as const),
+      topology: random.pick(["single", "cron", "cluster", "replicated"] as const),
       mergesChunks: random.chance(0.7),
       mergesOverlaps: random.chance(0.8),
       recompressesChunks: random.chance(0.5),
@@ -333,9 +340,22 @@ class StorageRun {
   }
 
   async #send(app: string, lines: readonly Line[], padding = ""): Promise<void> {
-    const { random, trace } = this.#env;
-    const { running, name } = random.pick(this.#deployment.withRole("ingester"));
-    if (running === undefined || lines.some(({ user }) => user.state !== "active")) return;
+    const { random } = this.#env;
+    const ingesters = this.#deployment.withRole("ingester");
+    const copies = getReplicationFactor(this.#setup);
+    const replicas =
+      copies === 1 ? [random.pick(ingesters)] : ingesters.filter(() => random.chance(0.9));
+    const results = await Promise.all(
+      replicas.map((replica) => this.#sendTo(replica, app, lines, padding)),
+    );
+    if (results.filter(Boolean).length > copies / 2)
+      for (const line of lines) line.isAcknowledged = true;
+  }
+
+  /** Returns whether the ingester acknowledged the lines. */
+  async #sendTo({ running, name }: Server, app: string, lines: readonly Line[], padding: string) {
+    const { trace } = this.#env;
+    if (running === undefined || lines.some(({ user }) => user.state !== "active")) return false;
     const { tenant } = lines[0]!.user;
     const labels = createLabels({ app });
     const rows = blockOf(
@@ -344,11 +364,12 @@ class StorageRun {
     try {
       await running.ingester!.push(tenant, [{ labels, labelText: printLabels(labels), rows }]);
     } catch (error) {
-      return trace?.(`${name} refused a push: ${error}`);
+      trace?.(`${name} refused a push: ${error}`);
+      return false;
     }
-    if (!running.process.isAlive) return;
+    if (!running.process.isAlive) return false;
     trace?.(`${name} acknowledged ${tenant} ${app}: ${formatLines(lines)}`);
-    for (const line of lines) line.isAcknowledged = true;
+    return true;
   }
 
   #squeezeMemory(): void {
