@@ -102,6 +102,7 @@ async function runRollout(
   // New processes have no caches, so they find only what the disks and the bucket hold.
   await step("audit after a full stop", async () => {
     await cluster.stop();
+    await deployment.dropCaches?.();
     await cluster.start();
     await Bun.sleep(PAUSE_MS);
     await traffic.check("lines");

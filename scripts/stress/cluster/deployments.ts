@@ -28,6 +28,8 @@ export interface Deployment {
   configure(checkout: string): typeof memberSettings;
   /** What an operator must do before removing a replica for good. */
   retire?(url: string): Promise<unknown>;
+  /** Empties the caches that outlive the members. */
+  dropCaches?(): Promise<void>;
 }
 
 const CREDENTIALS = ["write-token", "read-token", "admin-token", "metrics-token", "cluster-secret"];
@@ -83,8 +85,9 @@ export function createChart(
 
 export async function prepareRoles(testbed: Testbed): Promise<Deployment> {
   const minio = await testbed.startMinio();
-  const memcached = await startMemcached(`127.0.0.1:${await freePorts(1)}`);
-  testbed.defer(memcached.stop);
+  const memcachedAddress = `127.0.0.1:${await freePorts(1)}`;
+  let memcached = await startMemcached(memcachedAddress);
+  testbed.defer(() => memcached.stop());
   const { base, settings } = referenceSettings(testbed.folder, minio, memcached);
   return {
     members: [
@@ -109,6 +112,10 @@ export async function prepareRoles(testbed: Testbed): Promise<Deployment> {
       );
     },
     retire: (url) => expectOk(fetch(`${url}/ingester/prepare_shutdown`, { method: "POST" })),
+    async dropCaches() {
+      await memcached.stop();
+      memcached = await startMemcached(memcachedAddress);
+    },
   };
 }
 
