@@ -37,7 +37,7 @@ export interface SpanOptions {
 
 interface DescribedCopy extends Copy<Listing> {
   readonly stream: StreamId;
-  readonly chunks: readonly ChunkDescription[];
+  chunks: readonly ChunkDescription[];
   /** The times at which the copy is read, if not all. */
   intervals: readonly Interval[] | undefined;
 }
@@ -91,7 +91,11 @@ function narrowToDifferences(first: DescribedCopy, other: DescribedCopy, range: 
   if ([...first.chunks, ...other.chunks].some(({ digests }) => !digests?.length)) return;
   const decode = ({ digests }: ChunkDescription) => decodeDigests(digests!);
   other.intervals = findDifferences(first.chunks.map(decode), other.chunks.map(decode), range);
-  if (other.replacesFirst) first.intervals = invertIntervals(other.intervals);
+  if (!other.replacesFirst) return;
+  first.intervals = invertIntervals(other.intervals);
+  // A line that only the first copy still has was acknowledged if the others have already stored and
+  // released it. These chunks are read in part, so they cannot stand in for their stored copies.
+  first.chunks = first.chunks.map((chunk) => ({ ...chunk, storedAs: undefined }));
 }
 
 export function listChunkSpans(
