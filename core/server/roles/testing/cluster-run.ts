@@ -63,9 +63,9 @@ export async function runCluster(
   // Faults meet slow gossip, and so more outdated views of the ring. Operations get the default.
   const gossipIntervalMs = scenario.mayFailRequests ? 1000 : 200;
   const cluster = new SimCluster(random, { layout: scenario.layout, gossipIntervalMs, bug });
-  const removeBug = injection?.install?.();
   // A run has too few lines for other queriers to get a share.
   configureFastPaths("spread.minBytes=0");
+  const removeBug = injection?.install?.();
   try {
     return await new ClusterRun(cluster, scenario, bug).run();
   } catch (cause) {

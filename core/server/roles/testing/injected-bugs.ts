@@ -9,6 +9,7 @@ import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
 import { RingPusher } from "../../../ingest/distributor/ring-pusher.ts";
 import { Flusher } from "../../../ingest/ingester/flush.ts";
 import { Ingester } from "../../../ingest/ingester/ingester.ts";
+import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { ReplicationSet } from "../../../ports/ring.ts";
 import { CompleteReads } from "../../../query/remote/complete-reads.ts";
@@ -80,6 +81,8 @@ const BUGS = {
   "memory and recent flushes come from different quorums": {
     scenario: "rolling restart",
     install() {
+      // A snapshot has both in one response, so only the plain way of reading can have this bug.
+      FAST_PATHS.snapshots.isEnabled = false;
       const { callByMember } = Quorum.prototype;
       const restoreQuorums = patch(Quorum.prototype, {
         callByMember<T>(call: PeerCall<T>) {
