@@ -26,6 +26,7 @@ import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import { readMembership } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 import type { ClusterAccess } from "./rings.ts";
+import { RosterFile } from "./roster-file.ts";
 
 /** This file is in the WAL directory while the ingester is incomplete. */
 const INCOMPLETE_MARKER = "replica-incomplete";
@@ -61,6 +62,7 @@ export class Replica {
   readonly #ring: Ring;
   readonly #settings: RingSettings;
   readonly #roster: Roster;
+  readonly #rosterFile: RosterFile | undefined;
   readonly #flushLock = new Semaphore(1);
   /** The members whose lines were stored after they had gone, and that remain in the ring. */
   readonly #covered = new WeakSet<RosterEntry>();
@@ -79,6 +81,8 @@ export class Replica {
     this.#ring = ports.rings.ring("ingester");
     this.#settings = ports.rings.config("ingester").lookup;
     this.#roster = new Roster(this.#ring, context.clock);
+    if (ports.disk !== undefined && this.#settings.replicationFactor > 1)
+      this.#rosterFile = new RosterFile(ports.disk, context.logger);
   }
 
   /** Call it before the WAL is opened, after which a new disk looks like any other. */
@@ -106,6 +110,7 @@ export class Replica {
       ...responses.map(({ id, response }) => earlierRosters?.get(id) ?? response?.roster ?? []),
     ];
     const wasMember = rosters.flat().some(({ id }) => id === this.#self.id);
+    if (!wasMember) await this.#restoreRoster();
     if ((this.#hasNewDisk && wasMember) || this.#ports.lifecycle.wasWalDamaged) {
       logger.log(
         "warn",
@@ -125,11 +130,15 @@ export class Replica {
   async run(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#context;
     let ringChanged = new AbortController();
-    const unwatch = this.#ring.watch(() => ringChanged.abort());
+    const unwatch = this.#ring.watch(() => {
+      ringChanged.abort();
+      this.#saveRoster();
+    });
     signal.addEventListener("abort", () => ringChanged.abort());
     let quietSinceMs = clock.ticksMs();
     while (!signal.aborted && this.#ports.lifecycle.phase.name === "running") {
       ringChanged = new AbortController();
+      this.#saveRoster();
       const err = await this.#repair().catch((error: unknown) => error);
       if (err === undefined) quietSinceMs = clock.ticksMs();
       else if (clock.ticksMs() - quietSinceMs >= WARNING_PERIOD_MS) {
@@ -147,7 +156,23 @@ export class Replica {
 
   /** Call it once all lines are stored. Lines that a lost disk held are not among them. */
   async retireSelf(): Promise<void> {
-    if (this.#incompleteBeforeMs === undefined) await this.#retire(this.#self.id);
+    if (this.#incompleteBeforeMs !== undefined) return;
+    await this.#retire(this.#self.id);
+    // Without lines of its own, it need not wait for anybody after its next start.
+    if (this.#ports.rings.history?.hadPeers) await this.#rosterFile?.write([]);
+  }
+
+  #saveRoster(): void {
+    const { lifecycle, rings } = this.#ports;
+    if (lifecycle.phase.name !== "running" || !rings.history?.hadPeers) return;
+    void this.#rosterFile?.write([this.#self, ...this.#listOthers()]);
+  }
+
+  /** Members that remember this one have a newer roster, so the file serves only without them. */
+  async #restoreRoster(): Promise<void> {
+    const members = (await this.#rosterFile?.read()) ?? [];
+    // If this member has another name now, so may the others.
+    if (members.some(({ id }) => id === this.#self.id)) this.#roster.adopt(members, []);
   }
 
   /** Tells all ingesters that a member's lines are stored. One that misses this is only cautious. */

@@ -88,10 +88,10 @@ class Pods {
     await this.run(Promise.all(members.map(flush)));
   }
 
-  query(kind: LineQuery["kind"], limit?: number): Promise<string[]> {
+  query(kind: LineQuery["kind"], limit?: number, member = this.members[0]!): Promise<string[]> {
     const range = { fromMs: this.#startMs, throughMs: this.#lastMs, stepMs: HOUR_MS };
     const query = { kind, tenant: SINGLE_TENANT, query: '{app="x"}', ...range, limit };
-    return this.run(queryLines(this.members[0]!.running!.server.querier!, query));
+    return this.run(queryLines(member.running!.server.querier!, query));
   }
 
   async assertFinds(kind: LineQuery["kind"]): Promise<void> {
@@ -244,4 +244,21 @@ test("repeated urgent requests do not make waiting replicas start each other's s
   await pods.wait(1000);
   ask();
   assert.equal(requestSweep.mock.callCount(), 2);
+});
+
+test("a member that restarts alone remembers who else may hold lines", async () => {
+  const pods = await new Pods().start();
+  const [holder, lagging, replaced] = pods.members as [SimMember, SimMember, SimMember];
+  pods.cluster.kill(lagging);
+  await pods.push(STREAMS);
+  pods.cluster.kill(holder);
+  pods.cluster.kill(replaced, { losesDisk: true });
+  await pods.wait(3000);
+  for (const member of [lagging, replaced]) {
+    void pods.cluster.start(member);
+    await pods.wait(15_000);
+  }
+  await assert.rejects(pods.query("forward", undefined, lagging), /recent lines may be missing/);
+  await pods.start([holder]);
+  assert.deepEqual((await pods.query("forward", undefined, lagging)).sort(), pods.lines.toSorted());
 });
