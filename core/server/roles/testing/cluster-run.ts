@@ -272,10 +272,12 @@ class ClusterRun {
     const { clock, members } = this.#cluster;
     const deadlineMs = clock.ticksMs() + 60_000;
     for (const { name, running } of members) {
-      // Chunks rightly hold memory while they wait for the next period of segment builds.
-      await running?.server.buckets.all[0]?.segmentWriter?.drain();
       const listHolders = () => Object.keys(running?.server.context.memory.heldByTasks() ?? {});
-      while (listHolders().length > 0) {
+      for (;;) {
+        // Chunks rightly hold memory while they wait for the next period of segment builds, and
+        // a flush may add some at any time.
+        await running?.server.buckets.all[0]?.segmentWriter?.drain();
+        if (listHolders().length === 0) break;
         assert(clock.ticksMs() < deadlineMs, `${name} leaks memory of ${listHolders()}`);
         await clock.sleep(STEP_MS);
       }
