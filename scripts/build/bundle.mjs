@@ -24,7 +24,8 @@ try {
   rmSync(BUNDLES, { recursive: true, force: true });
   renameSync(made, BUNDLES);
   // npm sets this variable for `--omit=dev`.
-  if (process.env.npm_command === "ci" && process.env.NODE_ENV === "production") removeUnusedFiles();
+  if (process.env.npm_command === "ci" && process.env.NODE_ENV === "production")
+    removeUnusedFiles();
 } catch (error) {
   if (made !== undefined) rmSync(made, { recursive: true, force: true });
   console.error(`no bundle of lokits was made (has npm ci run here?): ${error.message}`);
