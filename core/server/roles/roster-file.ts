@@ -3,7 +3,7 @@
  * tells which of them may hold lines, or that a member with a new disk had an earlier one.
  */
 
-import { utf8 } from "../../lib/bytes/text.ts";
+import { fromUtf8, utf8 } from "../../lib/bytes/text.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
@@ -29,7 +29,7 @@ export class RosterFile {
     try {
       if (!(await disk.list("")).includes(NAME)) return [];
       const bytes = await disk.read(NAME, 0, await disk.size(NAME));
-      const members: RingIdentity[] = JSON.parse(new TextDecoder().decode(bytes));
+      const members: RingIdentity[] = JSON.parse(fromUtf8(bytes));
       return members.map(({ id, address, zone }) => {
         if ([id, address, zone].some((value) => typeof value !== "string"))
           throw new Error("a member is incomplete");
