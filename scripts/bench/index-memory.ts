@@ -3,6 +3,7 @@
  * `open_files_bytes`. Lookups make the file grow in memory, so both are printed after each one.
  *
  * Usage: bun scripts/bench/index-memory.ts [series]
+ * With `--build` after the number, it writes the index file to standard output instead.
  */
 import { heapStats } from "bun:jsc";
 import { fingerprint } from "../../core/lib/labels/fingerprint.ts";
@@ -21,18 +22,28 @@ const STEPS: Readonly<Record<string, (file: OpenIndex) => void>> = {
   "series found again": findAllSeries,
 };
 
-// Warm up first, so that compiled code is not attributed to the file.
-const warmUpFile = open(buildIndexFile(1000));
-for (const step of Object.values(STEPS)) step(warmUpFile);
+if (process.argv.includes("--build")) await Bun.write(Bun.stdout, buildIndexFile(seriesCount));
+else await reportHeapUsage();
 
-const bytes = buildIndexFile(seriesCount);
-const before = measureHeap();
-const file = open(bytes);
-for (const [name, step] of Object.entries(STEPS)) {
-  step(file);
-  // The file's content was allocated before the baseline was taken, so its size is added.
-  const usedBytes = measureHeap() - before + bytes.length;
-  console.log(`${name}: ${usedBytes} bytes used, ${file.bytes} estimated`);
+async function reportHeapUsage(): Promise<void> {
+  // Warm up first, so that compiled code is not attributed to the file.
+  const warmUpFile = open(buildInChildProcess(1000));
+  for (const step of Object.values(STEPS)) step(warmUpFile);
+
+  const bytes = buildInChildProcess(seriesCount);
+  const before = await measureHeap();
+  const file = open(bytes);
+  for (const [name, step] of Object.entries(STEPS)) {
+    step(file);
+    // The file's content was allocated before the baseline was taken, so its size is added.
+    const usedBytes = (await measureHeap()) - before + bytes.length;
+    console.log(`${name}: ${usedBytes} bytes used, ${file.bytes} estimated`);
+  }
+}
+
+/** The collector is conservative, so a writer in this process could still be in the baseline. */
+function buildInChildProcess(count: number): Uint8Array {
+  return Bun.spawnSync([process.execPath, import.meta.path, `${count}`, "--build"]).stdout;
 }
 
 function findAllSeries(index: OpenIndex): void {
@@ -61,7 +72,13 @@ function buildIndexFile(count: number): Uint8Array {
   return writer.finish().slice();
 }
 
-function measureHeap(): number {
-  Bun.gc(true);
-  return heapStats().heapSize;
+/** Stale stack slots and running compilations can keep garbage alive, but not in every round. */
+async function measureHeap(): Promise<number> {
+  let smallest = Number.POSITIVE_INFINITY;
+  for (let round = 0; round < 3; round++) {
+    await Bun.sleep(1);
+    Bun.gc(true);
+    smallest = Math.min(smallest, heapStats().heapSize);
+  }
+  return smallest;
 }
