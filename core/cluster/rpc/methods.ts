@@ -14,6 +14,7 @@ import { PATTERNS, PATTERNS_REQUEST, STREAM_PATTERNS } from "./query-range.ts";
 import {
   JOIN_REQUEST,
   JOIN_RESPONSE,
+  QUORUM_STATE,
   REPLICA_STATUS,
   RETIRE_REQUEST,
   STORE_LINES_REQUEST,
@@ -198,6 +199,7 @@ export const INGESTER_TENANTS = method("/lokits.Ingester/Tenants", EMPTY, logs.L
 export const REPLICA = {
   join: method("/lokits.Ingester/Join", JOIN_REQUEST, JOIN_RESPONSE),
   retire: method("/lokits.Ingester/Retire", RETIRE_REQUEST, EMPTY),
+  quorumState: method("/lokits.Ingester/QuorumState", EMPTY, QUORUM_STATE),
   storeLines: method("/lokits.Ingester/StoreLines", STORE_LINES_REQUEST, REPLICA_STATUS),
   storedChunks: method(
     "/lokits.Ingester/StoredChunks",

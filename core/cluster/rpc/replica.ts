@@ -34,6 +34,13 @@ export const JOIN_RESPONSE = message({
 
 export const RETIRE_REQUEST = message({ id: [1, string] });
 
+export const QUORUM_STATE = message({
+  /** Set if the ingester is not stopping, and cannot serve without a quorum. */
+  needsQuorum: [1, bool],
+  /** Set if it is stopping, but still serves in case the others need it. */
+  isWaiting: [2, bool],
+});
+
 /** Asks for all lines that arrived at least this long ago. An age needs no agreement of clocks. */
 export const STORE_LINES_REQUEST = message({ ageMs: [1, uint] });
 

@@ -190,7 +190,7 @@ export const INGESTER: readonly KeyDefinition[] = [
     default: "0s",
     flag: "ingester.shutdown-flush-timeout",
     description:
-      "How long a flush at shutdown keeps trying while the store fails. Set it a little below the supervisor's grace period; 0 tries once",
+      "How long a flush at shutdown keeps trying while the store fails. Set it a little below the supervisor's grace period; 0 tries once. With `membership: cluster`, the ingester first keeps serving for up to two thirds of this time while the others need it for a quorum",
     lokitsOnly: true,
   }),
   setting("autoforget_unhealthy", "bool", {

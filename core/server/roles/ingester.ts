@@ -38,6 +38,7 @@ import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../http/servic
 import { readMembership, sharesRings } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 import { startAndResubmitDeletes } from "./missed-deletes.ts";
+import { QuorumGuard } from "./quorum-guard.ts";
 import { Replica } from "./replica.ts";
 import type { ClusterAccess } from "./rings.ts";
 
@@ -52,6 +53,10 @@ const RECENT_UPLOADS_WAIT_MS = 5000;
 
 const LINGER_GOSSIP_ROUNDS = 5;
 
+/** The part of `shutdown_flush_timeout` for which a shutdown may wait. The rest is for the flush. */
+const QUORUM_WAIT_SHARE = 2 / 3;
+
+const FLUSH_TIMEOUT_KEY = "ingester.shutdown_flush_timeout";
 const MIN_READY_KEY = "ingester.lifecycler.min_ready_duration";
 const RING_BLOCK = "ingester.lifecycler.ring";
 
@@ -96,6 +101,7 @@ export class IngesterRole {
   /** Tracks the recently flushed chunks, which queriers may not yet see in the index. */
   readonly #uploaded: UploadedChunks;
   readonly #checkReadiness: () => string | undefined;
+  readonly #quorumGuard: QuorumGuard;
   #replica: Replica | undefined;
 
   constructor(context: RoleContext, ports: IngesterPorts) {
@@ -103,6 +109,7 @@ export class IngesterRole {
     this.#context = context;
     this.#ports = ports;
     this.ingester = createIngester(context, ports);
+    this.#quorumGuard = new QuorumGuard(context, ports.cluster);
     this.#uploaded = new UploadedChunks(ports.buckets, context);
     const disk = ingesterSettings.wal.enabled ? ports.walDisk : undefined;
     this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk);
@@ -139,7 +146,12 @@ export class IngesterRole {
   }
 
   async stop(): Promise<void> {
-    await this.#stopAndLeaveRing({ flush: await this.#shouldFlushOnStop(), keepsTokens: true });
+    const flush = await this.#shouldFlushOnStop();
+    // Without a flush, the shutdown has a hard deadline.
+    const mayWait = flush && !this.#hasBegunToStop();
+    const maxWaitMs = mayWait ? QUORUM_WAIT_SHARE * this.#context.config.ms(FLUSH_TIMEOUT_KEY) : 0;
+    const waitedMs = await this.#quorumGuard.waitUntilSpare(maxWaitMs);
+    await this.#stopAndLeaveRing({ flush, keepsTokens: true, waitedMs });
   }
 
   getNotReadyReason(): string | undefined {
@@ -201,6 +213,7 @@ export class IngesterRole {
       ...serveIngester(this.ingester, queryDeps, snapshots),
       ...serveFlush(this.flushForDeletes),
       ...replica?.createHandlers(),
+      ...this.#quorumGuard.createHandlers(),
       ...serveSharedFlush(() => this.lifecycle.flusher.sharing),
     };
   }
@@ -290,9 +303,11 @@ export class IngesterRole {
   async #stopAndLeaveRing({
     flush,
     keepsTokens,
+    waitedMs = 0,
   }: {
     flush: boolean;
     keepsTokens: boolean;
+    waitedMs?: number;
   }): Promise<void> {
     const { config, clock, logger } = this.#context;
     const { rings } = this.#ports.cluster();
@@ -302,7 +317,8 @@ export class IngesterRole {
     await membership.changeState("LEAVING").catch(logRingError);
     // Only the first call decides whether the ingester flushes.
     const clearsMarker = flush && !this.#hasBegunToStop();
-    await this.lifecycle.stop({ flush, retryMs: config.ms("ingester.shutdown_flush_timeout") });
+    const retryMs = Math.max(0, config.ms(FLUSH_TIMEOUT_KEY) - waitedMs);
+    await this.lifecycle.stop({ flush, retryMs });
     if (clearsMarker) {
       await this.#ports.marker
         ?.clear()

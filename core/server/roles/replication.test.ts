@@ -262,3 +262,45 @@ test("a member that restarts alone remembers who else may hold lines", async () 
   await pods.start([holder]);
   assert.deepEqual((await pods.query("forward", undefined, lagging)).sort(), pods.lines.toSorted());
 });
+
+test("a stopping replica keeps serving while the others need it for a quorum", async () => {
+  const pods = await new Pods().start();
+  const { cluster, members } = pods;
+  await pods.run(cluster.stop(members[1]!));
+  const stopped = cluster.stop(members[2]!);
+  for (let second = 0; second < 20; second++) {
+    await pods.push(9);
+    await pods.wait(500);
+  }
+  await pods.assertFinds("forward");
+  await pods.start([members[1]!]);
+  assert.equal(members[2]!.running, undefined);
+  await stopped;
+  await pods.push(9);
+  await pods.assertFinds("forward");
+});
+
+test("replicas that stop together go one at a time, unless all do", async () => {
+  const pods = await new Pods().start();
+  const { cluster, members } = pods;
+  const countRunning = () => members.filter(({ running }) => running).length;
+  for (const member of members.slice(1)) void cluster.stop(member);
+  await pods.wait(20_000);
+  assert.equal(countRunning(), 2);
+  await pods.push(9);
+  void cluster.stop(members[0]!);
+  await pods.wait(15_000);
+  assert.equal(countRunning(), 0);
+});
+
+test("a replica that waits for a quorum in vain still flushes within its timeout", async () => {
+  const pods = await new Pods().start();
+  const { cluster, members } = pods;
+  await pods.run(cluster.stop(members[1]!));
+  await pods.push(9);
+  void cluster.stop(members[2]!);
+  await pods.wait(60_000);
+  assert.equal(members[2]!.running, undefined);
+  await pods.replaceAll();
+  await pods.assertFinds("forward");
+});
