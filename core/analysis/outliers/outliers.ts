@@ -50,10 +50,14 @@ export async function findOutliers(
   const linesByField = await groupByField(sample, pacer);
   const nominees = await nominateValues(comparison, linesByField, ignoredFields, pacer);
   const rows = await groupCorrelated(nominees, pacer);
-  const results = await comparison.testExactly(
-    rows.map(([leader]) => leader!),
-    (name) => linesByField.get(name)!,
-  );
+  // The patterns are found while the counts wait for the store.
+  const [results, patterns] = await Promise.all([
+    comparison.testExactly(
+      rows.map(([leader]) => leader!),
+      (name) => linesByField.get(name)!,
+    ),
+    nominatePatterns(comparison, pacer),
+  ]);
   const fields = rows.map((row, index) => {
     const [leader, ...others] = row.map(({ name, value, isStreamLabel }) => ({
       name,
@@ -62,11 +66,6 @@ export async function findOutliers(
     }));
     return { ...leader!, ...results[index]!, correlated: others.slice(0, MAX_CORRELATED) };
   });
-  const patterns = rankSignificant(
-    [...(await groupByPattern(sample, pacer))]
-      .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
-      .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines) })),
-  );
   const confirmed = await comparison.confirmPatterns(patterns.map(({ pattern }) => pattern));
   return {
     ...totals,
@@ -74,6 +73,14 @@ export async function findOutliers(
     sample: countSides(sample),
     patterns: patterns.filter(({ pattern }) => confirmed.includes(pattern)),
   };
+}
+
+async function nominatePatterns(comparison: Comparison, pacer: Pacer) {
+  return rankSignificant(
+    [...(await groupByPattern(comparison.sample, pacer))]
+      .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
+      .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines) })),
+  );
 }
 
 function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {
@@ -84,19 +91,39 @@ function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {
     .map(({ significance: _significance, score: _score, ...row }) => row);
 }
 
+/** Leaves out the values of a single line, such as IDs, which are most of the values. */
 async function groupByField(
   sample: readonly ComparedLine[],
   pacer: Pacer,
 ): Promise<Map<string, SampledField>> {
   const linesByField = new Map<string, Map<string, ComparedLine[]>>();
-  for (const [index, line] of sample.entries()) {
+  const firstLinesByField = new Map<string, Map<string, ComparedLine>>();
+  for (let index = 0; index < sample.length; index++) {
     if (index % 256 === 0) await pacer.step();
-    for (const [name, value] of line.fields) {
-      const linesByValue = getOrInsert(linesByField, name, () => new Map());
-      getOrInsert(linesByValue, value, (): ComparedLine[] => []).push(line);
-    }
+    addLine(sample[index]!);
   }
   return linesByField;
+
+  function addLine(line: ComparedLine): void {
+    for (const field of line.fields) {
+      const name = field[0];
+      const value = field[1];
+      const linesByValue = getOrInsert(linesByField, name, createMap<ComparedLine[]>);
+      const lines = linesByValue.get(value);
+      if (lines !== undefined) {
+        lines.push(line);
+        continue;
+      }
+      const firstLines = getOrInsert(firstLinesByField, name, createMap<ComparedLine>);
+      const first = firstLines.get(value);
+      if (first === undefined) firstLines.set(value, line);
+      else linesByValue.set(value, [first, line]);
+    }
+  }
+}
+
+function createMap<Value>(): Map<string, Value> {
+  return new Map();
 }
 
 /** Returns the values that differ in the sample, the best first. */

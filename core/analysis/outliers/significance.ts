@@ -77,19 +77,16 @@ export function testOverTime(
 ): TestResult {
   const { exposures, first, end, samplingDispersion = 1 } = timeline;
   const adjusted = [fitSelection(counts, timeline)];
-  const getRate = (from: number, to: number) =>
-    sum(counts.slice(from, to)) / sum(exposures.slice(from, to));
+  const getRate = (from: number, to: number) => sum(counts, from, to) / sum(exposures, from, to);
   if (compareByRatio(getRate(first, end), getRate(0, first)) !== 0)
     adjusted.push({ first, end: counts.length });
-  let best = testSelection(counts, timeline, minDispersion);
+  let best = testSelection(counts, timeline, () => minDispersion);
   for (const { first: from, end: to } of adjusted) {
     if (counts.length - (to - from) < counts.length / 8) continue;
-    const unsteadiness = measureDispersion(counts.slice(from, to), exposures.slice(from, to), 1);
-    const result = testSelection(
-      counts,
-      { ...timeline, first: from, end: to },
-      Math.max(minDispersion, unsteadiness / samplingDispersion),
-    );
+    const result = testSelection(counts, { ...timeline, first: from, end: to }, () => {
+      const unsteadiness = measureDispersion(counts.slice(from, to), exposures.slice(from, to), 1);
+      return Math.max(minDispersion, unsteadiness / samplingDispersion);
+    });
     const significance = result.significance / FITTING_PENALTY;
     // A long change must not outrank what happened in the selection itself.
     const score = result.score * Math.min(1, (end - first) / (to - from));
@@ -104,9 +101,13 @@ export function mayDiffer(counts: readonly number[], { totals, first, end }: Tim
   const all = { lines: 0, baselineLines: 0 };
   for (let bucket = 0; bucket < counts.length; bucket++) {
     if (bucket === end && first > 0 && testShare(value, all) >= SUSPICIOUS) return true;
-    const side = bucket >= first && bucket < end ? "lines" : "baselineLines";
-    value[side] += counts[bucket]!;
-    all[side] += totals[bucket]!;
+    if (bucket >= first && bucket < end) {
+      value.lines += counts[bucket]!;
+      all.lines += totals[bucket]!;
+    } else {
+      value.baselineLines += counts[bucket]!;
+      all.baselineLines += totals[bucket]!;
+    }
   }
   return testShare(value, all) >= SUSPICIOUS;
 }
@@ -115,7 +116,7 @@ export function splitCounts(
   counts: readonly number[],
   { first, end }: Pick<Timeline, "first" | "end">,
 ): SideCounts {
-  const lines = sum(counts.slice(first, end));
+  const lines = sum(counts, first, end);
   return { lines, baselineLines: sum(counts) - lines };
 }
 
@@ -123,10 +124,14 @@ export function splitCounts(
  * Lines are not independent: a job writes hundreds at once. The statistic is therefore divided by
  * the dispersion, which is about the size of the value's bursts in the baseline.
  */
-function testSelection(counts: readonly number[], timeline: Timeline, minDispersion: number) {
+function testSelection(
+  counts: readonly number[],
+  timeline: Timeline,
+  getMinDispersion: () => number,
+) {
   const { exposures, totals, first, end, samplingDispersion = 1 } = timeline;
   const [value, all] = [splitCounts(counts, timeline), splitCounts(totals, timeline)];
-  const fraction = sum(exposures.slice(first, end)) / sum(exposures);
+  const fraction = sum(exposures, first, end) / sum(exposures);
   const direction = compareByRatio(value.lines * (1 - fraction), value.baselineLines * fraction);
   // A rate also rises with all traffic, and a share when another source stops, so both must change.
   if (direction === 0 || direction !== compareShares(value, all))
@@ -136,7 +141,8 @@ function testSelection(counts: readonly number[], timeline: Timeline, minDispers
   const dispersion =
     measureDispersion(others, exposures.toSpliced(first, end - first), width) / samplingDispersion;
   const ofRate =
-    deviance(value.lines, value.baselineLines, fraction) / Math.max(1, minDispersion, dispersion);
+    deviance(value.lines, value.baselineLines, fraction) /
+    Math.max(1, getMinDispersion(), dispersion);
   const ofShare = testShare(value, all);
   return {
     significance: Math.min(ofRate, ofShare),
@@ -146,7 +152,7 @@ function testSelection(counts: readonly number[], timeline: Timeline, minDispers
 
 /** Grows the middle of the selection while the rate is closer to its own than to that of the rest. */
 function fitSelection(counts: readonly number[], { exposures, first, end }: Timeline) {
-  const [lines, exposure] = [sum(counts.slice(first, end)), sum(exposures.slice(first, end))];
+  const [lines, exposure] = [sum(counts, first, end), sum(exposures, first, end)];
   const rate = lines / exposure;
   const threshold = (rate + (sum(counts) - lines) / (sum(exposures) - exposure)) / 2;
   const extend = (edge: number, step: number) => {
@@ -171,11 +177,11 @@ function measureDispersion(
   if (total === 0 || width >= counts.length) return 0;
   const rate = total / sum(exposures);
   const residuals = counts.map((count, index) => count - rate * exposures[index]!);
-  let windowSum = sum(residuals.slice(0, width));
+  let windowSum = sum(residuals, 0, width);
   let squares = 0;
-  for (const [index, residual] of residuals.entries()) {
-    squares += windowSum ** 2;
-    windowSum += residuals[(index + width) % counts.length]! - residual;
+  for (let index = 0; index < residuals.length; index++) {
+    squares += windowSum * windowSum;
+    windowSum += residuals[(index + width) % counts.length]! - residuals[index]!;
   }
   return squares / (total * width * (1 - width / counts.length));
 }

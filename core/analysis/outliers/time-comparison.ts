@@ -56,7 +56,7 @@ export async function compareTimes(
   const endsMs = buckets.map(({ endMs }) => endMs);
   const sample = (await lineSet.sample(strata)).map((line): ComparedLine => {
     const bucket = lowerBound(endsMs, line.timeMs + 1, 0, endsMs.length);
-    return { ...line, bucket, isSelected: bucket >= first && bucket < end };
+    return Object.assign(line, { bucket, isSelected: bucket >= first && bucket < end });
   });
   const exposures = buckets.map((bucket) => lengthMs(bucket) / getStride(bucket));
   const baselineSizes = sample.flatMap((line) => (line.isSelected ? [] : line.clusterSize));
@@ -70,7 +70,7 @@ export async function compareTimes(
   };
 
   function countByBucket(lines: readonly ComparedLine[]): number[] {
-    const counts = buckets.map(() => 0);
+    const counts = new Array<number>(buckets.length).fill(0);
     for (const { bucket } of lines) counts[bucket]!++;
     return counts;
   }
@@ -98,7 +98,7 @@ export async function compareTimes(
   function measureTurnover(valueCounts: readonly (readonly number[])[]): number {
     const sizes = valueCounts
       .filter((counts) => isShortLived([...counts.keys()].filter((bucket) => counts[bucket]! > 0)))
-      .map(sum);
+      .map((counts) => sum(counts));
     // One such value may be another incident.
     return sizes.sort((a, b) => b - a)[1] ?? 0;
   }

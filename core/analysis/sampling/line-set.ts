@@ -39,6 +39,9 @@ export function lengthMs({ startMs, endMs }: Interval): number {
   return endMs - startMs;
 }
 
-export function sum(numbers: readonly number[]): number {
-  return numbers.reduce((total, number) => total + number, 0);
+/** Adds the numbers from index `from` to before `to`. */
+export function sum(numbers: readonly number[], from = 0, to = numbers.length): number {
+  let total = 0;
+  for (let index = from; index < to; index++) total += numbers[index]!;
+  return total;
 }

@@ -172,13 +172,13 @@ function toSampledLine(
   while (end > 0 && end < bytes.length && bytes[end]! >> 6 === 2) end--;
   const fields = parsed
     .labelsOf(index)
-    .labels.filter(([, value]) => value !== "" && value.length <= MAX_VALUE_CHARS);
+    .labels.filter((label) => label[1] !== "" && label[1].length <= MAX_VALUE_CHARS);
   return {
     timeMs: nsToMs(parsed.time(index)),
-    prefix: new Uint8Array(bytes.subarray(0, end)),
+    prefix: new Uint8Array(end < bytes.length ? bytes.subarray(0, end) : bytes),
     sizeBytes: bytes.length,
     stream: stream.labels,
     clusterSize,
-    fields: fields.slice(0, MAX_FIELDS),
+    fields: fields.length > MAX_FIELDS ? fields.slice(0, MAX_FIELDS) : fields,
   };
 }
