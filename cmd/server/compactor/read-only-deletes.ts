@@ -18,6 +18,22 @@ export async function openReadOnlyDeletes(
   settings: AppSettings,
   telemetry: { readonly logger: Logger; readonly meter: Meter },
 ): Promise<Deletes> {
+  const filters = await openStoredFilters(settings, telemetry);
+  return {
+    requests: undefined,
+    routes: [],
+    filters,
+    generation: (tenants) => filters.generation(tenants),
+    withoutDeletedLines: (source) => new FilteredSource(source, filters),
+    close: async () => {},
+  };
+}
+
+/** Returns the filters of the requests that lokits and Loki have stored. It writes nothing. */
+export async function openStoredFilters(
+  settings: AppSettings,
+  telemetry: { readonly logger: Logger; readonly meter: Meter },
+): Promise<ActiveDeletes> {
   const { clock, search } = runtime;
   const { objects } = await resolveDeleteRequestStore(settings);
   const own = await openBucketRequests(settings, telemetry.logger);
@@ -38,19 +54,5 @@ export async function openReadOnlyDeletes(
     ],
     listUnreadable: () => own.listUnreadable(),
   };
-  const filters = new ActiveDeletes({
-    ...telemetry,
-    requests,
-    limits: settings.limits,
-    clock,
-    search,
-  });
-  return {
-    requests: undefined,
-    routes: [],
-    filters,
-    generation: (tenants) => filters.generation(tenants),
-    withoutDeletedLines: (source) => new FilteredSource(source, filters),
-    close: async () => {},
-  };
+  return new ActiveDeletes({ ...telemetry, requests, limits: settings.limits, clock, search });
 }

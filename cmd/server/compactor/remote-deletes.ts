@@ -1,6 +1,7 @@
 /**
  * Provides delete requests to a process that does not run the compactor. They are fetched from the
- * compactor if its address is configured, and are otherwise read from the bucket.
+ * compactor if its address is configured. Otherwise, or until it responds, they are read from the
+ * bucket.
  */
 
 import type { Config } from "../../../core/config/config.ts";
@@ -8,6 +9,7 @@ import type { Logger } from "../../../core/ports/logger.ts";
 import type { Meter } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import {
+  type CompactorClientOptions,
   createCompactorClient,
   createGrpcCompactorTransport,
   createHttpCompactorTransport,
@@ -20,17 +22,17 @@ import { getClusterAuth } from "../auth/cluster-auth.ts";
 import { createGrpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
 import { createActiveDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
+import { openStoredFilters } from "./read-only-deletes.ts";
 
 /** Returns undefined if no compactor address is configured. */
 async function openCompactorClient(
   config: Config,
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
+  openStored?: CompactorClientOptions["openStored"],
 ) {
   const transport = await openCompactorTransport(config, signal);
-  return (
-    transport &&
-    createCompactorClient({ transport, clock: runtime.clock, search: runtime.search, logger })
-  );
+  const { clock, search } = runtime;
+  return transport && createCompactorClient({ transport, openStored, clock, search, logger });
 }
 
 async function openCompactorTransport(config: Config, signal: AbortSignal) {
@@ -64,8 +66,10 @@ export async function openRemoteDeletes(
   if (!config.bool("compactor.retention_enabled"))
     return { ...base, withoutDeletedLines: (source) => source };
   const { logger, metrics: meter } = deps;
+  let stored: Awaited<ReturnType<typeof openStoredFilters>> | undefined;
+  const openStored = async () => (stored ??= await openStoredFilters(settings, { logger, meter }));
   const filters =
-    (await openCompactorClient(config, deps)) ??
+    (await openCompactorClient(config, deps, openStored)) ??
     createActiveDeletes(settings, await openBucketRequests(settings, logger), { logger, meter });
   return {
     ...base,

@@ -16,8 +16,10 @@ import type { ByteSearch } from "../../../ports/byte-search.ts";
 import type { Clock } from "../../../ports/clock.ts";
 import type { Logger } from "../../../ports/logger.ts";
 import type { RpcPeer } from "../../../ports/rpc.ts";
+import type { GenerationLookup } from "../../../query/frontend/cache-generation.ts";
 import type { Fetch } from "../../../query/frontend/http-messages.ts";
 import { DeleteFilter } from "../../../storage/deletes/filter.ts";
+import type { DeleteFilters } from "../../../storage/deletes/filtered-source.ts";
 import { fromDeleteMessage } from "./compactor-service.ts";
 
 export interface CompactorTransport {
@@ -27,6 +29,10 @@ export interface CompactorTransport {
 
 export interface CompactorClientOptions {
   readonly transport: CompactorTransport;
+  /** Opens the requests in the bucket, which stand in until the compactor first responds. */
+  readonly openStored?:
+    | (() => Promise<DeleteFilters & { readonly generation: GenerationLookup }>)
+    | undefined;
   readonly clock: Clock;
   readonly search: ByteSearch;
   readonly logger: Logger;
@@ -116,7 +122,24 @@ export function createCompactorClient(options: CompactorClientOptions) {
       return { generation, filter, problems: filter?.problems ?? [] };
     } catch (err) {
       logger.log("warn", "compactor request failed", { tenant, err });
-      return { ...((await previous) ?? UNREACHABLE_STATE), isStale: true };
+      const old = await previous;
+      const isKnown = old !== undefined && old.problems !== UNREACHABLE_STATE.problems;
+      return { ...(isKnown ? old : await readStored(tenant)), isStale: true };
+    }
+  }
+
+  async function readStored(tenant: Tenant): Promise<TenantState> {
+    try {
+      const stored = await options.openStored?.();
+      if (stored === undefined) return UNREACHABLE_STATE;
+      return {
+        generation: await stored.generation([tenant]),
+        filter: await stored.getFilter(tenant),
+        problems: await stored.listProblems(tenant),
+      };
+    } catch (err) {
+      logger.log("warn", "failed to read delete requests from the bucket", { tenant, err });
+      return UNREACHABLE_STATE;
     }
   }
 }

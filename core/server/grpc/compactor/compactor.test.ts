@@ -14,6 +14,7 @@ import type { DeleteRequests } from "../../../ports/delete-requests.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
 import { SimClock } from "../../../sim/clock.ts";
 import { SimRpc } from "../../../sim/rpc.ts";
+import { DeleteFilter } from "../../../storage/deletes/filter.ts";
 import {
   createCompactorClient,
   createGrpcCompactorTransport,
@@ -121,6 +122,32 @@ test("the client keeps its last state while the compactor is down", async () => 
   assert.equal(await client.generation([literalTenant("other")]), "");
   assert.deepEqual(await client.listProblems(tenant), []);
   assert.match((await client.listProblems(literalTenant("other"))).join(), /is unreachable/);
+});
+
+test("a client that has never reached the compactor reads the bucket's requests", async () => {
+  const tenant = literalTenant("t");
+  const request = { tenant, id: "a", part: 0, query: '{app="a"}', startMs: 0, endMs: 10 };
+  const filter = new DeleteFilter([{ ...request, createdMs: 1, status: "received" }], {
+    search: portableSearch,
+  });
+  const refuse = () => Promise.reject(new Error("connection refused"));
+  const create = (getFilter: () => Promise<DeleteFilter>) =>
+    createCompactorClient({
+      transport: { deletes: refuse, generation: refuse },
+      openStored: async () => ({
+        getFilter,
+        listProblems: async () => [],
+        generation: async () => "3",
+      }),
+      clock: new SimClock(),
+      search: portableSearch,
+      logger: NOOP_LOGGER,
+    });
+  const client = create(async () => filter);
+  assert.equal(await client.getFilter(tenant), filter);
+  assert.equal(await client.generation([tenant]), "3");
+  assert.deepEqual(await client.listProblems(tenant), []);
+  assert.match((await create(refuse).listProblems(tenant)).join(), /is unreachable/);
 });
 
 test("the client waits for a slow compactor instead of using a stale generation", async () => {
