@@ -18,6 +18,7 @@ import {
 import { BufferLease } from "../../lib/bytes/buffer-pool.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
+import type { MemoryReservation } from "../../lib/concurrency/memory-budget.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import type { StreamId } from "../../model/block.ts";
 import type { FlushedChunk } from "../../model/chunk-ref.ts";
@@ -69,7 +70,7 @@ export class RingQueriers implements PeerQueriers {
     this.#paused.set(id, { failures, untilMs });
   }
 
-  async aggregate(id: string, share: Share, signal: AbortSignal): Promise<Uint8Array> {
+  async aggregate(id: string, share: Share, signal: AbortSignal, memory: MemoryReservation) {
     const { ring, peers } = this.#deps;
     const { address } = ring.instances().find((instance) => instance.id === id)!;
     const options = asTenant(share.tenant, { signal });
@@ -78,6 +79,7 @@ export class RingQueriers implements PeerQueriers {
     for await (const { result } of responses) {
       if (out.size + result.length > MAX_PARTIAL_RESULT_BYTES)
         throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);
+      memory.reserve(result.length);
       out.raw(result);
     }
     return out.view();

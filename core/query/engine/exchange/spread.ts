@@ -6,6 +6,7 @@
  * No result depends on another querier: a share that fails or is late is also scanned here.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { deriveSignal } from "../../../lib/concurrency/scheduler.ts";
 import { waitAtMost } from "../../../lib/concurrency/timeout.ts";
 import { hashText } from "../../../logql/stages/decode-text.ts";
@@ -41,8 +42,13 @@ export interface PeerQueriers {
   list(): readonly string[];
   /** False for this querier, and for a while for one that has failed. */
   mayCall(id: string): boolean;
-  /** Returns the encoded partial result. */
-  aggregate(id: string, share: Share, signal: AbortSignal): Promise<Uint8Array>;
+  /** Returns the encoded partial result, which it charges to `memory` as it arrives. */
+  aggregate(
+    id: string,
+    share: Share,
+    signal: AbortSignal,
+    memory: MemoryReservation,
+  ): Promise<Uint8Array>;
   noteOutcome(id: string, isServed: boolean): void;
 }
 
@@ -109,7 +115,7 @@ export class Spread {
    * Sends the shares. Call the returned function when the own spans are done, to get a result for
    * each share. A share is late once it has taken twice as long as those, and some time more.
    */
-  start({ scan, leaves, steps }: MetricFragment, { clock, signal }: ScanContext) {
+  start({ scan, leaves, steps }: MetricFragment, { clock, signal, memory }: ScanContext) {
     const startMs = clock.ticksMs();
     const work = encodeMessage({ scan, leaves, steps });
     const finishers = this.#shares.map(([id, streams]) => {
@@ -117,8 +123,9 @@ export class Spread {
       const done = new AbortController();
       const shareSignal = signal ? deriveSignal(signal, done.signal) : done.signal;
       const share = { tenant: this.#tenant, work, items: streams.map(toItem) };
+      const received = memory.child();
       const remote = this.#peers
-        .aggregate(id, share, shareSignal)
+        .aggregate(id, share, shareSignal, received)
         .then((bytes) => decodeResult(bytes, leaves.length))
         // A querier that cannot read a chunk may be at fault itself.
         .then((result) => (result.stats.warnings.length === 0 ? result : undefined))
@@ -134,6 +141,7 @@ export class Spread {
           return served ?? (await local!);
         } finally {
           done.abort();
+          received.close();
         }
       };
     });
