@@ -1,12 +1,10 @@
 /** Accessibility tests of the search screen and its dialogs, in both themes and down to 320 px. */
 
 import assert from "node:assert/strict";
-import { mkdir, writeFile } from "node:fs/promises";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { ALL_SHOP_LOGS, uiTest } from "../testing/fixture.ts";
+import { savePicture } from "../testing/pictures.ts";
 import { KEYS } from "../testing/user.ts";
-
-const SCREENSHOTS = new URL("../../../fixtures/page/", import.meta.url);
 
 uiTest(
   "the search screen is accessible, and its screenshots are small",
@@ -27,9 +25,7 @@ uiTest(
       await page.emulateMedia({ colorScheme });
       const screenshot = await page.screenshot();
       assert.ok(screenshot.length <= 200_000, `${screenshot.length} bytes`);
-      if (process.env["LOKITS_PICTURES"] === undefined) continue;
-      await mkdir(SCREENSHOTS, { recursive: true });
-      await writeFile(new URL(`${colorScheme}.png`, SCREENSHOTS), screenshot);
+      await savePicture(page, colorScheme);
     }
     await checkAccessibility(page, "search");
   },

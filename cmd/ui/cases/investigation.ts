@@ -15,6 +15,7 @@ import {
   mouseAndKeyboardTest,
   uiTest,
 } from "../testing/fixture.ts";
+import { savePicture } from "../testing/pictures.ts";
 import { shopStreams } from "../testing/server.ts";
 import { KEYS } from "../testing/user.ts";
 
@@ -84,6 +85,7 @@ mouseAndKeyboardTest(
     await user.waitForText(/^level error\d+%(0|<1)%/, "dialog tbody tr:first-child");
     await user.waitForText("pay.example: timeout after 3s", "dialog");
     await user.waitForText(/^new .*payment failed.*order=<_>/, "dialog tr");
+    if (!user.byKeyboard) await savePicture(page, "outliers", "dialog");
     if (!user.byKeyboard) await checkAccessibility(page, "difference");
     await user.activate("Only lines with level error");
     // Half of the error lines are JSON and half are logfmt; the filter must match both.

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import { ALL_SHOP_LOGS, MINUTE_MS, uiTest } from "../testing/fixture.ts";
+import { savePicture } from "../testing/pictures.ts";
 import { createStream, push } from "../testing/server.ts";
 
 uiTest(
@@ -15,6 +16,7 @@ uiTest(
       /^payments.*More errors.*timeout after 3s.*has expired/,
       "li.service:first-child",
     );
+    await savePicture(page, "overview");
     await checkAccessibility(page, "overview");
     await user.activate(/timeout after 3s/);
     // In the demo shop's logs, 102 payments time out.
