@@ -50,6 +50,8 @@ const PARTIAL_BLOCK_FRACTION = 1 / 4;
 
 /** A shared table that always stays empty. */
 const NO_SYMBOLS = new SymbolTable();
+/** A shared list that always stays empty. At high cardinality most chunks never cut a block. */
+const NO_BLOCKS = new CutBlocks();
 
 /** The symbol table of a spilled chunk. */
 class SpilledSymbols {
@@ -80,7 +82,7 @@ export class ChunkBuilder {
    */
   #symbols = NO_SYMBOLS;
   #head: HeadBlock | SmallHead = SmallHead.EMPTY;
-  #blocks = new CutBlocks();
+  #blocks = NO_BLOCKS;
   /** The head has reached its size limit; the next row with another timestamp cuts it. */
   #isHeadFull = false;
   /** The head cannot be full below this size. */
@@ -109,7 +111,7 @@ export class ChunkBuilder {
     const { blockFormat, symbols, blocks, headRows } = readCheckpoint(saved, options.codecs);
     const builder = new ChunkBuilder({ ...options, ...blockFormat });
     builder.#symbols = new SymbolTable(symbols);
-    for (const block of blocks) builder.#blocks.add(block);
+    for (const block of blocks) builder.#ensureBlocks().add(block);
     for (let row = 0; row < (headRows?.rows ?? 0); row++) builder.#appendToHead(headRows!, row);
     builder.#updateIsHeadFull();
     return builder;
@@ -259,6 +261,11 @@ export class ChunkBuilder {
     return this.#symbols;
   }
 
+  #ensureBlocks(): CutBlocks {
+    if (this.#blocks === NO_BLOCKS) this.#blocks = new CutBlocks();
+    return this.#blocks;
+  }
+
   /**
    * Cuts the full head before a row is appended. If the row has the head's newest timestamp and the
    * head may still grow, the cut is postponed, so that the head can detect duplicates.
@@ -279,7 +286,7 @@ export class ChunkBuilder {
     this.#nextCheckSize = 0;
     const head = this.#head;
     if (head.rows === 0) return;
-    const block = this.#blocks.cut(head, this.#options);
+    const block = this.#ensureBlocks().cut(head, this.#options);
     const capacity = head instanceof HeadBlock ? head.successorCapacity : undefined;
     this.#head = new HeadBlock(this.#options.format, this.#ensureSymbols(), capacity);
     block.compress();
@@ -342,7 +349,7 @@ export class ChunkBuilder {
   async load(): Promise<ChunkBuilder> {
     const copy = new ChunkBuilder(this.#options);
     copy.#symbols = new SymbolTable(await this.#spilledSymbols!.load());
-    for (const block of this.blocks) copy.#blocks.add(await block.load());
+    for (const block of this.blocks) copy.#ensureBlocks().add(await block.load());
     return copy;
   }
 
@@ -416,7 +423,7 @@ export class ChunkBuilder {
     for (const run of groupOverlappingBlocks(this.#blocks.list)) {
       if (isLarge && run.length === 1) {
         rebuilt.cut();
-        rebuilt.#blocks.add(run[0]!);
+        rebuilt.#ensureBlocks().add(run[0]!);
         continue;
       }
       const blocks: Block[] = [];
