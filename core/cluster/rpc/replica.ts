@@ -57,6 +57,8 @@ const DUE_STREAM = message({
 export const STORED_CHUNKS_REQUEST = message({
   id: [1, string],
   streams: [2, repeated(DUE_STREAM)],
+  /** The caller then comes after all other replicas, even where gossip has not told them yet. */
+  isLeaving: [3, bool],
 });
 
 /** A chunk that is stored and indexed. `a` and `b` are the halves of its digest. */

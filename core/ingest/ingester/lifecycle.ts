@@ -169,6 +169,9 @@ export class IngesterLifecycle {
     await this.#loops;
     try {
       if (flush || this.#wal === undefined) {
+        // The other replicas take over now, and leave out only the chunks that are indexed. The
+        // flush retries a failure.
+        if (this.flusher.sharing !== undefined) await this.flusher.uploadIndex().catch(() => {});
         await this.#flushWithRetries(retryMs);
         await this.#checkpoint();
       } else if (await this.flusher.uploadIndex()) {

@@ -81,6 +81,11 @@ export class Ownership {
     return stream.placement;
   }
 
+  /** Leaving members are no longer replicas, but know what they have stored. */
+  listLeaving(): readonly RingIdentity[] {
+    return this.#deps.ring.healthy("read").filter(({ state }) => state === "LEAVING");
+  }
+
   /** Without a quorum, each replica does all the work itself. */
   #findReplicas(token: number): readonly RingIdentity[] {
     try {

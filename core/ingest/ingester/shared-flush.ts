@@ -130,12 +130,12 @@ export class SharedFlush {
     });
   }
 
-  respond({ id, streams: requests }: MessageOf<typeof STORED_CHUNKS_REQUEST>): Response {
+  respond({ id, streams: requests, isLeaving }: MessageOf<typeof STORED_CHUNKS_REQUEST>): Response {
     const { ownership, clock, startFlush } = this.#deps;
     ownership.refresh();
     let mustFlush = false;
     const streams = requests.flatMap((request, position) => {
-      const isPending = this.#prepareToStore(request, id);
+      const isPending = this.#prepareToStore(request, isLeaving ? undefined : id);
       mustFlush ||= isPending && request.isUrgent;
       const chunks = this.log.find(request).map((record) => ({
         ...record,
@@ -155,9 +155,10 @@ export class SharedFlush {
 
   /**
    * Returns whether the caller should wait for this replica to store some lines. An urgent request
-   * closes their chunks on all replicas, so that their next chunks begin together too.
+   * closes their chunks on all replicas, so that their next chunks begin together too. A caller
+   * without an ID has no rank.
    */
-  #prepareToStore(request: StreamRequest, callerId: string): boolean {
+  #prepareToStore(request: StreamRequest, callerId: string | undefined): boolean {
     const { findInstance, ownership, clock, canUpload } = this.#deps;
     const tenant = literalTenant(request.tenant);
     const stream = findInstance(tenant)?.find(request.labels);
@@ -209,10 +210,14 @@ export class SharedFlush {
     ownership.refresh();
     const findings = new Map<DueChunks, Findings>();
     const byMember = new Map<string, { member: RingIdentity; streams: DueChunks[] }>();
+    const leaving = ownership.listLeaving();
+    const othersLeaving = leaving.filter(({ id }) => id !== ownership.selfId);
+    const isLeaving = othersLeaving.length < leaving.length;
     for (const due of streams) {
       if (due.chunks.length === 0) continue;
       findings.set(due, { stored: [], awaited: [] });
-      for (const member of ownership.locate(due.instance.tenant, due.stream).others)
+      const { others } = ownership.locate(due.instance.tenant, due.stream);
+      for (const member of [...others, ...othersLeaving])
         getOrInsert(byMember, member.id, () => ({ member, streams: [] })).streams.push(due);
     }
     const askMember = async ({
@@ -224,7 +229,7 @@ export class SharedFlush {
     }) => {
       for (const batch of splitRequests(streams)) {
         if (sweep.unreachable.has(member.id)) return;
-        await this.#ask(member, batch, findings).catch(() => sweep.unreachable.add(member.id));
+        await this.#ask(member, batch, { findings, isLeaving }).catch(() => sweep.unreachable.add(member.id));
       }
     };
     await Promise.all(Array.from(byMember.values(), askMember));
@@ -234,7 +239,7 @@ export class SharedFlush {
   async #ask(
     { id, address }: RingIdentity,
     batch: readonly DueChunks[],
-    findings: ReadonlyMap<DueChunks, Findings>,
+    { findings, isLeaving }: { findings: ReadonlyMap<DueChunks, Findings>; isLeaving: boolean },
   ): Promise<void> {
     const { peers, clock, ownership } = this.#deps;
     const streams = batch.map(({ instance, stream, chunks }) => ({
@@ -249,7 +254,7 @@ export class SharedFlush {
     const { streams: responses, uploadCount } = await callUnary(
       peers.getPeer(address),
       REPLICA.storedChunks,
-      { id: ownership.selfId, streams },
+      { id: ownership.selfId, streams, isLeaving },
       // Loki rejects a call without a tenant.
       asTenant(SINGLE_TENANT, { timeoutMs: CALL_TIMEOUT_MS }),
     );

@@ -131,6 +131,30 @@ test("replicas store each line once, also if one of them has missed some", async
   await pods.assertFinds("forward");
 });
 
+test("the chunks of a replica that leaves are uploaded once", async () => {
+  const pods = new Pods({
+    "ingester.sync_period": msToNs(300_000),
+    "ingester.sync_min_utilization": 0,
+  });
+  const objects = new MemoryObjectStore();
+  for (const member of pods.members) member.ownStore = objects;
+  await pods.start();
+  const put = objects.put.bind(objects);
+  const uploads: string[] = [];
+  objects.put = (key, ...rest) => {
+    if (key.startsWith(`${SINGLE_TENANT}/`)) uploads.push(key);
+    return put(key, ...rest);
+  };
+  await pods.push(450, (line) => line % 30);
+  // The owners upload the closed chunks now, and would index them later.
+  await pods.wait(30_000);
+  await pods.run(pods.cluster.stop(pods.members[1]!));
+  await pods.flush([pods.members[0]!, pods.members[2]!]);
+  const chunks = await pods.listStored();
+  assert.equal(sum(chunks), pods.lines.length);
+  assert.equal(uploads.length, chunks.length);
+});
+
 test("a replica stores the lines of an owner that cannot", async () => {
   for (const fault of ["failsUploads", "isPartitioned"] as const) {
     const pods = await new Pods().start();
