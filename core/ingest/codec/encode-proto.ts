@@ -1,60 +1,46 @@
 /**
  * Encodes streams as the protobuf message `logproto.PushRequest`, the body that Loki's push API and
  * its ingesters accept. It is the inverse of `decode-proto.ts`.
+ *
+ * A message starts with its size, so each stream is measured first. Its bytes are then written once.
  */
 
 import { toDataView } from "../../lib/bytes/copy.ts";
-import { EncodedSymbols } from "../../lib/bytes/encoded-symbols.ts";
+import { utf8Size } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
+import { uvarintSize } from "../../lib/bytes/varint.ts";
 import { ByteWriter } from "../../lib/bytes/writer.ts";
 import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { type Block, lineBytes, type MetadataColumn } from "../../model/block.ts";
+import type { Labels } from "../../model/labels.ts";
 import type { PushStream } from "../../model/push.ts";
 import { TAG } from "./decode-proto.ts";
 
 /**
- * The typical overhead of an entry. Buffers are presized because growing them dominates the cost.
+ * The typical overhead of an entry. The buffer is presized because growing it dominates the cost.
  */
 const ENTRY_OVERHEAD_BYTES = 24;
 const PAIR_BYTES = 40;
 
-/** Streams up to this size reuse a scratch buffer, since allocating costs as much as writing. */
-const MAX_SCRATCH_BYTES = 512 << 10;
-let scratch: ByteWriter | undefined;
-/**
- * Scratch buffers for an entry's fields before its line (the timestamp) and after it (metadata).
- */
-const beforeLine = new ByteWriter(32);
-const afterLine = new ByteWriter(256);
-
 /** Returns the encoded request, without Snappy compression. */
 export function encodePush(streams: readonly PushStream[]): Uint8Array<ArrayBuffer> {
-  const sizes = streams.map(
-    ({ labelText, rows }) =>
-      labelText.length +
-      lineBytes(rows) +
-      ENTRY_OVERHEAD_BYTES * (rows.rows + 1) +
-      PAIR_BYTES * countPairs(rows),
-  );
-  const out = new ByteWriter(sizes.reduce((sum, size) => sum + size, 0));
-  const largest = sizes.reduce((max, size) => Math.max(max, size), 0);
-  const stream =
-    largest > MAX_SCRATCH_BYTES ? new ByteWriter(largest) : (scratch ??= new ByteWriter());
+  let capacity = 0;
+  for (const { labelText, rows } of streams) {
+    capacity += labelText.length + lineBytes(rows);
+    capacity += ENTRY_OVERHEAD_BYTES * (rows.rows + 1) + PAIR_BYTES * countPairs(rows);
+  }
+  const out = new ByteWriter(capacity);
+  const entries = new EntryWriter(out);
   for (const { labels, labelText, rows } of streams) {
-    stream.reset();
-    stream.u8(TAG.labels);
-    stream.string(labelText);
-    writeEntries(stream, rows);
-    const hash = fingerprint(labels);
-    if (hash !== 0n) {
-      stream.u8(TAG.hash);
-      stream.uvarint64(hash);
-    }
-    // Drops a scratch buffer that metadata has grown too large.
-    if (stream.size > 2 * MAX_SCRATCH_BYTES) scratch = undefined;
+    const hash = getFingerprint(labels);
     out.u8(TAG.stream);
-    out.uvarint(stream.size);
-    out.raw(stream.view());
+    out.uvarint(fieldSize(utf8Size(labelText)) + entries.measure(rows) + hashFieldSize(hash));
+    out.u8(TAG.labels);
+    out.string(labelText);
+    entries.write(rows);
+    if (hash === 0n) continue;
+    out.u8(TAG.hash);
+    out.uvarint64(hash);
   }
   return out.view();
 }
@@ -63,94 +49,194 @@ function countPairs({ rows, metadata }: Block): number {
   return metadata === undefined ? 0 : metadata.pairStarts[rows]! - metadata.pairStarts[0]!;
 }
 
-/**
- * Writes one entry per row. An entry starts with its size, so the fields before and after the line
- * go to small buffers first. The line itself is then copied straight to `out`.
- */
-function writeEntries(out: ByteWriter, rows: Block): void {
-  const { starts, ends, metadata } = rows;
-  const text = toDataView(rows.text);
-  const timeHalves = toLanes(rows.times);
-  const symbols = metadata && new EncodedSymbols(metadata.symbols);
-  afterLine.reset();
-  for (let row = 0; row < rows.rows; row++) {
-    beforeLine.reset();
-    // `| 0` makes the high half signed, for times before 1970.
-    writeTime(beforeLine, timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0);
-    const size = ends[row]! - starts[row]!;
-    if (size > 0) {
-      beforeLine.u8(TAG.line);
-      beforeLine.uvarint(size);
-    }
-    if (metadata !== undefined) {
-      afterLine.reset();
-      writePairs(afterLine, metadata, row, symbols!);
-    }
-    out.u8(TAG.entry);
-    out.uvarint(beforeLine.size + size + afterLine.size);
-    out.append(beforeLine);
-    out.copy(text, starts[row]!, ends[row]!);
-    if (metadata !== undefined) out.append(afterLine);
-  }
+/** The size of a length-delimited field, including its tag. */
+function fieldSize(contentSize: number): number {
+  return 1 + uvarintSize(contentSize) + contentSize;
+}
+
+/** The pushes of a stream share one array of labels, which the label cache keeps. */
+const HASHES = new WeakMap<Labels, bigint>();
+
+function getFingerprint(labels: Labels): bigint {
+  let hash = HASHES.get(labels);
+  if (hash === undefined) HASHES.set(labels, (hash = fingerprint(labels)));
+  return hash;
+}
+
+function hashFieldSize(hash: bigint): number {
+  if (hash === 0n) return 0;
+  let size = 10;
+  while (hash < 1n << BigInt(7 * (size - 1))) size--;
+  return 1 + size;
 }
 
 const SECOND = 1_000_000_000;
 
-/**
- * Writes a protobuf Timestamp from the two 32-bit halves of a nanosecond time. The division into
- * seconds and nanoseconds is done in steps that stay below 2^53.
- */
-function writeTime(out: ByteWriter, low: number, high: number): void {
-  // This is long division. `upper` is the time without its low 20 bits, which are then appended to
-  // the remainder.
-  const upper = high * 4096 + Math.floor(low / 0x100000);
-  const upperSeconds = Math.floor(upper / SECOND);
-  const rest = (upper - upperSeconds * SECOND) * 0x100000 + (low % 0x100000);
-  const totalSeconds = upperSeconds * 0x100000 + Math.floor(rest / SECOND);
-  const nanos = rest % SECOND;
-  const sizeOffset = out.size + 1;
+/** Writes the entries of one stream after another. Call `measure` and then `write` for each. */
+class EntryWriter {
+  readonly #out: ByteWriter;
+  readonly #pairs: PairWriter;
+  /** Three numbers for each row: the seconds and nanoseconds of its time, and its entry's size. */
+  readonly #measured: number[] = [];
+  /** Caches a view of the last text buffer, which the streams of one push usually share. */
+  #text: Uint8Array | undefined;
+  #view: DataView | undefined;
+
+  constructor(out: ByteWriter) {
+    this.#out = out;
+    this.#pairs = new PairWriter(out);
+  }
+
+  /** Returns the size of all entries, including their tags. */
+  measure({ rows, times, starts, ends, metadata }: Block): number {
+    const measured = this.#measured;
+    const halves = toLanes(times);
+    if (metadata !== undefined) this.#pairs.startStream(metadata);
+    let total = 0;
+    for (let row = 0; row < rows; row++) {
+      // This is long division in steps that stay below 2^53. `upper` is the time without its low 20
+      // bits, which are then appended to the remainder. The high half is signed.
+      const low = halves[2 * row]!;
+      const upper = (halves[2 * row + 1]! | 0) * 4096 + (low >>> 20);
+      const upperSeconds = Math.floor(upper / SECOND);
+      const rest = (upper - upperSeconds * SECOND) * 0x100000 + (low & 0xfffff);
+      const restSeconds = Math.floor(rest / SECOND);
+      const seconds = upperSeconds * 0x100000 + restSeconds;
+      const nanos = rest - restSeconds * SECOND;
+      const lineSize = ends[row]! - starts[row]!;
+      let size = 2 + timeSize(seconds, nanos) + (lineSize > 0 ? fieldSize(lineSize) : 0);
+      if (metadata !== undefined) size += this.#pairs.measure(metadata, row);
+      measured[3 * row] = seconds;
+      measured[3 * row + 1] = nanos;
+      measured[3 * row + 2] = size;
+      total += fieldSize(size);
+    }
+    return total;
+  }
+
+  write({ rows, text, starts, ends, metadata }: Block): void {
+    if (text !== this.#text) {
+      this.#text = text;
+      this.#view = toDataView(text);
+    }
+    const out = this.#out;
+    const measured = this.#measured;
+    for (let row = 0; row < rows; row++) {
+      out.u8(TAG.entry);
+      out.uvarint(measured[3 * row + 2]!);
+      writeTime(out, measured[3 * row]!, measured[3 * row + 1]!);
+      if (ends[row]! > starts[row]!) {
+        out.u8(TAG.line);
+        out.uvarint(ends[row]! - starts[row]!);
+        out.copy(this.#view!, starts[row]!, ends[row]!);
+      }
+      if (metadata !== undefined) this.#pairs.write(metadata, row);
+    }
+  }
+}
+
+function timeSize(seconds: number, nanos: number): number {
+  const nanosSize = nanos === 0 ? 0 : 1 + uvarintSize(nanos);
+  if (seconds === 0) return nanosSize;
+  // A negative number takes ten bytes. The largest time has less than 2^35 seconds.
+  return 1 + (seconds < 0 ? 10 : seconds >= 2 ** 28 ? 5 : uvarintSize(seconds)) + nanosSize;
+}
+
+function writeTime(out: ByteWriter, seconds: number, nanos: number): void {
   out.u8(TAG.timestamp);
-  // This is a placeholder for the size, which is filled in below.
-  out.u8(0);
-  if (totalSeconds !== 0) {
+  out.u8(timeSize(seconds, nanos));
+  if (seconds !== 0) {
     out.u8(TAG.seconds);
-    if (totalSeconds > 0) out.uvarint(totalSeconds);
-    else out.uvarint64(BigInt(totalSeconds));
+    if (seconds > 0) out.uvarint(seconds);
+    else out.uvarint64(BigInt(seconds));
   }
   if (nanos !== 0) {
     out.u8(TAG.nanos);
     out.uvarint(nanos);
   }
-  out.patch8(sizeOffset, out.size - sizeOffset - 1);
 }
 
-function writePairs(
-  out: ByteWriter,
-  { pairStarts, pairs }: MetadataColumn,
-  row: number,
-  symbols: EncodedSymbols,
-): void {
-  for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
-    const name = pairs[2 * pair]!;
-    const value = pairs[2 * pair + 1]!;
-    const nameSize = fieldSize(symbols.sizeOf(name));
-    const valueSize = fieldSize(symbols.sizeOf(value));
+/** The numbers that `PairWriter` keeps for each symbol. */
+const SLOT = { fieldSize: 0, name: 1, start: 2, end: 3, count: 4 } as const;
+
+/**
+ * Writes structured metadata. Protobuf repeats each pair in every entry, so a pair that has been
+ * written is copied from earlier in the output, together with the pairs that follow it there too.
+ */
+class PairWriter {
+  readonly #out: ByteWriter;
+  /**
+   * For each symbol, the size of its field, or 0 until that is known. For a value, also the name
+   * with which it was last written, and where. Indexes past the table share the last slots.
+   */
+  #slots = new Int32Array(0);
+
+  constructor(out: ByteWriter) {
+    this.#out = out;
+  }
+
+  startStream({ symbols }: MetadataColumn): void {
+    const size = SLOT.count * (symbols.length + 1);
+    if (size > this.#slots.length)
+      this.#slots = new Int32Array(Math.max(size, 2 * this.#slots.length));
+    else this.#slots.fill(0, 0, size);
+  }
+
+  measure({ symbols, pairStarts, pairs }: MetadataColumn, row: number): number {
+    let size = 0;
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
+      const nameSize = this.#sizeOf(symbols, pairs[2 * pair]!);
+      size += fieldSize(nameSize + this.#sizeOf(symbols, pairs[2 * pair + 1]!));
+    }
+    return size;
+  }
+
+  write({ symbols, pairStarts, pairs }: MetadataColumn, row: number): void {
+    const out = this.#out;
+    const slots = this.#slots;
+    let copyStart = 0;
+    let copyEnd = 0;
+    for (let pair = pairStarts[row]!; pair < pairStarts[row + 1]!; pair++) {
+      const name = Math.min(pairs[2 * pair]!, symbols.length);
+      const value = Math.min(pairs[2 * pair + 1]!, symbols.length);
+      const slot = SLOT.count * value;
+      const isWritten = slots[slot + SLOT.end] !== 0 && slots[slot + SLOT.name] === name;
+      if (!isWritten || slots[slot + SLOT.start] !== copyEnd) {
+        if (copyEnd > copyStart) out.append(out, copyStart, copyEnd);
+        copyStart = isWritten ? slots[slot + SLOT.start]! : 0;
+      }
+      copyEnd = isWritten ? slots[slot + SLOT.end]! : 0;
+      if (!isWritten) this.#writeNew(symbols, name, value);
+    }
+    if (copyEnd > copyStart) out.append(out, copyStart, copyEnd);
+  }
+
+  #writeNew(symbols: readonly string[], name: number, value: number): void {
+    const out = this.#out;
+    const nameSize = this.#sizeOf(symbols, name);
+    const valueSize = this.#sizeOf(symbols, value);
+    const slot = SLOT.count * value;
+    this.#slots[slot + SLOT.name] = name;
+    this.#slots[slot + SLOT.start] = out.size;
     out.u8(TAG.metadata);
     out.uvarint(nameSize + valueSize);
     if (nameSize > 0) {
       out.u8(TAG.name);
-      symbols.write(out, name);
+      out.string(symbols[name]!);
     }
     if (valueSize > 0) {
       out.u8(TAG.value);
-      symbols.write(out, value);
+      out.string(symbols[value]!);
     }
+    this.#slots[slot + SLOT.end] = out.size;
   }
-}
 
-/**
- * Returns the size of a string field including its tag, or 0 for an empty string, which is omitted.
- */
-function fieldSize(prefixedSize: number): number {
-  return prefixedSize === 1 ? 0 : 1 + prefixedSize;
+  /** Returns the size of a symbol's field, or 0 for an empty string, which is omitted. */
+  #sizeOf(symbols: readonly string[], symbol: number): number {
+    if (symbol >= symbols.length) return 0;
+    const slot = SLOT.count * symbol + SLOT.fieldSize;
+    if (this.#slots[slot] === 0 && symbols[symbol] !== "")
+      this.#slots[slot] = fieldSize(utf8Size(symbols[symbol]!));
+    return this.#slots[slot]!;
+  }
 }

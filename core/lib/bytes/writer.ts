@@ -176,11 +176,6 @@ export class ByteWriter {
     this.raw(bytes);
   }
 
-  /** Writes a byte over one written before. */
-  patch8(offset: number, value: number): void {
-    this.#bytes[offset] = value;
-  }
-
   /** Writes a big-endian u32 over four bytes written before. */
   patch32(offset: number, value: number): void {
     this.#view.setUint32(offset, value);

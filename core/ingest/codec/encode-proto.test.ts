@@ -1,0 +1,101 @@
+/** Compares the encoder of pushes with a plain one, which nests a writer for each message. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ProtoWriter } from "../../lib/bytes/proto.ts";
+import { fingerprint } from "../../lib/labels/fingerprint.ts";
+import { createLabels, printLabels } from "../../lib/labels/labels.ts";
+import type { Block } from "../../model/block.ts";
+import type { PushStream } from "../../model/push.ts";
+import { Random } from "../../sim/random.ts";
+import { encodePush } from "./encode-proto.ts";
+
+const SECOND = 1_000_000_000n;
+const TIMES = [
+  0n,
+  1n,
+  -1n,
+  SECOND,
+  -SECOND,
+  127n * SECOND,
+  2n ** 28n * SECOND,
+  2n ** 63n - 1n,
+  -(2n ** 63n),
+];
+const SYMBOLS = [
+  "",
+  "a",
+  "pod",
+  "é",
+  "\ud800",
+  "😀",
+  "x".repeat(64),
+  "y".repeat(127),
+  "é".repeat(9000),
+];
+
+function generateStream(random: Random): PushStream {
+  const labels = createLabels({ app: random.pick(SYMBOLS), id: `${random.int(1000)}` });
+  const rows = random.int(40);
+  const text = Uint8Array.from({ length: 300 }, () => random.int(256));
+  const starts = Uint32Array.from({ length: rows }, () => random.int(150));
+  const ends = starts.map((start) => start + (random.int(4) === 0 ? 0 : random.int(150)));
+  const times = BigInt64Array.from({ length: rows }, () =>
+    random.int(3) === 0
+      ? random.pick(TIMES)
+      : BigInt(random.int(2e9)) * SECOND + BigInt(random.int(1e9)),
+  );
+  const symbols = Array.from({ length: 1 + random.int(5) }, () => random.pick(SYMBOLS));
+  // A slice of a block has pairs before its first row, and an index may be past the table.
+  const pairStarts = new Uint32Array(rows + 1).fill(random.int(3));
+  for (let row = 0; row < rows; row++) pairStarts[row + 1] = pairStarts[row]! + random.int(5);
+  const pairs = Uint32Array.from({ length: 2 * pairStarts[rows]! }, () =>
+    random.int(symbols.length + 2),
+  );
+  const metadata = random.int(4) > 0 && { metadata: { symbols, pairStarts, pairs } };
+  return {
+    labels,
+    labelText: printLabels(labels),
+    rows: { rows, times, text, starts, ends, ...metadata },
+  };
+}
+
+function encodeEntry({ times, text, starts, ends, metadata }: Block, row: number): ProtoWriter {
+  const nanos = ((times[row]! % SECOND) + SECOND) % SECOND;
+  const seconds = (times[row]! - nanos) / SECOND;
+  const time = new ProtoWriter();
+  if (seconds !== 0n) time.int64(1, seconds);
+  if (nanos !== 0n) time.int64(2, nanos);
+  const entry = new ProtoWriter().message(1, time);
+  if (ends[row]! > starts[row]!) entry.bytes(2, text.subarray(starts[row], ends[row]));
+  if (metadata === undefined) return entry;
+  const { symbols, pairStarts, pairs } = metadata;
+  for (let index = pairStarts[row]!; index < pairStarts[row + 1]!; index++) {
+    const pair = new ProtoWriter();
+    for (const field of [1, 2]) {
+      const symbol = symbols[pairs[2 * index + field - 1]!];
+      if (symbol) pair.string(field, symbol);
+    }
+    entry.message(3, pair);
+  }
+  return entry;
+}
+
+function encodePlainly(streams: readonly PushStream[]): Uint8Array {
+  const request = new ProtoWriter();
+  for (const { labels, labelText, rows } of streams) {
+    const stream = new ProtoWriter().string(1, labelText);
+    for (let row = 0; row < rows.rows; row++) stream.message(2, encodeEntry(rows, row));
+    request.message(1, stream.int64(3, fingerprint(labels)));
+  }
+  return request.take();
+}
+
+test("generated pushes are encoded as a plain encoder does", () => {
+  for (let seed = 1; seed <= 150; seed++) {
+    const random = new Random(seed);
+    const streams = Array.from({ length: random.int(6) }, () => generateStream(random));
+    // The repeated streams have cached fingerprints.
+    const push = [...streams, ...streams.slice(0, 1)];
+    assert.deepEqual(encodePush(push).slice(), encodePlainly(push), `seed ${seed}`);
+  }
+});
