@@ -71,7 +71,8 @@ export class BucketCounts {
     if (shift < 0 || size > this.#counts.length) {
       const overlapStart = Math.max(0, Math.min(shift, this.#bucketCount));
       const overlapEnd = Math.min(this.#bucketCount, Math.max(0, shift + size));
-      const overlap = this.#counts.subarray(overlapStart, overlapEnd);
+      // A view would make the engine give the array a buffer of its own, which costs more.
+      const overlap = this.#counts.slice(overlapStart, overlapEnd);
       const doubledCapacity = Math.min(this.#maxBuckets, 2 * this.#bucketCount);
       this.#counts = new Uint32Array(Math.max(size, doubledCapacity));
       this.#counts.set(overlap, Math.max(0, -shift));

@@ -6,7 +6,7 @@ const PRIME = 16777619;
 /** Loki uses FNV-1 to hash query texts and delete requests, and to place streams on the ring. */
 export function fnv1(bytes: Uint8Array): number {
   let hash = OFFSET_BASIS;
-  for (const byte of bytes) hash = Math.imul(hash, PRIME) ^ byte;
+  for (let index = 0; index < bytes.length; index++) hash = Math.imul(hash, PRIME) ^ bytes[index]!;
   return hash >>> 0;
 }
 

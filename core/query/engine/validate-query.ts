@@ -37,7 +37,12 @@ export function validateQuery(
   const approxTopk = limits.shardAggregations.includes("approx_topk");
   const expr = parseQuery(request.query, { approxTopk });
   const params = toQueryParams(request, limits);
-  checkQuery(expr, params, { ...limits, maxEntriesLimitPerQuery: maxEntries });
+  const isOverridden = maxEntries !== limits.maxEntriesLimitPerQuery;
+  checkQuery(
+    expr,
+    params,
+    isOverridden ? { ...limits, maxEntriesLimitPerQuery: maxEntries } : limits,
+  );
   const window = applyRangeLimits(params, scope.limits, now);
   const isBeyondLookback = window === undefined;
   return { expr, params: { ...params, ...(window ?? EMPTY_RANGE) }, scope, isBeyondLookback };

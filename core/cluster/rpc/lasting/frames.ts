@@ -55,14 +55,24 @@ export function encodeFrame(kind: FrameKind, payload = NO_PAYLOAD): Uint8Array {
   return frame;
 }
 
+/** The replicas of a push get the same request, so they share its frame. */
+const FRAMES = new WeakMap<Uint8Array, Uint8Array>();
+const MIN_SHARED_BYTES = 1024;
+
+/** The request must not change between calls. */
 export function encodeCall(header: MessageInit<typeof CALL>, request = NO_PAYLOAD): Uint8Array {
   const encoded = CALL.encode(header);
+  const shared = FRAMES.get(request);
+  const hasSameSize = shared?.length === HEADER_OFFSET + encoded.length + request.length;
+  if (hasSameSize && encoded.every((byte, index) => shared[HEADER_OFFSET + index] === byte))
+    return shared;
   const frame = new Uint8Array(HEADER_OFFSET + encoded.length + request.length);
   frame[0] = FRAME.call;
   for (let index = 1; index < HEADER_OFFSET; index++)
     frame[index] = encoded.length >>> (8 * (index - 1));
   frame.set(encoded, HEADER_OFFSET);
   frame.set(request, HEADER_OFFSET + encoded.length);
+  if (request.length >= MIN_SHARED_BYTES) FRAMES.set(request, frame);
   return frame;
 }
 
