@@ -226,6 +226,24 @@ test("a limit gives the first lines, however they are spread over the owners", a
   }
 });
 
+test("a query that parses all text is spread at a fraction of the size, also within a row group", async () => {
+  const pods = await new Pods({ "storage_config.index_segments": true }).start();
+  await pods.push(2400, (line) => line % 30);
+  await pods.flush();
+  await pods.wait(30_000);
+  await pods.replaceAll();
+  // The index counts each of the 30 chunks as 1 KiB.
+  for (const [minBytes, shares] of [
+    [128 << 10, 2],
+    [1 << 20, 0],
+  ]) {
+    configureFastPaths(`spread.minBytes=${minBytes},paneReuse=off`);
+    takeFastPathUses();
+    await pods.assertFinds("metric");
+    assert.equal(takeFastPathUses().spread ?? 0, shares);
+  }
+});
+
 test("stored lines are spread over the queriers, and a dead or slow one changes no result", async () => {
   const pods = await new Pods({ "storage_config.index_segments": false }).start();
   await pods.push(360, (line) => line % 30);

@@ -1,6 +1,7 @@
 /**
  * Spreads the stored chunks of a large metric query over the queriers of a cluster. Each row group
- * of an index segment always goes to the same querier, which therefore caches only its own share.
+ * of an index segment, or each chunk whose text is parsed, always goes to the same querier, which
+ * therefore caches only its own share.
  * The querier that was asked lists the chunks, and merges the partial results.
  *
  * No result depends on another querier: a share that fails or is late is also scanned here.
@@ -58,6 +59,8 @@ type ScanHere = (streams: readonly SpansInOrder[], signal: AbortSignal) => Promi
 const MAX_QUERIERS_PER_SEGMENT = 8;
 /** Adjacent groups are read together. Several stripes keep the streams of one selector apart too. */
 const STRIPES_PER_QUERIER = 4;
+/** Parsing a line costs at least this many times as much as reading its columns. */
+const TEXT_COST_FACTOR = 8;
 
 export class Spread {
   /** The spans that this querier scans. */
@@ -70,23 +73,25 @@ export class Spread {
   static create(
     streams: readonly SpansInOrder[],
     { tenant, peers }: { readonly tenant: string; readonly peers: PeerQueriers },
+    { parsesAllText }: { readonly parsesAllText: boolean },
   ) {
     const { isEnabled, thresholds } = FAST_PATHS.spread;
     let bytes = 0;
     for (const { spans } of streams)
       for (const { span } of spans) if (span.kind === "stored") bytes += span.lineBytes ?? 0;
-    const ids = isEnabled && bytes >= thresholds.minBytes ? peers.list() : [];
-    return ids.length > 1 ? new Spread(streams, tenant, peers, ids) : undefined;
+    const cost = parsesAllText ? TEXT_COST_FACTOR * bytes : bytes;
+    const ids = isEnabled && cost >= thresholds.minBytes ? peers.list() : [];
+    if (ids.length < 2) return undefined;
+    return new Spread(streams, tenant, peers, new Placement(ids, parsesAllText));
   }
 
   private constructor(
     streams: readonly SpansInOrder[],
     tenant: string,
     peers: PeerQueriers,
-    ids: readonly string[],
+    placement: Placement,
   ) {
-    const placement = new Placement(ids);
-    const callable = new Set(ids.filter((id) => peers.mayCall(id)));
+    const callable = new Set(placement.ids.filter((id) => peers.mayCall(id)));
     const shares = new Map<string, SpansInOrder[]>();
     this.own = streams.map(({ stream, spans }) => {
       let latestEnd: bigint | undefined;
@@ -154,17 +159,24 @@ function toItem({ stream, spans: [only] }: SpansInOrder): ShareItem {
   return { stream, low, high, refs: (span as StoredSpan).listRefs!() };
 }
 
-/** Ranks the queriers for each segment by rendezvous hashing, and deals out its groups in turn. */
+/**
+ * Ranks the queriers for each segment by rendezvous hashing, and deals out its groups in turn. Text is
+ * placed chunk by chunk instead, since the few groups of one service would often go to one querier.
+ */
 class Placement {
+  readonly ids: readonly string[];
+  readonly #isByChunk: boolean;
   readonly #queriers: readonly { readonly id: string; readonly hash: number }[];
   readonly #rankings = new Map<number, readonly string[]>();
 
-  constructor(ids: readonly string[]) {
+  constructor(ids: readonly string[], isByChunk: boolean) {
+    this.ids = ids;
+    this.#isByChunk = isByChunk;
     this.#queriers = ids.toSorted().map((id) => ({ id, hash: hashText(id) }));
   }
 
   find({ span, chunk }: OrderedSpan): string {
-    const place = chunk?.group.place;
+    const place = this.#isByChunk ? undefined : chunk?.group.place;
     if (place === undefined) return this.#rank((span as StoredSpan).chunk.ref.checksum)[0]!;
     const ranking = getOrInsert(this.#rankings, place.segment, () => this.#rank(place.segment));
     const stripeGroups = Math.ceil(place.count / (STRIPES_PER_QUERIER * ranking.length));

@@ -161,7 +161,7 @@ async function scanSpans(
     if (unclaimed[position] !== distinct) await pacer.step();
   }
   const remoteResults = pushdown.start(plan).map(deferRejection);
-  const spread = options.spread && Spread.create(unclaimed, options.spread);
+  const spread = options.spread && Spread.create(unclaimed, options.spread, index);
   const finishShares = spread?.start(plan, context);
   const localStreams = spread?.own ?? unclaimed;
   for (let position = 0; position < localStreams.length; position++) {

@@ -112,6 +112,8 @@ function groupByIndex(targets: readonly ScanTarget[]) {
 export class IndexScan {
   /** Set if the index cannot help this query at all: the reason why every line must be read. */
   readonly bypassReason: string | undefined;
+  /** Whether the text of every row is needed, unless its extracted columns are cached. */
+  readonly parsesAllText: boolean;
   readonly #consumers: readonly Consumer[];
   readonly #context: ScanContext;
   readonly #pacer: Pacer;
@@ -149,13 +151,16 @@ export class IndexScan {
       MAX_SEARCH_GROUPS,
       Math.ceil(CONCURRENT_SEARCHES / searches),
     );
+    const needsAllText = this.#pipelines.map(({ fixedOutcome }, position) => {
+      const { linePredicate, labelPredicates } = consumers[position]!;
+      return Boolean(fixedOutcome) && linePredicate === TRUE && labelPredicates.length === 0;
+    });
+    this.parsesAllText = needsAllText.includes(true);
     // The index is useless if some consumer needs the text of every row and has no predicate to
     // skip any.
-    this.bypassReason = this.#pipelines.find(({ fixedOutcome }, position) => {
-      const { linePredicate, labelPredicates } = consumers[position]!;
-      const needsAllRows = fixedOutcome && linePredicate === TRUE && labelPredicates.length === 0;
-      return needsAllRows && !this.#extractedScans[position]?.yieldsSamples;
-    })?.fixedOutcome;
+    this.bypassReason = this.#pipelines.find(
+      (_, position) => needsAllText[position] && !this.#extractedScans[position]?.yieldsSamples,
+    )?.fixedOutcome;
   }
 
   /**
