@@ -6,6 +6,22 @@ export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<
   return value;
 }
 
+/**
+ * A full Map evicts this fraction of its capacity at once. Finding the oldest key steps over all
+ * that were deleted before it, which takes 40 µs in a Map of 60,000.
+ */
+export const EVICTED_FRACTION = 1 / 16;
+
+/** Deletes the oldest entries if there are more than `maxSize`. */
+export function evictOldest(map: Map<unknown, unknown>, maxSize: number): void {
+  if (map.size <= maxSize) return;
+  const keptSize = maxSize - Math.floor(EVICTED_FRACTION * maxSize);
+  for (const oldest of map.keys()) {
+    if (map.size <= keptSize) return;
+    map.delete(oldest);
+  }
+}
+
 /** Groups items by key like `Map.groupBy`, which Node 20 lacks. */
 export function groupBy<K, V>(items: Iterable<V>, key: (item: V) => K): Map<K, V[]> {
   const groups = new Map<K, V[]>();

@@ -1,8 +1,10 @@
 /** The `timestamp` stage: parses an entry's timestamp from an extracted value. */
+
 import { toCivilTime } from "../../lib/go/civil-time.ts";
 import { GoError } from "../../lib/go/go-error.ts";
 import { parseTime } from "../../lib/go/time-parse.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
+import { evictOldest } from "../../model/maps.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { type Entry, formatExtracted } from "../entry.ts";
 import type { SimpleStage, StageDeps } from "../stage.ts";
@@ -60,9 +62,8 @@ export function timestampStage(config: YamlValue, { clock }: StageDeps): SimpleS
     const time = parseEntryTime(entry) ?? (previous === undefined ? undefined : previous + 1n);
     if (time === undefined) return true;
     entry.time = time;
-    if (previous === undefined && lastTimeByStream.size >= MAX_CACHE_SIZE)
-      lastTimeByStream.delete(lastTimeByStream.keys().next().value!);
     lastTimeByStream.set(key, time);
+    evictOldest(lastTimeByStream, MAX_CACHE_SIZE);
     return true;
   };
 }

@@ -5,6 +5,7 @@ import { internLabels } from "../../lib/labels/intern.ts";
 import { printLabels } from "../../lib/labels/labels.ts";
 import { parseLabels } from "../../lib/labels/parse-labels.ts";
 import type { ParsedLabels } from "../../model/labels.ts";
+import { EVICTED_FRACTION } from "../../model/maps.ts";
 import { withServiceName } from "./service-name.ts";
 
 /** The capacity: about 60,000 Kubernetes label sets. */
@@ -79,9 +80,11 @@ export class LabelCache {
   #insert(text: string, parsed: ParsedLabels): void {
     this.#entries.set(text, { parsed, discovery: undefined, wasUsed: true });
     this.#bytes += estimateEntryBytes(text);
-    for (const oldest of this.#entries.keys()) {
-      if (this.#bytes <= this.#maxBytes) break;
-      this.#evict(oldest);
+    if (this.#bytes > this.#maxBytes) {
+      for (const oldest of this.#entries.keys()) {
+        if (this.#bytes <= (1 - EVICTED_FRACTION) * this.#maxBytes) break;
+        this.#evict(oldest);
+      }
     }
     this.#memory?.resize(this.#bytes);
   }

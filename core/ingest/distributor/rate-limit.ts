@@ -1,7 +1,9 @@
 /** The ingestion rate limit: one token bucket per tenant, charged once per push. */
+
 import { TokenBucket } from "../../lib/concurrency/token-bucket.ts";
 import { LimitExceeded } from "../../model/errors.ts";
 import type { Limits } from "../../model/limits.ts";
+import { evictOldest } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -50,10 +52,7 @@ export class RateLimiter {
     if (existing !== undefined) return existing;
     const bucket = new TokenBucket(limits.ingestionBurstBytes, this.#clock.ticksMs());
     this.#buckets.set(tenant, bucket);
-    if (this.#buckets.size > MAX_BUCKETS) {
-      const [oldest] = this.#buckets.keys();
-      this.#buckets.delete(oldest!);
-    }
+    evictOldest(this.#buckets, MAX_BUCKETS);
     return bucket;
   }
 }

@@ -8,6 +8,7 @@ import { fingerprint } from "../../lib/labels/fingerprint.ts";
 import { createLabels, printLabels } from "../../lib/labels/labels.ts";
 import { lineBytes } from "../../model/block.ts";
 import type { ShardStreams } from "../../model/limits.ts";
+import { evictOldest } from "../../model/maps.ts";
 import type { PushStream } from "../../model/push.ts";
 import type { Tenant } from "../../model/tenant.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -94,9 +95,7 @@ export class StreamSharder {
     // Deleting first moves the key to the end, so the least recently used key is evicted.
     this.#assignments.delete(key);
     this.#assignments.set(key, assignment);
-    if (this.#assignments.size <= MAX_CACHED_ASSIGNMENTS) return;
-    const [oldest] = this.#assignments.keys();
-    this.#assignments.delete(oldest!);
+    evictOldest(this.#assignments, MAX_CACHED_ASSIGNMENTS);
   }
 }
 

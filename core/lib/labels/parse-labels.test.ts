@@ -97,6 +97,22 @@ test("LabelCache reuses parsed labels and evicts at its capacity", () => {
   assert.notEqual(cache.get('{b="2",a="1"}'), first);
 });
 
+test("a full LabelCache looks for its oldest entries only once in many insertions", () => {
+  const cache = new LabelCache(1 << 20);
+  const { keys } = Map.prototype;
+  let searches = 0;
+  Map.prototype.keys = function () {
+    searches++;
+    return keys.call(this);
+  };
+  try {
+    for (let index = 0; index < 10_000; index++) cache.get(`{pod="${index}"}`);
+  } finally {
+    Map.prototype.keys = keys;
+  }
+  assert.ok(searches > 0 && searches < 100, `${searches} searches`);
+});
+
 test("LabelCache evicts the labels that were not used for a whole period", () => {
   const cache = new LabelCache();
   const active = cache.get('{pod="active"}');
