@@ -49,6 +49,7 @@ const BULK_ROWS = 8192;
 const BULK_CUT_INTERVAL_MS = 60_000;
 /** After memory ran short, nothing is built for this long, since it might be evicted at once. */
 const MEMORY_BACKOFF_MS = 30_000;
+const NO_CHUNKS: readonly MemChunk[] = [];
 
 export interface LiveIndexDeps {
   readonly settings: IngesterSettings;
@@ -154,11 +155,14 @@ export class LiveIndex {
     const chunks: UncoveredChunk[] = [];
     tenant.hasBacklog = false;
     for (const stream of instance.streams()) {
-      for (const chunk of stream.chunks) {
+      // The chunks of other owners are not looked at, but this replica may become their owner.
+      const isAnswered = this.#answersFor(instance, stream);
+      tenant.hasBacklog ||= !isAnswered;
+      for (const chunk of isAnswered ? stream.chunks : NO_CHUNKS) {
         if (!hasUnindexedLines(chunk)) continue;
         // The chunk may be skipped, or its cut may fail, so the next cut must look again.
         tenant.hasBacklog = true;
-        if (this.#isLeftToFlush(chunk, tenant) || !this.#answersFor(instance, stream)) continue;
+        if (this.#isLeftToFlush(chunk, tenant)) continue;
         chunk.coverage ??= new ChunkCoverage(stream, chunk.builder.bounds().minTime);
         if (nowMs >= chunk.coverage.pausedUntilMs)
           chunks.push({ builder: chunk.builder, coverage: chunk.coverage });
