@@ -253,13 +253,9 @@ export class CutBlocks {
   /** The first and last timestamp of all blocks, if there are any. */
   bounds: { readonly minTime: bigint; readonly maxTime: bigint } | undefined;
 
-  get rows(): number {
-    return this.list.reduce((sum, { rows }) => sum + rows, 0);
-  }
-
-  get uncompressedSize(): number {
-    return sumSizes(this.list);
-  }
+  /** Totals of all blocks. Sweeps and queries read them for every chunk. */
+  rows = 0;
+  uncompressedSize = 0;
 
   get areCompressed(): boolean {
     return this.list.every(({ isCompressed }) => isCompressed);
@@ -303,6 +299,8 @@ export class CutBlocks {
 
   #append(block: CutBlock): void {
     this.list.push(block);
+    this.rows += block.rows;
+    this.uncompressedSize += block.uncompressedSize;
     this.bounds = computeTimeBounds([block], this.bounds);
   }
 
