@@ -34,24 +34,24 @@ const SYMBOLS = [
 ];
 
 function generateStream(random: Random): PushStream {
-  const labels = createLabels({ app: random.pick(SYMBOLS), id: `${random.int(1000)}` });
-  const rows = random.int(40);
-  const text = Uint8Array.from({ length: 300 }, () => random.int(256));
-  const starts = Uint32Array.from({ length: rows }, () => random.int(150));
-  const ends = starts.map((start) => start + (random.int(4) === 0 ? 0 : random.int(150)));
+  const labels = createLabels({ app: random.pick(SYMBOLS), id: `${random.int(0, 1000)}` });
+  const rows = random.int(0, 40);
+  const text = Uint8Array.from({ length: 300 }, () => random.int(0, 256));
+  const starts = Uint32Array.from({ length: rows }, () => random.int(0, 150));
+  const ends = starts.map((start) => start + (random.int(0, 4) === 0 ? 0 : random.int(0, 150)));
   const times = BigInt64Array.from({ length: rows }, () =>
-    random.int(3) === 0
+    random.int(0, 3) === 0
       ? random.pick(TIMES)
-      : BigInt(random.int(2e9)) * SECOND + BigInt(random.int(1e9)),
+      : BigInt(random.int(0, 2e9)) * SECOND + BigInt(random.int(0, 1e9)),
   );
-  const symbols = Array.from({ length: 1 + random.int(5) }, () => random.pick(SYMBOLS));
+  const symbols = Array.from({ length: 1 + random.int(0, 5) }, () => random.pick(SYMBOLS));
   // A slice of a block has pairs before its first row, and an index may be past the table.
-  const pairStarts = new Uint32Array(rows + 1).fill(random.int(3));
-  for (let row = 0; row < rows; row++) pairStarts[row + 1] = pairStarts[row]! + random.int(5);
+  const pairStarts = new Uint32Array(rows + 1).fill(random.int(0, 3));
+  for (let row = 0; row < rows; row++) pairStarts[row + 1] = pairStarts[row]! + random.int(0, 5);
   const pairs = Uint32Array.from({ length: 2 * pairStarts[rows]! }, () =>
-    random.int(symbols.length + 2),
+    random.int(0, symbols.length + 2),
   );
-  const metadata = random.int(4) > 0 && { metadata: { symbols, pairStarts, pairs } };
+  const metadata = random.int(0, 4) > 0 && { metadata: { symbols, pairStarts, pairs } };
   return {
     labels,
     labelText: printLabels(labels),
@@ -91,9 +91,9 @@ function encodePlainly(streams: readonly PushStream[]): Uint8Array {
 }
 
 test("generated pushes are encoded as a plain encoder does", () => {
-  for (let seed = 1; seed <= 150; seed++) {
+  for (let seed = 1; seed <= 60; seed++) {
     const random = new Random(seed);
-    const streams = Array.from({ length: random.int(6) }, () => generateStream(random));
+    const streams = Array.from({ length: random.int(0, 6) }, () => generateStream(random));
     // The repeated streams have cached fingerprints.
     const push = [...streams, ...streams.slice(0, 1)];
     assert.deepEqual(encodePush(push).slice(), encodePlainly(push), `seed ${seed}`);

@@ -229,7 +229,9 @@ export class SharedFlush {
     }) => {
       for (const batch of splitRequests(streams)) {
         if (sweep.unreachable.has(member.id)) return;
-        await this.#ask(member, batch, { findings, isLeaving }).catch(() => sweep.unreachable.add(member.id));
+        await this.#ask(member, batch, { findings, isLeaving }).catch(() =>
+          sweep.unreachable.add(member.id),
+        );
       }
     };
     await Promise.all(Array.from(byMember.values(), askMember));

@@ -280,7 +280,8 @@ test("repeated urgent requests do not make waiting replicas start each other's s
     minTime: 0n,
     maxTime: pods.cluster.clock.now(),
   }));
-  const ask = () => flusher.sharing!.respond({ id: pods.members[1]!.name, streams });
+  const ask = () =>
+    flusher.sharing!.respond({ id: pods.members[1]!.name, streams, isLeaving: false });
   for (let count = 0; count < 10; count++) ask();
   assert.equal(requestSweep.mock.callCount(), 1);
   await pods.wait(1000);
