@@ -29,10 +29,10 @@ export const SERVER_ENGINE = {
   BUN_JSC_smallHeapGrowthFactor: "1.4",
   // However large the heap is, collect the young objects after every 24 MiB of allocations.
   BUN_JSC_gcMaxHeapSize: "25165824",
-  // Run a full collection when the old objects have grown by 19 %, to 1.4 × (1 - 0.15) times the live
-  // size. The buffers of pushes in flight survive each young collection, so with much less room every
-  // second collection would be a full one.
-  BUN_JSC_minEdenToOldGenerationRatio: "0.15",
+  // Run a full collection when the old objects have grown by 12 %, to 1.4 × (1 - 0.2) times the live
+  // size. The buffers of pushes in flight survive each young collection, so less room makes every
+  // second collection a full one. At 19 %, ingest takes less CPU time, but the peak is a quarter higher.
+  BUN_JSC_minEdenToOldGenerationRatio: "0.2",
   // Keep unused compiled code about seven times as long as the default, with which a minute without
   // queries drops it. Keeping it for hours lets rarely run code accumulate.
   BUN_JSC_codeBlockAgingLeaseMultiplier: "20",
