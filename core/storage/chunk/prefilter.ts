@@ -44,7 +44,7 @@ export function prefilterRows(
     if (end > text.length || bounds.length >= 2 * maxRows) return undefined;
     bounds.push(start, end);
   }
-  return copyRanges(toDataView(text), bounds);
+  return { text: copyRanges(toDataView(text), bounds), rows: bounds.length / 2 };
 }
 
 /**
@@ -61,13 +61,15 @@ export function takeRows(text: Uint8Array, positions: readonly number[], tail: R
       end = findRowEnd(text, start, tail);
     }
     if (row <= position || end > text.length) throw new Corrupt(`block has no row ${position}`);
-    bounds.push(start, end);
+    // Consecutive rows are copied at once, which is much faster.
+    if (bounds.at(-1) === start) bounds[bounds.length - 1] = end;
+    else bounds.push(start, end);
   }
-  return copyRanges(toDataView(text), bounds);
+  return { text: copyRanges(toDataView(text), bounds), rows: positions.length };
 }
 
-/** Concatenates the rows whose alternating start and end offsets are in `bounds`. */
-function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
+/** Concatenates the ranges whose alternating start and end offsets are in `bounds`. */
+function copyRanges(view: DataView, bounds: readonly number[]): Uint8Array {
   let size = 0;
   for (let index = 0; index < bounds.length; index += 2)
     size += bounds[index + 1]! - bounds[index]!;
@@ -77,7 +79,7 @@ function copyRanges(view: DataView, bounds: readonly number[]): RowBytes {
     copyBytes(view, bounds[index]!, bounds[index + 1]!, target, offset);
     offset += bounds[index + 1]! - bounds[index]!;
   }
-  return { text: kept, rows: bounds.length / 2 };
+  return kept;
 }
 
 /** Where the row that starts at `start` ends. Past the end of the text if the row is truncated. */
