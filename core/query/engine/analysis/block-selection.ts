@@ -12,6 +12,8 @@ import { deriveStoredSpan, type Span, type StoredSpan } from "../../../ports/log
 import type { ListedSpan } from "../runtime/context.ts";
 
 const SHARED_NS = msToNs(2);
+/** No sample reads more than about this many lines for each one that it takes. */
+export const MAX_STRIDE = 2000;
 
 interface TimeBounds {
   readonly minTime: bigint;
@@ -23,6 +25,8 @@ export class BlockSelection {
   readonly #random: Random;
   /** By fingerprint, the chunks of which only some blocks are read, and the chance of each block. */
   readonly #chances = new Map<bigint, (TimeBounds & { readonly chance: number })[]>();
+  #listedLines = 0;
+  #overlappingLines = 0;
 
   constructor(strata: readonly Stratum[], random: Random) {
     this.#strata = strata.map((stratum) => ({
@@ -31,6 +35,11 @@ export class BlockSelection {
       maxTime: msToNs(stratum.endMs) - 1n,
     }));
     this.#random = random;
+  }
+
+  /** Whether most stored lines are in overlapping chunks, of which none can be left out. */
+  get isMostlyOverlapping(): boolean {
+    return 2 * this.#overlappingLines > this.#listedLines;
   }
 
   /** Returns the spans to read. The same spans give the same choice. */
@@ -45,12 +54,15 @@ export class BlockSelection {
       group.sort((a, b) => compareBigInts(a.span!.minTime, b.span!.minTime));
       for (const [input, isAlone] of flagLoneSpans(group)) {
         const { stream, span } = input;
+        const lines = span?.kind === "stored" ? span.chunk.ref.entries : 0;
+        this.#listedLines += lines;
+        if (!isAlone) this.#overlappingLines += lines;
         // Overlapping spans may have the same line, which would have two chances.
-        if (span?.kind !== "stored" || !isAlone || span.chunk.ref.entries === 0) {
+        if (span?.kind !== "stored" || !isAlone || lines === 0) {
           selected.push(input);
           continue;
         }
-        const chance = this.#chooseChance(span, span.chunk.ref.entries);
+        const chance = this.#chooseChance(span, lines);
         if (picker.pick(chance))
           selected.push({ ...input, span: this.#selectBlocks(stream, span, chance) });
       }
@@ -83,9 +95,10 @@ export class BlockSelection {
     let chance = 0;
     for (const stratum of this.#strata) {
       if (stratum.minTime > maxTime || stratum.maxTime < minTime) continue;
+      const { maySkipBlocks, stride } = stratum;
       chance = Math.max(
         chance,
-        stratum.maySkipBlocks ? chooseReadChance(lines, stratum.stride) : 1,
+        maySkipBlocks ? chooseReadChance(lines, stride) : Math.min(1, MAX_STRIDE / stride),
       );
     }
     return chance;

@@ -22,8 +22,8 @@ import { groupingForLabels } from "../operators/unordered-rows.ts";
 import type { QueryParams } from "../plan/params.ts";
 import { planLogScan } from "../plan/physical.ts";
 import { logPlan } from "../plan/plan.ts";
-import type { QueryContext } from "../runtime/context.ts";
-import { BlockSelection } from "./block-selection.ts";
+import type { ListedSpan, QueryContext } from "../runtime/context.ts";
+import { BlockSelection, MAX_STRIDE } from "./block-selection.ts";
 
 export interface AnalysisContext extends QueryContext {
   /** Those of the log query. */
@@ -37,14 +37,17 @@ export interface SampleOptions {
   readonly meanLineBytes?: number;
 }
 
+interface SampledStratum extends Stratum {
+  readonly sampler: StrideSampler;
+}
+
 const MAX_PREFIX_BYTES = 512;
 const MAX_FIELDS = 100;
 const MAX_VALUE_CHARS = 256;
 /** The estimated heap sizes, including what the analyses build from a sample. */
 const LINE_BYTES = 400;
 const FIELD_BYTES = 100;
-/** Above this stride, only random time slices are read, from which one line in SLICED_STRIDE is taken. */
-const MAX_STRIDE = 2000;
+/** A time slice supplies one line in this many. */
 const SLICED_STRIDE = 200;
 const SLICE_COUNT = 100;
 
@@ -64,17 +67,9 @@ export async function sampleLines(
     filterCount > 0 ? new LinePipeline(consumer.log, context, groupingForLabels([])) : undefined;
   const parser = new LinePipeline(log, context);
   const { matchers } = logPlan(log, context.params);
-  const parts = strata
-    .flatMap((stratum) => sliceIfLarge(stratum, random))
-    .map((part) => ({
-      ...part,
-      sampler: new StrideSampler(part.stride * (meanLineBytes ?? 1), random),
-    }));
   const sample: SampledLine[] = [];
 
-  const selection = new BlockSelection(parts, random);
-
-  async function addBlock(input: StreamBlock, part: (typeof parts)[number]) {
+  async function addBlock(input: StreamBlock, part: SampledStratum, selection: BlockSelection) {
     const { starts, ends } = input.block;
     const range = rowsWithin(input.block, msToNs(part.startMs), msToNs(part.endMs));
     if (range.first === range.end) return;
@@ -106,8 +101,20 @@ export async function sampleLines(
     for (const row of rows) if (lines.has(row)) sample.push(lines.get(row)!);
   }
 
-  for (const run of groupAdjacent(parts)) {
+  /** Samples adjacent strata. Returns false, having read nothing, if it was told to give up. */
+  async function addRun(run: readonly Stratum[], { mayGiveUp }: { mayGiveUp: boolean }) {
+    const parts = run.map((stratum) => ({
+      ...stratum,
+      sampler: new StrideSampler(stratum.stride * (meanLineBytes ?? 1), random),
+    }));
+    const selection = new BlockSelection(run, random);
     const range = { from: msToNs(run[0]!.startMs), through: msToNs(run.at(-1)!.endMs) };
+    let givesUp = false;
+    const selectSpans = <T extends ListedSpan>(spans: readonly T[]) => {
+      const selected = selection.select(spans);
+      givesUp = mayGiveUp && selection.isMostlyOverlapping;
+      return givesUp ? [] : selected;
+    };
     const lease = new BufferLease();
     const request = {
       matchers,
@@ -116,14 +123,24 @@ export async function sampleLines(
       ...range,
       lease,
       byStream: true,
-      selectSpans: selection.select.bind(selection),
+      selectSpans,
     } as const;
     try {
       for await (const input of context.scanner.scan(request, context))
-        for (const part of run) await addBlock(input, part);
+        for (const part of parts) await addBlock(input, part, selection);
     } finally {
       lease.end();
     }
+    return !givesUp;
+  }
+
+  for (const run of groupAdjacent(strata)) {
+    const isLarge = run.some(({ stride }) => stride > MAX_STRIDE);
+    // Each time slice decodes a block of every stream, so slices are the last resort. They serve
+    // scans that cannot leave out blocks.
+    if (!(isLarge && consumer.hasFilter) && (await addRun(run, { mayGiveUp: isLarge }))) continue;
+    for (const slices of groupAdjacent(run.flatMap((stratum) => sliceIfLarge(stratum, random))))
+      await addRun(slices, { mayGiveUp: false });
   }
   return sample;
 }
