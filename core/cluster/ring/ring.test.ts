@@ -1,11 +1,11 @@
 /** Tests replica lookups, quorums and shuffle sharding. */
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { streamToken } from "../../lib/labels/fingerprint.ts";
 import type { RingInstance } from "../../ports/ring.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryRingStore } from "./memory-store.ts";
 import { DEFAULT_RING, type RingSettings, StoredRing } from "./ring.ts";
-import { streamToken } from "./stream-token.ts";
 
 const KEY = "collectors/ring";
 

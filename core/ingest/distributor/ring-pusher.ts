@@ -3,9 +3,9 @@
  * The remaining writes and their retries continue in the background.
  */
 
-import { streamToken } from "../../cluster/ring/stream-token.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import type { MemoryHolder } from "../../lib/concurrency/memory-budget.ts";
+import { streamToken } from "../../lib/labels/fingerprint.ts";
 import { lineBytes } from "../../model/block.ts";
 import { BadRequest, Unavailable } from "../../model/errors.ts";
 import type { PushStream } from "../../model/push.ts";

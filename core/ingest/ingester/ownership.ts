@@ -6,7 +6,7 @@
  * Members may disagree for a while. That costs work, but no guarantee depends on ownership.
  */
 
-import { streamToken } from "../../cluster/ring/stream-token.ts";
+import { streamToken } from "../../lib/labels/fingerprint.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { getOrInsert } from "../../model/maps.ts";
 import type { Tenant } from "../../model/tenant.ts";

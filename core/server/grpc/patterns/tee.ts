@@ -3,11 +3,11 @@
  * shapes. Copies are best effort: a push never waits for them or fails because of them.
  */
 
-import { streamToken } from "../../../cluster/ring/stream-token.ts";
 import { asTenant } from "../../../cluster/rpc/call-metadata.ts";
 import { PATTERN_INGESTER } from "../../../cluster/rpc/methods.ts";
 import type { PeerPool } from "../../../cluster/rpc/peer-pool.ts";
 import { encodePush } from "../../../ingest/codec/encode-proto.ts";
+import { streamToken } from "../../../lib/labels/fingerprint.ts";
 import { groupBy } from "../../../model/maps.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { Tenant } from "../../../model/tenant.ts";
