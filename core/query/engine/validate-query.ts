@@ -31,18 +31,13 @@ interface ValidationOptions {
 export function validateQuery(
   scope: Scope,
   request: QueryRequest,
-  { maxEntries = scope.limits.maxEntriesLimitPerQuery, now }: ValidationOptions,
+  { maxEntries, now }: ValidationOptions,
 ): ValidatedQuery {
   const { limits } = scope;
   const approxTopk = limits.shardAggregations.includes("approx_topk");
   const expr = parseQuery(request.query, { approxTopk });
   const params = toQueryParams(request, limits);
-  const isOverridden = maxEntries !== limits.maxEntriesLimitPerQuery;
-  checkQuery(
-    expr,
-    params,
-    isOverridden ? { ...limits, maxEntriesLimitPerQuery: maxEntries } : limits,
-  );
+  checkQuery(expr, params, limits, maxEntries);
   const window = applyRangeLimits(params, scope.limits, now);
   const isBeyondLookback = window === undefined;
   return { expr, params: { ...params, ...(window ?? EMPTY_RANGE) }, scope, isBeyondLookback };

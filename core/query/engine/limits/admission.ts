@@ -23,8 +23,12 @@ export interface QueryBounds {
 }
 
 /** Checks the entry limit and the required labels before a query runs. */
-export function checkQuery(expr: Expr, request: { limit: number }, limits: Limits): void {
-  const { maxEntriesLimitPerQuery: maxEntries } = limits;
+export function checkQuery(
+  expr: Expr,
+  request: { limit: number },
+  limits: Limits,
+  maxEntries = limits.maxEntriesLimitPerQuery,
+): void {
   if (expr.kind === "log" && maxEntries > 0 && request.limit > maxEntries) {
     throw new LimitExceeded(
       "max_entries_limit_per_query",
