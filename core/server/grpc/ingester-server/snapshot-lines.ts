@@ -21,6 +21,7 @@ import type { Direction } from "../../../ports/query-service.ts";
 import type { PushdownOptions } from "../../../query/engine/exchange/pushdown-server.ts";
 import { readOrderedRows } from "../../../query/engine/operators/ordered-rows.ts";
 import { LinePipeline } from "../../../query/engine/operators/pipeline.ts";
+import { groupingForLabels } from "../../../query/engine/operators/unordered-rows.ts";
 import { planLogScan } from "../../../query/engine/plan/physical.ts";
 import { clipBlock } from "../../../query/engine/scan/scan-order.ts";
 import { SourceScanner } from "../../../query/engine/scan/scanner.ts";
@@ -59,6 +60,8 @@ interface PageOutcome {
 const SPARE_LINES = 32;
 const ROW_OVERHEAD_BYTES = 100;
 const UNSENT_PER_MESSAGE = 8000;
+/** Rows are sent as they are stored, and the querier computes their labels. */
+const NO_LABELS = groupingForLabels([]);
 
 export class SnapshotLines {
   readonly #scan: LineScan;
@@ -112,7 +115,8 @@ export class SnapshotLines {
   async *fetch(windows: readonly StreamWindow[], maxBytes: number): AsyncGenerator<LinesResponse> {
     const { select, log, direction } = this.#scan;
     await this.#narrow(windows);
-    this.#fetchPipeline ??= new LinePipeline(log, { ...this.#deps, signal: select.signal });
+    const context = { ...this.#deps, signal: select.signal };
+    this.#fetchPipeline ??= new LinePipeline(log, context, NO_LABELS);
     const batch = new RowBatch();
     const unsent: SizedStreamWindow[] = [];
     for (const [index, window] of windows.entries()) {
@@ -152,7 +156,7 @@ export class SnapshotLines {
     const consumer = planLogScan(log);
     const limit = page.limit === 0 ? Infinity : page.limit + SPARE_LINES;
     const input = {
-      pipeline: new LinePipeline(consumer.log, context),
+      pipeline: new LinePipeline(consumer.log, context, NO_LABELS),
       request: { matchers, from, through, direction, consumer },
       limit,
       budget: memory,
