@@ -196,7 +196,7 @@ function compileIpFilter({ name, op, pattern }: IpFilter, names: NameTable): Lab
 type ValuePredicate = (value: string) => boolean;
 
 /** Returns a predicate that is true if the pattern matches the whole value. */
-function compileRegexPredicate(pattern: string): ValuePredicate {
+export function compileRegexPredicate(pattern: string): ValuePredicate {
   if (pattern === ".+") return (value) => value !== "";
   const tests = simplifyRegex(pattern, "label").map(compileSimplified);
   return tests.length === 1 ? tests[0]! : (value) => tests.some((test) => test(value));

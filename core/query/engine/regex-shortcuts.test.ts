@@ -197,6 +197,33 @@ test("selectors, label filters and their index predicates agree with re2js on wh
   }
 });
 
+test("a regex on metadata with few values finds exactly its rows, also those without the name", async () => {
+  // The rows at both ends lack the name, so the stored column omits them.
+  const values = ["", "", ...WORDS.filter((word) => word !== "\ufffd"), "", ""];
+  const entries = toEntries(values.map(() => "line")).map((entry, row) => ({
+    ...entry,
+    metadata: createLabels(values[row] === "" ? {} : { meta: values[row]! }),
+  }));
+  const block = blockOf(entries);
+  const { group } = await indexChunks([entries]);
+  const rows = [...values.keys()];
+  let tested = 0;
+  for (const pattern of [...generatePatterns(300), "(?i)(err|error)?"]) {
+    const filter = `| meta=~${quote(pattern)}`;
+    const predicate = and(labelPredicates(parseStages(filter)).map((it) => it.predicate));
+    if (predicate.kind !== "metadata-regex") continue;
+    tested++;
+    const { possible } = await matchRows(predicate, group, access);
+    const found = rows.filter((row) => hasRow(possible, row));
+    assert.deepEqual(found, findMatchingRows(filter, block), filter);
+  }
+  assert.ok(tested > 100, `${tested}`);
+  for (const before of ["| drop meta", "| logfmt", '| label_format meta="err"']) {
+    const predicates = labelPredicates(parseStages(`${before} | meta=~"(?i)err|"`));
+    assert.ok(predicates.every(({ predicate }) => predicate.kind !== "metadata-regex"));
+  }
+});
+
 test("the prefilter of files keeps every line that re2js matches", () => {
   const file = ["x-err", "err-x", ...TEXTS].join("\n");
   const lines = file.split("\n");

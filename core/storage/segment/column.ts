@@ -158,6 +158,11 @@ export function rowsWithValue({ codes, text, offsets }: Column, value: Uint8Arra
     if (offsets[code + 1]! - start === value.length && matchesAt(text, value, start))
       matches[code] = 1;
   }
+  return rowsWithCodes(codes, matches);
+}
+
+/** The rows whose code has a 1 in `matches`. */
+export function rowsWithCodes(codes: Codes, matches: Uint8Array): RowSet {
   const firstCode = matches.indexOf(1);
   if (firstCode < 0) return "none";
   // Different raw spellings can decode to the same value, which then has several codes.

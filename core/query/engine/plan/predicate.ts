@@ -32,6 +32,8 @@ export type Predicate =
   /** The name may be ANY_METADATA. */
   | { readonly kind: "metadata"; readonly name: string; readonly value: string }
   | { readonly kind: "has-metadata"; readonly name: string }
+  /** The regex matches the whole value, which is empty if the row lacks the name. */
+  | { readonly kind: "metadata-regex"; readonly name: string; readonly pattern: string }
   /**
    * The line encodes an ordinary character as a `\u` escape, so a substring search could miss a
    * parsed value.
@@ -128,16 +130,19 @@ interface LabelSources {
   readonly parsers: Stage[];
   /** The labels that `label_format` sets. Their values need not occur in the row. */
   readonly formatted: Set<string>;
+  /** Whether there are only filters, so that the labels are still those that were stored. */
+  isUnchanged: boolean;
 }
 
 /** Necessary conditions from label filters whose value must be in the metadata or in the line. */
 export function labelPredicates(stages: readonly Stage[]): LabelPredicate[] {
   const predicates: LabelPredicate[] = [];
-  const sources: LabelSources = { parsers: [], formatted: new Set() };
+  const sources: LabelSources = { parsers: [], formatted: new Set(), isUnchanged: true };
   for (const stage of stages) {
     // Only parsers have `values`. Any other stage that is not neutral may change the line or add
     // labels, so the analysis stops there.
-    const { values, isNeutral } = TRAITS[stage.kind];
+    const { values, isNeutral, isFilter } = TRAITS[stage.kind];
+    sources.isUnchanged &&= isFilter === true;
     if (stage.kind === "label-filter")
       predicates.push(...unlessInvalid(() => fromLabelFilter(stage.filter, sources), []));
     else if (stage.kind === "label-format")
@@ -290,7 +295,11 @@ function fromLabelFilter(filter: LabelFilter, sources: LabelSources): LabelPredi
   if (!op.startsWith("!")) {
     const isParsed = sources.parsers.length > 0;
     const values = op === "=" ? [value] : simplifyRegex(value, "label").map(exactValue);
-    predicates.push(or(values.map((item) => hasValue(name, item, isParsed))));
+    const exact = or(values.map((item) => hasValue(name, item, isParsed)));
+    // A search by level has such a regex, because it also keeps the lines without a stored level.
+    const testsColumn =
+      exact === TRUE && op === "=~" && sources.isUnchanged && sourceNames(name).length === 1;
+    predicates.push(testsColumn ? { kind: "metadata-regex", name, pattern: value } : exact);
   }
   return predicates.map((predicate) => ({ names: [name], predicate }));
 }

@@ -5,8 +5,20 @@
  */
 
 import { rawBytes } from "../../../lib/bytes/raw-text.ts";
+import { decodeText } from "../../../logql/stages/decode-text.ts";
+import { compileRegexPredicate } from "../../../logql/stages/label-filter.ts";
 import { ANY_METADATA } from "../../../model/matcher.ts";
-import type { IndexAccess, RowMatch, RowSearch, RowSet } from "../../../ports/chunk-index.ts";
+import {
+  ABSENT,
+  type Column,
+  FIRST_VALUE,
+  type IndexAccess,
+  type RowMatch,
+  type RowSearch,
+  type RowSet,
+  UNKNOWN,
+} from "../../../ports/chunk-index.ts";
+import { expandColumn, rowsWithCodes } from "../../../storage/segment/column.ts";
 import { complement, intersect, union } from "../../../storage/segment/row-set.ts";
 import { type Predicate, TRUE } from "../plan/predicate.ts";
 
@@ -47,6 +59,10 @@ export async function matchRows(
       return possibleOnly(await searchMetadata(predicate, group, access));
     case "has-metadata":
       return possibleOnly((await group.metadata(predicate.name, access)) ? "all" : "none");
+    case "metadata-regex": {
+      const column = await group.metadata(predicate.name, access);
+      return possibleOnly(matchColumn(column, predicate.pattern, group.rows));
+    }
     case "escaped":
       return possibleOnly(await group.escapedRows(access));
     case "undecided":
@@ -63,6 +79,22 @@ async function searchMetadata(
   if (names === undefined) return "all";
   const searches = names.map((candidate) => group.searchMetadata(candidate, value, access));
   return (await Promise.all(searches)).reduce(union, "none");
+}
+
+/** The pipeline tests the values again, so only a few are worth testing here. */
+const MAX_TESTED_VALUES = 64;
+
+function matchColumn(column: Column | undefined, pattern: string, rows: number): RowSet {
+  const test = compileRegexPredicate(pattern);
+  if (column === undefined) return test("") ? "all" : "none";
+  const { text, offsets } = column;
+  if (offsets.length > MAX_TESTED_VALUES) return "all";
+  const matches = new Uint8Array(Math.max(FIRST_VALUE, offsets.length - 1));
+  matches[ABSENT] = Number(test(""));
+  matches[UNKNOWN] = 1;
+  for (let code = FIRST_VALUE; code < matches.length; code++)
+    matches[code] = Number(test(decodeText(text, offsets[code]!, offsets[code + 1]!)));
+  return matches.includes(0) ? rowsWithCodes(expandColumn(column, rows).codes, matches) : "all";
 }
 
 function possibleOnly(possible: RowSet): RowMatch {
