@@ -370,3 +370,27 @@ test("rebuildIndex() adds a chunk that crosses midnight to the table that lost i
   );
   assert.equal((await runRebuild(objects)).report.written, 0);
 });
+
+test("rebuildIndex() puts a rewritten chunk only into the tables of its remaining lines", async () => {
+  const midnightMs = (DAY + 1) * DAY_MS;
+  const { schema } = await smallBucket();
+  for (const options of [{}, { schema }]) {
+    for (const day of [DAY, DAY + 1]) {
+      const { objects } = await smallBucket();
+      await deleteIndex(objects);
+      const bounds = day === DAY ? { throughMs: midnightMs - 1 } : { fromMs: midnightMs };
+      await runRebuild(objects, {
+        ...options,
+        applyDeletes: async (_, { ref }) =>
+          ref.fromMs < midnightMs && ref.throughMs >= midnightMs
+            ? { ...ref, ...bounds, checksum: 7 }
+            : ref,
+      });
+      const copies = (await readRefs(objects)).filter((text) => /"checksum":7\b/.test(text));
+      assert.deepEqual(
+        copies.map((text) => text.split(" ")[0]),
+        [`index_${day}`],
+      );
+    }
+  }
+});

@@ -7,8 +7,9 @@
  * files are deleted last. A crash never leaves the index worse than before.
  */
 
+import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
-import { getIndexVersion, isBolt } from "../../model/schema.ts";
+import { DAY_MS, getIndexVersion, isBolt } from "../../model/schema.ts";
 import type { Clock } from "../../ports/clock.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
@@ -115,7 +116,12 @@ class Rebuild {
     }
     const entries = await this.#entries.readEntries(job, next);
     if (entries === undefined) return false;
-    await this.#write(job, entries);
+    // A copy without its deleted lines may no longer reach this table. The compactor would not look
+    // for its entry here, and would leave that behind when it replaces the chunk.
+    await this.#write(
+      job,
+      entries.filter(({ ref }) => isInTable(ref, job)),
+    );
     return true;
   }
 
@@ -201,6 +207,11 @@ class Rebuild {
 /** Chunks with structured metadata imply index version 3. */
 function inferIndexVersion(entries: readonly IndexEntry[]): 2 | 3 {
   return entries.some(({ format }) => format >= 4) ? 3 : 2;
+}
+
+function isInTable({ fromMs, throughMs }: ChunkRef, { day, schemaTable }: RebuildJob): boolean {
+  const table = schemaTable ?? { fromMs: day * DAY_MS, throughMs: (day + 1) * DAY_MS - 1 };
+  return throughMs >= table.fromMs && fromMs <= table.throughMs;
 }
 
 function jobKey({ table, tenant }: { table: string; tenant: string }): string {
