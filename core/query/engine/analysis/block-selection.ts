@@ -25,8 +25,8 @@ export class BlockSelection {
   readonly #random: Random;
   /** By fingerprint, the chunks of which only some blocks are read, and the chance of each block. */
   readonly #chances = new Map<bigint, (TimeBounds & { readonly chance: number })[]>();
-  #listedLines = 0;
-  #overlappingLines = 0;
+  #storedChunks = 0;
+  #skippableChunks = 0;
 
   constructor(strata: readonly Stratum[], random: Random) {
     this.#strata = strata.map((stratum) => ({
@@ -37,9 +37,9 @@ export class BlockSelection {
     this.#random = random;
   }
 
-  /** Whether most stored lines are in overlapping chunks, of which none can be left out. */
-  get isMostlyOverlapping(): boolean {
-    return 2 * this.#overlappingLines > this.#listedLines;
+  /** Whether most stored chunks must be read whole, because they overlap or have no line count. */
+  get readsMostChunks(): boolean {
+    return 2 * this.#skippableChunks < this.#storedChunks;
   }
 
   /** Returns the spans to read. The same spans give the same choice. */
@@ -54,15 +54,14 @@ export class BlockSelection {
       group.sort((a, b) => compareBigInts(a.span!.minTime, b.span!.minTime));
       for (const [input, isAlone] of flagLoneSpans(group)) {
         const { stream, span } = input;
-        const lines = span?.kind === "stored" ? span.chunk.ref.entries : 0;
-        this.#listedLines += lines;
-        if (!isAlone) this.#overlappingLines += lines;
+        if (span?.kind === "stored") this.#storedChunks++;
         // Overlapping spans may have the same line, which would have two chances.
-        if (span?.kind !== "stored" || !isAlone || lines === 0) {
+        if (span?.kind !== "stored" || !isAlone || span.chunk.ref.entries === 0) {
           selected.push(input);
           continue;
         }
-        const chance = this.#chooseChance(span, lines);
+        this.#skippableChunks++;
+        const chance = this.#chooseChance(span, span.chunk.ref.entries);
         if (picker.pick(chance))
           selected.push({ ...input, span: this.#selectBlocks(stream, span, chance) });
       }

@@ -33,7 +33,7 @@ function createHandle(firstMs: number): BlockHandle {
   return { minTime: msToNs(firstMs), maxTime, rows: BLOCK_ROWS, bytes: BLOCK_ROWS, read };
 }
 
-function* listChunks() {
+function* listChunks(entries: number) {
   for (let pod = 0; pod < STREAMS; pod++) {
     const stream = { labels: createLabels({ pod: `${pod}` }), fingerprint: BigInt(pod) };
     for (let first = 0; first < BLOCKS_PER_STREAM; first += BLOCKS_PER_CHUNK) {
@@ -42,7 +42,7 @@ function* listChunks() {
       );
       const { chunk } = createStoredSpan();
       const span = createStoredSpan({
-        chunk: { ...chunk, ref: { ...chunk.ref, entries: BLOCKS_PER_CHUNK * BLOCK_ROWS } },
+        chunk: { ...chunk, ref: { ...chunk.ref, entries } },
         minTime: handles[0]!.minTime,
         maxTime: handles.at(-1)!.maxTime,
         open: async () => handles,
@@ -53,8 +53,11 @@ function* listChunks() {
 }
 
 /** Returns the sample, and the fraction of all blocks that was decoded. */
-async function drawSample(stride: number, { maySkipBlocks = false, copies = 1 }) {
-  const chunks = Array.from({ length: copies }, () => [...listChunks()]).flat();
+async function drawSample(
+  stride: number,
+  { maySkipBlocks = false, copies = 1, entries = BLOCKS_PER_CHUNK * BLOCK_ROWS },
+) {
+  const chunks = Array.from({ length: copies }, () => [...listChunks(entries)]).flat();
   let decoded = 0;
   const scanner: Scanner = {
     async *scan({ from, through, selectSpans }) {
@@ -110,6 +113,12 @@ test("a sample of a very large range decodes few blocks, and stays uniform", asy
 
 test("overlapping chunks of a very large range are sampled by time slices", async () => {
   const { sample, readFraction } = await drawSample(10_000, { copies: 2 });
+  assert.ok(readFraction < 0.6, `${readFraction}`);
+  assert.ok(Math.abs(sample.length / 200 - 1) < 0.15, `${sample.length}`);
+});
+
+test("chunks without a line count, as boltdb-shipper lists them, are sampled by time slices", async () => {
+  const { sample, readFraction } = await drawSample(10_000, { entries: 0 });
   assert.ok(readFraction < 0.6, `${readFraction}`);
   assert.ok(Math.abs(sample.length / 200 - 1) < 0.15, `${sample.length}`);
 });

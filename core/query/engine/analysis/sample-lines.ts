@@ -112,7 +112,7 @@ export async function sampleLines(
     let givesUp = false;
     const selectSpans = <T extends ListedSpan>(spans: readonly T[]) => {
       const selected = selection.select(spans);
-      givesUp = mayGiveUp && selection.isMostlyOverlapping;
+      givesUp = mayGiveUp && selection.readsMostChunks;
       return givesUp ? [] : selected;
     };
     const lease = new BufferLease();
