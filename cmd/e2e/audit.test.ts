@@ -92,3 +92,23 @@ test("queries, exports, deletes, rule changes and failed logins name the user or
     },
   );
 });
+
+test("the audit trail is written at every log level, and records a change of the level", async () => {
+  const users = [{ name: "ann", password_hash, read: ["shop"], admin: ["*"] }];
+  const settings = {
+    server: "http_listen_address: 127.0.0.1, log_level: info",
+    extraYaml: `auth: ${JSON.stringify({ users })}`,
+  };
+  await withServer(settings, async (server) => {
+    const ann = { authorization: basic("ann", PASSWORD) };
+    const body = new URLSearchParams({ log_level: "error" });
+    await fetch(`${server.url}/log_level`, { method: "POST", headers: ann, body });
+    await sendQuery(server.url, ann);
+    await sendQuery(server.url, { authorization: basic("ann", "a-wrong-guess") });
+    await server.stop();
+    assert.match(server.log(), /action=operate actor=ann .*status=200 .*log_level=error/);
+    assert.match(server.log(), /action=query actor=ann/);
+    assert.match(server.log(), /sign-in refused.*user=ann/);
+    assert.doesNotMatch(server.log(), /msg=query /);
+  });
+});

@@ -7,8 +7,16 @@ export interface Logger {
   /**
    * Writes one log line, for example `logger.log("info", "flushing stream", { reason: "full" })`.
    */
-  log(level: Level, message: string, fields?: Readonly<Record<string, unknown>>): void;
+  log(
+    level: Level,
+    message: string,
+    fields?: Readonly<Record<string, unknown>>,
+    options?: typeof AT_EVERY_LEVEL,
+  ): void;
 }
+
+/** For lines of the audit trail, which no log level may switch off. */
+export const AT_EVERY_LEVEL = { ignoresLevel: true } as const;
 
 /** A logger that discards everything, for tests and tools. */
 export const NOOP_LOGGER: Logger = { log() {} };

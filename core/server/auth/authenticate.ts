@@ -9,7 +9,7 @@ import type {
   TokenVerifier,
 } from "../../ports/authentication.ts";
 import type { Clock } from "../../ports/clock.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { AT_EVERY_LEVEL, type Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type ParsedAuthorization, parseAuthorization } from "./authorization-header.ts";
 import { findToken, type StoredToken } from "./bearer-tokens.ts";
@@ -158,12 +158,17 @@ export class Authenticator {
     meter.count("lokits_auth_failures_total", 1, { kind: "certificate" });
     if (this.#logThrottle.recordFailure(sha256) === 1) {
       const names = { common_name: commonNames.join(","), sha256 };
-      logger.log("warn", "sign-in refused", {
-        peer,
-        kind: "certificate",
-        ...names,
-        why: `the certificate ${reason}`,
-      });
+      logger.log(
+        "warn",
+        "sign-in refused",
+        {
+          peer,
+          kind: "certificate",
+          ...names,
+          why: `the certificate ${reason}`,
+        },
+        AT_EVERY_LEVEL,
+      );
     }
     return { kind: "forbidden", message: `the client certificate of this connection ${reason}` };
   }
@@ -238,13 +243,18 @@ export class Authenticator {
     const isFirstForUser =
       user !== undefined && this.#logThrottle.recordFailure(`${peer} ${user}`) === 1;
     if (failures === 1 || isFirstForUser || this.#throttle.waitMs(peer) > 0) {
-      logger.log("warn", "sign-in refused", {
-        peer,
-        kind: presented.kind,
-        ...(user !== undefined && { user }),
-        why: reason,
-        failures,
-      });
+      logger.log(
+        "warn",
+        "sign-in refused",
+        {
+          peer,
+          kind: presented.kind,
+          ...(user !== undefined && { user }),
+          why: reason,
+          failures,
+        },
+        AT_EVERY_LEVEL,
+      );
     }
     const challenge = this.#buildChallenge({ hasInvalidToken: presented.kind === "bearer" });
     return { kind: "unauthenticated", challenge };

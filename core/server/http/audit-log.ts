@@ -4,7 +4,7 @@
  */
 
 import { redact } from "../../config/redact.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { AT_EVERY_LEVEL, type Logger } from "../../ports/logger.ts";
 import { getCredential } from "./auth-middleware.ts";
 import { Form } from "./form.ts";
 import { parseRequestUrl } from "./request-url.ts";
@@ -24,7 +24,7 @@ interface AuditDetails {
   readonly fields?: Readonly<Record<string, string>>;
 }
 
-const PARAMETERS = ["start", "end", "since", "time", "limit", "request_id"];
+const PARAMETERS = ["start", "end", "since", "time", "limit", "request_id", "log_level"];
 const QUERY_PARAMETERS = ["query", "match", "match[]"];
 const MAX_VALUE_CHARS = 8192;
 
@@ -54,13 +54,18 @@ export function createAuditLog(logger: Logger, settings: TenantSettings): AuditL
     const entries = Object.entries(values)
       .filter(([, value]) => value !== "")
       .map(([name, value]) => [name, redact(value.slice(0, MAX_VALUE_CHARS))]);
-    logger.log("info", "audit", {
-      action,
-      actor: credential.name,
-      actor_kind: credential.kind,
-      status,
-      ...Object.fromEntries(entries),
-    });
+    logger.log(
+      "info",
+      "audit",
+      {
+        action,
+        actor: credential.name,
+        actor_kind: credential.kind,
+        status,
+        ...Object.fromEntries(entries),
+      },
+      AT_EVERY_LEVEL,
+    );
   };
 }
 

@@ -1,5 +1,6 @@
 /** Operational routes of every process: readiness, metrics, configuration, build and log level. */
 
+import { setAuditDetails } from "../http/audit-log.ts";
 import { textResponse } from "../http/errors.ts";
 import { readForm } from "../http/form.ts";
 import { withGzip } from "../http/gzip.ts";
@@ -64,6 +65,7 @@ export function adminRoutes({ admin, metrics, clock }: Services, settings: HttpS
 
   async function setLogLevel({ request }: RouteCall): Promise<Response> {
     const form = await readForm(request, { clock, settings });
+    setAuditDetails(request, { form });
     return applyLogLevel(admin, form.get("log_level"));
   }
 

@@ -5,7 +5,7 @@
  */
 import { BadRequest } from "../../model/errors.ts";
 import type { LoginSecrets, OidcClient } from "../../ports/authentication.ts";
-import type { Logger } from "../../ports/logger.ts";
+import { AT_EVERY_LEVEL, type Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
 import { type EncryptedCookies, MAX_HEADER_BYTES } from "../auth/encrypted-cookies.ts";
 import type { Sessions } from "../auth/sessions.ts";
@@ -97,7 +97,7 @@ export function loginRoutes(deps: LoginRouteDeps): Route[] {
       if (!result.ok) rejectLogin(result.why);
       identity = { subject: result.claims["sub"], actor: sessions.getUserName(result.claims) };
       const { cookie, warning } = await sessions.start(result);
-      logger.log("info", "user logged in", identity);
+      logger.log("info", "user logged in", identity, AT_EVERY_LEVEL);
       if (warning !== undefined)
         logger.log("warn", "login without groups", { ...identity, why: warning });
       const changes = [cookie, ...evictLogins(request, cookie.length, cookieName)];
@@ -109,7 +109,7 @@ export function loginRoutes(deps: LoginRouteDeps): Route[] {
       if (error instanceof BadRequest) {
         meter.count("lokits_auth_failures_total", 1, { kind: "oidc" });
         const why = error.message.split("\n", 1)[0]!.slice(0, MAX_LOGGED_REASON_LENGTH);
-        logger.log("warn", "sign-in refused", { kind: "oidc", ...identity, why });
+        logger.log("warn", "sign-in refused", { kind: "oidc", ...identity, why }, AT_EVERY_LEVEL);
       }
       throw error;
     }

@@ -34,8 +34,9 @@ export function createLogger(options: LoggerOptions): LineLogger {
   const print = format === "json" ? printJson : printLogfmt;
   const logger: LineLogger = {
     level: options.level,
-    log(level, message, fields = {}) {
-      if (LEVELS.indexOf(level) < LEVELS.indexOf(logger.level)) return;
+    log(level, message, fields = {}, lineOptions) {
+      if (LEVELS.indexOf(level) < LEVELS.indexOf(logger.level) && !lineOptions?.ignoresLevel)
+        return;
       meter?.count("loki_log_messages_total", 1, { level });
       meter?.count("loki_internal_log_messages_total", 1, { level });
       const ts = printNanos(clock.now());
