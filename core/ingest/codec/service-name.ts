@@ -17,7 +17,7 @@ const DERIVED_STREAM_LABELS = ["__aggregated_metric__", "__pattern__"];
  * discovery.
  */
 export function withServiceName(parsed: ParsedLabels, names: readonly string[]): ParsedLabels {
-  if (names.length === 0 || parsed.labels.length === 0) return parsed;
+  if (names.length === 0) return parsed;
   if (labelValue(parsed.labels, SERVICE_NAME) !== "") return parsed;
   if (DERIVED_STREAM_LABELS.some((name) => labelValue(parsed.labels, name) !== "")) return parsed;
   const source = names.find((name) => labelValue(parsed.labels, name) !== "");

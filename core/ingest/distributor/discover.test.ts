@@ -29,7 +29,7 @@ test("withServiceName() uses the first configured label that the stream has", ()
   check({ container: "c" }, "c");
   check({ pod: "p" }, "unknown_service");
   check({ app: "a", service_name: "own" }, "own");
-  check({}, undefined);
+  check({}, "unknown_service");
 });
 
 test("the label cache gives each tenant the service name that its own settings discover", () => {
