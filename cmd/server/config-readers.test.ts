@@ -67,7 +67,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
     "": "auth_enabled no_auth_tenant",
     distributor:
       "max_decompressed_size max_inflight_push_bytes max_inflight_pushes max_recv_msg_size",
-    frontend: "compress_responses log_queries_longer_than max_body_size",
+    frontend: "compress_responses log_queries_longer_than max_body_size strict_queries",
     query_range: "align_queries_with_step",
     querier: "multi_tenant_queries_enabled tail_max_duration",
     server:

@@ -111,17 +111,20 @@ export function buildRulesResponse(
       health: getRuleHealth(status),
       lastError: status.error,
       ...convertTiming(status),
-      alerts: status.alerts.map((alert) => ({
-        state: getAlertState(alert),
-        value: alert.value,
-        labels: labelsToProto(alert.labels),
-        annotations: labelsToProto(alert.annotations),
-        activeAt: toProtoTime(alert.activeAtMs),
-        firedAt: toProtoTime(alert.firedAtMs),
-        resolvedAt: ZERO_TIME,
-        lastSentAt: toProtoTime(alert.sentAtMs),
-        validUntil: ZERO_TIME,
-      })),
+      // The caller may serve a restricted reader, and the message has no field for the origin.
+      alerts: status.alerts
+        .filter((alert) => !alert.hasUnknownOrigin)
+        .map((alert) => ({
+          state: getAlertState(alert),
+          value: alert.value,
+          labels: labelsToProto(alert.labels),
+          annotations: labelsToProto(alert.annotations),
+          activeAt: toProtoTime(alert.activeAtMs),
+          firedAt: toProtoTime(alert.firedAtMs),
+          resolvedAt: ZERO_TIME,
+          lastSentAt: toProtoTime(alert.sentAtMs),
+          validUntil: ZERO_TIME,
+        })),
     })),
   }));
   return { groups };

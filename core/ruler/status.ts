@@ -82,7 +82,9 @@ export function restrictStatus(
   if (permitted === undefined) return status;
   const groups = status.groups.map((group) => ({
     ...group,
-    rules: group.rules.filter(({ rule }) => readsOnlyPermittedStreams(rule, permitted)),
+    rules: group.rules
+      .filter(({ rule }) => readsOnlyPermittedStreams(rule, permitted))
+      .map((rule) => ({ ...rule, alerts: rule.alerts.filter((alert) => !alert.hasUnknownOrigin) })),
   }));
   return { ...status, groups: groups.filter(({ rules }) => rules.length > 0) };
 }

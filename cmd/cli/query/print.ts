@@ -3,6 +3,7 @@
 import { systemClock } from "../../../adapters/runtime/bun/clock.ts";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
 import { printLabels } from "../../../core/lib/labels/labels.ts";
+import { withoutNotes } from "../../../core/model/warnings.ts";
 import type { Diagnostics, Page, QueryResponse } from "../../query/user-query.ts";
 import { LineFormat } from "../../terminal/line-format.ts";
 import {
@@ -169,7 +170,7 @@ export class Printer {
 
   /** Whether the response had warnings, so that the output may be incomplete. */
   get hasWarnings(): boolean {
-    return (this.#diagnostics?.warnings.length ?? 0) > 0;
+    return withoutNotes(this.#diagnostics?.warnings ?? []).length > 0;
   }
 
   printStats(): void {

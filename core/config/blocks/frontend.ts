@@ -60,6 +60,13 @@ export const FRONTEND: readonly KeyDefinition[] = [
     flag: "frontend.instance-interface-names",
     description: "Network interfaces searched for the address to advertise",
   }),
+  setting("strict_queries", "bool", {
+    default: "false",
+    flag: "frontend.strict-queries",
+    description:
+      "Makes a query that may lack lines fail, instead of returning a result with warnings",
+    lokitsOnly: true,
+  }),
   setting("compress_responses", "bool", {
     default: "false",
     flag: "querier.compress-http-responses",

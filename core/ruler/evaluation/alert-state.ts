@@ -33,6 +33,11 @@ export interface Alert {
    * lines are discarded and the alert is saved again.
    */
   deleteGeneration?: string | undefined;
+  /**
+   * Set if the alert was restored without a record of the streams behind it. Restricted readers do
+   * not see it until the current rule has produced it too.
+   */
+  hasUnknownOrigin?: boolean | undefined;
 }
 
 /** The alerts of one rule, keyed by label set. */

@@ -14,7 +14,7 @@ import {
   SEARCH_ANNOTATION,
   WEB_UI_ANNOTATION,
 } from "../../model/alert-annotations.ts";
-import { BadRequest } from "../../model/errors.ts";
+import { BadRequest, Unavailable } from "../../model/errors.ts";
 import { type Labels, METRIC_NAME } from "../../model/labels.ts";
 import { msToNs } from "../../model/time.ts";
 import { type Expression, parseRuleQuery } from "../rules/expression.ts";
@@ -67,13 +67,18 @@ export class AlertEvaluator {
   readonly #context: EvaluationContext;
   readonly #expander: Expander;
   #parsedExpr: MetricExpr | undefined;
+  /** Set if the lines for a template's query could not be read. */
+  #templateFailure: Unavailable | undefined;
 
   constructor(alertingRule: AlertingRule, context: EvaluationContext) {
     const { settings, group, timeMs, delayMs, runQuery } = context;
     this.#alertingRule = alertingRule;
     this.#context = context;
-    const query = async (text: string) =>
-      toSamples(await runQuery(group.tenant, instantQuery(text, timeMs - delayMs)));
+    const query = (text: string) =>
+      runQuery(group.tenant, instantQuery(text, timeMs - delayMs)).then(toSamples, (error) => {
+        if (error instanceof Unavailable) this.#templateFailure = error;
+        throw error;
+      });
     this.#expander = new Expander({
       ...settings,
       alert: alertingRule.rule.alert,
@@ -120,12 +125,26 @@ export class AlertEvaluator {
       (alert.lines === undefined ? 2 : 0) + (due.has(alert) ? 1 : 0);
     await this.#fetchLines(matchedAlerts.toSorted((a, b) => priority(b.alert) - priority(a.alert)));
     const link = grafanaLink(this.#alertingRule.expression.printed, settings);
-    for (const { alert, sample } of matchedAlerts)
+    for (const { alert, sample } of matchedAlerts) {
       alert.annotations = await this.#buildAnnotations(alert, sample, link);
+      alert.hasUnknownOrigin = undefined;
+    }
     alerts.clear();
     for (const [key, alert] of updatedAlerts) alerts.set(key, alert);
     for (const alert of due) alert.sentAtMs = timeMs;
     return [...due].map((alert) => this.#buildNotification(alert, link));
+  }
+
+  /** Returns the notifications that are due, without changing the state of any alert. */
+  resend(): AlertNotification[] {
+    const { alerts, expression } = this.#alertingRule;
+    const { timeMs, settings } = this.#context;
+    const due = [...alerts.values()].filter((alert) =>
+      needsSending(alert, { timeMs, ...settings }),
+    );
+    const link = grafanaLink(expression.printed, settings);
+    for (const alert of due) alert.sentAtMs = timeMs;
+    return due.map((alert) => this.#buildNotification(alert, link));
   }
 
   async #labelSamples(samples: readonly Sample[]): Promise<Matches> {
@@ -134,6 +153,8 @@ export class AlertEvaluator {
     for (const sample of samples) {
       this.#alertingRule.account?.charge(rule.alert.length + textSize(sample.labels));
       const ruleLabels = await this.#expander.expand(rule.labels, sample);
+      // An error text in a label would resolve the alert and start another.
+      if (this.#templateFailure !== undefined) throw this.#templateFailure;
       // Later pairs override earlier ones. The empty value removes the metric name.
       const labels = createLabels(
         new Map([...sample.labels, [METRIC_NAME, ""], ...ruleLabels, ["alertname", rule.alert]]),

@@ -3,11 +3,14 @@
  * caller, scheduled-group.ts, decides when to evaluate.
  *
  * The state survives edits and restarts: each rule inherits that of the old rule with the same name
- * and labels. Fired alerts that no rule inherits are reported as resolved. A series that disappears
- * gets a stale marker, which tells Prometheus that it has ended.
+ * and labels, provided that it reads all of that rule's streams. Otherwise restricted readers would
+ * see labels and lines of hidden streams. Fired alerts that no rule inherits are reported as resolved.
+ * A series that disappears gets a stale marker, which tells Prometheus that it has ended.
  */
 
 import { labelsKey } from "../../lib/labels/labels.ts";
+import { BadRequest } from "../../model/errors.ts";
+import type { Selector } from "../../model/label-policy.ts";
 import { publicErrorMessage } from "../error-message.ts";
 import { type Expression, parseExpression, tryParseExpression } from "../rules/expression.ts";
 import {
@@ -17,6 +20,7 @@ import {
   resolveRules,
   type StoredGroup,
 } from "../rules/group.ts";
+import { listReadSelectors, readsAllOf } from "../rules/restrict.ts";
 import type { Alert, Alerts } from "./alert-state.ts";
 import { AlertEvaluator } from "./alerting-rule.ts";
 import type {
@@ -54,7 +58,14 @@ export interface RuleState extends EvaluationTiming {
 export interface SavedGroup {
   readonly atMs: number;
   /** In group order, since two rules may have the same identity. */
-  readonly rules: readonly { readonly identity: string; readonly alerts: readonly Alert[] }[];
+  readonly rules: readonly SavedRule[];
+}
+
+interface SavedRule {
+  readonly identity: string;
+  /** The streams behind the alerts. Releases before 0.6.0 did not save them. */
+  readonly selectors?: readonly Selector[] | undefined;
+  readonly alerts: readonly Alert[];
 }
 
 export class GroupState implements EvaluationTiming {
@@ -82,16 +93,17 @@ export class GroupState implements EvaluationTiming {
   update(group: StoredGroup): void {
     const unmatchedRules = this.rules.map((state) => ({
       identity: getRuleIdentity(state.rule),
+      selectors: listReadSelectors(state.rule),
       state,
     }));
     this.group = group;
     const rules = resolveRules(group);
     // Among rules with the same identity, those with an unchanged expression are matched first.
     const unchanged = rules.map((rule) =>
-      takeByIdentity(unmatchedRules, rule, ({ state }) => state.rule.expr === rule.expr),
+      takePredecessor(unmatchedRules, rule, ({ state }) => state.rule.expr === rule.expr),
     );
     this.rules = rules.map((rule, index) => {
-      const previous = unchanged[index] ?? takeByIdentity(unmatchedRules, rule);
+      const previous = unchanged[index] ?? takePredecessor(unmatchedRules, rule);
       const state = previous?.state ?? {
         alerts: new Map(),
         account: this.#deps.budget?.open(group.tenant),
@@ -124,9 +136,10 @@ export class GroupState implements EvaluationTiming {
     const unmatchedRules = [...(saved?.rules ?? [])];
     for (const state of this.rules) {
       state.alerts.clear();
-      const savedRule = isRecent ? takeByIdentity(unmatchedRules, state.rule) : undefined;
+      const savedRule = isRecent ? takePredecessor(unmatchedRules, state.rule) : undefined;
+      const origin = savedRule?.selectors === undefined && { hasUnknownOrigin: true };
       for (const alert of savedRule?.alerts ?? [])
-        state.alerts.set(labelsKey(alert.labels), { ...alert });
+        state.alerts.set(labelsKey(alert.labels), { ...alert, ...origin });
       state.series = alertSeries(state.alerts);
       state.unevaluatedSinceMs = isRecent ? saved.atMs : oldestMs;
     }
@@ -142,6 +155,7 @@ export class GroupState implements EvaluationTiming {
       return undefined;
     const rules = this.rules.map(({ rule, alerts }) => ({
       identity: getRuleIdentity(rule),
+      selectors: listReadSelectors(rule),
       alerts: [...alerts.values()].map((alert) => ({
         ...alert,
         sentAtMs: undefined,
@@ -183,15 +197,12 @@ export class GroupState implements EvaluationTiming {
     this.#removedSeries = [];
     // A failed rule's series get neither samples nor stale markers.
     const failedSeries = new Set(
-      this.rules.flatMap(({ series }, index) => (outcomes[index] ? [] : series)),
+      this.rules.flatMap(({ series, error }) => (error === "" ? [] : series)),
     );
     const withoutFailed = (series: readonly Sample[]) =>
       series.filter((item) => !failedSeries.has(item));
     return {
-      notifications: [
-        ...this.#resolveAbandoned(timeMs),
-        ...outcomes.flatMap((notifications) => notifications ?? []),
-      ],
+      notifications: [...this.#resolveAbandoned(timeMs), ...outcomes.flat()],
       points: buildPoints(
         withoutFailed(this.#listSeries()),
         withoutFailed(previousSeries),
@@ -247,12 +258,12 @@ export class GroupState implements EvaluationTiming {
     return [...this.#removedSeries, ...this.rules.flatMap(({ series }) => series)];
   }
 
-  /** Returns the notifications that are due, or undefined if the rule failed. */
+  /** Returns the notifications that are due. A failure sets `state.error`. */
   async #evaluateRule(
     state: RuleState,
     context: EvaluationContext,
     signal?: AbortSignal,
-  ): Promise<EvaluationResult["notifications"] | undefined> {
+  ): Promise<EvaluationResult["notifications"]> {
     const { group, timeMs, delayMs, evaluateExpression, clock, logger } = context;
     const { rule, alerts, account } = state;
     const fired = listFired(state);
@@ -279,7 +290,7 @@ export class GroupState implements EvaluationTiming {
     } catch (error) {
       // A rule over its limit loses its alerts.
       if (alerts.size === 0) this.#abandonedAlerts = [...this.#abandonedAlerts, ...fired];
-      const err = publicErrorMessage(error);
+      const err = publicErrorMessage(error) || "unknown error";
       const fields = {
         user: group.tenant,
         file: group.namespace,
@@ -290,7 +301,12 @@ export class GroupState implements EvaluationTiming {
       if (err !== state.error && !signal?.aborted)
         logger.log("warn", "Evaluating rule failed", fields);
       state.error = err;
-      return undefined;
+      const { expression } = state;
+      // Alertmanager reports an alert as resolved unless it is sent again. That is right for a rule
+      // that is itself at fault, but not while its lines cannot be read.
+      const isRuleAtFault = error instanceof BadRequest && error.status !== 429;
+      if (isRuleAtFault || expression === undefined) return [];
+      return new AlertEvaluator({ rule, expression, alerts }, context).resend();
     } finally {
       const alertsSize = [...alerts.values()].reduce((sum, alert) => sum + alertSize(alert), 0);
       account?.settle(alertsSize + state.series.length * charsPerSeries);
@@ -304,12 +320,15 @@ function listFired({ alerts }: { readonly alerts: Alerts | readonly Alert[] }): 
   return [...alerts.values()].filter(({ firedAtMs }) => firedAtMs !== undefined);
 }
 
-function takeByIdentity<T extends { readonly identity: string }>(
+function takePredecessor<T extends Omit<SavedRule, "alerts">>(
   list: T[],
   rule: Rule,
   predicate: (item: T) => boolean = () => true,
 ): T | undefined {
   const identity = getRuleIdentity(rule);
-  const index = list.findIndex((item) => item.identity === identity && predicate(item));
+  const index = list.findIndex(
+    (item) =>
+      item.identity === identity && predicate(item) && readsAllOf(rule, item.selectors ?? []),
+  );
   return index < 0 ? undefined : list.splice(index, 1)[0];
 }

@@ -37,9 +37,19 @@ export function restrictGroup(
 }
 
 export function readsOnlyPermittedStreams(rule: Rule, permitted: readonly Selector[]): boolean {
-  if (findQueryingTemplate([...rule.labels, ...rule.annotations]) !== undefined) return false;
-  const selectors = tryParseExpression(rule.expr)?.selectors;
-  return selectors?.every((selector) => isCoveredBy(selector, permitted)) ?? false;
+  return listReadSelectors(rule).every((selector) => isCoveredBy(selector, permitted));
+}
+
+/** Returns selectors for all that a rule may read. One without matchers stands for any stream. */
+export function listReadSelectors(rule: Rule): readonly Selector[] {
+  if (findQueryingTemplate([...rule.labels, ...rule.annotations]) !== undefined) return [[]];
+  return tryParseExpression(rule.expr)?.selectors ?? [[]];
+}
+
+/** Whether everyone who may see the rule may also see what was computed from these streams. */
+export function readsAllOf(rule: Rule, selectors: readonly Selector[]): boolean {
+  const own = listReadSelectors(rule);
+  return selectors.every((selector) => isCoveredBy(selector, own));
 }
 
 /** A template's `query` function can read any stream. */

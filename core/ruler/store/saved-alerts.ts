@@ -98,8 +98,8 @@ export class SavedAlerts {
 
 export function encodeSaved({ atMs, rules }: SavedGroup): Uint8Array {
   // Store values as strings, because JSON cannot represent NaN or infinity.
-  const written = rules.map(({ identity, alerts }) => ({
-    identity,
+  const written = rules.map(({ alerts, ...rule }) => ({
+    ...rule,
     alerts: alerts.map((alert) => ({ ...alert, value: `${alert.value}` })),
   }));
   return encodeVersionedJson({ atMs, rules: written });
@@ -109,8 +109,8 @@ export function encodeSaved({ atMs, rules }: SavedGroup): Uint8Array {
 export function decodeSaved(bytes: Uint8Array): SavedGroup {
   const fields = decodeVersionedJson(bytes);
   if (fields["crc32c"] === undefined) throw new Corrupt("it has no checksum");
-  const rules = (fields["rules"] as SavedGroup["rules"]).map(({ identity, alerts }) => ({
-    identity,
+  const rules = (fields["rules"] as SavedGroup["rules"]).map(({ alerts, ...rule }) => ({
+    ...rule,
     alerts: alerts.map((alert) => ({ ...alert, value: Number(alert.value) })),
   }));
   return { atMs: readIntegerField(fields, "atMs"), rules };

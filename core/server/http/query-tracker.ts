@@ -13,7 +13,6 @@ import type { QueryInfo, QueryLog, QuerySummary } from "./query-log.ts";
 import type { ReadRequest } from "./read-request.ts";
 import type { RouteCall } from "./route.ts";
 import type { RunningQueries } from "./running-queries.ts";
-import { throwOnWarnings } from "./warnings.ts";
 
 interface QueryTrackerDeps {
   readonly log: QueryLog;
@@ -37,14 +36,13 @@ export class QueryTracker {
   }
 
   /**
-   * Starts a streamed query, which runs until its batches are read or it is cancelled. With
-   * `strict`, the first warning, such as one about an unreadable chunk, fails the query.
+   * Starts a streamed query, which runs until its batches are read or it is cancelled. If the
+   * request is strict, the first warning, such as one about an unreadable chunk, fails the query.
    */
   streamLines(
     call: RouteCall,
-    { tenants, service }: ReadRequest,
+    { tenants, service, checkWarnings }: ReadRequest,
     request: LinesRequest,
-    { strict = false } = {},
   ): LinesOutput & { readonly cancel: () => void } {
     const controller = new AbortController();
     const signal = deriveSignal(call.signal, controller.signal);
@@ -69,7 +67,7 @@ export class QueryTracker {
     };
     const throwIfCancelledOrIncomplete = () => {
       signal.throwIfAborted();
-      if (strict) throwOnWarnings(scan.warnings);
+      checkWarnings(scan.warnings);
     };
     async function* batches() {
       signal.addEventListener("abort", closeScan);

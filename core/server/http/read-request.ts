@@ -13,7 +13,7 @@ import { type Form, readForm } from "./form.ts";
 import type { RouteCall } from "./route.ts";
 import type { HttpSettings, Services } from "./services.ts";
 import { resolveTenants, TENANT_HEADER } from "./tenant.ts";
-import { isStrict, throwOnWarnings } from "./warnings.ts";
+import { createWarningCheck } from "./warnings.ts";
 
 export interface ReadRequest {
   readonly tenants: readonly Tenant[];
@@ -24,10 +24,9 @@ export interface ReadRequest {
   readonly now: bigint;
   /** Runs `work` within the tenants' query timeout. Failures are wrapped in `DownstreamError`. */
   execute<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T>;
-  /**
-   * Like `execute`, but collects warnings about skipped data. With `strict=true` a warning is an
-   * error.
-   */
+  /** Every result's warnings must pass through this. It throws if the request is strict. */
+  checkWarnings(warnings: readonly string[]): void;
+  /** Like `execute`, but collects and checks warnings about skipped data. */
   executeWithWarnings<T>(
     work: (warn: Warn, signal: AbortSignal) => Promise<T>,
   ): Promise<WithWarnings<T>>;
@@ -56,6 +55,10 @@ export async function parseReadRequest(
   const tenants = resolveTenants(call.request.headers.get(TENANT_HEADER), settings);
   const form = await readForm(call.request, { clock, settings });
   setAuditDetails(call.request, { form });
+  const checkWarnings = createWarningCheck(call.request, form, {
+    strictQueries: settings.strictQueries,
+    meter: services.metrics,
+  });
   // The shortest timeout of the tenants applies. A timeout of 0 means none.
   const timeouts = tenants
     .map((tenant) => limits.forTenant(tenant).queryTimeoutMs)
@@ -75,11 +78,12 @@ export async function parseReadRequest(
     form,
     now: clock.now(),
     execute,
+    checkWarnings,
     executeWithWarnings: (work) =>
       execute(async (signal) => {
         const collected = { warnings: [] as string[] };
         const result = await work((text) => addWarning(collected, text), signal);
-        if (isStrict(form)) throwOnWarnings(collected.warnings);
+        checkWarnings(collected.warnings);
         return { result, ...collected };
       }),
   };

@@ -200,6 +200,8 @@ export interface HttpSettings {
   readonly alignQueries: boolean;
   /** `frontend.log_queries_longer_than`: 0 logs none, and a negative value logs all. */
   readonly slowQueryMs: number;
+  /** `frontend.strict_queries`. */
+  readonly strictQueries: boolean;
 }
 
 export const DEFAULT_HTTP_SETTINGS: HttpSettings = {
@@ -217,4 +219,5 @@ export const DEFAULT_HTTP_SETTINGS: HttpSettings = {
   compressResponses: false,
   alignQueries: false,
   slowQueryMs: 0,
+  strictQueries: false,
 };

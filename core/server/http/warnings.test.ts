@@ -4,8 +4,12 @@
  */
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
-import { Corrupt } from "../../model/errors.ts";
+import {
+  InMemoryServer,
+  type InMemoryServerOptions,
+  START,
+} from "../../../fixtures/http/in-memory-server.ts";
+import { Corrupt, StoreUnreachable } from "../../model/errors.ts";
 import { addWarning } from "../../model/stats.ts";
 import { throwOnWarnings, WARNINGS_HEADER, warningHeaders } from "./warnings.ts";
 
@@ -18,10 +22,12 @@ const LINES_PER_STREAM = 12;
 async function setup(
   corrupt: (bytes: Uint8Array) => Uint8Array | undefined,
   target: "chunk" | "index",
+  options: InMemoryServerOptions = {},
 ): Promise<{ server: InMemoryServer; damagedKey: string }> {
   const server = await new InMemoryServer({
     indexSegments: false,
     limits: { volumeEnabled: true },
+    ...options,
   }).start();
   for (const app of ["a", "b"]) {
     const createLine = (second: number) => [second, `${app} ${second}`] as const;
@@ -161,7 +167,7 @@ test("a complete response has no warnings, strict or not", async () => {
   }
 });
 
-test("the header is printable ASCII and stays under 4 KB however many objects are bad", () => {
+test("the header is printable ASCII and stays under 600 bytes however many objects are bad", () => {
   const headerValue = (...texts: string[]) => warningHeaders(texts)[WARNINGS_HEADER];
   assert.equal(headerValue(), undefined);
   assert.equal(headerValue("chunk a: gone"), "1; chunk a: gone");
@@ -170,9 +176,9 @@ test("the header is printable ASCII and stays under 4 KB however many objects ar
     ...Array.from({ length: 900 }, (_, index) => `chunk ${index}: ${"x".repeat(90)}`),
   );
   assert.match(many!, /^900; chunk 0: .*; \.\.\.$/);
-  assert.ok(many!.length <= 4096);
+  assert.ok(many!.length < 600);
   const long = headerValue("ü".repeat(10_000))!;
-  assert.ok(long.length <= 4096);
+  assert.ok(long.length < 600);
   assert.match(long, /^1; (%C3%BC)+(%C3)?\.\.\.$/);
 });
 
@@ -188,4 +194,85 @@ test("warnings are deduplicated and capped, and the strict error lists the first
       error instanceof Corrupt && /^strict: 1001 .*chunk 19; and 981 more$/.test(error.message),
   );
   throwOnWarnings([]);
+});
+
+const STRICT_CLIENTS = {
+  "Grafana's alerting": { headers: { FromAlert: "true" }, http: {} },
+  "the header": { headers: { "X-Lokits-Strict": "true" }, http: {} },
+  "the setting": { headers: {}, http: { strictQueries: true } },
+};
+
+for (const [name, { headers, http }] of Object.entries(STRICT_CLIENTS)) {
+  test(`${name} makes every read route strict, and each failure is counted`, async () => {
+    const { server, damagedKey } = await setup(() => new Uint8Array(9), "index", { http });
+    const requests = [
+      ["query", INSTANT_PARAMS],
+      ["query_range", { ...LOG_PARAMS, stream: "true" }],
+      ["series", { match: LOG_PARAMS.query }],
+      ...[
+        "query_range",
+        "labels",
+        "label/app/values",
+        "index/stats",
+        "index/volume",
+        "histogram",
+        "line_counts",
+        "detected_fields",
+        "detected_labels",
+      ].map((path) => [path, LOG_PARAMS] as const),
+    ] as const;
+    for (const [path, params] of requests) {
+      const response = await server.get(path, params, headers);
+      assert.equal(response.status, 500, path);
+      assert.ok((await response.text()).includes(damagedKey), path);
+    }
+    assert.equal(await countIncomplete(server), requests.length);
+    const lenient = await server.get("query", { ...INSTANT_PARAMS, strict: "false" }, headers);
+    assert.equal(lenient.status, "FromAlert" in headers ? 500 : 200);
+    assert.equal(await countIncomplete(server), requests.length + 1);
+  });
+}
+
+async function countIncomplete(server: InMemoryServer): Promise<number> {
+  const text = await (await server.request("/metrics")).text();
+  return Number(/^lokits_incomplete_results_total\{source="api"\} (\d+)/m.exec(text)?.[1] ?? 0);
+}
+
+test("a misspelt value of the strict header is rejected", async () => {
+  const { server } = await setup((bytes) => bytes, "chunk");
+  const response = await server.get("labels", {}, { "X-Lokits-Strict": "yes" });
+  assert.equal(response.status, 400);
+  assert.match(await response.text(), /X-Lokits-Strict is "yes", want true or false/);
+});
+
+test("Logs Drilldown gets the partial series that it asks for through a strict data source", async () => {
+  const { server } = await setup((bytes) => bytes, "chunk", { limits: { maxQuerySeries: 1 } });
+  const headers = { "X-Lokits-Strict": "true", "X-Query-Tags": "Source=grafana-lokiexplore-app" };
+  const response = await server.get("query", INSTANT_PARAMS, headers);
+  assert.equal(response.status, 200);
+  assert.match(await response.text(), /returning partial results/);
+  assert.equal(await countIncomplete(server), 0);
+});
+
+test("during a store outage, an alert's query succeeds if it needs nothing from the store", async () => {
+  for (const wasListed of [true, false]) {
+    const { server } = await setup((bytes) => bytes, "chunk");
+    await server.clock.advance(20_000);
+    await server.restart();
+    if (wasListed) await server.get("labels", {});
+    const fail = () => {
+      throw new StoreUnreachable("the store is down");
+    };
+    Object.assign(server.objects, { get: fail, list: fail, folders: fail });
+    await server.clock.advance(180_000);
+    await server.push({ app: "c" }, [[190, "fresh"]]);
+    const count = async (range: string) => {
+      const params = { query: `sum(count_over_time(${range}))`, time: `${server.clock.now()}` };
+      const response = await server.get("query", params, { FromAlert: "true" });
+      return response.ok ? /"value":\[[\d.]+,"(\d+)"/.exec(await response.text())?.[1] : "error";
+    };
+    assert.equal(await count('{app=~".+"}[1m]'), "1");
+    assert.equal(await count('{app="c"}[1h]'), wasListed ? "1" : "error");
+    assert.equal(await count('{app=~".+"}[1h]'), "error");
+  }
 });

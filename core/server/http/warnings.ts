@@ -4,18 +4,30 @@
  *
  * `X-Lokits-Warnings: 2; chunk fake/c3a8…: no such object; index index/…`
  *
- * With `strict=true` such a response is an error instead.
+ * For a strict request such a response is an error instead.
  */
 import { utf8 } from "../../lib/bytes/text.ts";
 import { quoteJson } from "../../lib/go/json-text.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { BadRequest, Corrupt } from "../../model/errors.ts";
+import {
+  INCOMPLETE_RESULTS_METRIC,
+  NO_SIZES_WARNING,
+  PARTIAL_SERIES_SUFFIX,
+  withoutNotes,
+} from "../../model/warnings.ts";
+import type { Meter } from "../../ports/meter.ts";
+import { LOKITS_FRONTEND_HEADER } from "../../query/frontend/querier-api.ts";
 import type { Form } from "./form.ts";
 import type { Headers } from "./responses.ts";
 
 export const WARNINGS_HEADER = "X-Lokits-Warnings";
 
-/** Proxies reject headers much longer than this. */
-const MAX_HEADER_BYTES = 4000;
+const STRICT_HEADER = "X-Lokits-Strict";
+/** Grafana sends this with the queries of its alerting and recording rules. */
+const GRAFANA_ALERT_HEADER = "FromAlert";
+
+/** By default, nginx has 4,096 bytes for all headers together. */
+const MAX_HEADER_BYTES = 500;
 /** The maximum number of warnings that a strict mode error lists. */
 const MAX_LISTED_WARNINGS = 20;
 
@@ -39,8 +51,37 @@ export function warningsMember(warnings: readonly string[]): string {
   return warnings.length === 0 ? "" : `"warnings":[${warnings.map(quoteJson).join(",")}]`;
 }
 
-export function isStrict(form: Form): boolean {
-  return form.get("strict") === "true";
+/**
+ * Returns the function that sees a request's warnings, at its end or repeatedly. It counts an
+ * incomplete result once, and throws if the request is strict.
+ */
+export function createWarningCheck(
+  { headers }: Request,
+  form: Form,
+  { strictQueries, meter }: { strictQueries: boolean; meter: Meter },
+): (warnings: readonly string[]) => void {
+  // The frontend or ruler that has sent a subquery judges and counts the whole result.
+  const isSubquery = headers.has(LOKITS_FRONTEND_HEADER);
+  const isDemanded = form.get("strict") === "true" || headers.get(GRAFANA_ALERT_HEADER) === "true";
+  const isStrictByDefault = parseStrictHeader(headers) ?? (strictQueries && !isSubquery);
+  let isCounted = isSubquery;
+  return (warnings) => {
+    const problems = withoutNotes(warnings);
+    const unrequested = problems.filter((text) => !text.endsWith(PARTIAL_SERIES_SUFFIX));
+    if (!isCounted && unrequested.some((text) => text !== NO_SIZES_WARNING)) {
+      isCounted = true;
+      meter.count(INCOMPLETE_RESULTS_METRIC, 1, { source: "api" });
+    }
+    if (isDemanded) throwOnWarnings(problems);
+    else if (isStrictByDefault && form.get("strict") !== "false") throwOnWarnings(unrequested);
+  };
+}
+
+function parseStrictHeader(headers: Request["headers"]): boolean | undefined {
+  const value = headers.get(STRICT_HEADER)?.toLowerCase();
+  if (value === undefined) return undefined;
+  if (value === "true" || value === "false") return value === "true";
+  throw new BadRequest(`the header ${STRICT_HEADER} is ${quoteJson(value)}, want true or false`);
 }
 
 /** Throws Corrupt, which names the objects, when there is a warning. */

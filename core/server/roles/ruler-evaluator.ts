@@ -9,7 +9,9 @@ import { readCompatibilityRelease } from "../../config/compatibility.ts";
 import type { LoadedConfig } from "../../config/load.ts";
 import type { Layer } from "../../config/value.ts";
 import { assignOwner, RULER_TAG } from "../../lib/concurrency/scheduler.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { INCOMPLETE_RESULTS_METRIC, withoutNotes } from "../../model/warnings.ts";
 import type { Meter } from "../../ports/meter.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import type { QueryService } from "../../ports/query-service.ts";
@@ -127,21 +129,15 @@ export async function createEvaluator(
   };
 }
 
-/** Returns a function that runs a rule's query, and logs its warnings and statistics. */
+/** Returns a function that runs a rule's query, and fails unless the result is complete. */
 function createQueryRunner(
-  { config, logger }: RulerContext,
+  { config, logger, meter }: RulerContext,
   execute: ReturnType<typeof createRemoteQuerier>,
 ): RunQuery {
   const logsStats = config.bool("ruler.query_stats_enabled");
   return async (tenant, request) => {
     const { query } = request;
     const { result, warnings, stats } = await execute(tenant, request);
-    if (warnings.length > 0)
-      logger.log("warn", "a rule's query result is incomplete", {
-        user: tenant,
-        query,
-        warning: warnings[0],
-      });
     if (logsStats)
       logger.log("info", "query stats", {
         component: "ruler",
@@ -149,7 +145,10 @@ function createQueryRunner(
         query,
         seconds: stats.execMs / 1000,
       });
-    return result;
+    const [problem] = withoutNotes(warnings);
+    if (problem === undefined) return result;
+    meter.count(INCOMPLETE_RESULTS_METRIC, 1, { source: "ruler" });
+    throw new Unavailable(`the result may be incomplete: ${problem}`);
   };
 }
 

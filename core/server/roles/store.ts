@@ -8,6 +8,7 @@ import type { IndexCache } from "../../storage/store/index/index-cache.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
 import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
 import type { UnsupportedPeriod } from "../../storage/store/index/unsupported-periods.ts";
+import { INDEX_PROPAGATION_MS } from "../../storage/store/index/uploaded-chunks.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { withMemoryBudget } from "../../storage/store/segments/budgeted-build.ts";
 import type { StartBuild } from "../../storage/store/segments/build.ts";
@@ -52,6 +53,7 @@ export function createRoleBuckets(context: RoleContext, ports: StorePorts): Buck
   const indexSettings = {
     ...(keepsCopies && { onUpload: localIndexFiles.saveLocalCopy.bind(localIndexFiles) }),
     listingMs: Math.min(LISTING_MS, resyncMs),
+    flushCoverageMs: getFlushCoverageMs(context),
     readersBytes: config.bytes("storage_config.tsdb_shipper.open_files_bytes") / stores.length,
   };
   const buckets = stores.map(
@@ -77,6 +79,16 @@ export function createRoleBuckets(context: RoleContext, ports: StorePorts): Buck
       }),
   );
   return new Buckets(buckets, ports.unsupportedPeriods);
+}
+
+/**
+ * A cluster's ingesters name their flushed chunks for a while, less a margin for slow requests. A
+ * single server adds its uploads to its own listings.
+ */
+function getFlushCoverageMs({ config, roles }: RoleContext): number {
+  if (config.bool("querier.query_store_only")) return 0;
+  if (sharesRings(config)) return INDEX_PROPAGATION_MS - 2 * LISTING_MS;
+  return roles.includes("ingester") ? Number.POSITIVE_INFINITY : 0;
 }
 
 function createSegmentSettings(

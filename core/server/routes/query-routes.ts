@@ -43,7 +43,7 @@ import {
   STRICT,
   TIME,
 } from "../http/route-docs.ts";
-import { isStrict, throwOnWarnings, warningHeaders } from "../http/warnings.ts";
+import { warningHeaders } from "../http/warnings.ts";
 
 const CURSOR = parameter(
   "cursor",
@@ -132,9 +132,7 @@ export function queryRoutes(deps: ReadRouteDeps, tracker: QueryTracker): Route[]
       ...parseLinesRequest(readRequest.form, readRequest.now),
       ...(tags && { tags }),
     };
-    const lines = tracker.streamLines(call, readRequest, request, {
-      strict: isStrict(readRequest.form),
-    });
+    const lines = tracker.streamLines(call, readRequest, request);
     const options = {
       categorize: wantsCategorizedLabels(call.request),
       cursor: request.cursor !== undefined,
@@ -216,15 +214,14 @@ export function createQueryResponse(
   return chunkedResponse(encodeQueryResponse(response, options), type, headers);
 }
 
-/** Wraps `work` so that, with `strict=true`, an incomplete result is an error. */
+/** Wraps `work` so that, for a strict request, an incomplete result is an error. */
 export function withStrictCheck(
-  { form }: ReadRequest,
+  { checkWarnings }: ReadRequest,
   work: (signal: AbortSignal) => Promise<QueryOutput>,
 ): (signal: AbortSignal) => Promise<QueryOutput> {
-  if (!isStrict(form)) return work;
   return async (signal) => {
     const response = await work(signal);
-    throwOnWarnings(response.warnings);
+    checkWarnings(response.warnings);
     return response;
   };
 }

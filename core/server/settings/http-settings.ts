@@ -42,6 +42,7 @@ export function httpSettings(
     compressResponses: config.bool("frontend.compress_responses"),
     alignQueries: isFrontend && config.bool("query_range.align_queries_with_step"),
     slowQueryMs: config.ms("frontend.log_queries_longer_than"),
+    strictQueries: config.bool("frontend.strict_queries"),
     address: config.text("server.http_listen_address"),
     port: config.number("server.http_listen_port"),
   };

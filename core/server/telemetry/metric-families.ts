@@ -47,6 +47,12 @@ const SERVER: readonly FamilyDefinition[] = [
     "Queries rejected for lack of memory.",
     [{ reason: "memory" }],
   ],
+  [
+    "lokits_incomplete_results_total",
+    "counter",
+    "Queries that could not read all their data, and so warned or failed.",
+    seriesPerValue("source", ["api", "ruler"]),
+  ],
   ["lokits_auth_failures_total", "counter", "Failed authentication attempts."],
   [
     "lokits_tls_handshake_failures_total",

@@ -69,6 +69,14 @@ groups:
           summary: "{{ $labels.instance }} refuses queries for lack of memory."
           runbook: docs/runbook.md#lokitsrefusesqueries
 
+      - alert: LokitsIncompleteResults
+        expr: sum by (namespace, source) (rate(lokits_incomplete_results_total{job="lokits"}[5m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Queries of the {{ $labels.source }} cannot read all their data."
+          runbook: docs/runbook.md#lokitsincompleteresults
+
       - alert: LokitsWalDiskFull
         expr: increase(loki_ingester_wal_disk_full_failures_total{job="lokits"}[10m]) > 0
         labels: {severity: critical}

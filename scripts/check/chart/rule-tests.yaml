@@ -109,6 +109,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: lokits_incomplete_results_total{job="lokits", instance="a", source="ruler"}
+        values: 5x9 6+1x20
+    alert_rule_test:
+      - {alertname: LokitsIncompleteResults, eval_time: 19m, exp_alerts: []}
+      - alertname: LokitsIncompleteResults
+        eval_time: 21m
+        exp_alerts:
+          - exp_labels: {severity: warning, source: ruler}
+            exp_annotations:
+              summary: Queries of the ruler cannot read all their data.
+              runbook: docs/runbook.md#lokitsincompleteresults
+
+  - interval: 1m
+    input_series:
       - series: loki_ingester_wal_disk_full_failures_total{job="lokits", instance="a"}
         values: 0x9 1
     alert_rule_test:

@@ -17,7 +17,13 @@ import { countOutcome } from "../metered.ts";
 import { isListed, objectExists } from "../objects/visibility.ts";
 import { asUnreadableError } from "../unreadable.ts";
 import type { IndexCache } from "./index-cache.ts";
-import { type Freshness, type Listing, Listings, type ListingsOptions } from "./listings.ts";
+import {
+  type Freshness,
+  type Lag,
+  type Listing,
+  Listings,
+  type ListingsOptions,
+} from "./listings.ts";
 import { OpenIndex } from "./open-index.ts";
 import { fetchStoredIndex } from "./stored-index.ts";
 
@@ -32,7 +38,7 @@ const LISTING_TIMEOUT_MS = 60_000;
 const LISTING_POLL_MS = 1000;
 const MAX_LISTING_FAILURES = 4;
 
-export interface IndexCacheSettings {
+export interface IndexCacheSettings extends Pick<ListingsOptions, "flushCoverageMs"> {
   /** How long a cached listing stays valid. */
   readonly listingMs?: number;
   /** The memory limit for open index files. */
@@ -186,6 +192,10 @@ export class IndexFiles {
     const { objects } = this.#options;
     const options = { failFast: true };
     return (await isListed(objects, key, options)) || !(await objectExists(objects, key, options));
+  }
+
+  isCovered(fromMs: number, lag?: Lag): boolean {
+    return this.#listings.isCovered(fromMs, lag);
   }
 
   expireListings(): void {

@@ -15,6 +15,7 @@ import { StoreUnreachable } from "../../../model/errors.ts";
 import { DAY_MS } from "../../../model/schema.ts";
 import { addWarning } from "../../../model/stats.ts";
 import { nsToMs } from "../../../model/time.ts";
+import { asNote, NO_SIZES_WARNING } from "../../../model/warnings.ts";
 import type { Select } from "../../../ports/log-source.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import { overlaps, type Window } from "../../tsdb/chunk-list.ts";
@@ -39,8 +40,6 @@ const UPLOADED_ONLY_LISTING_MS = 5000;
 const SCANNED_ITEM_BYTES = 200;
 const LISTED_ITEM_BYTES = 64;
 const MIN_PREFETCHED_DAYS = 3;
-const NO_SIZES_WARNING =
-  "boltdb-shipper periods are not counted, because that index has no sizes; compact migrate --index tsdb adds them";
 
 export interface IndexesOptions {
   readonly files: IndexFiles;
@@ -185,10 +184,19 @@ export class Indexes {
       onStale: (lag: Lag) => lags.push(lag),
       maxAgeMs: select.uploadedOnly ? UPLOADED_ONLY_LISTING_MS : undefined,
     };
+    const noteIfUnneeded = (error: Error): boolean => {
+      if (!(error instanceof StoreUnreachable) || !files.isCovered(window.fromMs)) return false;
+      addWarning(
+        stats,
+        asNote(`the ingesters have all lines of this time range: ${error.message}`),
+      );
+      return true;
+    };
     // Without any listing during an outage, a query still returns the lines of the ingesters.
     const warnOfOutage = (error: unknown): string[] => {
       if (stats === undefined || !(error instanceof StoreUnreachable)) throw error;
-      addWarning(stats, `stored lines are missing from the result: ${error.message}`);
+      if (!noteIfUnneeded(error))
+        addWarning(stats, `stored lines are missing from the result: ${error.message}`);
       return [];
     };
     const listings = new Map<string, readonly string[]>();
@@ -216,7 +224,8 @@ export class Indexes {
         if (file === undefined) continue;
         visited.add(key);
         const problem = file instanceof Error ? file : files.runLookup(key, file, visit);
-        if (problem !== undefined) warnUnreadable(stats, `index ${key}`, problem);
+        if (problem !== undefined && !noteIfUnneeded(problem))
+          warnUnreadable(stats, `index ${key}`, problem);
       }
       // A listed file that was not visited has been deleted, so its table needs another round.
       tables = tables.filter((_, position) => listed[position]!.some((key) => !visited.has(key)));
@@ -226,7 +235,11 @@ export class Indexes {
       addWarning(stats, `index table ${table} kept changing: ${reason}`);
     }
     const [longestLag] = lags.sort((a, b) => b.ageMs - a.ageMs);
-    if (longestLag !== undefined) addWarning(stats, formatLagWarning(longestLag));
+    if (longestLag !== undefined) {
+      const text = formatLagWarning(longestLag);
+      const isCovered = lags.every((lag) => files.isCovered(window.fromMs, lag));
+      addWarning(stats, isCovered ? asNote(text) : text);
+    }
     meter.observe("loki_chunk_store_index_lookups_per_query", visited.size);
     return listings;
   }

@@ -47,6 +47,8 @@ export interface Freshness {
 export interface Lag {
   readonly ageMs: number;
   readonly cause: Unavailable;
+  /** Set if the folder is known to have changed, or the ingesters that cover for it have. */
+  readonly isOutdated?: true;
 }
 
 export interface ListingsOptions {
@@ -55,6 +57,8 @@ export interface ListingsOptions {
   readonly batchedPrefix?: string | undefined;
   readonly clock: Clock;
   readonly listingMs?: number;
+  /** For how long queries find newly flushed chunks without a new listing. By default, never. */
+  readonly flushCoverageMs?: number;
   readonly memory?: MemoryCache;
 }
 
@@ -85,9 +89,12 @@ export class Listings {
   #lastRequestNumber = 0;
   /** Listings from requests up to this number are outdated. */
   #expiredRequest = 0;
+  /** The tick time of the latest start, expiry or upload. What was stored before needs the index. */
+  #coveredSinceMs: number;
 
   constructor(options: ListingsOptions) {
     this.#options = options;
+    this.#coveredSinceMs = options.clock.ticksMs();
     this.#batcher = new ListingBatcher(options.objects);
     // Use a separate cache. In the shared one, a large index file and its listings would evict each
     // other.
@@ -133,10 +140,11 @@ export class Listings {
     if (fresh || cached === undefined) return await this.#refresh(folder, afterRequest);
     const ttlMs = Math.min(maxAgeMs ?? LISTING_MS, listingMs);
     const ageMs = clock.nowMs() - cached.requestedMs;
-    if (cached.isInvalid || cached.request <= afterRequest || ageMs >= 2 * ttlMs) {
+    const isOutdated = cached.isInvalid || cached.request <= afterRequest;
+    if (isOutdated || ageMs >= 2 * ttlMs) {
       return await this.#refresh(folder, afterRequest).catch((error: unknown) => {
         if (!(error instanceof Unavailable)) throw error;
-        onStale?.({ ageMs, cause: error });
+        onStale?.({ ageMs, cause: error, ...(isOutdated && { isOutdated }) });
         return cached;
       });
     }
@@ -147,8 +155,21 @@ export class Listings {
     return cached;
   }
 
+  /**
+   * Whether a query from this time on finds all lines despite a stale listing or, without `lag`,
+   * despite an unreachable index. It assumes that no line is stored before its timestamp.
+   */
+  isCovered(fromMs: number, lag?: Lag): boolean {
+    const { clock, flushCoverageMs = 0 } = this.#options;
+    if (lag !== undefined && !lag.isOutdated && lag.ageMs < flushCoverageMs) return true;
+    return (
+      clock.nowMs() - fromMs < Math.min(flushCoverageMs, clock.ticksMs() - this.#coveredSinceMs)
+    );
+  }
+
   /** Adds a file that this process uploaded to the cached listings. */
   add(key: string): void {
+    this.#coveredSinceMs = this.#options.clock.ticksMs();
     this.#recentUploads.set(key, this.#options.clock.nowMs());
     this.#expireRecent();
     for (const uploads of this.#concurrentUploads) uploads.push(key);
@@ -179,6 +200,7 @@ export class Listings {
 
   /** Outdates all listings, including those in flight. They remain as a fallback for an outage. */
   expire(): void {
+    this.#coveredSinceMs = this.#options.clock.ticksMs();
     this.#expiredRequest = this.#lastRequestNumber;
   }
 

@@ -5,6 +5,7 @@ import type { Pacer } from "../../../../lib/concurrency/pacer.ts";
 import { compareLabels } from "../../../../lib/labels/labels.ts";
 import type { MatrixSeries, QueryResult } from "../../../../model/result.ts";
 import { addWarning } from "../../../../model/stats.ts";
+import { PARTIAL_SERIES_SUFFIX } from "../../../../model/warnings.ts";
 import type { MetricPlan } from "../../plan/plan.ts";
 import { stepTimeMs } from "../../plan/steps.ts";
 import type { QueryContext } from "../../runtime/context.ts";
@@ -108,7 +109,7 @@ export function exceedsSeriesLimit(
   if (partialSeries) {
     addWarning(
       stats,
-      `maximum number of series (${maxSeries}) reached for a single query; returning partial results`,
+      `maximum number of series (${maxSeries}) reached for a single query; ${PARTIAL_SERIES_SUFFIX}`,
     );
     return true;
   }
