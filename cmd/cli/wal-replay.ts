@@ -12,6 +12,7 @@ import { DEFAULT_INGESTER } from "../../core/ingest/ingester/settings.ts";
 import { WalLines } from "../../core/ingest/ingester/wal-lines.ts";
 import { pluralize } from "../../core/lib/text/pluralize.ts";
 import { NOOP_METER } from "../../core/ports/meter.ts";
+import { type DiskIdentity, IdentityFile } from "../../core/storage/wal/identity-file.ts";
 import { replay } from "../../core/storage/wal/replay.ts";
 import type { Damage } from "../../core/storage/wal/segment-reader.ts";
 import { stderrLogger } from "../platform/logger.ts";
@@ -65,6 +66,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
     const hint = names.includes("wal") ? `: did you mean ${join(dir, "wal")}?` : "";
     throw new Error(`${dir} contains no WAL${hint}`);
   }
+  const expected = await new IdentityFile(disk, stderrLogger("warn")).load();
   const damages: Damage[] = [];
   const onDamage = (damage: Damage) => {
     damages.push(damage);
@@ -75,7 +77,13 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
   const tenant = flags.text("org-id");
   const verify = flags.isEnabled("verify");
   const storeIn = async (store: string) => {
-    await storeWal(disk, { store, config: flags.text("config.file"), tenant, onDamage });
+    await storeWal(disk, {
+      store,
+      config: flags.text("config.file"),
+      tenant,
+      onDamage,
+      expected,
+    });
     return damages.length > 0 ? 1 : 0;
   };
   if (store !== undefined && !verify) return await storeIn(store);
@@ -94,7 +102,7 @@ async function walReplay(rawArgs: readonly string[]): Promise<number> {
         for (const text of format.formatEntries([entry], [])) await output.line(text);
       }
     },
-    { onDamage },
+    { onDamage, expected },
   );
   await output.flush();
   console.error(
@@ -114,13 +122,14 @@ interface StoreOptions {
   readonly config: string | undefined;
   /** The tenant whose lines are stored, or undefined for all tenants. */
   readonly tenant: string | undefined;
+  readonly expected: DiskIdentity;
   readonly onDamage: (damage: Damage) => void;
 }
 
 /** Replays the WAL into a temporary in-process ingester and flushes that to the bucket. */
 async function storeWal(
   disk: LocalWalDisk,
-  { store, config, tenant, onDamage }: StoreOptions,
+  { store, config, tenant, onDamage, expected }: StoreOptions,
 ): Promise<void> {
   const logger = stderrLogger("warn");
   const { buckets, schema } = await openWritableBuckets({ store, config, logger });
@@ -144,7 +153,7 @@ async function storeWal(
     disk,
     (record) =>
       tenant === undefined || record.tenant === tenant ? recovery.visit(record) : undefined,
-    { onDamage },
+    { onDamage, expected },
   );
   await flusher.sweep({ force: true });
   console.error(`${pluralize(recovery.counts.entries, "line")} stored in ${store}`);

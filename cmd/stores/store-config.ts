@@ -48,6 +48,11 @@ export interface ConfiguredStore {
   readonly setTelemetry: (telemetry: { readonly meter: Meter; readonly logger: Logger }) => void;
 }
 
+/** Whether one of the stores is in memory. */
+export function hasVolatileStore({ stores }: ConfiguredStore): boolean {
+  return stores.some(({ folder, remote }) => folder === undefined && remote === undefined);
+}
+
 /** Wraps every object store with `calls.wrap`, for example to cancel its calls at shutdown. */
 export function wrapStores(
   storage: ConfiguredStore,

@@ -23,6 +23,11 @@ export interface Clock {
   readonly scheduler?: Scheduler;
 }
 
+/** Converts a stored time to the monotonic clock. A time in the future counts as now. */
+export function toTicksMs(clock: Clock, unixMs: number): number {
+  return clock.ticksMs() - Math.max(0, clock.nowMs() - unixMs);
+}
+
 export type WorkClass = "ingest" | "query" | "background";
 
 /** The unit of scheduling: one query, one push or one maintenance task. */

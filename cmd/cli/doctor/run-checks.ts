@@ -14,6 +14,7 @@ import { receiverProbes } from "./receivers.ts";
 import { ringProbes } from "./ring.ts";
 import { runningServerProbes } from "./running-server.ts";
 import { storageProbes } from "./storage.ts";
+import { storeIdentityProbe } from "./store-identity.ts";
 
 export interface CheckOptions {
   readonly timeoutMs: number;
@@ -50,6 +51,7 @@ export async function* runChecks(
     ...(release === undefined ? [] : [lokiProbe(settings, release)]),
     portsProbe(config),
     ...(await storageProbes(settings)),
+    storeIdentityProbe(settings),
     ...ringProbes(config),
     ...peerProbes(config, settings.schema),
     ...cacheProbes(config),

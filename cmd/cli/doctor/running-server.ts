@@ -2,6 +2,8 @@
  * The checks of `lokits doctor --addr`, which examine a running server through its HTTP API. They
  * send only GET requests and need no more than read permission.
  */
+
+import { STORE_MISMATCH } from "../../../core/ingest/ingester/store-binding.ts";
 import { isLoopback } from "../../../core/lib/net/addresses.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { authHint, type Client } from "../../client/client.ts";
@@ -166,6 +168,7 @@ interface Symptom {
 }
 
 const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
+  lokits_ingester_store_mismatch: { ...STORE_MISMATCH, isError: true },
   lokits_ingester_store_outage_seconds: {
     message: "chunks cannot be uploaded",
     fix: CHECK_CONFIGURATION,

@@ -9,6 +9,7 @@ import { ignoreErrorCodes } from "../../../adapters/disk/files.ts";
 import { LocalWalDisk } from "../../../adapters/disk/log-disk.ts";
 import { defineModule, type Module } from "../../../core/server/lifecycle/module.ts";
 import { IngesterRole } from "../../../core/server/roles/ingester.ts";
+import { hasVolatileStore } from "../../stores/store-config.ts";
 import { createIngesterCodecs } from "../compactor/compression-offload.ts";
 import { openBucketRequests } from "../compactor/deletes.ts";
 import { openShutdownMarker } from "../ingest/shutdown-marker.ts";
@@ -21,6 +22,7 @@ export function createIngester(context: ModuleContext): IngesterRole {
   const { config, codecs, logger, meter } = context.shared;
   return new IngesterRole(context.shared, {
     buckets: store.buckets,
+    hasVolatileStore: hasVolatileStore(context.storage),
     cluster: () => cluster.instance,
     walDisk: new LocalWalDisk(settings.walDir),
     readLastWalWriteMs: () => lastWriteMs(settings.walDir),

@@ -75,6 +75,8 @@ const STORED_CHUNK = message({
   b: [10, uint],
   /** The time since it was indexed. */
   ageMs: [11, uint],
+  /** Where it is indexed. Release 0.5.0 does not say. */
+  index: [12, repeated(string)],
 });
 
 const STORED_STREAM = message({

@@ -10,6 +10,7 @@
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { msToNs } from "../../model/time.ts";
+import type { Clock } from "../../ports/clock.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { writeCheckpoint } from "../../storage/wal/checkpoint.ts";
 import type { CheckpointChunk, CheckpointSeries } from "../../storage/wal/checkpoint-record.ts";
@@ -48,14 +49,22 @@ function fitsInRecord({ chunks }: Stream, { memory }: Ingester): boolean {
  * Closes the current WAL segment and replaces it and all earlier ones with a checkpoint. This is
  * safe because a push is added to memory before it is written to the WAL.
  */
-export async function checkpoint(ingester: Ingester, wal: WalWriter, disk: WalDisk): Promise<void> {
+export async function checkpoint(
+  ingester: Ingester,
+  wal: WalWriter,
+  disk: WalDisk,
+): Promise<{ index: number; records: number }> {
   const lastSegment = await wal.roll();
-  if (lastSegment < 0) return;
-  await writeCheckpoint(disk, lastSegment, iterateSeries(ingester));
+  const written = { index: lastSegment, records: 0 };
+  await writeCheckpoint(disk, lastSegment, iterateSeries(ingester, written));
   await wal.truncate(lastSegment);
+  return written;
 }
 
-async function* iterateSeries(ingester: Ingester): AsyncGenerator<CheckpointSeries> {
+async function* iterateSeries(
+  ingester: Ingester,
+  counts: { records: number },
+): AsyncGenerator<CheckpointSeries> {
   const pacer = new Pacer(ingester.deps.clock, undefined, "ingest");
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
@@ -65,7 +74,8 @@ async function* iterateSeries(ingester: Ingester): AsyncGenerator<CheckpointSeri
       }
       if (!fitsInRecord(stream, ingester))
         throw new Unavailable(`too many chunks of ${stream.labelText} wait for the object store`);
-      yield await seriesRecord(instance, stream);
+      counts.records++;
+      yield await seriesRecord(instance, stream, ingester.deps.clock);
       await pacer.step();
     }
   }
@@ -75,10 +85,14 @@ async function* iterateSeries(ingester: Ingester): AsyncGenerator<CheckpointSeri
  * Builds a stream's checkpoint record. Streams without chunks get one too, because later WAL
  * records refer to them. All mutable state is read before the first await.
  */
-async function seriesRecord({ tenant }: Instance, stream: Stream): Promise<CheckpointSeries> {
+async function seriesRecord(
+  { tenant }: Instance,
+  stream: Stream,
+  clock: Clock,
+): Promise<CheckpointSeries> {
   const { fingerprint, labels, lastTime, lastLine, entryCount, highestTime } = stream;
   const unindexed = stream.chunks.filter(({ indexed, builder }) => !indexed && builder.rows > 0);
-  const chunks = await Promise.all(unindexed.map(chunkRecord));
+  const chunks = await Promise.all(unindexed.map((chunk) => chunkRecord(chunk, clock)));
   return {
     kind: "checkpoint",
     tenant,
@@ -92,18 +106,16 @@ async function seriesRecord({ tenant }: Instance, stream: Stream): Promise<Check
   };
 }
 
-async function chunkRecord({
-  builder,
-  lastUpdatedMs,
-  closed,
-  lateDay,
-}: MemChunk): Promise<CheckpointChunk> {
+async function chunkRecord(
+  { builder, lastUpdatedMs, closed, lateDay }: MemChunk,
+  clock: Clock,
+): Promise<CheckpointChunk> {
   const { minTime: from, maxTime: to } = builder.bounds();
   const inMemory = builder.isSpilled ? await builder.load() : builder;
   return {
     from,
     to,
-    lastUpdated: msToNs(lastUpdatedMs),
+    lastUpdated: msToNs(Math.round(clock.nowMs() - (clock.ticksMs() - lastUpdatedMs))),
     // The format cannot mark a chunk as holding late lines. Saving it as closed keeps current lines
     // out of it after a replay.
     closed: closed || lateDay !== undefined,

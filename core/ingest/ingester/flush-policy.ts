@@ -30,7 +30,7 @@ export function flushReason(
   if (chunk.flushedMs !== undefined || chunk.builder.rows === 0) return undefined;
   if (force) return "forced";
   if (chunk.closed) return chunk.closeReason ?? "full";
-  if (clock.nowMs() - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
+  if (clock.ticksMs() - chunk.lastUpdatedMs > settings.chunkIdlePeriodMs) return "idle";
   const { minTime, maxTime } = chunk.builder.bounds();
   if (maxTime - minTime > BigInt(settings.maxChunkAgeMs) * NS_PER_MS) return "max_age";
   return undefined;

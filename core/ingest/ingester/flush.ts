@@ -15,6 +15,7 @@ import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts"
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
 import { Pacer } from "../../lib/concurrency/pacer.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
+import { Unavailable } from "../../model/errors.ts";
 import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Logger } from "../../ports/logger.ts";
@@ -87,8 +88,8 @@ export class Flusher {
   /** Set if other replicas have the same streams. */
   sharing: SharedFlush | undefined;
   readonly #deps: FlusherDeps;
-  /** Chunks that are stored but not yet indexed. */
-  #unindexed: StreamChunk[] = [];
+  /** Chunks that are stored but not yet indexed, with the sink's generation from before the put. */
+  #unindexed: (StreamChunk & { generation: number | undefined })[] = [];
   #unindexedBytes = 0;
   readonly #retained: RetainedChunks;
   #indexedAtMs: number;
@@ -289,18 +290,20 @@ export class Flusher {
       if (signal?.aborted) return;
       // New entries go to a new chunk from now on, even if this upload fails.
       chunk.closed = true;
+      const { generation } = this.#deps.sink;
       const { ref, bytes, encodeMs } = await putChunk(
         { instance, stream, chunk },
         this.#deps.sink,
         clock,
       );
       chunk.storedAs = ref;
-      chunk.flushedMs = clock.nowMs();
+      chunk.flushedMs = clock.ticksMs();
       stream.summary = undefined;
-      this.#unindexed.push({ instance, stream, chunk });
+      this.#unindexed.push({ instance, stream, chunk, generation });
       this.#unindexedBytes += bytes;
       if (this.sharing !== undefined) this.sharing.uploadCount++;
-      const { builder, flushedMs: nowMs } = chunk;
+      const { builder } = chunk;
+      const nowMs = clock.nowMs();
       recordFlushMetrics(meter, { tenant, reason: reason!, builder, bytes, encodeMs, nowMs });
     }
   }
@@ -312,7 +315,7 @@ export class Flusher {
   #isPeriodicUploadDue(): boolean {
     const { settings, clock } = this.#deps;
     const periodIndex = (ms: number) => Math.floor(ms / settings.indexUploadPeriodMs);
-    return periodIndex(clock.nowMs()) > periodIndex(this.#indexedAtMs);
+    return periodIndex(clock.nowMs()) !== periodIndex(this.#indexedAtMs);
   }
 
   #hasUrgentUnindexed(): boolean {
@@ -327,9 +330,16 @@ export class Flusher {
   /** Uploads the index of the flushed chunks, and returns whether there were any. */
   async #uploadIndex(): Promise<boolean> {
     if (this.#unindexed.length === 0) return false;
-    await this.#deps.sink.uploadIndex();
-    if (await this.#restoreDeletedChunks()) await this.#deps.sink.uploadIndex();
-    const indexedMs = this.#deps.clock.nowMs();
+    const { sink, clock } = this.#deps;
+    const { generation } = sink;
+    for (const stored of this.#unindexed) {
+      if (stored.generation !== generation) await putChunk(stored, sink, clock);
+      stored.generation = generation;
+    }
+    await sink.uploadIndex();
+    if (await this.#restoreDeletedChunks()) await sink.uploadIndex();
+    if (sink.generation !== generation) throw new Unavailable("the store changed during a flush");
+    const indexedMs = clock.ticksMs();
     // No flush runs during the upload, so the list has not changed.
     for (const stored of this.#unindexed) {
       this.#retained.add(stored, indexedMs);
@@ -337,7 +347,7 @@ export class Flusher {
     }
     this.#unindexed = [];
     this.#unindexedBytes = 0;
-    this.#indexedAtMs = indexedMs;
+    this.#indexedAtMs = clock.nowMs();
     return true;
   }
 
@@ -458,7 +468,7 @@ class RetainedChunks {
 
   /** Releases the expired chunks. Calls must not overlap. */
   async release({ pacer, onEmptyStream }: ReleaseOptions): Promise<void> {
-    const nowMs = this.#deps.clock.nowMs();
+    const nowMs = this.#deps.clock.ticksMs();
     const expired = this.#chunks.filter(({ chunk }) => chunk.expiresMs! <= nowMs);
     this.#chunks = this.#chunks.filter(({ chunk }) => chunk.expiresMs! > nowMs);
     for (const retained of expired) {

@@ -6,6 +6,7 @@
 import { Unavailable } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import type { ChunkSink } from "../../storage/store/sink.ts";
+import type { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { replay } from "../../storage/wal/replay.ts";
 import { WalWriter } from "../../storage/wal/writer.ts";
 import { checkpoint, isBacklogTooLarge } from "./checkpoints.ts";
@@ -41,6 +42,7 @@ export class IngesterLifecycle {
   readonly #ingester: Ingester;
   readonly #deps: IngesterDeps;
   readonly #disk: WalDisk | undefined;
+  readonly #identity: IdentityFile | undefined;
   readonly #spillFiles: SpillFiles | undefined;
   readonly #storeHealth: StoreHealth;
   readonly #stop = new AbortController();
@@ -54,7 +56,13 @@ export class IngesterLifecycle {
   #isCheckpointPostponed = false;
 
   /** Without a disk there is no WAL, and unflushed lines are lost with the process. */
-  constructor(ingester: Ingester, sink: ChunkSink, disk: WalDisk | undefined) {
+  constructor(
+    ingester: Ingester,
+    sink: ChunkSink,
+    disk: WalDisk | undefined,
+    identity?: IdentityFile,
+  ) {
+    this.#identity = identity;
     this.#ingester = ingester;
     this.#deps = ingester.deps;
     this.#disk = disk;
@@ -202,8 +210,17 @@ export class IngesterLifecycle {
   async #openWal(disk: WalDisk): Promise<void> {
     const { clock, logger, meter, settings } = this.#deps;
     const { sync } = settings.wal;
+    const recorded = this.#identity?.value;
     const onDiskFull = () => void this.#diskMonitor?.freeSpace();
-    this.#wal = await WalWriter.open(disk, { sync, clock, logger, meter, onDiskFull });
+    this.#wal = await WalWriter.open(disk, {
+      sync,
+      clock,
+      logger,
+      meter,
+      onDiskFull,
+      lastSegment: Math.max(recorded?.lastSegment ?? -1, recorded?.checkpoint?.index ?? -1),
+      onSegmentUsed: (lastSegment) => this.#identity?.update({ lastSegment }),
+    });
     this.#ingester.useWal(this.#wal);
     this.#diskMonitor = new WalDiskMonitor({
       threshold: settings.wal.diskFullThreshold,
@@ -224,6 +241,7 @@ export class IngesterLifecycle {
     this.#phase = { name: "replaying", done: 0, total: 0 };
     const recovery = this.#ingester.createRecovery(this.flusher);
     const report = await replay(disk, (record) => recovery.visit(record), {
+      expected: this.#identity?.value,
       onDamage: ({ segment, offset, kind, what }) =>
         logger.log("warn", "damage in the WAL", { segment, offset, kind, what }),
       onProgress: (done, total) => {
@@ -238,7 +256,7 @@ export class IngesterLifecycle {
       entries,
       duplicateGroups,
       bytes,
-      corrupt,
+      corrupt: corrupt + holes,
       tookMs,
     });
     if (report.records === 0 && report.damage.length === 0) return;
@@ -302,7 +320,8 @@ export class IngesterLifecycle {
     const startMs = clock.ticksMs();
     meter.count("loki_ingester_checkpoint_creations_total", 1);
     try {
-      await checkpoint(this.#ingester, this.#wal, this.#disk);
+      const written = await checkpoint(this.#ingester, this.#wal, this.#disk);
+      await this.#identity?.update({ checkpoint: written });
     } catch (error) {
       meter.count("loki_ingester_checkpoint_creations_failed_total", 1);
       throw error;

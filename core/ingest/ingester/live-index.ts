@@ -151,7 +151,7 @@ export class LiveIndex {
 
   async #findChunksToCut(instance: Instance, pacer: Pacer): Promise<UncoveredChunk[]> {
     const tenant = this.#getTenant(instance);
-    const nowMs = this.#deps.clock.nowMs();
+    const nowMs = this.#deps.clock.ticksMs();
     const chunks: UncoveredChunk[] = [];
     tenant.hasBacklog = false;
     for (const stream of instance.streams()) {

@@ -6,6 +6,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer, START } from "../../../fixtures/http/in-memory-server.ts";
 import { nsToMs } from "../../model/time.ts";
+import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
 
 test("lines years apart stay queryable and create few index tables", async () => {
   const server = await new InMemoryServer({
@@ -43,7 +44,7 @@ test("lines years apart stay queryable and create few index tables", async () =>
   let chunks = 0;
   for await (const { key } of server.objects.list("")) {
     if (key.startsWith("index/")) tables.add(key.split("/")[1]!);
-    else chunks++;
+    else if (!key.startsWith(IDENTITY_PREFIX)) chunks++;
   }
   // The lines fall on six days, with one table each. Lines that are only a day apart share a chunk,
   // so "a" and "b" have four chunks each, and "c" has one.

@@ -129,7 +129,7 @@ export class PushAppender {
     const { perStreamRateLimit, perStreamRateLimitBurst, shardStreams } = this.#limits;
     if (this.#current?.pushed !== pushed) this.#endStream();
     const current = (this.#current ??= { pushed });
-    const nowMs = clock.nowMs();
+    const nowMs = clock.ticksMs();
     const burst = Math.max(perStreamRateLimitBurst, 1);
     const rate = perStreamRateLimit > 0 ? { rate: perStreamRateLimit, burst } : undefined;
     if (shardStreams.enabled)

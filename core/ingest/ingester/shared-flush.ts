@@ -26,9 +26,9 @@ import type { DueStream } from "./flush-policy.ts";
 import type { Instance } from "./instance.ts";
 import type { Ownership } from "./ownership.ts";
 import type { IngesterSettings } from "./settings.ts";
-import { StoredLines, type StoredLinesDeps } from "./stored-lines.ts";
+import { type ReportedChunk, StoredLines, type StoredLinesDeps } from "./stored-lines.ts";
 import type { MemChunk } from "./stream.ts";
-import { UploadLog, type UploadRecord } from "./upload-log.ts";
+import { UploadLog } from "./upload-log.ts";
 
 export interface SharedFlushDeps extends Network, StoredLinesDeps {
   readonly settings: IngesterSettings;
@@ -59,7 +59,7 @@ export interface SweepState {
 }
 
 interface Findings {
-  readonly stored: UploadRecord[];
+  readonly stored: ReportedChunk[];
   /** The members of a lower rank that still have lines to store. */
   readonly awaited: string[];
 }
@@ -140,9 +140,10 @@ export class SharedFlush {
       const chunks = this.log.find(request).map((record) => ({
         ...record,
         ...record.ref,
+        index: this.#deps.storeBinding.describeIndex(record.ref),
         a: record.a >>> 0,
         b: record.b >>> 0,
-        ageMs: Math.max(0, Math.floor(clock.nowMs() - record.indexedMs)),
+        ageMs: Math.max(0, Math.floor(clock.ticksMs() - record.indexedMs)),
       }));
       return isPending || chunks.length > 0 ? [{ position, isPending, chunks }] : [];
     });
@@ -268,9 +269,9 @@ export class SharedFlush {
       const { rank, others } = ownership.locate(due.instance.tenant, due.stream);
       // Both must agree on their order, so that two replicas never wait for each other.
       if (isPending && others.slice(0, rank).some((other) => other.id === id)) awaited.push(id);
-      for (const { minTime, maxTime, fingerprint, a, b, ageMs, ...ref } of chunks) {
-        const indexedMs = clock.nowMs() - ageMs;
-        stored.push({ minTime, maxTime, fingerprint, a: a | 0, b: b | 0, indexedMs, ref });
+      for (const { minTime, maxTime, fingerprint, a, b, ageMs, index, ...ref } of chunks) {
+        const indexedMs = clock.ticksMs() - ageMs;
+        stored.push({ minTime, maxTime, fingerprint, a: a | 0, b: b | 0, indexedMs, index, ref });
       }
     }
   }

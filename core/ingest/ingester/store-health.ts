@@ -45,6 +45,10 @@ export class StoreHealth implements ChunkSink {
     this.check();
   }
 
+  get generation(): number | undefined {
+    return this.#sink.generation;
+  }
+
   put(chunk: StoredChunk): Promise<void> {
     return this.#uploads.track(this.#sink.put(chunk));
   }

@@ -2,7 +2,7 @@
  * Takes the lines that another replica has stored out of the chunks that this one is about to upload.
  * Usually a stored chunk has the same bounds and digest, and it suffices to see that it exists.
  * Otherwise it is read and compared line by line. Either way the evidence is in this ingester's own
- * store, so replicas that each have a store of their own keep uploading everything.
+ * store and index, so replicas that differ in either keep uploading everything.
  */
 
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
@@ -15,13 +15,20 @@ import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import { ChunkDigests } from "./chunk-digests.ts";
 import { type ChunkFactory, type ChunkFactoryDeps, createChunkFactory } from "./chunk-factory.ts";
 import type { DueStream } from "./flush-policy.ts";
+import type { StoreBinding } from "./store-binding.ts";
 import type { MemChunk } from "./stream.ts";
 import type { UploadRecord } from "./upload-log.ts";
 
 export interface StoredLinesDeps extends ChunkFactoryDeps {
   readonly buckets: Pick<Buckets, "isMissing" | "spans">;
   readonly uploaded: Pick<UploadedChunks, "adopt">;
+  readonly storeBinding: Pick<StoreBinding, "describeIndex" | "readsIndex">;
   readonly meter: Meter;
+}
+
+/** A chunk of another replica, and where that replica has indexed it. */
+export interface ReportedChunk extends UploadRecord {
+  readonly index: readonly string[];
 }
 
 interface Subtraction {
@@ -41,10 +48,14 @@ export class StoredLines {
   /** Replaces each of `due.chunks` by what is left to upload of it, also if it rejects midway. */
   async subtract(
     due: DueStream & { chunks: MemChunk[] },
-    all: readonly UploadRecord[],
+    all: readonly ReportedChunk[],
     { pacer, onStored }: Subtraction,
   ): Promise<void> {
-    const records = all.filter(({ fingerprint }) => fingerprint === due.stream.fingerprint);
+    const records: UploadRecord[] = [];
+    for (const record of all) {
+      if (record.fingerprint !== due.stream.fingerprint) continue;
+      if (await this.#deps.storeBinding.readsIndex(record.ref, record.index)) records.push(record);
+    }
     /** The hashes of the stored chunks that the last chunk overlapped, since the next may too. */
     let hashes = new Map<UploadRecord, HashSet>();
     for (const chunk of [...due.chunks]) {

@@ -47,7 +47,7 @@ export async function listCopies(
   ownership?.refresh();
   const fromMs = Math.floor(nsToMsCeil(from) / ALIGNMENT_MS) * ALIGNMENT_MS;
   const endMs = Math.ceil((nsToMsCeil(through) + 1) / ALIGNMENT_MS) * ALIGNMENT_MS;
-  const nowMs = ingester.deps.clock.nowMs();
+  const nowMs = ingester.deps.clock.ticksMs();
   const streams = [...instance.index.select(select.matchers)];
   const copies: StreamCopy[] = [];
   for (let position = 0; position < streams.length; position++) {
@@ -89,7 +89,7 @@ export function takeSnapshot(
   { deps: { codecs, clock } }: Ingester,
   copy: StreamCopy,
   select: Select,
-  nowMs = clock.nowMs(),
+  nowMs = clock.ticksMs(),
 ): readonly ChunkSnapshot[] {
   if (copy.chunks !== undefined) return copy.chunks;
   const chunks: ChunkSnapshot[] = [];

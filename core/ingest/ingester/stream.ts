@@ -138,7 +138,7 @@ export interface MemChunk {
   readonly builder: ChunkBuilder;
   /** Set if the chunk takes only late lines of this day, counted from the Unix epoch. */
   lateDay?: number;
-  /** When the last entry was appended, in Unix milliseconds. */
+  /** When the last entry was appended. Like all times here, it is of the monotonic clock. */
   lastUpdatedMs: number;
   /** Whether the chunk has stopped accepting entries. */
   closed: boolean;
@@ -155,7 +155,7 @@ export interface MemChunk {
    * memory and the WAL.
    */
   indexed: boolean;
-  /** Set once it is indexed: the Unix millisecond from which queriers find its lines in the store. */
+  /** Set once it is indexed: the time from which queriers find its lines in the store. */
   expiresMs?: number;
   /** Set if the chunk comes from the WAL, so that an earlier process may have stored it too. */
   isReplayed?: boolean;

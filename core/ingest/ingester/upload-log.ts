@@ -17,7 +17,7 @@ export interface UploadRecord extends Digest {
   readonly ref: ChunkRef;
   readonly minTime: bigint;
   readonly maxTime: bigint;
-  /** When its index file was uploaded, in Unix milliseconds. */
+  /** When its index file was uploaded, by the monotonic clock. */
   readonly indexedMs: number;
 }
 
@@ -82,7 +82,7 @@ export class UploadLog {
    * count as stored then.
    */
   forget(tenant: Tenant): void {
-    const sinceMs = this.#deps.clock.nowMs() - KEPT_AT_DELETE_MS;
+    const sinceMs = this.#deps.clock.ticksMs() - KEPT_AT_DELETE_MS;
     for (const key of [...this.#streams.keys()].filter((key) => key.startsWith(`${tenant} `))) {
       const kept = this.#remove(key).filter(({ indexedMs }) => indexedMs >= sinceMs);
       if (kept.length > 0) this.#insert(key, kept);
@@ -93,7 +93,7 @@ export class UploadLog {
   /** Another replica may have the same lines in a chunk that stays open for this long. */
   #isExpired({ indexedMs }: UploadRecord): boolean {
     const { clock, settings } = this.#deps;
-    return clock.nowMs() - indexedMs > settings.maxChunkAgeMs + settings.chunkIdlePeriodMs;
+    return clock.ticksMs() - indexedMs > settings.maxChunkAgeMs + settings.chunkIdlePeriodMs;
   }
 
   #insert(key: string, records: UploadRecord[]): void {

@@ -84,7 +84,10 @@ export class WalDiskMonitor {
     const { flusher, wal, checkpoint, prepareWalReset, logger } = this.#deps;
     await flusher.sweep({ force: true });
     const isCleared = wal.failing && (await wal.clear(prepareWalReset));
-    if (!isCleared) await checkpoint();
+    // Without a checkpoint, the next replay would report the removed segments as lost.
+    await checkpoint().catch((error) => {
+      if (!isCleared) throw error;
+    });
     logger.log("info", "freed disk space for the WAL");
   }
 }

@@ -14,6 +14,7 @@ import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { Clock } from "../../ports/clock.ts";
+import { toTicksMs } from "../../ports/clock.ts";
 import { type Codecs, ENCODINGS } from "../../ports/codecs.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
@@ -147,7 +148,7 @@ export class Recovery {
     );
     return {
       builder,
-      lastUpdatedMs: nsToMs(lastUpdated),
+      lastUpdatedMs: toTicksMs(this.#deps.clock, nsToMs(lastUpdated)),
       closed,
       flushedMs: undefined,
       indexed: false,
@@ -182,7 +183,7 @@ export class Recovery {
         const appended = appendRows(stream, rows, {
           ordered: false,
           pushRate: undefined,
-          nowMs: this.#deps.clock.nowMs(),
+          nowMs: this.#deps.clock.ticksMs(),
           window: lateWindow(this.#deps.settings),
           acceptsLate: true,
           rate: undefined,

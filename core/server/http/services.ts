@@ -137,6 +137,8 @@ export interface IngesterAdmin {
    * stopping.
    */
   shutdown(options: ShutdownOptions): Promise<boolean>;
+  /** Accepts a store that is not the recorded one. Absent where none is recorded. */
+  readonly confirmStore?: () => Promise<void>;
   /** The marker that makes the next stop flush; undefined when no path for it is configured. */
   readonly shutdownMarker?: ShutdownMarker;
 }

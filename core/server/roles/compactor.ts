@@ -57,7 +57,12 @@ export function createCompactorRole(context: RoleContext, ports: CompactorPorts)
     locations: listIndexLocations(ports.buckets),
     tenantLimits: context.limits,
     ...(requests && { deletes: { requests, settings: deletes, barrier } }),
-    mayChangeBucket: ports.mayChangeBucket,
+    mayChangeBucket: async (...args) => {
+      const binding = ports.ingester?.storeBinding;
+      await binding?.checkIfCheap();
+      if (binding?.mismatch !== undefined) return false;
+      return (await ports.mayChangeBucket?.(...args)) ?? true;
+    },
     isLeader: () => isLeader(ports.rings),
     compactionIntervalMs: config.ms("compactor.compaction_interval"),
     retentionIntervalMs: config.ms("compactor.apply_retention_interval"),

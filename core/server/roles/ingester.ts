@@ -16,9 +16,11 @@ import { createReadinessCheck } from "../../ingest/ingester/readiness.ts";
 import { ReplayedSource } from "../../ingest/ingester/replayed-source.ts";
 import { SharedFlush, serveSharedFlush } from "../../ingest/ingester/shared-flush.ts";
 import { IngesterSource } from "../../ingest/ingester/source.ts";
+import { StoreBinding } from "../../ingest/ingester/store-binding.ts";
 import { createStoreProbe } from "../../ingest/ingester/store-probe.ts";
 import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
+import { Unavailable } from "../../model/errors.ts";
 import type { Clock } from "../../ports/clock.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
@@ -31,6 +33,7 @@ import { filtersByTenant } from "../../storage/deletes/filter.ts";
 import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
+import { IdentityFile } from "../../storage/wal/identity-file.ts";
 import type { FlushForDeletes } from "../grpc/compactor/flush-barrier.ts";
 import { serveFlush } from "../grpc/compactor/flush-barrier.ts";
 import { serveIngester } from "../grpc/ingester-server/service.ts";
@@ -71,6 +74,8 @@ const STATE_BY_PHASE: Readonly<Partial<Record<IngesterPhase["name"], ServiceStat
 
 export interface IngesterPorts {
   readonly buckets: Buckets;
+  /** Set if a store is in memory, and so is a new one at each start. */
+  readonly hasVolatileStore: boolean;
   /** Not called before `start`, because the role exists before the process joins its cluster. */
   readonly cluster: () => ClusterAccess;
   /** Unused if the WAL is disabled. */
@@ -96,6 +101,8 @@ export class IngesterRole {
   readonly lifecycle: IngesterLifecycle;
   /** Reads in-memory lines once the WAL is replayed. */
   readonly source: LogSource;
+  readonly storeBinding: StoreBinding;
+  readonly #identity: IdentityFile;
   readonly #context: RoleContext;
   readonly #ports: IngesterPorts;
   /** Tracks the recently flushed chunks, which queriers may not yet see in the index. */
@@ -108,11 +115,17 @@ export class IngesterRole {
     const { config, isSet, clock, ingesterSettings } = context;
     this.#context = context;
     this.#ports = ports;
-    this.ingester = createIngester(context, ports);
-    this.#quorumGuard = new QuorumGuard(context, ports.cluster);
-    this.#uploaded = new UploadedChunks(ports.buckets, context);
     const disk = ingesterSettings.wal.enabled ? ports.walDisk : undefined;
-    this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk);
+    this.#identity = new IdentityFile(disk, context.logger);
+    this.storeBinding = new StoreBinding({
+      ...context,
+      buckets: ports.buckets,
+      file: this.#identity,
+    });
+    this.ingester = createIngester(context, ports, this.storeBinding);
+    this.#quorumGuard = new QuorumGuard(context, ports.cluster);
+    this.#uploaded = new UploadedChunks(this.storeBinding, context);
+    this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk, this.#identity);
     this.source = new ReplayedSource(new IngesterSource(this.ingester), this.lifecycle.replayed);
     // Loki delays readiness so that the ring can propagate. A standalone process waits only if
     // configured to.
@@ -132,6 +145,9 @@ export class IngesterRole {
     const { rings } = this.#ports.cluster();
     if (await this.#isMarkerSet())
       logger.log("info", "prepared for shutdown: the next stop flushes");
+    await this.#identity.load();
+    if (this.#ports.hasVolatileStore) await this.#identity.update({ stores: [] });
+    await this.storeBinding.start();
     if (rings.isShared) await this.#ports.localIndexFiles.loadLocalCopies(this.#uploaded);
     const uploadsLoaded = rings.isShared ? this.#loadRecentUploads() : undefined;
     const replica = this.#getReplica();
@@ -177,6 +193,9 @@ export class IngesterRole {
       this.lifecycle.flusher.sharing?.log.forget(tenant);
     }
     try {
+      // The compactor may see the same wrong store, and would find nothing to delete.
+      const { mismatch } = this.storeBinding;
+      if (mismatch !== undefined) throw new Unavailable(mismatch);
       // `forStream` returns undefined unless a request covers the chunk's stream and time range.
       await this.lifecycle.flushSelected(
         ({ tenant, stream, minTime, maxTime }) =>
@@ -224,6 +243,7 @@ export class IngesterRole {
     return {
       ...(marker === undefined ? {} : { shutdownMarker: marker }),
       flush: () => this.lifecycle.flush(FLUSH_WAIT_MS),
+      confirmStore: () => this.storeBinding.confirm(),
       shutdown: async ({ flush, deleteRingTokens, terminate }) => {
         if (this.#hasBegunToStop()) return false;
         await this.#stopAndLeaveRing({ flush, keepsTokens: !deleteRingTokens });
@@ -251,6 +271,7 @@ export class IngesterRole {
       clock,
       buckets: this.#ports.buckets,
       uploaded: this.#uploaded,
+      storeBinding: this.storeBinding,
       canUpload: () => lifecycle.canUpload,
       startFlush: () => lifecycle.requestUpload(),
     });
@@ -365,7 +386,11 @@ export class IngesterRole {
   }
 }
 
-function createIngester(context: RoleContext, ports: IngesterPorts): Ingester {
+function createIngester(
+  context: RoleContext,
+  ports: IngesterPorts,
+  storeBinding: StoreBinding,
+): Ingester {
   const { config, schema, limits, clock, logger, meter, memory } = context;
   const { patterns, buckets } = ports;
   const ingesters = cacheForOneSecond(
@@ -373,6 +398,7 @@ function createIngester(context: RoleContext, ports: IngesterPorts): Ingester {
     () => ports.cluster().rings.ring("ingester").instances().length,
   );
   const replicationFactor = config.number(`${RING_BLOCK}.replication_factor`);
+  const probeStore = createStoreProbe(buckets.all.at(-1)!.objects, clock);
   return new Ingester({
     observe:
       patterns &&
@@ -390,7 +416,13 @@ function createIngester(context: RoleContext, ports: IngesterPorts): Ingester {
     logger,
     meter,
     memoryBudget: memory,
-    probeStore: createStoreProbe(buckets.all.at(-1)!.objects, clock),
+    probeStore: async (kind) => {
+      // The store of an earlier period may hang, which is no outage of the current one.
+      void storeBinding.check();
+      const { mismatch } = storeBinding;
+      if (mismatch !== undefined) throw new Unavailable(mismatch);
+      await probeStore(kind);
+    },
     ring: () => {
       const count = ingesters();
       // A ring cannot hold more replicas than it has ingesters.

@@ -20,6 +20,7 @@ import { querierSources } from "../settings/querier-sources.ts";
 import type { RoleContext } from "./context.ts";
 import type { IngesterRole } from "./ingester.ts";
 import type { ClusterAccess } from "./rings.ts";
+import { withStoreCheck } from "./store-check.ts";
 
 export interface QuerierPorts extends ClusterAccess {
   /** The local ingester, if any. */
@@ -33,7 +34,9 @@ export interface QuerierPorts extends ClusterAccess {
 export function createQuerierRole(context: RoleContext, ports: QuerierPorts): Querier {
   const { config, schema, limits, search, clock, workers, partialResults } = context;
   const { rings, peers } = ports;
-  const sources = querierSources(config, createQuerySources(context, ports));
+  const binding = ports.ingester?.storeBinding;
+  const index = binding ? withStoreCheck(ports.index, binding) : ports.index;
+  const sources = querierSources(config, createQuerySources(context, { ...ports, index }));
   return new Querier({
     sources: sources.map(ports.withoutDeletedLines),
     follow: createTailSource(context, ports),

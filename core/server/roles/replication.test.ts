@@ -2,121 +2,15 @@
 
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
-import { utf8 } from "../../lib/bytes/text.ts";
 import { configureFastPaths, takeFastPathUses } from "../../model/fast-paths.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { msToNs } from "../../model/time.ts";
-import { storedChunks } from "../../ports/log-source.ts";
-import { Random } from "../../sim/random.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import { SimCluster, type SimMember } from "./testing/cluster.ts";
-import { type LineQuery, queryLines } from "./testing/line-queries.ts";
-import type { SimServerOptions } from "./testing/sim-server.ts";
-
-const STREAMS = 9;
-const HOUR_MS = 3_600_000;
+import type { SimMember } from "./testing/cluster.ts";
+import { Pods, STREAMS } from "./testing/pods.ts";
+import { AMPLE_BUDGET_BYTES } from "./testing/sim-server.ts";
 
 afterEach(() => configureFastPaths(""));
-
-class Pods {
-  readonly cluster: SimCluster;
-  readonly members: readonly SimMember[];
-  /** The pushed lines in time order. */
-  readonly lines: string[] = [];
-  readonly #startMs: number;
-  #lastMs: number;
-
-  constructor(config: SimServerOptions["config"] = {}) {
-    this.cluster = new SimCluster(new Random(1), {
-      layout: "chart",
-      gossipIntervalMs: 200,
-      config: { "compactor.compaction_interval": msToNs(100 * HOUR_MS), ...config },
-    });
-    this.members = this.cluster.members.slice(0, 3);
-    this.#startMs = this.#lastMs = this.cluster.clock.nowMs() - HOUR_MS;
-  }
-
-  /** Advances the clock until the work is done. */
-  async run<T>(work: Promise<T>): Promise<T> {
-    let isDone = false;
-    const outcome = work.finally(() => {
-      isDone = true;
-    });
-    outcome.catch(() => {});
-    for (let step = 0; !isDone; step++) {
-      assert.ok(step < 3000, "the work does not end");
-      await this.cluster.clock.advance(100);
-    }
-    return await outcome;
-  }
-
-  async start(members = this.members): Promise<this> {
-    await this.run(Promise.all(members.map((member) => this.cluster.start(member))));
-    await this.wait(10_000);
-    return this;
-  }
-
-  wait(ms: number): Promise<void> {
-    return this.cluster.clock.advance(ms);
-  }
-
-  /** Pushes lines that are a second apart. */
-  async push(count: number, pickStream = (line: number) => line % STREAMS): Promise<void> {
-    const streams = Array.from({ length: count }, () => {
-      const number = this.lines.length;
-      this.lines.push(`line${number};`);
-      this.#lastMs += 1000;
-      const stream = { app: "x", stream: `${pickStream(number)}` };
-      return { stream, values: [[`${msToNs(this.#lastMs)}`, `line${number};`]] };
-    });
-    const bytes = utf8(JSON.stringify({ streams }));
-    const body = { bytes, contentType: "application/json", contentEncoding: "" };
-    await this.run(this.members[0]!.running!.server.distributor!.push(SINGLE_TENANT, body));
-    await this.wait(500);
-  }
-
-  /** Pushes lines that the member never gets. */
-  async pushWithout(member: SimMember, count: number): Promise<void> {
-    this.cluster.kill(member);
-    await this.push(count);
-    await this.wait(3000);
-    await this.start([member]);
-  }
-
-  async flush(members = this.members): Promise<void> {
-    const flush = ({ running }: SimMember) => running!.server.ingester!.lifecycle.flusher.flush();
-    await this.run(Promise.all(members.map(flush)));
-  }
-
-  query(kind: LineQuery["kind"], limit?: number, member = this.members[0]!): Promise<string[]> {
-    const range = { fromMs: this.#startMs, throughMs: this.#lastMs, stepMs: HOUR_MS };
-    const query = { kind, tenant: SINGLE_TENANT, query: '{app="x"}', ...range, limit };
-    return this.run(queryLines(member.running!.server.querier!, query));
-  }
-
-  async assertFinds(kind: LineQuery["kind"]): Promise<void> {
-    assert.deepEqual((await this.query(kind)).sort(), this.lines.toSorted());
-  }
-
-  /** Returns the number of lines in each chunk that a member's store has indexed. */
-  async listStored({ running }: SimMember = this.members[0]!): Promise<number[]> {
-    const { buckets } = running!.server;
-    buckets.expireListings();
-    const matchers = [{ name: "app", op: "=", value: "x" }] as const;
-    const range = { from: msToNs(this.#startMs), through: msToNs(this.#lastMs + 1) };
-    const found = await this.run(
-      buckets.source.streams({ tenant: SINGLE_TENANT, matchers, ...range }),
-    );
-    const chunks = found.flatMap(({ spans }) => storedChunks(spans));
-    return [...new Map(chunks.map(({ ref }) => [ref.checksum, ref.entries])).values()];
-  }
-
-  /** Afterwards only the store has the lines. */
-  async replaceAll(): Promise<void> {
-    for (const member of this.members) this.cluster.kill(member, { losesDisk: true });
-    await this.start();
-  }
-}
 
 const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
 
@@ -174,6 +68,15 @@ test("replicas that each have a store of their own all store every line", async 
   for (const member of pods.members) assert.equal(sum(await pods.listStored(member)), 90);
 });
 
+test("replicas keep their copies of what one of them has put in another index", async () => {
+  const pods = new Pods();
+  pods.members[2]!.indexPrefix = "other/";
+  await pods.start();
+  await pods.push(90, (line) => line % 30);
+  await pods.flush();
+  for (const member of pods.members) assert.equal(sum(await pods.listStored(member)), 90);
+});
+
 test("replicas cut their chunks at the same lines, whenever they have started", async () => {
   const pods = await new Pods({
     "ingester.sync_period": msToNs(100_000),
@@ -227,7 +130,9 @@ test("a limit gives the first lines, however they are spread over the owners", a
 });
 
 test("a query that parses all text is spread at a fraction of the size, also within a row group", async () => {
-  const pods = await new Pods({ "storage_config.index_segments": true }).start();
+  const pods = new Pods({ "storage_config.index_segments": true });
+  for (const member of pods.members) member.budgetBytes = AMPLE_BUDGET_BYTES;
+  await pods.start();
   await pods.push(2400, (line) => line % 30);
   await pods.flush();
   await pods.wait(30_000);

@@ -8,9 +8,9 @@ import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { RingIdentity } from "../../ports/ring.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
+import { readSmallFile, replaceSmallFile } from "../../storage/wal/small-files.ts";
 
 const NAME = "replica-roster";
-const TEMPORARY_NAME = `${NAME}.new`;
 
 /** Failures are only logged, because a server must start and run on a full or damaged disk. */
 export class RosterFile {
@@ -27,8 +27,8 @@ export class RosterFile {
   async read(): Promise<RingIdentity[]> {
     const disk = this.#disk;
     try {
-      if (!(await disk.list("")).includes(NAME)) return [];
-      const bytes = await disk.read(NAME, 0, await disk.size(NAME));
+      const bytes = await readSmallFile(disk, NAME);
+      if (bytes === undefined) return [];
       const members: RingIdentity[] = JSON.parse(fromUtf8(bytes));
       return members.map(({ id, address, zone }) => {
         if ([id, address, zone].some((value) => typeof value !== "string"))
@@ -49,13 +49,7 @@ export class RosterFile {
       if (text === this.#written) return;
       this.#written = text;
       try {
-        if ((await disk.list("")).includes(TEMPORARY_NAME)) await disk.remove(TEMPORARY_NAME);
-        const file = await disk.append(TEMPORARY_NAME);
-        await file
-          .write(utf8(text))
-          .then(() => file.sync())
-          .finally(() => file.close());
-        await disk.rename(TEMPORARY_NAME, NAME);
+        await replaceSmallFile(disk, NAME, utf8(text));
       } catch (err) {
         this.#logger.log("warn", "failed to write the roster to the WAL directory", { err });
       }

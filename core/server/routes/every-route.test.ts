@@ -103,6 +103,7 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus("/memberlist", "GET", "none", 200),
   expectStatus("/flush", "GET POST", "none", 204),
   expectStatus("/ingester/flush_shutdown", "POST", "none", 204),
+  expectStatus("/ingester/confirm_store", "POST", "none", 204),
   expectStatus("/ingester/shutdown", "GET POST", "none", 204),
   expectStatus("/ingester/prepare_shutdown", "GET POST DELETE", "none", 200, 204, 204),
 ];

@@ -62,6 +62,11 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
     throw new BadRequest("Ingester is stopping or already stopped.", { status: 503 });
   }
 
+  async function confirmStore(): Promise<Response> {
+    await ingester.confirmStore?.();
+    return noContent();
+  }
+
   const flushShutdown = () =>
     stopIngester({ flush: true, deleteRingTokens: false, terminate: false });
   return [
@@ -88,6 +93,11 @@ export function ingesterRoutes(ingester: IngesterAdmin, bodyDeps: BodyReadDeps):
       deprecated: "use /ingester/shutdown",
     }),
     markerRoute(ingester.shutdownMarker),
+    route(["POST"], "/ingester/confirm_store", confirmStore, {
+      ...OPERATOR_GROUP,
+      summary: "Confirms a move to the store that is there now, so that flushes continue.",
+      responses: { 204: { text: "The store is accepted." } },
+    }),
   ];
 }
 

@@ -30,6 +30,7 @@ import { joinSources } from "../../storage/store/merged-source.ts";
 import { meteredSource } from "../../storage/store/metered.ts";
 import { Buckets } from "../../storage/store/objects/buckets.ts";
 import { TestIngesters } from "../grpc/testing/ingesters.ts";
+import { withStoreCheck } from "../roles/store-check.ts";
 import { createReplicaCluster } from "./testing/replicas.ts";
 import {
   createLayoutQuerier,
@@ -150,6 +151,9 @@ const WRAPPERS: Record<string, Wrapper> = {
     hints: ["literals", "listsOnly", "locatesChunks", "allowsRuns", "byStream", "page"],
   },
   "a join of two copies": { wrap: (source) => joinSources([source, source]) },
+  "the check of the store": {
+    wrap: (source) => withStoreCheck(source, { checkIfCheap: async () => {}, mismatch: undefined }),
+  },
   metering: { wrap: (source) => meteredSource(source, { meter, clock }) },
   "the wait for the replay": { wrap: (source) => new ReplayedSource(source, Promise.resolve()) },
   "the store of a cluster": {

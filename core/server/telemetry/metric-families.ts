@@ -346,6 +346,11 @@ const STORAGE: readonly FamilyDefinition[] = [
     "Duration of the current outage of the object store, or 0.",
   ],
   [
+    "lokits_ingester_store_mismatch",
+    "gauge",
+    "1 while the store is not the one that the data directory has recorded.",
+  ],
+  [
     "lokits_ingester_spilled_bytes",
     "gauge",
     "Chunks that wait for the object store on the WAL disk.",

@@ -29,6 +29,8 @@ export interface StoredChunk extends IndexEntry {
 }
 
 export interface ChunkSink {
+  /** Changes if the chunks that are put but not indexed may have gone to the wrong store. */
+  readonly generation?: number | undefined;
   /**
    * Uploads the chunk and queues it for the next index file. Queries in this process see it
    * immediately. The caller may reuse the bytes once this resolves.

@@ -7,7 +7,9 @@ import { snappyDecodeBlock } from "../../lib/compress/snappy.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { latestCheckpoint } from "./checkpoint.ts";
+import type { DiskIdentity } from "./identity-file.ts";
 import {
+  checkpointName,
   MAX_RECORD_SIZE,
   parseSegmentNames,
   SNAPPY_FLAG,
@@ -33,6 +35,8 @@ export interface RecordLocation {
 export type RecordVisitor = (record: WalRecord, location: RecordLocation) => void | Promise<void>;
 
 export interface ReplayOptions {
+  /** What the WAL should hold. Nothing else shows that the end of it is missing. */
+  readonly expected?: DiskIdentity | undefined;
   readonly onDamage?: (damage: Damage) => void;
   /** Called about once per megabyte with the bytes read and the total. */
   readonly onProgress?: (done: number, total: number) => void;
@@ -79,6 +83,12 @@ export async function replay(
 
   run.reportHoles(inCheckpoint, 0, checkpoint === undefined ? "" : `${checkpoint.name}/`);
   for (const segment of inCheckpoint) await run.replaySegment(segment);
+  const { lastSegment = -1, checkpoint: written = { index: -1, records: 0 } } =
+    options.expected ?? {};
+  const isEmptied = checkpoint !== undefined && inCheckpoint.length === 0;
+  const isShort = written.index === lastCoveredIndex && run.records < written.records;
+  if (isEmptied || (isShort && !run.hasLostRecords)) run.reportMissing(checkpoint!.name);
+  else if (written.index > lastCoveredIndex) run.reportMissing(checkpointName(written.index));
   // Data lost from a damaged checkpoint may still be in the segments that it covers, so replay
   // those too. The visitor uses the entry counters to skip what the checkpoint already restored.
   if (run.damaged) {
@@ -88,6 +98,8 @@ export async function replay(
   }
   run.reportHoles(laterSegments, lastCoveredIndex + 1, "");
   for (const segment of laterSegments) await run.replaySegment(segment);
+  if (lastSegment > lastCoveredIndex && (await disk.size(segmentName(lastSegment))) === 0)
+    run.reportMissing(segmentName(lastSegment));
   return run.report(checkpoint?.name);
 }
 
@@ -121,6 +133,14 @@ class Replay {
     this.#options = options;
   }
 
+  get records(): number {
+    return this.#records;
+  }
+
+  get hasLostRecords(): boolean {
+    return this.#counts.corrupt + this.#counts.hole > 0;
+  }
+
   get damaged(): boolean {
     return this.#damage.length > 0;
   }
@@ -152,6 +172,10 @@ class Replay {
       }
       expectedIndex = index + 1;
     }
+  }
+
+  reportMissing(segment: string): void {
+    this.#reportDamage({ kind: "hole", segment, offset: 0, what: "it is missing or incomplete" });
   }
 
   async replaySegment({ path }: SegmentFile): Promise<void> {

@@ -32,6 +32,8 @@ export interface WalOptions extends SegmentOptions {
   readonly sync: "commit" | "interval" | "never";
   readonly syncIntervalMs?: number;
   readonly clock: Clock;
+  /** The last segment that got records. If it is lost, the gap stays until the next checkpoint. */
+  readonly lastSegment?: number | undefined;
 }
 
 const SYNC_INTERVAL_MS = 1000;
@@ -64,7 +66,8 @@ export class WalWriter {
    */
   static async open(disk: WalDisk, options: WalOptions): Promise<WalWriter> {
     const names = await disk.list("");
-    let nextIndex = (parseSegmentNames(names).at(-1)?.index ?? -1) + 1;
+    let nextIndex =
+      Math.max(parseSegmentNames(names).at(-1)?.index ?? -1, options.lastSegment ?? -1) + 1;
     const logger = options.logger ?? NOOP_LOGGER;
     for (const name of names) {
       const checkpoint = parseCheckpoint(name);
@@ -256,6 +259,8 @@ interface SegmentOptions {
   readonly segmentSize?: number;
   /** Called when a write fails because the disk is full. */
   readonly onDiskFull?: () => void;
+  /** Called before the first records of a segment are acknowledged. It must not reject. */
+  readonly onSegmentUsed?: (index: number) => Promise<void> | undefined;
   readonly logger?: Logger;
   readonly meter?: Meter;
 }
@@ -328,6 +333,7 @@ export class SegmentWriter {
     try {
       const segment = await this.#append(batch);
       if (shouldSync) await this.#sync(segment);
+      if (!segment.acknowledged) await this.#options.onSegmentUsed?.(segment.index);
       segment.acknowledged = true;
     } catch (cause) {
       throw await this.#abandon(cause);

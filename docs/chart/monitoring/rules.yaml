@@ -29,6 +29,13 @@ groups:
           summary: "{{ $labels.instance }} cannot write to the bucket."
           runbook: docs/runbook.md#lokitsbucketunwritable
 
+      - alert: LokitsStoreMismatch
+        expr: lokits_ingester_store_mismatch{job="lokits"} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The store of {{ $labels.instance }} is empty or another one."
+          runbook: docs/runbook.md#lokitsstoremismatch
+
       - alert: LokitsRequestErrors
         expr: namespace_route:lokits_request_errors:rate5m{route!="ready"} / namespace_route:lokits_requests:rate5m > 0.05
         for: 10m

@@ -84,11 +84,18 @@ const CHART_SETTINGS = {
 export interface SimMember {
   readonly name: string;
   readonly roles: readonly Role[];
-  readonly host: string;
+  host: string;
+  /** Settings in which its next process differs from the others. */
+  config?: SimServerOptions["config"] | undefined;
+  indexPrefix?: string | undefined;
+  /** By default, each start draws a small or an ample one. */
+  budgetBytes?: number;
+  /** The offset of its wall clock at its next start. */
+  skewMs?: number;
   disk: SimDisk;
   indexFolder: MemoryObjectStore;
   /** Replaces the cluster's store, as if each member had its own file system. */
-  ownStore?: MemoryObjectStore;
+  ownStore?: MemoryObjectStore | undefined;
   /** Whether the member is partitioned from all others. */
   isPartitioned: boolean;
   /** Whether it is cut off from gossip only, as when it cannot look up its peers. */
@@ -126,7 +133,6 @@ export class SimCluster {
   readonly #bug: InjectedBug | undefined;
   readonly #gossipIntervalMs: number;
   readonly #config: SimServerOptions["config"];
-  readonly #byAddress = new Map<string, SimMember>();
   readonly #objects = new MemoryObjectStore();
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
@@ -155,9 +161,6 @@ export class SimCluster {
       startCount: 0,
       running: undefined,
     }));
-    for (const member of this.members)
-      for (const port of [GOSSIP_PORT, RPC_PORT])
-        this.#byAddress.set(`${member.host}:${port}`, member);
     const network = {
       clock: this.clock,
       link: (from: string, to: string) => this.#getLinkState(from, to),
@@ -185,7 +188,7 @@ export class SimCluster {
   }
 
   #memberAt(address: string): SimMember {
-    return this.#byAddress.get(address)!;
+    return this.members.find(({ host }) => address.startsWith(`${host}:`))!;
   }
 
   #getLinkState(from: string, to: string): LinkState {
@@ -202,6 +205,7 @@ export class SimCluster {
     const { name, host, roles } = member;
     if (member.startCount++ > 0) this.note(member, "starts");
     const clock = new MemberClock(this.clock);
+    clock.skewMs = member.skewMs ?? 0;
     const shutdown = new AbortController();
     const { gossip, ringStore, joined } = this.#startGossip(member, clock, shutdown.signal);
     const server = new SimServer({
@@ -209,8 +213,9 @@ export class SimCluster {
       roles,
       clock,
       limits,
-      config: this.#config,
-      budgetBytes: this.random.pick([3 << 20, AMPLE_BUDGET_BYTES]),
+      config: { ...this.#config, ...member.config },
+      indexPrefix: member.indexPrefix,
+      budgetBytes: member.budgetBytes ?? this.random.pick([3 << 20, AMPLE_BUDGET_BYTES]),
       random: this.random,
       codecs: CODECS,
       logger: NOOP_LOGGER,
@@ -275,7 +280,7 @@ export class SimCluster {
         versions: [1, 5, 2, 0, 0, 0] as const,
       },
       settings: { ...LOKI_GOSSIP_SETTINGS, gossipIntervalMs: this.#gossipIntervalMs },
-      envelope: new Envelope({ label: "" }),
+      envelope: new Envelope({ label: String(member.config?.["memberlist.cluster_label"] ?? "") }),
       compress: false,
       streamTimeoutMs: 10_000,
       transport: this.#gossip.transport(address),

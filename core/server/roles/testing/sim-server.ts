@@ -65,6 +65,7 @@ export interface SimServerOptions {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly objects: ObjectStore;
+  readonly indexPrefix?: string | undefined;
   readonly measureDisk?: BucketOptions["measureDisk"];
   readonly walDisk: WalDisk;
   /** When the previous process last wrote to the WAL. */
@@ -110,8 +111,8 @@ export class SimServer {
       tsdbFolder: options.indexFolder,
       boltFolder: undefined,
     });
-    const { cacheFolder, measureDisk } = options;
-    const store = { objects, form: "plain", indexPrefix: "index/", measureDisk } as const;
+    const { cacheFolder, measureDisk, indexPrefix = "index/" } = options;
+    const store = { objects, form: "plain", indexPrefix, measureDisk } as const;
     const diskCaches = new DiskCaches(context, {
       stores: [store],
       openFolder: () => ({ folder: cacheFolder!, measureDisk: async () => undefined }),
@@ -143,6 +144,7 @@ export class SimServer {
       this.ingester = new IngesterRole(context, {
         buckets,
         localIndexFiles,
+        hasVolatileStore: false,
         cluster: () => cluster,
         walDisk: options.walDisk,
         readLastWalWriteMs: async () => options.walWrittenMs,

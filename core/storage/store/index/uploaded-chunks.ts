@@ -11,6 +11,7 @@ import { periodAt, type Schema } from "../../../model/schema.ts";
 import { storedTenant } from "../../../model/tenant.ts";
 import { nsToMs } from "../../../model/time.ts";
 import type { Clock } from "../../../ports/clock.ts";
+import { toTicksMs } from "../../../ports/clock.ts";
 import type { Select, StreamVolume } from "../../../ports/log-source.ts";
 import { chunkKey } from "../../chunk/keys.ts";
 import type { SeriesRefs } from "../../tsdb/reader.ts";
@@ -27,7 +28,7 @@ export interface UploadedChunksDeps {
 
 interface Upload {
   readonly chunks: readonly IndexEntry[];
-  /** When the upload finished, or Infinity while it is in progress. */
+  /** When the upload finished by the monotonic clock, or Infinity while it is in progress. */
   doneMs: number;
   /** The same list as `chunks`, if they are those of other replicas. */
   readonly adopted?: IndexEntry[];
@@ -61,6 +62,10 @@ export class UploadedChunks implements ChunkSink {
     this.#deps = deps;
   }
 
+  get generation(): number | undefined {
+    return this.#sink.generation;
+  }
+
   async put(chunk: StoredChunk): Promise<void> {
     await this.#sink.put(chunk);
     const { tenant, fingerprint, ref, labels } = chunk;
@@ -84,7 +89,7 @@ export class UploadedChunks implements ChunkSink {
       this.#pending = [...upload.chunks, ...this.#pending];
       throw error;
     }
-    upload.doneMs = clock.nowMs();
+    upload.doneMs = clock.ticksMs();
   }
 
   /** Adds a chunk that another replica has stored in place of this one. */
@@ -99,7 +104,7 @@ export class UploadedChunks implements ChunkSink {
   }
 
   #dropExpired(): void {
-    const oldestMs = this.#deps.clock.nowMs() - INDEX_PROPAGATION_MS;
+    const oldestMs = this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS;
     if (!this.#uploads.some(({ doneMs }) => doneMs < oldestMs)) return;
     this.#restored.clear();
     this.#uploads = this.#uploads.filter(({ doneMs }) => doneMs >= oldestMs);
@@ -134,14 +139,15 @@ export class UploadedChunks implements ChunkSink {
    * Adds the chunks of an index file from before the restart, skipping any that were already
    * restored.
    */
-  restore(series: Iterable<SeriesRefs>, doneMs: number): void {
+  restore(series: Iterable<SeriesRefs>, doneUnixMs: number): void {
     const chunks: IndexEntry[] = [];
     for (const chunk of indexEntries(series)) {
       const id = `${chunk.tenant} ${chunkId(chunk)}`;
       if (!this.#restored.has(id)) chunks.push(chunk);
       this.#restored.add(id);
     }
-    this.#uploads.push({ chunks, doneMs });
+    const { clock } = this.#deps;
+    this.#uploads.push({ chunks, doneMs: toTicksMs(clock, doneUnixMs) });
   }
 
   /** Returns the matching chunks that overlap the time range. */
@@ -176,7 +182,7 @@ export class UploadedChunks implements ChunkSink {
     const fromMs = nsToMs(from);
     const throughMs = nsToMs(through);
     const matchCache = new Map<Labels, boolean>();
-    const oldestMs = this.#deps.clock.nowMs() - INDEX_PROPAGATION_MS;
+    const oldestMs = this.#deps.clock.ticksMs() - INDEX_PROPAGATION_MS;
     for (const { chunks, doneMs } of this.#uploads) {
       // Skip expired uploads. The compactor may have rewritten their chunks, and reporting the
       // originals would expose deleted lines.
