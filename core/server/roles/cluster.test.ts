@@ -30,6 +30,11 @@ test("the simulation detects injected bugs", async () => {
     ["each replica gets different timestamps", /lines twice/],
     ["there are no heartbeats", /sees the ring as|does not recover/],
   ] as const;
-  for (const [bug, expectedError] of cases)
-    await assert.rejects(runCluster(1, { bug }), expectedError, bug);
+  for (const [bug, expectedError] of cases) {
+    // Any change to the code can shift which seeds meet a bug.
+    const runSeeds = async () => {
+      for (let seed = 1; seed <= 40; seed++) await runCluster(seed, { bug });
+    };
+    await assert.rejects(runSeeds, expectedError, bug);
+  }
 });
