@@ -7,6 +7,7 @@ import { compileLineFilter, type LineFilter } from "../logql/stages/line-filter.
 import { compilePipeline } from "../logql/stages/pipeline.ts";
 import type { LogExpr } from "../logql/syntax/ast.ts";
 import type { LineFilterStage } from "../logql/syntax/ast-stages.ts";
+import { withLiteralEmptyRegexes } from "../logql/syntax/empty-regex.ts";
 import { parseMatchAllLogQuery } from "../logql/syntax/parse.ts";
 import type { ByteSearch } from "../ports/byte-search.ts";
 import type { Entry } from "./entry.ts";
@@ -16,7 +17,7 @@ export type EntryPredicate = (entry: Entry) => boolean;
 
 /** Throws BadRequest if the text is not a log query. */
 export function compileSelector(text: string, search: ByteSearch): EntryPredicate {
-  const query = parseMatchAllLogQuery(text);
+  const query = withLiteralEmptyRegexes(parseMatchAllLogQuery(text));
   const matchers = query.matchers.map(compileMatcher);
   const matchesLabels = compileLabelPredicate(matchers);
   const filters = query.stages.filter((stage) => stage.kind === "line-filter");

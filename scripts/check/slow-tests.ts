@@ -43,6 +43,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "cmd/cli/mcp/mcp.test.ts",
   "cmd/cli/query/exports.test.ts",
   "cmd/e2e/read-only.test.ts",
+  "cmd/e2e/empty-regex.test.ts",
   "cmd/query/pasted-text.test.ts",
   "core/logql/search/search.test.ts",
   "cmd/cli/query/extensions.test.ts",

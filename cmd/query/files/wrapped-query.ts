@@ -10,6 +10,7 @@ import { DOCKER_START, ESCAPE_SEQUENCE, JSON_PREFIX } from "../../../core/lib/lo
 import { TRAITS } from "../../../core/logql/stages/traits.ts";
 import type { LogExpr } from "../../../core/logql/syntax/ast.ts";
 import type { Stage } from "../../../core/logql/syntax/ast-stages.ts";
+import { createLiteralFilter } from "../../../core/logql/syntax/empty-regex.ts";
 import { parseQuery } from "../../../core/logql/syntax/parse.ts";
 import { printExpr, printStage } from "../../../core/logql/syntax/print.ts";
 import { collectLogExprs } from "../../../core/logql/syntax/visit.ts";
@@ -91,7 +92,7 @@ export function adaptToWrappedLogs(query: string, inputs: readonly InputFile[]):
     if (lineMatchers.length > 0) matchers.push({ name: streamLabels[0]!, op: "=~", value: ".+" });
     const stages = [
       ...lineMatchers.map(
-        (matcher): Stage => ({ kind: "label-filter", filter: { kind: "string", matcher } }),
+        (matcher): Stage => ({ kind: "label-filter", filter: createLiteralFilter(matcher) }),
       ),
       ...log.stages.flatMap((stage) => {
         if (stage === jsonStage) return applyToUnwrappedLine(stage, { isDocker, hasRecords });

@@ -2,8 +2,10 @@
  * The API client for delete requests. A request can be created only from a preview, so it uses
  * exactly the query and time range that the user reviewed.
  */
+
 import { formatRfc3339 } from "../text/format-time.ts";
 import { apiFetch, encodeForm, getJson } from "./api.ts";
+import { toPreviewQuery } from "./delete-query.ts";
 import { fetchLines, streamHistogram } from "./fetch-lines.ts";
 import type { Line } from "./line.ts";
 import { nowNs, type TimeBounds } from "./time-range.ts";
@@ -47,7 +49,7 @@ export async function previewDelete(
   // Delete requests have millisecond precision and cannot end in the future.
   const now = nowNs();
   const request = {
-    query,
+    query: toPreviewQuery(query),
     start: start - (start % NS_PER_MS),
     end: end > now ? now : end - (end % NS_PER_MS),
   };
@@ -56,7 +58,7 @@ export async function previewDelete(
   for await (const steps of streamHistogram(request, signal)) {
     for (const lines of steps.flatMap(({ levels }) => Object.values(levels))) count += lines;
   }
-  return { ...request, count, lines };
+  return { ...request, query, count, lines };
 }
 
 export async function requestDelete({ query, start, end }: DeletePreview): Promise<void> {

@@ -237,7 +237,8 @@ function fromComparison(
   const hasWildcard = operator === "=" && parts[0] !== escapeRegex(value);
   const inLabel = hasWildcard
     ? labelCondition(kind, name, "=~", quote(`(?s)${parts.join(".*")}`))
-    : labelCondition(kind, name, operator, quote(value));
+    : // An empty regex would match every value of a field, but not of a stream label.
+      labelCondition(kind, name, value === "" ? "=" : operator, quote(value));
   if (kind === "stream" || value === "") return inLabel;
   const condition = operator === "=" ? orAssignment(inLabel, comparison, isExcluded) : inLabel;
   if (name !== "level") return condition;

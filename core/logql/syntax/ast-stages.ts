@@ -56,7 +56,8 @@ export type CompareOp = ">" | ">=" | "<" | "<=" | "==" | "!=";
 
 export type LabelFilter =
   | { readonly kind: "and" | "or"; readonly left: LabelFilter; readonly right: LabelFilter }
-  | { readonly kind: "string"; readonly matcher: Matcher }
+  /** `emptyRegex` is the pattern as written, if the parser replaced it (see empty-regex.ts). */
+  | { readonly kind: "string"; readonly matcher: Matcher; readonly emptyRegex?: string }
   | {
       readonly kind: "number";
       readonly name: string;

@@ -4,8 +4,10 @@
  * generator. A node's children are the terms of its rule in grammar.ohm, in order and including
  * punctuation.
  */
+
 import type { Matcher, MatchOp } from "../../model/matcher.ts";
 import type { CompareOp, LabelFilter } from "./ast-stages.ts";
+import { createStringFilter } from "./empty-regex.ts";
 import { readBytes, readDuration, readNumber } from "./literals.ts";
 import {
   getChild,
@@ -58,7 +60,7 @@ function buildCondition(condition: ParseNode): LabelFilter {
       };
     }
     case "condition_matcher":
-      return { kind: "string", matcher: buildMatcher(getChild(alternative, 0)) };
+      return createStringFilter(buildMatcher(getChild(alternative, 0)));
     default: {
       const [name, op, quantity] = getChildren(alternative);
       return buildComparison(getText(name!), getText(op!), getChild(quantity!, 0));

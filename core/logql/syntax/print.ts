@@ -120,7 +120,10 @@ function printFilter(filter: LabelFilter): string {
     case "or":
       return `( ${printFilter(filter.left)} or ${printFilter(filter.right)} )`;
     case "string":
-      return printFilterMatcher(filter.matcher);
+      return printFilterMatcher({
+        ...filter.matcher,
+        value: filter.emptyRegex ?? filter.matcher.value,
+      });
     case "number":
       return `${filter.name}${filter.op}${formatFloat(filter.value)}`;
     case "duration":

@@ -11,7 +11,6 @@ import type { Expr } from "../../logql/syntax/ast.ts";
 import type { LabelFilter } from "../../logql/syntax/ast-stages.ts";
 import { collectLabelFilters, collectLogExprs } from "../../logql/syntax/visit.ts";
 import { BadRequest, LimitExceeded } from "../../model/errors.ts";
-import type { Matcher } from "../../model/matcher.ts";
 
 /**
  * A regex filter of the query. `text` is its LogQL form, `patterns` are its `or` alternatives, and
@@ -34,6 +33,18 @@ export async function lokiDifferences(expr: Expr, pacer: Pacer): Promise<string[
   return [...notes];
 }
 
+/** Names the filters that agree with Loki, but meant something else in earlier releases. */
+export function listCorrections(expr: Expr): string[] {
+  const notes = collectLabelFilters(expr)
+    .flatMap(collectStringFilters)
+    .flatMap(({ matcher: { name, op }, emptyRegex }) =>
+      emptyRegex === undefined
+        ? []
+        : `| ${name}${op}${quote(emptyRegex)}: since 0.6.0 an empty regex matches every value, as in Loki; in a delete request it still means ${name}${op === "=~" ? "=" : "!="}""`,
+    );
+  return [...new Set(notes)];
+}
+
 function* regexFilters(expr: Expr): Generator<RegexFilter> {
   for (const stage of collectLogExprs(expr).flatMap(({ stages }) => stages)) {
     if (stage.kind !== "line-filter" || !stage.op.endsWith("~")) continue;
@@ -43,15 +54,16 @@ function* regexFilters(expr: Expr): Generator<RegexFilter> {
     for (const group of groups)
       yield { text: `${stage.op} ${group.map(quote).join(" or ")}`, patterns: group, mode: "line" };
   }
-  for (const { name, op, value } of collectLabelFilters(expr).flatMap(collectMatchers)) {
+  for (const { matcher } of collectLabelFilters(expr).flatMap(collectStringFilters)) {
+    const { name, op, value } = matcher;
     if (op.endsWith("~"))
       yield { text: `| ${name}${op}${quote(value)}`, patterns: [value], mode: "label" };
   }
 }
 
-function collectMatchers(filter: LabelFilter): Matcher[] {
-  if ("left" in filter) return [filter.left, filter.right].flatMap(collectMatchers);
-  return filter.kind === "string" ? [filter.matcher] : [];
+function collectStringFilters(filter: LabelFilter): Extract<LabelFilter, { kind: "string" }>[] {
+  if ("left" in filter) return [filter.left, filter.right].flatMap(collectStringFilters);
+  return filter.kind === "string" ? [filter] : [];
 }
 
 function describeDifference({ patterns, mode }: RegexFilter): string | undefined {

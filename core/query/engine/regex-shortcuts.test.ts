@@ -2,6 +2,7 @@
  * Tests the optimizations that avoid running a regex: literal rewrites, prefilters and index
  * predicates. Each is compared with the re2js library on generated patterns and Unicode text.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RE2JS } from "re2js";
@@ -13,6 +14,7 @@ import { compileMatcher } from "../../lib/labels/matcher.ts";
 import { compileLineFilter } from "../../logql/stages/line-filter.ts";
 import { blockOf } from "../../logql/stages/testing/blocks.ts";
 import type { LineFilterStage } from "../../logql/syntax/ast-stages.ts";
+import { createStringFilter } from "../../logql/syntax/empty-regex.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
 import {
@@ -176,6 +178,11 @@ test("line filters, their required literals and their index predicates agree wit
   }
 });
 
+/** In a query's label filter, such a pattern matches every value. */
+function isEmptyRegex(pattern: string): boolean {
+  return "emptyRegex" in createStringFilter({ name: "meta", op: "=~", value: pattern });
+}
+
 test("selectors, label filters and their index predicates agree with re2js on whole values", async () => {
   const block = blockOf(JSON_ENTRIES);
   const { group } = await indexChunks([JSON_ENTRIES]);
@@ -215,7 +222,7 @@ test("a regex on metadata with few values finds exactly its rows, also those wit
     tested++;
     const { possible } = await matchRows(predicate, group, access);
     const found = rows.filter((row) => hasRow(possible, row));
-    assert.deepEqual(found, findMatchingRows(filter, block), filter);
+    assert.deepEqual(found, isEmptyRegex(pattern) ? rows : findMatchingRows(filter, block), filter);
   }
   assert.ok(tested > 100, `${tested}`);
   for (const before of ["| drop meta", "| logfmt", '| label_format meta="err"']) {
@@ -285,7 +292,10 @@ for (const [name, layout] of [
       for (const [filter, expected] of [
         [`|~ "405" or ${quote(pattern)}`, expectedRows(either)],
         [`!~ ${quote(pattern)}`, complementRows(expectedRows(pattern))],
-        [`| meta=~${quote(pattern)}`, expectedRows(anchored(pattern))],
+        [
+          `| meta=~${quote(pattern)}`,
+          isEmptyRegex(pattern) ? ROWS : expectedRows(anchored(pattern)),
+        ],
       ] as const) {
         const counts = await runRangeQuery(
           querier,

@@ -2,12 +2,14 @@
  * Compiles a delete request's query into a predicate on streams and rows. It builds no output lines
  * or labels.
  */
+
 import { type CompiledMatcher, compileMatcher, matchesAll } from "../../lib/labels/matcher.ts";
 import { BaseLabels } from "../../logql/stages/base-labels.ts";
 import { NameTable } from "../../logql/stages/name-table.ts";
 import { logHints } from "../../logql/stages/parser-hints.ts";
 import { splitTail } from "../../logql/stages/pipeline.ts";
 import { type RowRange, StageRunner } from "../../logql/stages/stage-runner.ts";
+import { withLiteralEmptyRegexes } from "../../logql/syntax/empty-regex.ts";
 import { parseLogQuery } from "../../logql/syntax/parse.ts";
 import type { Block } from "../../model/block.ts";
 import { BadRequest } from "../../model/errors.ts";
@@ -23,7 +25,7 @@ export class CompiledQuery {
 
   /** Throws BadRequest unless this is a log query that evaluates each line independently. */
   constructor(query: string, search: ByteSearch) {
-    const { matchers, stages } = parseLogQuery(query);
+    const { matchers, stages } = withLiteralEmptyRegexes(parseLogQuery(query));
     const { stages: lineStages, tail } = splitTail(stages);
     if (tail.length > 0) throw new BadRequest(`${tail[0]!.kind} looks at more than one line`);
     this.#matchers = matchers.map(compileMatcher);

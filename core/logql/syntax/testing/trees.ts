@@ -3,6 +3,7 @@
  * produce only trees that `parseQuery` could return. Each generator is named after the node that it
  * produces, and `queryTreeArbitrary` generates whole queries.
  */
+
 import fc, { type Arbitrary } from "fast-check";
 import type { Matcher } from "../../../model/matcher.ts";
 import type {
@@ -19,6 +20,7 @@ import type {
   VectorOp,
 } from "../ast.ts";
 import type { LabelFilter, Stage } from "../ast-stages.ts";
+import { createStringFilter } from "../empty-regex.ts";
 import { RESERVED } from "../tokens.ts";
 
 const MAX_INT64 = 2n ** 63n - 1n;
@@ -61,7 +63,7 @@ const byteSize = fc.oneof(
 const { filter } = fc.letrec<{ filter: LabelFilter }>((tie) => ({
   filter: fc.oneof(
     { maxDepth: 3, depthSize: "small" },
-    matcher.map((generated): LabelFilter => ({ kind: "string", matcher: generated })),
+    matcher.map(createStringFilter),
     fc.record({ kind: fc.constant("number"), name, op: compareOp, value: finite }),
     fc.record({ kind: fc.constant("duration"), name, op: compareOp, value: int64 }),
     fc.record({ kind: fc.constant("bytes"), name, op: compareOp, value: byteSize }),
