@@ -1,7 +1,5 @@
 /** `lokits compare`: sends the queries of dashboards, rules and query logs to two servers. */
 import { type ArgsDef, defineCommand } from "citty";
-import { printMatchers } from "../../../core/lib/labels/matcher.ts";
-import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
 import { getOrInsert } from "../../../core/model/maps.ts";
 import { nsToMs } from "../../../core/model/time.ts";
 import { Client } from "../../client/client.ts";
@@ -19,17 +17,16 @@ import { closedPipe, print } from "../../terminal/output.ts";
 import { Progress } from "../../terminal/progress.ts";
 import { warn } from "../../terminal/stderr-log.ts";
 import { defaultToLastHour, parseTimeRangeFlags } from "../../terminal/time-flags.ts";
-import { FLUSHED_AFTER_MS, findCommonRange, type Probe, SEARCHED_MS } from "./common-range.ts";
-import {
-  type CompareOptions,
-  type Comparison,
-  compareQuery,
-  prepareQuery,
-} from "./compare-query.ts";
-import type { ComparedQuery, ComparedRange } from "./compared-query.ts";
+import { FLUSHED_AFTER_MS, findCommonRange, listProbes, SEARCHED_MS } from "./common-range.ts";
+import type { ComparedQuery } from "./compared-query.ts";
+import { ComparisonRun, type Outcome } from "./comparison-run.ts";
 import { PacedServer, toRangeParams } from "./paced-server.ts";
-import { readQueries } from "./read-queries.ts";
-import { formatComparison, formatTotals, HEADER } from "./report.ts";
+import { QueryCollector } from "./query-collector.ts";
+import { readFiles } from "./read-files.ts";
+import { readGrafana } from "./read-grafana.ts";
+import { formatComparison, HEADER } from "./report.ts";
+import { createStreamLookup } from "./stream-lookup.ts";
+import { formatSummary } from "./summary.ts";
 
 /** Credentials are given for each server, so that neither receives those of the other. */
 const CREDENTIAL_FLAGS = ["username", "password", "bearer-token", "bearer-token-file", "header"];
@@ -38,9 +35,20 @@ const args: ArgsDef = {
   files: {
     type: "positional",
     description: "Grafana dashboards, rule files, Loki's log, or folders of them",
-    required: true,
+    required: false,
   },
   reference: { type: "string", valueHint: "URL", description: "The server to compare --addr with" },
+  grafana: {
+    type: "string",
+    valueHint: "URL",
+    description: "Read the dashboards, library panels and alert rules of this Grafana",
+  },
+  "grafana-token": {
+    type: "string",
+    valueHint: "TOKEN",
+    description: "Token of a service account with the role Viewer (GRAFANA_TOKEN)",
+  },
+  "fail-on-change": { type: "boolean", description: "Exit with 1 for a documented difference too" },
   var: {
     type: "string",
     valueHint: "NAME=VALUE",
@@ -99,9 +107,10 @@ export const command = defineCommand({
     description: `Check that two servers give the same query results
 
 It exits with 1 if a result differs in an undocumented way, and with 3 if a
-request failed or no query returned anything.
+request failed or no query found lines.
 
 Examples:
+  lokits compare --reference http://loki:3100 --grafana http://grafana:3000
   lokits compare --reference http://loki:3100 dashboards/ rules/
   lokits compare --reference http://loki:3100 shop.json --var app=orders
   lokits compare --reference http://loki:3100 loki.log --since 6h -o jsonl`,
@@ -114,15 +123,16 @@ Examples:
 });
 
 const EXIT_UNDECIDED = 3;
-const MAX_PROBES = 5;
-/** The comparison stops after this many failures in a row, because a server is down or overloaded. */
-const MAX_CONSECUTIVE_FAILURES = 5;
 
 async function compare(rawArgs: readonly string[]): Promise<number> {
   const repeatable = [...REPEATABLE_CLIENT_FLAGS, "reference-header", "var"];
-  const flags = parseFlags(rawArgs, { args, repeatable, environment: CLIENT_ENVIRONMENT });
-  if (flags.positionals.length === 0)
-    throw new UsageError("dashboards, rule files or a query log are required");
+  const environment = { ...CLIENT_ENVIRONMENT, "grafana-token": "GRAFANA_TOKEN" };
+  const flags = parseFlags(rawArgs, { args, repeatable, environment });
+  if (flags.positionals.length === 0 && flags.text("grafana") === undefined)
+    throw new UsageError("--grafana, dashboards, rule files or a query log are required");
+  const maxQueries = flags.integer("max-queries", 1)!;
+  const variables = { overrides: parseOverrides(flags), usedOverrides: new Set<string>() };
+  const isQuiet = flags.isEnabled("quiet");
   const { reference, candidate } = openServers(flags);
   const limit = flags.integer("limit", 1);
   const now = runtime.clock.now();
@@ -133,12 +143,11 @@ async function compare(rawArgs: readonly string[]): Promise<number> {
     throw new UsageError("the range must be at least 1s long");
   const isFixed = flags.wasPassed("from") || flags.wasPassed("to");
 
-  const queries = await loadQueries(
-    flags,
-    reference,
-    isFixed ? given : { startMs: nowMs - SEARCHED_MS, endMs: nowMs },
-  );
-  const probes = isFixed ? [] : listProbes(queries, given);
+  const queries = await loadQueries(flags);
+  if (!isFixed && !isQuiet && process.stderr.isTTY)
+    console.error("Looking for a range in which both servers have lines…");
+  const lastWeek = createStreamLookup(reference, { startMs: nowMs - SEARCHED_MS, endMs: nowMs });
+  const probes = isFixed ? [] : await listProbes(queries, { ...variables, lookup: lastWeek });
   const range =
     probes.length === 0
       ? given
@@ -150,7 +159,6 @@ async function compare(rawArgs: readonly string[]): Promise<number> {
     throw new Error(
       `found no time in the last 7 days at which both servers have lines of ${probes[0]!.selector}; check --org-id, or pass --from and --to. A read-only server has only the lines that Loki has flushed and indexed`,
     );
-  const isQuiet = flags.isEnabled("quiet");
   if (!isQuiet) {
     const bounds = toRangeParams(range);
     console.error(
@@ -159,15 +167,22 @@ async function compare(rawArgs: readonly string[]): Promise<number> {
   }
 
   closedPipe.exitCode = EXIT_UNDECIDED;
-  const comparisons = await runQueries(queries, { reference, candidate, range, limit }, flags);
-  if (!isQuiet) console.error(`\n${formatTotals(comparisons)}`);
+  const lookup = createStreamLookup(reference, range);
+  const options = { ...variables, reference, candidate, lookup, range, limit, maxQueries };
+  const outcomes = await runQueries(queries, new ComparisonRun(options), flags);
+  for (const name of variables.overrides.keys())
+    if (!variables.usedOverrides.has(name)) warn(`no query uses --var ${name}`);
+  if (!isQuiet) console.error(`\n${formatSummary(outcomes).join("\n")}`);
+  const comparisons = outcomes.map(({ comparison }) => comparison);
   if (comparisons.some(({ status }) => status === "different")) {
     if (!isQuiet && range.endMs > nowMs - FLUSHED_AFTER_MS)
-      warn("the range is recent, and a read-only server lacks the lines that Loki has not flushed");
+      warn("the range is recent; a read-only server lacks Loki's unflushed lines");
     return 1;
   }
+  const hasChanges = comparisons.some(({ status }) => status === "documented");
+  if (hasChanges && flags.isEnabled("fail-on-change")) return 1;
   if (comparisons.some(({ status }) => status === "failed")) return EXIT_UNDECIDED;
-  if (comparisons.some(({ entries, status }) => entries || status === "documented")) return 0;
+  if (comparisons.some(({ entries, difference }) => entries || difference)) return 0;
   throw new Error("no query returned anything; check --var, --org-id, --from and --to");
 }
 
@@ -207,75 +222,77 @@ function openServers(flags: Flags) {
   };
 }
 
-/** Reads the files, and marks repeated queries and those beyond --max-queries as skipped. */
-async function loadQueries(
-  flags: Flags,
-  reference: PacedServer,
-  range: ComparedRange,
-): Promise<ComparedQuery[]> {
-  const maxQueries = flags.integer("max-queries", 1)!;
+async function loadQueries(flags: Flags): Promise<ComparedQuery[]> {
+  const collector = new QueryCollector();
+  const grafana = openGrafana(flags);
+  await readFiles(flags.positionals, collector);
+  if (grafana !== undefined) {
+    const options = { quiet: flags.isEnabled("quiet"), unit: "dashboards", showsRate: false };
+    await readGrafana(grafana, collector, new Progress("grafana", options));
+  }
+  const queries = collector.finish();
+  if (queries.length > 0) return queries;
+  const hint = grafana ? "; check that --grafana-token has the role Viewer" : "";
+  throw new Error(`found no dashboards, rules or query logs${hint}`);
+}
+
+/** Grafana shares the TLS, proxy and retry flags, but gets no server's credentials or tenant. */
+function openGrafana(flags: Flags): Client | undefined {
+  const address = flags.text("grafana");
+  if (address === undefined) {
+    if (flags.wasPassed("grafana-token")) throw new UsageError("--grafana-token needs --grafana");
+    return undefined;
+  }
+  if (!/^https?:\/\//.test(address) || !URL.canParse(address))
+    throw new UsageError("--grafana must be Grafana's URL, such as http://grafana:3000");
+  const withheld = [...CREDENTIAL_FLAGS, "auth-header", "org-id", "query-tags"];
+  const text = (name: string) => (withheld.includes(name) ? undefined : flags.text(name));
+  return new Client({
+    ...parseClientOptions({ ...flags, text, list: () => [] }),
+    // A URL from the browser's address bar ends in a query such as `?orgId=1`.
+    address: address.replace(/[?#].*/s, ""),
+    bearerToken: flags.text("grafana-token")?.trim(),
+  });
+}
+
+function parseOverrides(flags: Flags): Map<string, string[]> {
   const overrides = new Map<string, string[]>();
   for (const text of flags.list("var")) {
     const [, name, value] = /^(\w+)=(.*)$/s.exec(text) ?? [];
     if (name === undefined) throw new UsageError(`--var is "${text}", want NAME=VALUE`);
     getOrInsert(overrides, name, () => []).push(value!);
   }
-  const usedOverrides = new Set<string>();
-  const queries = await readQueries(flags.positionals, {
-    overrides,
-    usedOverrides,
-    listLabelValues: (label, selector) => reference.listLabelValues(label, selector, range),
-  });
-  for (const name of overrides.keys())
-    if (!usedOverrides.has(name)) warn(`no query uses --var ${name}`);
-  const sources = new Map<string, string>();
-  return queries.map((query) => {
-    if (query.skipReason !== undefined) return query;
-    const key = JSON.stringify({ ...query, source: "" });
-    if (sources.has(key)) return { ...query, skipReason: `it repeats ${sources.get(key)}` };
-    if (sources.size >= maxQueries)
-      return { ...query, skipReason: `--max-queries is ${maxQueries}` };
-    sources.set(key, query.source);
-    return query;
-  });
-}
-
-function listProbes(queries: readonly ComparedQuery[], range: ComparedRange): Probe[] {
-  const probes = new Map<string, Probe>();
-  for (const query of queries.filter(({ skipReason }) => skipReason === undefined)) {
-    const { expr } = prepareQuery(query, range);
-    for (const selector of (expr ? collectSelectors(expr) : []).map(printMatchers))
-      probes.set(`${query.tenant} ${selector}`, { selector, tenant: query.tenant });
-  }
-  return [...probes.values()].slice(0, MAX_PROBES);
+  return overrides;
 }
 
 async function runQueries(
   queries: readonly ComparedQuery[],
-  options: CompareOptions,
+  run: ComparisonRun,
   flags: Flags,
-): Promise<Comparison[]> {
+): Promise<Outcome[]> {
   const isJson = flags.text("output") === "jsonl";
   const progress = new Progress("compare", {
     quiet: flags.isEnabled("quiet"),
     unit: "queries",
     showsRate: false,
   });
-  const comparisons: Comparison[] = [];
-  let failures = 0;
+  const outcomes: Outcome[] = [];
+  const printedHints = new Set<string>();
   if (!isJson) await print([HEADER]);
   for (const query of queries) {
-    const stop = failures >= MAX_CONSECUTIVE_FAILURES && {
-      skipReason: `${failures} queries in a row failed`,
-    };
-    const comparison = await compareQuery({ ...stop, ...query }, options);
-    if (comparison.status !== "skipped")
-      failures = comparison.status === "failed" ? failures + 1 : 0;
-    comparisons.push(comparison);
+    const outcome = await run.compare(query);
+    const { comparison } = outcome;
+    outcomes.push(outcome);
     progress.done();
-    await print(isJson ? [JSON.stringify(comparison)] : formatComparison(comparison));
+    // A file's reason for skipping is explained once.
+    const hint = `${query.owner?.file ?? query.source} ${comparison.reason}`;
+    const isExplained = comparison.status === "skipped" && printedHints.has(hint);
+    printedHints.add(hint);
+    if (isJson) await print([JSON.stringify(comparison)]);
+    else if (!isExplained) await print(formatComparison(comparison));
+    else if (!query.isForeign) await print(formatComparison(comparison).slice(0, 1));
     progress.add({ bytes: 1, items: 1, totalBytes: queries.length });
   }
   progress.done();
-  return comparisons;
+  return outcomes;
 }

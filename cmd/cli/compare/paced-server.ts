@@ -55,7 +55,8 @@ export class PacedServer {
     }
   }
 
-  async listLabelValues(
+  /** Returns the values of a label, or the names of all labels if `label` is "". */
+  async listLabels(
     label: string,
     selector: string,
     range: ComparedRange,
@@ -64,7 +65,7 @@ export class PacedServer {
     const params = { ...toRangeParams(range), ...(selector && { query: selector }) };
     try {
       return getListField(
-        await this.#get(`label/${encodeURIComponent(label)}/values`, params),
+        await this.#get(label ? `label/${encodeURIComponent(label)}/values` : "labels", params),
         "data",
       );
     } catch (cause) {
@@ -96,7 +97,7 @@ function isRejection(error: unknown): boolean {
   return error instanceof ResponseError && (error.status === 400 || error.status === 422);
 }
 
-function describeError(error: unknown): string {
+export function describeError(error: unknown): string {
   if (error instanceof ResponseError) {
     const hint = error.status === 401 ? "; see --org-id, --username and --reference-username" : "";
     return `${excerpt(error.body)} (${error.status})${hint}`;

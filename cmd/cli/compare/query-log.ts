@@ -26,7 +26,11 @@ export function readQueryLog(text: string, file: string): ComparedQuery[] {
     entry.count++;
     found.set(key, entry);
   }
-  return [...found.values()].sort((a, b) => b.count - a.count).map(({ query }) => query);
+  return [...found.values()]
+    .sort((a, b) => b.count - a.count)
+    .map(({ query }) =>
+      query.skipReason ? query : { ...query, owner: { kind: "logged query", file } },
+    );
 }
 
 function toQuery(

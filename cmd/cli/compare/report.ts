@@ -13,12 +13,16 @@ export function formatComparison({
   reason,
   entries,
   difference,
+  variables = {},
   reference_ms,
   candidate_ms,
 }: Comparison): string[] {
   const title = status === "equal" && entries === 0 ? `${source} (empty)` : source;
   const details = [
     status === "equal" ? "" : query.replace(/\s+/g, " "),
+    Object.entries(variables)
+      .map(([name, value]) => `$${name}=${value}`)
+      .join(" "),
     reason ?? "",
     ...(difference ? formatDifference(difference) : []),
   ];

@@ -1,6 +1,8 @@
 /** Finds the first difference between two results, apart from order, rounding and ties. */
+
 import { printLabels } from "../../../core/lib/labels/labels.ts";
 import type { Expr, VectorAggregation } from "../../../core/logql/syntax/ast.ts";
+import { collectSelectors } from "../../../core/logql/syntax/visit.ts";
 import type { Labels } from "../../../core/model/labels.ts";
 import { groupBy } from "../../../core/model/maps.ts";
 import { type QueryResult, resultSeries, type StreamsResult } from "../../../core/model/result.ts";
@@ -23,6 +25,14 @@ export function findDifference(
   candidate: QueryResult,
   { expr, limit }: { expr: Expr | undefined; limit: number },
 ): Difference | undefined {
+  if (expr && collectSelectors(expr).length === 0 && reference.kind !== "matrix") {
+    // Loki gives the instant result of a constant, such as `1+1`, a wrong timestamp.
+    const [left, right] = [reference, candidate].map(
+      (result) => resultSeries(result)[0]?.values[0]?.toString() ?? null,
+    );
+    if (left === right) return undefined;
+    return { time: "", labels: "{}", reference: left ?? null, candidate: right ?? null };
+  }
   if (reference.kind !== candidate.kind) {
     if (countEntries(reference) + countEntries(candidate) === 0) return undefined;
     return {
