@@ -1,6 +1,6 @@
 /** Tests `serve --read-only` on buckets that Loki wrote, with MinIO credentials that cannot write. */
 import assert from "node:assert/strict";
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, test } from "node:test";
@@ -118,6 +118,7 @@ test("a cluster's file leads to none of its services, ports or folders", needsMi
         compactor_grpc_address: address,
         ring: { kvstore: { store: "memberlist" } },
       },
+      runtime_config: { file: "only-in-the-pod.yaml" },
       memberlist: { join_members: [address], bind_addr: ["127.0.0.1"], bind_port: port },
       frontend_worker: { scheduler_address: address },
       chunk_store_config: { chunk_cache_config: { memcached_client: { addresses: address } } },
@@ -135,6 +136,7 @@ test("a cluster's file leads to none of its services, ports or folders", needsMi
     writeFileSync(join(cwd, "loki.yaml"), JSON.stringify(config));
     await withTrial(cwd, ["-config.file=loki.yaml", "-target=all"], async (server) => {
       assert.equal((await fetch(`${server.url}/ready`)).status, 200);
+      assert.match(server.log(), /only-in-the-pod.yaml does not exist/);
       assert.equal(await countLines(server), 900);
     }).finally(() => Promise.all([proxy.close(), cluster.close()]));
     assert.deepEqual([connections, proxy.requests.filter(isWrite)], [0, []]);
@@ -167,5 +169,38 @@ test("lines without a segment are served when the size limit is reached", () =>
     await withTrial(cwd, ["--store=bucket", "-store.local-segments-size=1KB"], async (server) => {
       assert.match(server.log(), /local-segments-size is reached/);
       assert.equal(await countLines(server), 900);
+    });
+  }));
+
+test("each index prefix is read or named, and only recent results carry the note", () =>
+  inFolder(async (cwd) => {
+    const ago = (hours: number) => new Date(Date.now() - hours * 3_600_000).toISOString();
+    const stdin = `${ago(96)} old\n${ago(24)} new\n`;
+    await lokits(["ingest", "--store=bucket", "--label=app=a", "-"], { cwd, stdin });
+    const inBucket = (...names: string[]) => join(cwd, "bucket", ...names);
+    const newest = readdirSync(inBucket("index")).sort().at(-1)!;
+    mkdirSync(inBucket("tsdb"));
+    renameSync(inBucket("index", newest), inBucket("tsdb", newest));
+    for (const copy of ["copy", "other/index"])
+      cpSync(inBucket("index"), inBucket(copy), { recursive: true });
+    await withTrial(cwd, ["--store=bucket"], async (server) => {
+      assert.equal(await countLines(server, ago(0)), 2);
+      // The second request of each pair may be served from a cache.
+      for (const hours of [0, 0, 4, 4]) {
+        const params = `query=sum(rate({app="a"}[1h]))&step=1h&start=${ago(99)}&end=${ago(hours)}`;
+        const response = await fetch(`${server.url}/loki/api/v1/query_range?strict=true&${params}`);
+        const { warnings } = (await response.json()) as { warnings: string[] };
+        assert.deepEqual(
+          warnings
+            .join()
+            .match(/not flushed|\S+ is not read/g)
+            ?.sort(),
+          [
+            "copy/ is not read",
+            ...(hours === 0 ? ["not flushed"] : []),
+            "other/index/ is not read",
+          ],
+        );
+      }
     });
   }));

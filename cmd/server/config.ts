@@ -3,15 +3,18 @@
  * validates the configuration, collects the startup warnings, and opens the object stores.
  */
 
+import { existsSync } from "node:fs";
 import type { Config } from "../../core/config/config.ts";
 import { unsupportedProblems } from "../../core/config/ignored.ts";
 import { type LoadedConfig, type LoadOptions, loadConfig } from "../../core/config/load.ts";
 import type { PrintMode } from "../../core/config/print.ts";
+import { getFlushedAfterMs } from "../../core/config/read-only.ts";
 import { renderFlagsHelp } from "../../core/config/reference.ts";
 import { rolesOf, splitTargets, targetWarnings } from "../../core/config/targets.ts";
 import type { IngesterSettings } from "../../core/ingest/ingester/settings.ts";
 import type { Schema } from "../../core/model/schema.ts";
 import type { Level } from "../../core/ports/logger.ts";
+import type { BlindSpots } from "../../core/query/engine/blind-spots.ts";
 import { httpSettings, type ListenerSettings } from "../../core/server/settings/http-settings.ts";
 import { readIngesterSettings } from "../../core/server/settings/ingester-settings.ts";
 import { findRingStoreProblem, sharesRings } from "../../core/server/settings/ring-settings.ts";
@@ -53,6 +56,8 @@ export interface CheckedSettings {
   readonly isNewFolder: boolean;
   /** Who wrote the bucket. One that a `schema_config` describes counts as that of lokits. */
   readonly bucketOwner: ExistingBucket["owner"];
+  /** What a server with `--read-only` cannot see. */
+  readonly blindSpots?: BlindSpots;
   /** The data directory (`common.path_prefix`), or "" if none is configured. */
   readonly dataDir: string;
   readonly walDir: string;
@@ -114,6 +119,7 @@ export async function loadSettings(
       : undefined;
   if (bucket?.periods.length)
     loaded = await loadConfig({ ...options, detectedPeriods: bucket.periods });
+  if (loaded.readOnlyFolder !== undefined) loaded = withoutMissingOverrides(loaded);
   const checked = buildCheckedSettings(loaded);
   const warnings = [
     ...checked.warnings,
@@ -130,12 +136,32 @@ export async function loadSettings(
     warnings,
     isNewFolder: isNew,
     bucketOwner: bucket?.owner ?? checked.bucketOwner,
+    ...(loaded.readOnlyFolder !== undefined && {
+      blindSpots: {
+        flushedAfterMs: getFlushedAfterMs(loaded.config),
+        notes: bucket?.warnings ?? [],
+      },
+    }),
   };
   if (loaded.print) process.stderr.write(`${formatConfigHeading()}${loaded.text("all")}`);
   if (loaded.logReversed) logReversed(loaded.text("all"));
   if (verifyOnly) return { ...settings, verifyOnly: true };
   await readOverrides(settings);
   return await withOpenedStores(settings);
+}
+
+/** Loki's charts name a file that exists only in their pods, and a trial can do without it. */
+function withoutMissingOverrides(loaded: LoadedConfig): LoadedConfig {
+  const missing = loaded.overrideFiles.filter((file) => !existsSync(file));
+  const warnings = missing.map(
+    (file) =>
+      `read-only: ${file} does not exist, so its per-tenant limits do not apply; name a copy with -runtime-config.file`,
+  );
+  return {
+    ...loaded,
+    overrideFiles: loaded.overrideFiles.filter((file) => !missing.includes(file)),
+    warnings: [...loaded.warnings, ...warnings],
+  };
 }
 
 /** Performs the first load of the per-tenant overrides. */

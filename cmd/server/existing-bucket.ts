@@ -1,4 +1,5 @@
 /** Adapts a default server's start to what its bucket already holds. */
+
 import { resolve } from "node:path";
 import { DiskObjectStore } from "../../adapters/disk/object-store.ts";
 import type { Config } from "../../core/config/config.ts";
@@ -11,6 +12,8 @@ import {
   readOrigin,
   recordOrigin,
 } from "../stores/bucket-origin.ts";
+import { combineIndexes, findIndexPrefixes, isTopLevel } from "../stores/index-prefixes.ts";
+import type { OpenedStore } from "../stores/remote-opener.ts";
 import { openConfigured } from "../stores/store-config.ts";
 import { writeDefaultsMarker } from "./defaults-marker.ts";
 
@@ -43,7 +46,11 @@ export async function examineExistingBucket(
     const { unreadTables = [], ...origin } = await inspectBucket(store, recorded);
     const warnings = describeUnreadTables(unreadTables);
     const owner = origin.isForeign ? "other" : "lokits";
-    if (isReadOnly) return { owner, periods: origin.periods, warnings };
+    if (isReadOnly || origin.isForeign) {
+      const all = await examineOtherIndexes(store, origin, isReadOnly);
+      warnings.push(...all.warnings);
+      if (isReadOnly) return { owner, periods: all.periods, warnings };
+    }
     try {
       if (isNewFolder) await writeDefaultsMarker(dataDir);
       await withTimeout(REQUEST_TIMEOUT, (signal) =>
@@ -61,6 +68,37 @@ export async function examineExistingBucket(
     const warning = `the bucket cannot be read, so the default schema is assumed; if another program wrote it, restart when it can: ${error.message}`;
     return { owner: "unknown", periods: copy?.periods ?? [], warnings: copy ? [] : [warning] };
   }
+}
+
+/** A server that writes only names the other indexes, because a guess must not choose where lines go. */
+async function examineOtherIndexes(
+  store: OpenedStore & { readonly indexPrefix: string },
+  origin: BucketOrigin,
+  isReadOnly: boolean,
+): Promise<Omit<ExistingBucket, "owner">> {
+  const main = origin.periods[0]?.pathPrefix ?? store.indexPrefix;
+  const others: string[] = [];
+  const warnings: string[] = [];
+  try {
+    for (const parent of [main, ""])
+      for await (const prefix of findIndexPrefixes(store.objects, parent))
+        if (prefix !== main && !prefix.startsWith("lokits/")) others.push(prefix);
+  } catch (error) {
+    // A role may be limited to some prefixes.
+    warnings.push(
+      `only the index in ${main} is read, as no other could be looked for: ${(error as Error).message}`,
+    );
+    return { periods: origin.periods, warnings };
+  }
+  const readable = isReadOnly ? others.filter(isTopLevel) : [];
+  const periods =
+    readable.length > 0 ? await combineIndexes(store, [main, ...readable]) : origin.periods;
+  for (const prefix of new Set(others))
+    if (!periods.some(({ pathPrefix }) => pathPrefix === prefix))
+      warnings.push(
+        `the index in ${prefix} is not read; if Loki uses it, pass Loki's -config.file`,
+      );
+  return { periods, warnings };
 }
 
 function describeUnreadTables(tables: readonly string[]): string[] {

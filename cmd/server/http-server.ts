@@ -101,6 +101,7 @@ export async function startHttpServer(
     commandLine: maskCommandLine(process.argv),
     ...(patterns === undefined ? {} : { patterns }),
     ...(config.bool("page.enabled") ? { page: createUiSource(config, logger) } : {}),
+    flushedAfterMs: settings.blindSpots?.flushedAfterMs,
     rulerFeatures: listRulerFeatures(config, deps.routes),
     admin,
     limits,

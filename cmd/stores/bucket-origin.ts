@@ -7,15 +7,13 @@
 import type { DetectedPeriod } from "../../core/config/default-server.ts";
 import { decodeVersionedJson, encodeVersionedJson } from "../../core/lib/bytes/versioned-json.ts";
 import { Corrupt } from "../../core/model/errors.ts";
-import { NOOP_LOGGER } from "../../core/ports/logger.ts";
 import type { CallOptions, ObjectStore } from "../../core/ports/object-store.ts";
 import {
   LEASE_PREFIX,
   RETENTION_POLICY_KEY,
   STATE_PREFIX,
 } from "../../core/storage/compactor/keys.ts";
-import { Bucket } from "../../core/storage/store/bucket.ts";
-import { discoverSchema, NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
+import { NEW_SCHEMA } from "../../core/storage/store/index/discover-schema.ts";
 import { listSegments } from "../../core/storage/store/segments/files.ts";
 import { SEGMENTS_PREFIX } from "../../core/storage/store/segments/keys.ts";
 import {
@@ -25,14 +23,15 @@ import {
   tableNamed,
   tableNumber,
 } from "../../core/storage/tsdb/table.ts";
-import { runtime } from "../platform/runtime.ts";
-import { COMMAND_LIMITS } from "./command-limits.ts";
+import {
+  discoverIndexSchema,
+  findIndexPrefixes,
+  isTopLevel,
+  listTables,
+} from "./index-prefixes.ts";
 import type { OpenedStore } from "./remote-opener.ts";
 
 const ORIGIN_KEY = `${STATE_PREFIX}origin.json`;
-/** The search for an index under another prefix examines this many folders, and keys of each. */
-const MAX_SEARCHED_FOLDERS = 100;
-const SAMPLED_KEYS = 4;
 /** The names under which `lokits ingest` and the edge worker upload index files. */
 const OWN_UPLOADER = /^(lokits|worker)-\d+$/;
 
@@ -72,10 +71,7 @@ export async function inspectBucket(
   const hasDefaultTables =
     indexPrefix === store.indexPrefix && tables.some((name) => tableNamed(NEW_SCHEMA, name));
   const usesDefault = tables.length === 0 || (!isForeign && hasDefaultTables);
-  const deps = { ...runtime, limits: COMMAND_LIMITS, logger: NOOP_LOGGER, uploader: "" };
-  const schema = usesDefault
-    ? NEW_SCHEMA
-    : await discoverSchema(new Bucket({ ...deps, objects, form: store.form, indexPrefix }));
+  const schema = usesDefault ? NEW_SCHEMA : await discoverIndexSchema(store, indexPrefix);
   const periods = schema.map(({ objectStore: _, ...period }) => ({
     ...period,
     pathPrefix: indexPrefix,
@@ -121,26 +117,8 @@ export async function recordOrigin(
     await objects.put(ORIGIN_KEY, encodeVersionedJson(origin), options);
 }
 
-async function listTables(objects: ObjectStore, prefix: string): Promise<string[]> {
-  return (await objects.folders(prefix)).folders.filter((name) => tableNumber(name) !== undefined);
-}
-
-/**
- * Looks for tables in each top-level folder. Deeper ones are ignored, because they may belong to an
- * installation whose chunks are under a prefix too.
- */
 async function findIndexPrefix(objects: ObjectStore): Promise<string | undefined> {
-  for (const name of (await objects.folders("")).folders.slice(0, MAX_SEARCHED_FOLDERS)) {
-    const prefix = `${name}/`;
-    // Only root may read this folder of a freshly formatted volume.
-    if (name === "lost+found") continue;
-    let sampled = 0;
-    for await (const { key } of objects.list(prefix)) {
-      const { table = "", file = "" } = parseIndexKey(prefix, key) ?? {};
-      if (tableNumber(table) !== undefined && parseFileName(file) !== undefined) return prefix;
-      if (++sampled === SAMPLED_KEYS) break;
-    }
-  }
+  for await (const prefix of findIndexPrefixes(objects)) if (isTopLevel(prefix)) return prefix;
   return undefined;
 }
 

@@ -13,3 +13,4 @@ import "./cases/live-tail.ts";
 import "./cases/operations.ts";
 import "./cases/escaping.ts";
 import "./cases/behind-proxy.ts";
+import "./cases/trial.ts";

@@ -2,6 +2,7 @@
  * Turns any configuration, such as that of a running Loki cluster, into one for `--read-only`: a lone
  * querier that touches nothing which the other program uses, apart from reading its bucket.
  */
+import type { Config } from "./config.ts";
 import type { Layer, Value } from "./value.ts";
 
 /** The folder in the data directory for everything that a read-only server keeps. */
@@ -28,4 +29,16 @@ export function makeReadOnly(layers: readonly Layer[], folder: string): Layer[] 
     forced,
     ...layers.map((layer) => new Map([...layer].filter(([key]) => !CLUSTER_KEY.test(key)))),
   ];
+}
+
+const HOUR_MS = 3_600_000;
+
+/**
+ * Returns the age at which Loki has stored a line. The added hour covers the idle period of a quiet
+ * stream, the upload of the index and its download here.
+ */
+export function getFlushedAfterMs(config: Config): number {
+  const chunkAgeMs = config.ms("ingester.max_chunk_age");
+  // The built-in configuration says nothing about Loki, whose default is two hours.
+  return (config.isDefaultServer ? Math.max(chunkAgeMs, 2 * HOUR_MS) : chunkAgeMs) + HOUR_MS;
 }

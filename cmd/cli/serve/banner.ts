@@ -26,7 +26,9 @@ export function printBanner(url: string, { dataDir, storage, loaded }: AppSettin
     console.error(`lokits listens on ${url} and only reads ${folder ?? remote ?? name}
 ${webUiLine}
   List the labels${hint}:
-    ${commandName()} labels${address}${access.lokits}
+    ${commandName()} labels --since 24h${address}${access.lokits}
+  Compare your dashboards and alerts (set GRAFANA_TOKEN first):
+    ${commandName()} compare --reference LOKI_URL --grafana GRAFANA_URL${address}${access.lokits}
 `);
     return;
   }

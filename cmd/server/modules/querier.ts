@@ -5,6 +5,7 @@
 
 import { hostname } from "node:os";
 import { waitAtMost } from "../../../core/lib/concurrency/timeout.ts";
+import { withBlindSpotNotes } from "../../../core/query/engine/blind-spots.ts";
 import type { Querier } from "../../../core/query/engine/querier.ts";
 import {
   defineModule,
@@ -44,7 +45,9 @@ export function querierModule(
         ...cluster.instance,
         ingester,
         buckets,
-        index,
+        index: settings.blindSpots
+          ? withBlindSpotNotes(index, settings.blindSpots, context.shared.clock)
+          : index,
         withoutDeletedLines: deletes.instance.withoutDeletedLines,
       });
     },

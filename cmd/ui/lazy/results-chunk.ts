@@ -8,5 +8,13 @@ import { NoLines } from "./empty-state.tsx";
 import { OutageNotice } from "./outage-notice.tsx";
 import { FiringAlerts, ServiceMessages } from "./overview-details.tsx";
 import { SearchResults } from "./search-results.tsx";
+import { TrialNotice } from "./trial-notice.tsx";
 
-export const COMPONENTS = { FiringAlerts, NoLines, OutageNotice, SearchResults, ServiceMessages };
+export const COMPONENTS = {
+  FiringAlerts,
+  NoLines,
+  OutageNotice,
+  SearchResults,
+  ServiceMessages,
+  TrialNotice,
+};

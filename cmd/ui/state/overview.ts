@@ -2,12 +2,14 @@
  * Loads the data of the overview screen: line, error and warning counts over time for every
  * service. Each stream is counted under exactly one service.
  */
+
 import { quote } from "../../../core/lib/go/quote.ts";
 import { ALL_STREAMS } from "../../../core/model/matcher.ts";
 import { parseLevel } from "../text/level.ts";
 import { fetchCounts } from "./counts.ts";
 import { fetchLabelNames } from "./label-names.ts";
 import { assessHealth, type Health, type StepCounts, sum } from "./service-health.ts";
+import { getFlushedHour } from "./session.ts";
 import { chooseStepSeconds, secondsToNs, type TimeBounds } from "./time-range.ts";
 import { createBars } from "./volume.ts";
 
@@ -90,8 +92,13 @@ export async function loadOverview(
   });
   const counted = (await Promise.all(groups)).flat();
   // Trailing steps in which no service has any lines must not count as one service going silent.
+  // Neither must those that Loki has yet to flush.
+  const flushedEnd = getFlushedHour()?.end;
   const activeStepCount =
-    steps.findLastIndex((_, stepIndex) => counted.some(({ lines }) => lines[stepIndex])) + 1;
+    steps.findLastIndex(
+      ({ end }, stepIndex) =>
+        end <= (flushedEnd ?? end) && counted.some(({ lines }) => lines[stepIndex]),
+    ) + 1;
   const services = counted
     .map((service) => ({ ...service, ...assessHealth(service, activeStepCount) }))
     .sort((a, b) => b.severity - a.severity || sum(b.lines) - sum(a.lines));

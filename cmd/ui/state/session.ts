@@ -2,8 +2,10 @@
  * Loads what the server reports about the current user and about itself: permissions, tenants and
  * enabled features. The web UI uses this to offer only the actions that would succeed.
  */
+
 import { signal } from "@preact/signals";
 import { getJson } from "./api.ts";
+import { LAST_HOUR, secondsToNs, type TimeBounds, toTimeRange } from "./time-range.ts";
 import { updateView, view } from "./view.ts";
 
 type Access = "read" | "write" | "admin";
@@ -34,6 +36,8 @@ export interface Session {
   readonly grafana_url?: string;
   /** Queries estimated to read more than this need the user's confirmation. */
   readonly ask_above_bytes?: number;
+  /** Set by a read-only server, which may lack the lines that are younger than this. */
+  readonly flushed_after_ms?: number;
   readonly version: string;
 }
 
@@ -50,12 +54,23 @@ export async function loadSession(): Promise<void> {
     ? view.value.tenant || defaultTenant || read.find((name) => name !== "*") || ""
     : "";
   if (tenant === view.value.tenant) {
+    const flushed = getFlushedHour(response);
+    // The range is this very object only if the URL had none.
+    if (flushed && view.value.range === LAST_HOUR)
+      updateView({ range: toTimeRange(flushed) }, { replace: true });
     session.value = response;
     return;
   }
   updateView({ tenant }, { replace: true });
   // The enabled features differ by tenant.
   await loadSession();
+}
+
+/** On a read-only server, returns the last hour that Loki has flushed. It ends on a full five minutes. */
+export function getFlushedHour(current = session.value): TimeBounds | undefined {
+  if (current?.flushed_after_ms === undefined) return undefined;
+  const endSeconds = 300 * Math.floor((Date.now() - current.flushed_after_ms) / 300_000);
+  return { start: secondsToNs(endSeconds - 3600), end: secondsToNs(endSeconds) };
 }
 
 /** Returns the setting that would enable a feature, or undefined if it is enabled. */

@@ -68,6 +68,7 @@ export function App() {
         </div>
       </header>
       {isSignedIn && session.value && <LazyResult component="OutageNotice" />}
+      {isSignedIn && session.value && <LazyResult component="TrialNotice" />}
       {isSignedIn ? <Screen /> : <LazyDialog component="SignIn" />}
       {isSignedIn && dialog.value && <LazyDialog component={dialog.value} />}
       {!dialog.value && <Notice />}

@@ -53,6 +53,8 @@ export interface Services {
   readonly patterns?: PatternSource;
   /** The features that depend on the ruler's configuration. */
   readonly rulerFeatures?: readonly Feature[];
+  /** Set on a read-only server, which may lack the lines that are younger than this. */
+  readonly flushedAfterMs?: number | undefined;
   /** The web UI. Without it, `/` is 404, as in Loki. */
   readonly page?: UiSource;
 }

@@ -83,6 +83,7 @@ export function sessionRoutes(
       links: ui?.links ?? [],
       ...(ui?.grafanaUrl && { grafana_url: ui.grafanaUrl }),
       ...(ui?.askAboveBytes && { ask_above_bytes: ui.askAboveBytes }),
+      flushed_after_ms: services.flushedAfterMs,
       version: admin.build.revision,
     };
     return jsonResponse(`${JSON.stringify(body)}\n`, JSON_TYPE.noCharset);
@@ -96,7 +97,7 @@ export function sessionRoutes(
       summary: "The caller's identity and tenants, and the server's enabled features.",
       responses: {
         200: jsonResponseDoc(
-          "`tenants.wanted`: requests must name a tenant. `several`: multi-tenant queries are allowed. `*` means all tenants. `selectors`, if present, limit the readable streams. `parts` lists features and the settings that enable them.",
+          "`tenants.wanted`: requests must name a tenant. `several`: multi-tenant queries are allowed. `*` means all tenants. `selectors`, if present, limit the readable streams. `parts` lists features and the settings that enable them. A read-only server may lack the lines younger than `flushed_after_ms`.",
           '{"name":"ann","kind":"user","tenants":{"wanted":true,"several":false,"default":"shop","read":["shop"],"write":[],"admin":[]},"parts":[{"name":"volume","on":false,"setting":"limits_config.volume_enabled"}],"queries":[],"links":[],"version":"lokits-0.1.0"}',
         ),
       },

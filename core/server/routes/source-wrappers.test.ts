@@ -17,6 +17,7 @@ import { SINGLE_TENANT as tenant } from "../../model/tenant.ts";
 import { nsToMs } from "../../model/time.ts";
 import type { LogSource, ReadHints, Select } from "../../ports/log-source.ts";
 import { NOOP_METER as meter } from "../../ports/meter.ts";
+import { withBlindSpotNotes } from "../../query/engine/blind-spots.ts";
 import { TENANT_ID, TenantSource } from "../../query/engine/multi-tenant.ts";
 import { Querier } from "../../query/engine/querier.ts";
 import { restrictSource } from "../../query/engine/restricted-source.ts";
@@ -153,6 +154,9 @@ const WRAPPERS: Record<string, Wrapper> = {
   "a join of two copies": { wrap: (source) => joinSources([source, source]) },
   "the check of the store": {
     wrap: (source) => withStoreCheck(source, { checkIfCheap: async () => {}, mismatch: undefined }),
+  },
+  "the notes of a trial": {
+    wrap: (source) => withBlindSpotNotes(source, { flushedAfterMs: 1000, notes: [] }, clock),
   },
   metering: { wrap: (source) => meteredSource(source, { meter, clock }) },
   "the wait for the replay": { wrap: (source) => new ReplayedSource(source, Promise.resolve()) },

@@ -20,6 +20,7 @@ import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { maxBigInt, minBigInt } from "../../../model/bigints.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import { NS_PER_SECOND } from "../../../model/time.ts";
+import { withoutNotes } from "../../../model/warnings.ts";
 import type { MemoryIndex } from "../../../ports/log-source.ts";
 import type { SpansInOrder } from "../exchange/partition.ts";
 import type { LeafRun } from "../operators/range/leaf.ts";
@@ -120,7 +121,7 @@ export async function aggregateWithCache(
   }
 
   // A warning means that some lines could not be read, which may succeed next time.
-  if (context.stats.warnings.length > 0) return;
+  if (withoutNotes(context.stats.warnings).length > 0) return;
   if (leaves.reduce((sum, leaf) => sum + leaf.stateBytes, 0) > MAX_STATE_BYTES) return;
   const valueCounts = leaves[0]!.valueCounts?.save();
   if (leaves[0]!.valueCounts && !valueCounts) return cache.region.panes.delete(key);
