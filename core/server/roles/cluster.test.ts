@@ -13,7 +13,10 @@ for (const { name: scenario } of SCENARIOS.filter(({ name }) => name !== "long p
     const { counts } = await runCluster(1, { scenario });
     // `runCluster` checks the lines itself. These bounds only ensure that the run did enough work.
     assert.ok(counts.acknowledged > 20);
-    assert.ok(counts.queriesFailed < counts.queries / 2);
+    assert.ok(counts.ruleResults > 0);
+    // A store outage takes most of its run.
+    const maxFailedShare = scenario.startsWith("store outage") ? 0.9 : 0.5;
+    assert.ok(counts.queriesFailed < counts.queries * maxFailedShare);
   });
 }
 
@@ -37,4 +40,10 @@ test("the simulation detects injected bugs", async () => {
     };
     await assert.rejects(runSeeds, expectedError, bug);
   }
+});
+
+test("the simulation detects a rule that uses an incomplete result", async () => {
+  await assert.rejects(async () => {
+    for (let seed = 1; seed <= 20; seed++) await runCluster(seed, { bug: "rules ignore warnings" });
+  }, /the rule "\w+" of member-\d found/);
 });

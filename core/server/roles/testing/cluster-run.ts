@@ -1,7 +1,8 @@
 /**
  * Runs one seed of the cluster simulation. During a scenario, clients push unique lines and query
  * them, and ingesters flush. A query that neither fails nor warns must return every line that was
- * acknowledged before it began, once. Afterwards the ring must recover by itself.
+ * acknowledged before it began, once, and so must a rule (rule-check.ts). Afterwards the ring must
+ * recover by itself.
  */
 
 import { utf8 } from "../../../lib/bytes/text.ts";
@@ -18,12 +19,16 @@ import type { FeatureCounts } from "./feature-usage.ts";
 import type { InjectedBug } from "./injected-bugs.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 import { queryLines } from "./line-queries.ts";
+import { RuleCheck } from "./rule-check.ts";
 
 export interface ClusterReport {
   readonly events: readonly string[];
   /** `acknowledged` counts lines, and `refused` counts failed attempts to push. */
   readonly counts: FeatureCounts &
-    Record<"acknowledged" | "refused" | "queries" | "queriesFailed", number>;
+    Record<
+      "acknowledged" | "refused" | "queries" | "queriesFailed" | "frontendResults" | "ruleResults",
+      number
+    >;
 }
 
 const STEP_MS = 1000;
@@ -62,7 +67,14 @@ export async function runCluster(
   );
   // Faults meet slow gossip, and so more outdated views of the ring. Operations get the default.
   const gossipIntervalMs = scenario.mayFailRequests ? 1000 : 200;
-  const cluster = new SimCluster(random, { layout: scenario.layout, gossipIntervalMs, bug });
+  const cluster = new SimCluster(random, {
+    layout: scenario.layout,
+    gossipIntervalMs,
+    bug,
+    rules: new RuleCheck(),
+  });
+  // The ruler imports this on demand, which takes real time and would make the first run differ.
+  await import("../ruler-evaluator.ts");
   // A run has too few lines for other queriers to get a share.
   configureFastPaths("spread.minBytes=0");
   const removeBug = injection?.install?.();
@@ -87,7 +99,7 @@ class ClusterRun {
   readonly #acknowledged = new Map<string, number>();
   /** The same for all lines. */
   readonly #sent = new Map<string, number>();
-  readonly #counts = { refused: 0, queries: 0, queriesFailed: 0 };
+  readonly #counts = { refused: 0, queries: 0, queriesFailed: 0, frontendResults: 0 };
   readonly #problems: string[] = [];
   #lineCount = 0;
 
@@ -112,7 +124,12 @@ class ClusterRun {
     await this.#advanceUntil(this.#awaitIdleMemory());
     return {
       events,
-      counts: { acknowledged: this.#acknowledged.size, ...this.#counts, ...usage.summarize() },
+      counts: {
+        acknowledged: this.#acknowledged.size,
+        ...this.#counts,
+        ruleResults: cluster.rules!.checkedResults,
+        ...usage.summarize(),
+      },
     };
   }
 
@@ -127,6 +144,7 @@ class ClusterRun {
       assert(step < MAX_STEPS, "the cluster does not recover");
       if (step < MAX_BUSY_STEPS) onStep?.();
       await this.#cluster.clock.advance(STEP_MS);
+      for (const problem of this.#cluster.rules!.problems) this.#report(problem);
       assert(this.#problems.length === 0, this.#problems.join("; "));
     }
   }
@@ -171,6 +189,7 @@ class ClusterRun {
     const timeMs = clock.nowMs() - (random.chance(0.1) ? LATE_MS : 0);
     const lines = Array.from({ length: LINES_PER_PUSH }, () => `line${this.#lineCount++};`);
     for (const line of lines) this.#sent.set(line, timeMs);
+    const tracked = this.#cluster.rules!.trackPush(timeMs, lines.length);
     const firstStream = random.int(0, STREAM_COUNT);
     for (let attempt = 0; attempt < PUSH_ATTEMPTS; attempt++) {
       const member = this.#pickRunning("distributor");
@@ -189,6 +208,7 @@ class ClusterRun {
         assert(member !== undefined, "no distributor is running");
         await member.running!.server.distributor!.push(SINGLE_TENANT, body);
         for (const line of lines) this.#acknowledged.set(line, timeMs);
+        tracked.acknowledgedMs = clock.nowMs();
         return;
       } catch (error) {
         this.#counts.refused++;
@@ -218,13 +238,15 @@ class ClusterRun {
       stepMs: HOUR_MS,
       limit,
     };
-    const found = await queryLines(running!.server.querier!, request).catch(String);
+    const frontend = random.chance(0.2) ? running!.queryRoles?.frontend : undefined;
+    const found = await queryLines(frontend ?? running!.server.querier!, request).catch(String);
     if (member.running !== running) return;
     if (typeof found === "string") {
       this.#counts.queriesFailed++;
       if (isServing && !mayFail) this.#report(`a query of ${name} failed: ${found}`);
       return;
     }
+    if (frontend !== undefined) this.#counts.frontendResults++;
     const distinct = new Set(found);
     if (distinct.size !== found.length)
       this.#report(`${name} has ${found.length - distinct.size} lines twice (${kind})`);

@@ -3,6 +3,7 @@
 import { assert } from "../../../model/errors.ts";
 import type { Layout, SimCluster, SimMember } from "./cluster.ts";
 import { HEARTBEAT_TIMEOUT_MS } from "./cluster.ts";
+import { failStore } from "./store-outage.ts";
 
 export interface Scenario {
   readonly name: string;
@@ -23,6 +24,14 @@ export const SCENARIOS: readonly Scenario[] = [
     weight: 1,
     mayFailRequests: true,
     run: partitionForLong,
+  },
+  { name: "store outage", layout: "roles", weight: 6, mayFailRequests: true, run: failStore },
+  {
+    name: "store outage of pods",
+    layout: "chart",
+    weight: 6,
+    mayFailRequests: true,
+    run: failStore,
   },
   { name: "rolling restart", layout: "chart", weight: 12, run: restartAll },
   { name: "rolling restart of roles", layout: "roles", weight: 8, run: restartAll },

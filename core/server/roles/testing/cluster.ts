@@ -11,7 +11,7 @@ import { LOKI_GOSSIP_SETTINGS } from "../../../cluster/memberlist/settings.ts";
 import { GossipRingStore, ringCodec } from "../../../cluster/ring/gossip-store.ts";
 import type { Role } from "../../../config/targets.ts";
 import { DEFAULT_LIMITS } from "../../../model/default-limits.ts";
-import { Unavailable } from "../../../model/errors.ts";
+import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import type { Limits } from "../../../model/limits.ts";
 import { msToNs } from "../../../model/time.ts";
 import { NOOP_LOGGER } from "../../../ports/logger.ts";
@@ -28,6 +28,8 @@ import { FeatureUsage } from "./feature-usage.ts";
 import type { InjectedBug } from "./injected-bugs.ts";
 import { INJECTED_BUGS, withCodecBug } from "./injected-bugs.ts";
 import { CODECS } from "./padding-codecs.ts";
+import { createRuleSettings, type RuleCheck } from "./rule-check.ts";
+import { openQueryRoles, type QueryRoles } from "./sim-query-roles.ts";
 import type { SimServerOptions } from "./sim-server.ts";
 import { AMPLE_BUDGET_BYTES, SimServer } from "./sim-server.ts";
 
@@ -52,6 +54,7 @@ declare function setImmediate(callback: () => void): void;
 const GOSSIP_PORT = 7946;
 const RPC_PORT = 9095;
 const GOSSIP_SEED_ADDRESSES = ["10.0.0.1:7946", "10.0.0.2:7946", "10.0.0.3:7946"];
+const FRONTEND_ADDRESSES = "10.0.0.6:9095,10.0.0.7:9095";
 export const HEARTBEAT_TIMEOUT_MS = 20_000;
 
 const SIM_LIMITS: Limits = {
@@ -102,6 +105,8 @@ export interface SimMember {
   failsDiscovery: boolean;
   /** Whether its uploads to the store fail. */
   failsUploads: boolean;
+  /** What it cannot read from the store. With "chunks", listings and the index still work. */
+  unreadable?: "chunks" | "everything" | undefined;
   /** Whether clients are sent to it: from its readiness until it is told to stop. */
   isServing: boolean;
   delayMs: number;
@@ -114,6 +119,7 @@ interface MemberProcess {
   readonly shutdown: AbortController;
   readonly gossip: GossipMember;
   readonly server: SimServer;
+  queryRoles?: QueryRoles;
 }
 
 interface ClusterOptions {
@@ -121,6 +127,8 @@ interface ClusterOptions {
   readonly gossipIntervalMs: number;
   readonly bug?: InjectedBug | undefined;
   readonly config?: SimServerOptions["config"];
+  /** With this, each querier also runs a ruler, and a frontend unless it is an ingester. */
+  readonly rules?: RuleCheck;
 }
 
 export class SimCluster {
@@ -130,6 +138,7 @@ export class SimCluster {
   readonly usage = new FeatureUsage();
   /** What has been done to the cluster, for the report. */
   readonly events: string[] = [];
+  readonly rules: RuleCheck | undefined;
   readonly #bug: InjectedBug | undefined;
   readonly #gossipIntervalMs: number;
   readonly #config: SimServerOptions["config"];
@@ -137,7 +146,8 @@ export class SimCluster {
   readonly #rpc: SimRpc;
   readonly #gossip: SimGossip;
 
-  constructor(random: Random, { layout, gossipIntervalMs, bug, config }: ClusterOptions) {
+  constructor(random: Random, { layout, gossipIntervalMs, bug, config, rules }: ClusterOptions) {
+    this.rules = rules;
     this.#gossipIntervalMs = gossipIntervalMs;
     this.#bug = bug;
     this.random = random;
@@ -145,6 +155,8 @@ export class SimCluster {
       ...SETTINGS,
       ...(layout === "chart" && CHART_SETTINGS),
       "storage_config.index_segments": random.chance(0.3),
+      ...(rules &&
+        createRuleSettings(FRONTEND_ADDRESSES, layout === "roles" && random.chance(0.5))),
       ...(bug && INJECTED_BUGS[bug].settings),
       ...config,
     };
@@ -227,19 +239,28 @@ export class SimCluster {
       network: { rpc: this.#rpc, address: `${host}:${RPC_PORT}`, ringStore },
     });
     this.usage.track(server.context);
-    member.running = { clock, shutdown, gossip, server };
+    const running: MemberProcess = { clock, shutdown, gossip, server };
+    member.running = running;
+    if (this.rules && server.querier)
+      running.queryRoles = await openQueryRoles(server, {
+        ...this.rules.connect(name, clock, this.random.int(0, 5000)),
+        dialer: this.#rpc.dialer(`${host}:${RPC_PORT}`),
+        signal: shutdown.signal,
+      });
     await joined;
-    await server.start();
+    await server.start(running.queryRoles?.handlers);
+    await running.queryRoles?.start();
     while (server.ingester?.getNotReadyReason() !== undefined) await clock.sleep(250);
     member.isServing = true;
   }
 
   /** Stops a member as a supervisor does: it first gets time to finish its requests. */
   async stop(member: SimMember): Promise<void> {
-    const { server, gossip } = member.running!;
+    const { server, gossip, queryRoles } = member.running!;
     member.isServing = false;
     await this.clock.sleep(1000);
     this.note(member, "stops");
+    await queryRoles?.stop();
     await server.stop();
     this.#rpc.crash(`${member.host}:${RPC_PORT}`);
     await gossip.flushBroadcasts(10_000);
@@ -250,10 +271,17 @@ export class SimCluster {
   /** A write takes time, so that of a killed process never arrives. */
   #openStore(member: SimMember, clock: MemberClock): ObjectStore {
     const objects = member.ownStore ?? this.#objects;
+    const reach = (key = "") => {
+      if (member.unreadable === "everything" || (member.unreadable && /^fake\/|segments/.test(key)))
+        throw new StoreUnreachable("simulated outage of the store");
+      return objects;
+    };
     return {
-      get: (...request) => objects.get(...request),
-      list: (...request) => objects.list(...request),
-      folders: (...request) => objects.folders(...request),
+      get: async (...request) => reach(request[0]).get(...request),
+      async *list(...request) {
+        yield* reach().list(...request);
+      },
+      folders: async (...request) => reach().folders(...request),
       delete: (...request) => clock.sleep(1).then(() => objects.delete(...request)),
       put: async (...request) => {
         await clock.sleep(this.random.int(1, 100));

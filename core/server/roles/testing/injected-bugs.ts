@@ -12,6 +12,7 @@ import { Ingester } from "../../../ingest/ingester/ingester.ts";
 import { FAST_PATHS } from "../../../model/fast-paths.ts";
 import type { PushStream } from "../../../model/push.ts";
 import type { ReplicationSet } from "../../../ports/ring.ts";
+import { Querier } from "../../../query/engine/querier.ts";
 import { CompleteReads } from "../../../query/remote/complete-reads.ts";
 import { Buckets } from "../../../storage/store/objects/buckets.ts";
 import { Replica } from "../replica.ts";
@@ -122,6 +123,23 @@ const BUGS = {
   "a stopping member flushes only once": {
     scenario: "scaling",
     settings: { "ingester.shutdown_flush_timeout": 0n },
+  },
+  "rules ignore warnings": {
+    scenario: "store outage of pods",
+    install() {
+      const { prepare } = Querier.prototype;
+      return patch(Querier.prototype, {
+        prepare(tenants, request) {
+          const prepared = prepare.call(this, tenants, request);
+          // Only rules send instant queries.
+          if (request.kind !== "instant") return prepared;
+          return {
+            ...prepared,
+            run: async (signal) => ({ ...(await prepared.run(signal)), warnings: [] }),
+          };
+        },
+      });
+    },
   },
 } satisfies Record<string, Injection>;
 

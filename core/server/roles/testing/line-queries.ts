@@ -4,8 +4,8 @@ import { labelValue } from "../../../lib/labels/labels.ts";
 import { assert, Unavailable } from "../../../model/errors.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import { msToNs } from "../../../model/time.ts";
-import type { QueryRequest } from "../../../ports/query-service.ts";
-import type { Querier } from "../../../query/engine/querier.ts";
+import { withoutNotes } from "../../../model/warnings.ts";
+import type { QueryRequest, QueryService } from "../../../ports/query-service.ts";
 
 export interface LineQuery {
   readonly kind: "forward" | "backward" | "metric";
@@ -23,7 +23,7 @@ export interface LineQuery {
  * the query fails or warns.
  */
 export async function queryLines(
-  querier: Querier,
+  querier: Pick<QueryService, "prepare">,
   { kind, tenant, query, fromMs, throughMs, stepMs, limit = 5000 }: LineQuery,
 ): Promise<string[]> {
   // The windows tile the range, and are aligned so that a later query can reuse them.
@@ -41,7 +41,7 @@ export async function queryLines(
   const { result, warnings } = await querier
     .prepare([tenant], request)
     .run(new AbortController().signal);
-  if (warnings.length > 0) throw new Unavailable(warnings.join("; "));
+  if (withoutNotes(warnings).length > 0) throw new Unavailable(warnings.join("; "));
   if (result.kind === "streams")
     return result.streams.flatMap(({ entries }) =>
       entries.map(({ line }) => line.slice(0, line.indexOf(";") + 1)),

@@ -17,6 +17,7 @@ import type { Logger } from "../../../ports/logger.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { ObjectStore } from "../../../ports/object-store.ts";
 import type { RingStore } from "../../../ports/ring.ts";
+import type { RpcHandlers } from "../../../ports/rpc.ts";
 import type { WalDisk } from "../../../ports/wal-disk.ts";
 import { inlineWorkers } from "../../../ports/workers.ts";
 import { runTask } from "../../../query/engine/exchange/run-task.ts";
@@ -185,7 +186,7 @@ export class SimServer {
   }
 
   /** Starts the roles in the order of the server's modules. */
-  async start(): Promise<void> {
+  async start(otherHandlers?: RpcHandlers): Promise<void> {
     const { signal } = this.#shutdown;
     if (this.#network !== undefined) void this.cluster.peers.run(signal);
     this.#network?.rpc.listen(
@@ -195,6 +196,7 @@ export class SimServer {
         ...handleUnary(HEALTH.check, async () => ({ status: 1 })),
         ...this.ingester?.createHandlers(),
         ...this.#shares?.handlers,
+        ...otherHandlers,
       }),
     );
     this.#shares?.join();
