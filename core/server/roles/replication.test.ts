@@ -173,6 +173,22 @@ test("stored lines are spread over the queriers, and a dead or slow one changes 
   }
 });
 
+test("a querier caches no share that it could not read", async () => {
+  for (const hasSegments of [false, true]) {
+    const pods = await new Pods({ "storage_config.index_segments": hasSegments }).start();
+    await pods.push(360, (line) => line % 30);
+    await pods.flush();
+    await pods.wait(30_000);
+    await pods.replaceAll();
+    configureFastPaths("spread.minBytes=0");
+    for (const member of pods.members) member.unreadable = "chunks";
+    await assert.rejects(pods.query("metric"), /simulated outage/);
+    for (const member of pods.members) member.unreadable = undefined;
+    await pods.wait(65_000);
+    await pods.assertFinds("metric");
+  }
+});
+
 test("repeated urgent requests do not make waiting replicas start each other's sweeps", async (t) => {
   const pods = await new Pods().start();
   await pods.push(STREAMS);

@@ -63,7 +63,8 @@ export async function aggregateWindows(
     await pacer.step();
   }
   const aggregate = async (memory: MemoryReservation) => {
-    const stats = newScanStats();
+    // The scan must see the spans' warnings, or it would cache an incomplete result.
+    const stats = { ...newScanStats(), warnings: options.stats?.warnings ?? [] };
     const controller = new AbortController();
     const signal = deriveSignal(options.signal, controller.signal);
     const leaves = createLeafRuns(plan, createBudget(maxMemoryBytes, memory));
