@@ -105,6 +105,14 @@ export class SimDisk implements WalDisk {
     }
   }
 
+  /** Returns an atomic snapshot. */
+  copy(): SimDisk {
+    const copy = new SimDisk();
+    for (const [path, { bytes, size }] of this.#files)
+      copy.#files.set(path, { bytes: bytes.slice(0, size), size, synced: size });
+    return copy;
+  }
+
   /** Corrupts a file directly, bypassing the port. */
   corrupt(path: string, change: (bytes: Uint8Array) => Uint8Array): void {
     const file = this.#files.get(path);

@@ -4,12 +4,15 @@
  */
 import type { Clock } from "../../ports/clock.ts";
 import type { RpcDialer, RpcPeer } from "../../ports/rpc.ts";
+import type { Addressing } from "./addressing.ts";
 import { callUnary } from "./call.ts";
 import { HEALTH } from "./methods.ts";
 
 export interface PeerPoolDeps {
   readonly dialer: RpcDialer;
   readonly clock: Clock;
+  /** Absent if the peers are known only by their addresses. */
+  readonly addressing?: Addressing;
   /** Milliseconds between two checks; 0 for none. */
   readonly checkIntervalMs: number;
   /** The timeout of one health check. */
@@ -29,14 +32,15 @@ export class PeerPool {
     this.#deps = deps;
   }
 
-  /** Returns the connection for an address. Callers must not retain it. */
-  getPeer(address: string): RpcPeer {
+  /** Returns the connection for an address, or for a member there. Callers must not retain it. */
+  getPeer(address: string, memberId?: string): RpcPeer {
     let peer = this.#peers.get(address);
     if (peer === undefined) {
       peer = this.#deps.dialer.connect(address);
       this.#peers.set(address, peer);
     }
-    return peer;
+    if (memberId === undefined) return peer;
+    return this.#deps.addressing?.addressTo(peer, address, memberId) ?? peer;
   }
 
   /**

@@ -96,7 +96,7 @@ export class Quorum {
       if (signal.aborted) return;
       try {
         const options = { ...this.#options, signal };
-        const response = await call(peers.getPeer(member.address), options, member);
+        const response = await call(peers.getPeer(member.address, member.id), options, member);
         responses.set(member.id, response);
         if (completeDomains(responses).length >= needed) outcome.resolve([...responses]);
       } catch (error) {

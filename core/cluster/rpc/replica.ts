@@ -3,6 +3,7 @@ import { type MessageOf, message, repeated } from "./message.ts";
 import { bool, int, int64, string, uint, uint64 } from "./scalars.ts";
 
 const MEMBER = message({ id: [1, string], address: [2, string], zone: [3, string] });
+const INDEX_PERIOD = message({ fromMs: [1, int], prefix: [2, string] });
 
 /** What a querier must know about an ingester after it has read its memory. */
 export const REPLICA_STATUS = message({
@@ -17,11 +18,22 @@ export const REPLICA_STATUS = message({
   isIncomplete: [3, bool],
   /** The ingesters that may hold unflushed lines, including any that are not in the ring. */
   roster: [4, repeated(MEMBER)],
+  /** The lowest replication factor of any unflushed lines that it knows of; 0 before 0.6.0. */
+  lowestFactor: [5, uint],
+  /** Where it indexes the lines that it flushes; empty before 0.6.0. */
+  indexes: [6, repeated(INDEX_PERIOD)],
 });
 
 export type ReplicaStatus = MessageOf<typeof REPLICA_STATUS>;
 
-export const JOIN_REQUEST = MEMBER;
+export const JOIN_REQUEST = message({
+  id: [1, string],
+  address: [2, string],
+  zone: [3, string],
+  lowestFactor: [4, uint],
+  /** The number of starts that its disk has seen. */
+  startCount: [5, uint],
+});
 
 export const JOIN_RESPONSE = message({
   /** The roster from before the call. */
@@ -30,6 +42,11 @@ export const JOIN_RESPONSE = message({
   retired: [2, repeated(string)],
   /** Whether the called ingester may hold lines that it acknowledged alone. */
   hasSingleCopies: [3, bool],
+  lowestFactor: [4, uint],
+  configuredFactor: [5, uint],
+  startCount: [6, uint],
+  /** The caller's count from before this call, or 0 if it is unknown. */
+  callerStartCount: [7, uint],
 });
 
 export const RETIRE_REQUEST = message({ id: [1, string] });

@@ -255,7 +255,7 @@ export class SharedFlush {
       ),
     }));
     const { streams: responses, uploadCount } = await callUnary(
-      peers.getPeer(address),
+      peers.getPeer(address, id),
       REPLICA.storedChunks,
       { id: ownership.selfId, streams, isLeaving },
       // Loki rejects a call without a tenant.

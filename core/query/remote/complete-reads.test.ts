@@ -21,6 +21,8 @@ function setup(down: readonly number[] = []) {
       epoch: "first",
       departures: 0,
       isIncomplete: false,
+      lowestFactor: 0,
+      indexes: [],
       roster: [] as RingIdentity[],
     };
     net.listen(

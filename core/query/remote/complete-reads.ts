@@ -19,6 +19,7 @@ import type { Select } from "../../ports/log-source.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
 import { parseChunkKey } from "../../storage/chunk/keys.ts";
 import { toUnsizedRef } from "../../storage/store/chunks/ingester-chunks.ts";
+import { differAt, type IndexPeriod } from "../../storage/store/index/index-periods.ts";
 import { printIndexSelector } from "./index-calls.ts";
 
 const MAX_ATTEMPTS = 6;
@@ -29,6 +30,8 @@ const STATUS_ONLY = { matchers: '{lokits="status"}', start: 0n, end: 1n, wantsSt
 export interface CompleteReadsDeps extends Network {
   readonly ring: Ring;
   readonly replication: Replication;
+  /** The index that this querier reads. */
+  readonly indexes?: readonly IndexPeriod[];
   /** Makes the next lookup in the store use new listings. */
   readonly expireListings: () => void;
 }
@@ -106,7 +109,7 @@ export class CompleteReads {
       if (outcome.gaps.length === 0) return outcome;
       required = await this.#findSufficient(select, outcome.holders);
       if (attempt < MAX_ATTEMPTS && hasOtherMembers()) continue;
-      warnOfGaps(select, outcome.gaps);
+      this.#warnOfGaps(select, outcome.gaps);
       return outcome;
     }
   }
@@ -119,12 +122,22 @@ export class CompleteReads {
     select: Select,
     quorum: Quorum,
     statuses: Statuses,
-  ): (ReplicaAccess & { readonly gaps: readonly RingIdentity[] }) | undefined {
+  ):
+    | (ReplicaAccess & {
+        readonly gaps: readonly RingIdentity[];
+        readonly replication: Replication;
+      })
+    | undefined {
     const coverage = this.#noteStatuses(statuses);
     const { holders } = coverage;
     if (this.#findGaps(holders, statuses).length > 0) return undefined;
     const callLater = this.#createLaterCall(select, quorum, () => coverage);
-    return { quorum, callLater, gaps: listUncounted(holders, statuses) };
+    return {
+      quorum,
+      callLater,
+      gaps: this.#listUncounted(holders, statuses),
+      replication: this.#findReplication(statuses),
+    };
   }
 
   #createLaterCall(
@@ -142,7 +155,7 @@ export class CompleteReads {
       const unchanged = [...statuses].filter(
         ([id, status]) => !status?.epoch || status.epoch === listed.get(id)?.epoch,
       );
-      warnOfGaps(select, this.#findGaps(holders, new Map(unchanged)));
+      this.#warnOfGaps(select, this.#findGaps(holders, new Map(unchanged)));
       return result;
     };
   }
@@ -183,7 +196,7 @@ export class CompleteReads {
     const statuses = new Map<string, ReplicaStatus | undefined>();
     const probe = async ({ id, address }: RingIdentity) => {
       const { status } = await callUnary(
-        this.#deps.peers.getPeer(address),
+        this.#deps.peers.getPeer(address, id),
         QUERIER.chunkIds,
         STATUS_ONLY,
         options,
@@ -206,24 +219,57 @@ export class CompleteReads {
   /** Returns the ingesters that do not count, if a line could be missing because of them. */
   #findGaps(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
     // If all have responded, every copy that still exists has been read.
-    if (holders.every(({ id }) => statuses.has(id))) return [];
-    const gaps = listUncounted(holders, statuses);
-    return isMinority(gaps, this.#deps.replication) ? [] : gaps;
+    if (holders.every(({ id }) => statuses.has(id) && !this.#hasOtherIndex(statuses.get(id))))
+      return [];
+    const gaps = this.#listUncounted(holders, statuses);
+    return isMinority(gaps, this.#findReplication(statuses)) ? [] : gaps;
+  }
+
+  #listUncounted(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
+    return holders.filter(({ id }) => {
+      const status = statuses.get(id);
+      return !statuses.has(id) || status?.isIncomplete || this.#hasOtherIndex(status);
+    });
+  }
+
+  /** The lines that such an ingester has flushed are neither in its memory nor in this index. */
+  #hasOtherIndex(status: ReplicaStatus | undefined): boolean {
+    const { clock, indexes = [] } = this.#deps;
+    return differAt(clock.nowMs(), indexes, status?.indexes ?? []);
+  }
+
+  /** Lines that were acknowledged under a lower factor have fewer copies. */
+  #findReplication(statuses: Statuses): Replication {
+    const { replicationFactor, zoneAware } = this.#deps.replication;
+    const factors = Array.from(statuses.values(), (status) => status?.lowestFactor || Infinity);
+    return { zoneAware, replicationFactor: Math.min(replicationFactor, ...factors) };
+  }
+
+  #warnOfGaps({ stats }: Select, gaps: readonly RingIdentity[]): void {
+    if (gaps.length === 0) return;
+    const ids = gaps.map(({ id }) => id).sort();
+    const differing = ids.filter((id) => this.#hasOtherIndex(this.#listed.get(id)));
+    const text =
+      differing.length > 0
+        ? `lines may be missing: this querier and these ingesters differ in schema_config or the index prefix: ${differing.join(", ")}`
+        : `recent lines may be missing: these ingesters are unavailable or recovering: ${ids.join(", ")}`;
+    if (stats === undefined) throw new Unavailable(text);
+    addWarning(stats, text);
   }
 
   #expireIfChanged(statuses: Statuses): void {
     const hasChanged = [...statuses].some(([id, status]) => {
       const before = this.#listed.get(id);
-      return status?.epoch !== before?.epoch || status?.departures !== before?.departures;
+      return (
+        status?.epoch !== before?.epoch ||
+        status?.departures !== before?.departures ||
+        this.#hasOtherIndex(status) !== this.#hasOtherIndex(before)
+      );
     });
     if (!hasChanged) return;
     this.#listed = new Map([...this.#listed, ...statuses]);
     this.#deps.expireListings();
   }
-}
-
-function listUncounted(holders: readonly RingIdentity[], statuses: Statuses): RingIdentity[] {
-  return holders.filter(({ id }) => !statuses.has(id) || statuses.get(id)?.isIncomplete);
 }
 
 /** Returns statuses only of the ingesters that have taken part in all calls of the quorum. */
@@ -243,17 +289,6 @@ function parseChunkKeys(keys: readonly string[], tenant: string): FlushedChunk[]
       ? { fingerprint: name.fingerprint, ref: toUnsizedRef(name) }
       : [];
   });
-}
-
-function warnOfGaps({ stats }: Select, gaps: readonly RingIdentity[]): void {
-  if (gaps.length === 0) return;
-  const names = gaps
-    .map(({ id }) => id)
-    .sort()
-    .join(", ");
-  const text = `recent lines may be missing: these ingesters are unavailable or recovering: ${names}`;
-  if (stats === undefined) throw new Unavailable(text);
-  addWarning(stats, text);
 }
 
 function toCallOptions({ tenant, signal }: Pick<Select, "tenant" | "signal">) {

@@ -75,7 +75,12 @@ export class RingQueriers implements PeerQueriers {
     const { address } = ring.instances().find((instance) => instance.id === id)!;
     const options = asTenant(share.tenant, { signal });
     const out = new ByteWriter();
-    const responses = callBidiStream(peers.getPeer(address), SHARE, encodeShare(share), options);
+    const responses = callBidiStream(
+      peers.getPeer(address, id),
+      SHARE,
+      encodeShare(share),
+      options,
+    );
     for await (const { result } of responses) {
       if (out.size + result.length > MAX_PARTIAL_RESULT_BYTES)
         throw new Corrupt(`a partial result has more than ${MAX_PARTIAL_RESULT_BYTES} bytes`);

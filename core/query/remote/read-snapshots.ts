@@ -64,7 +64,7 @@ export class SnapshotReader {
   async #readSnapshots(read: Read, lease: AbortSignal) {
     const { select, hints, release, clock, sliceBytes } = read;
     const { from, through, shards = [], memory } = select;
-    const { ring, replication } = this.#deps;
+    const { ring } = this.#deps;
     const opening = {
       release: release!,
       selector: buildLogQuery(select, hints),
@@ -87,7 +87,10 @@ export class SnapshotReader {
     if (access === undefined) return undefined;
 
     const options = { ...read, withFailover: createFailover({ ...read, ...access }) };
-    const copies = await describeCopies(chooseCopies(listings, access.gaps, replication), options);
+    const copies = await describeCopies(
+      chooseCopies(listings, access.gaps, access.replication),
+      options,
+    );
     const value = request
       ? await listPageSpans(copies, {
           ...options,

@@ -61,12 +61,13 @@ export function tailIngesters({
       }
     }
 
-    async function tailIngesterAt(address: string): Promise<void> {
-      connected.add(address);
+    async function tailIngesterAt(address: string, id: string): Promise<void> {
+      const key = `${id} ${address}`;
+      connected.add(key);
       const request = singleMessage(QUERIER.tail.request.encode(query));
       const options = asTenant(tenant, { signal });
       try {
-        const messages = peers.getPeer(address).stream(QUERIER.tail.path, request, options);
+        const messages = peers.getPeer(address, id).stream(QUERIER.tail.path, request, options);
         for await (const message of messages) {
           const streams = decodeResponseStreams(message, streamCache);
           if (streams.length === 0) reportDrops(message);
@@ -81,7 +82,7 @@ export function tailIngesters({
         // Ignore the failure: other replicas have the same lines, and `maintainConnections`
         // reconnects.
       }
-      connected.delete(address);
+      connected.delete(key);
     }
 
     /** Forgets the lines that arrived up to a time, and the oldest ones if there are many. */
@@ -95,8 +96,8 @@ export function tailIngesters({
 
     async function maintainConnections(): Promise<void> {
       while (!signal.aborted) {
-        for (const { address } of ring.healthy("read"))
-          if (!connected.has(address)) void tailIngesterAt(address);
+        for (const { id, address } of ring.healthy("read"))
+          if (!connected.has(`${id} ${address}`)) void tailIngesterAt(address, id);
         await clock.sleep(RECONNECT_MS, signal);
         forgetSeen(clock.ticksMs() - DEDUPLICATION_WINDOW_MS);
       }

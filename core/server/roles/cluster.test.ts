@@ -31,6 +31,7 @@ test("the simulation detects injected bugs", async () => {
   const cases = [
     ["one query response is enough", /lines missing/],
     ["each replica gets different timestamps", /lines twice/],
+    ["whoever has the address of a member answers in its name", /lines missing/],
     ["there are no heartbeats", /sees the ring as|does not recover/],
   ] as const;
   for (const [bug, expectedError] of cases) {

@@ -99,13 +99,13 @@ function createRingFlushBarrier(
     if (ingester !== undefined)
       flushers.set(rings.lifecycler("ingester").id, ingester.flushForDeletes);
     for (const { id, address } of rings.ring("ingester").instances()) {
-      if (!flushers.has(id)) flushers.set(id, createRemoteFlusher(peers.getPeer(address)));
+      if (!flushers.has(id)) flushers.set(id, createRemoteFlusher(peers.getPeer(address, id)));
     }
     // Pattern ingesters must drop the lines too. They are asked only along with ingesters, because
     // their acknowledgements alone would be mistaken for a confirmed flush.
     if (flushers.size > 0 && config.bool("pattern_ingester.enabled")) {
       for (const { id, address } of rings.ring("pattern-ingester").instances())
-        flushers.set(`pattern ingester ${id}`, createRemoteFlusher(peers.getPeer(address)));
+        flushers.set(`pattern ingester ${id}`, createRemoteFlusher(peers.getPeer(address, id)));
     }
     return flushers;
   };

@@ -87,7 +87,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
     getPusher: ({ id, address }) =>
       localPusher !== undefined && id === lifecycler?.id
         ? localPusher
-        : remotePusher(peers.getPeer(address), timeoutMs),
+        : remotePusher(peers.getPeer(address, id), timeoutMs),
   });
   // Connects in advance so that the first push does not wait.
   const preconnect = () => {
@@ -114,7 +114,7 @@ function openForwarding(context: RoleContext, ports: DistributorPorts): Forwardi
       context.limits.anyTenantShardsStreams
         ? ring
             .healthy("read")
-            .map(({ address }) => remoteRates(peers.getPeer(address), ratesTimeoutMs))
+            .map(({ id, address }) => remoteRates(peers.getPeer(address, id), ratesTimeoutMs))
         : [],
     distributors: () => Math.max(1, distributorRing.healthy("reporting").length),
   };

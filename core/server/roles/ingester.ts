@@ -30,6 +30,7 @@ import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
 import { PLAN_VERSION } from "../../query/engine/plan/message.ts";
 import { filtersByTenant } from "../../storage/deletes/filter.ts";
+import { listIndexPeriods } from "../../storage/store/index/index-periods.ts";
 import type { LocalIndexFiles } from "../../storage/store/index/local-index-files.ts";
 import { UploadedChunks } from "../../storage/store/index/uploaded-chunks.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
@@ -40,7 +41,7 @@ import { serveIngester } from "../grpc/ingester-server/service.ts";
 import type { IngesterAdmin, ServiceState, ShutdownMarker } from "../http/services.ts";
 import { readMembership, sharesRings } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
-import { startAndResubmitDeletes } from "./missed-deletes.ts";
+import { MissedDeletes } from "./missed-deletes.ts";
 import { QuorumGuard } from "./quorum-guard.ts";
 import { Replica } from "./replica.ts";
 import type { ClusterAccess } from "./rings.ts";
@@ -109,6 +110,7 @@ export class IngesterRole {
   readonly #uploaded: UploadedChunks;
   readonly #checkReadiness: () => string | undefined;
   readonly #quorumGuard: QuorumGuard;
+  readonly #missedDeletes: MissedDeletes | undefined;
   #replica: Replica | undefined;
 
   constructor(context: RoleContext, ports: IngesterPorts) {
@@ -123,6 +125,8 @@ export class IngesterRole {
       file: this.#identity,
     });
     this.ingester = createIngester(context, ports, this.storeBinding);
+    if (config.bool("compactor.retention_enabled"))
+      this.#missedDeletes = new MissedDeletes(context, this.ingester, ports.openDeleteRequests);
     this.#quorumGuard = new QuorumGuard(context, ports.cluster);
     this.#uploaded = new UploadedChunks(this.storeBinding, context);
     this.lifecycle = new IngesterLifecycle(this.ingester, this.#uploaded, disk, this.#identity);
@@ -159,6 +163,7 @@ export class IngesterRole {
     await replica?.join();
     await rings.lifecycler("ingester").join();
     void replica?.run(signal);
+    if (rings.isShared) void this.#missedDeletes?.watch(rings, signal);
   }
 
   async stop(): Promise<void> {
@@ -201,6 +206,7 @@ export class IngesterRole {
         ({ tenant, stream, minTime, maxTime }) =>
           filters.get(tenant)?.forStream(stream.labels, minTime, maxTime) !== undefined,
       );
+      this.#missedDeletes?.noteFlushed(requests);
       return true;
     } catch (err) {
       this.#context.logger.log("error", "failed to flush for delete requests", { err });
@@ -228,10 +234,11 @@ export class IngesterRole {
       includesLabelsInHash: createSampleHashPolicy(config, logger),
     };
     const snapshots = { release: PLAN_VERSION, workers, memory, partialResults };
+    const served = serveIngester(this.ingester, queryDeps, snapshots);
     return {
-      ...serveIngester(this.ingester, queryDeps, snapshots),
+      ...served,
       ...serveFlush(this.flushForDeletes),
-      ...replica?.createHandlers(),
+      ...replica?.createHandlers(served),
       ...this.#quorumGuard.createHandlers(),
       ...serveSharedFlush(() => this.lifecycle.flusher.sharing),
     };
@@ -282,24 +289,23 @@ export class IngesterRole {
     const { rings, peers } = this.#ports.cluster();
     if (!rings.isShared) return undefined;
     const disk = this.#context.ingesterSettings.wal.enabled ? this.#ports.walDisk : undefined;
-    this.#replica ??= new Replica(this.#context, { rings, peers, disk, lifecycle: this.lifecycle });
+    this.#replica ??= new Replica(this.#context, {
+      rings,
+      peers,
+      disk,
+      lifecycle: this.lifecycle,
+      identity: this.#identity,
+      indexes: listIndexPeriods(this.#ports.buckets),
+    });
     return this.#replica;
   }
 
   /** With retention enabled, this also resubmits the delete requests that the ingester missed. */
   async #replay(signal: AbortSignal): Promise<void> {
-    const { config } = this.#context;
-    const { lifecycle, ingester } = this;
-    if (!config.bool("compactor.retention_enabled")) return await lifecycle.start();
-    await startAndResubmitDeletes({
-      lifecycle,
-      ingester,
-      signal,
-      openRequests: this.#ports.openDeleteRequests,
-      writtenMs: await this.#ports.readLastWalWriteMs(),
-      cancelPeriodMs: config.ms("compactor.delete_request_cancel_period"),
-      isClustered: sharesRings(config),
-    });
+    if (this.#missedDeletes === undefined) return await this.lifecycle.start();
+    const writtenMs = await this.#ports.readLastWalWriteMs();
+    await this.lifecycle.start();
+    await this.#missedDeletes.resubmitAfterReplay(writtenMs, signal);
   }
 
   /**
@@ -377,12 +383,13 @@ export class IngesterRole {
     const { rings } = this.#ports.cluster();
     if (readMembership(config) === "cluster" && !this.#replica?.hasReachedQuorum)
       return "too few other ingesters respond for a quorum; check memberlist.join_members, DNS and the gRPC port";
-    return checkRingReady(rings.members("ingester"), {
+    const ringProblem = checkRingReady(rings.members("ingester"), {
       id: rings.lifecycler("ingester").id,
       heartbeatTimeoutMs: rings.config("ingester").lookup.heartbeatTimeoutMs,
       clock,
       checksAllInstances: config.bool("ingester.lifecycler.readiness_check_ring_health"),
     });
+    return ringProblem ?? this.#replica?.getNotReadyReason();
   }
 }
 

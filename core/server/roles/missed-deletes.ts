@@ -1,83 +1,151 @@
 /**
- * Handles delete requests that the compactor processed while this ingester was down. Matching lines
- * in the ingester's WAL were not deleted, so the requests are submitted again after the WAL replay.
+ * Handles delete requests that the compactor processed while this ingester was down, frozen or cut
+ * off. Its matching unflushed lines were not deleted, so the requests are submitted again.
  */
+import { DEFAULT_RING } from "../../cluster/ring/ring.ts";
 import type { Ingester } from "../../ingest/ingester/ingester.ts";
-import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
-import { unindexedChunks } from "../../ingest/ingester/unindexed-chunks.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { DeleteRequest } from "../../model/delete-request.ts";
 import { BadRequest } from "../../model/errors.ts";
 import type { DeleteRequests } from "../../ports/delete-requests.ts";
 import { type ReplayedRange, repeatedRequests } from "../../storage/deletes/missed-requests.ts";
+import { sharesRings } from "../settings/ring-settings.ts";
+import type { RoleContext } from "./context.ts";
+import type { Rings } from "./rings.ts";
 
 const RETRY_MS = 10_000;
 /** How long startup waits for the check. After that, the check continues in the background. */
 const START_WAIT_MS = 3000;
+const WATCH_PERIOD_MS = 2000;
+/** Shorter than the time for which a member retains a flushed chunk. */
+const CUT_OFF_CHECK_MS = 60_000;
+const MAX_REMEMBERED_REQUESTS = 1000;
 
-export interface MissedDeletesOptions {
-  readonly lifecycle: IngesterLifecycle;
-  readonly ingester: Ingester;
-  readonly openRequests: () => Promise<DeleteRequests>;
-  /** When the previous process last wrote to the WAL. */
-  readonly writtenMs: number;
-  /** How long a new delete request can be cancelled. The compactor processes it only afterwards. */
-  readonly cancelPeriodMs: number;
-  readonly isClustered: boolean;
-  readonly signal: AbortSignal;
+interface Absence {
+  /** When it began, by the wall clock and by the monotonic clock. */
+  readonly unixMs: number;
+  readonly ticksMs: number;
+  /** While it lasts, requests in progress are left to a later check. */
+  readonly isOver: boolean;
 }
 
-/**
- * Starts the ingester, then resubmits the missed delete requests that match the replayed chunks,
- * retrying on failure.
- */
-export async function startAndResubmitDeletes(options: MissedDeletesOptions): Promise<void> {
-  const { lifecycle, ingester, signal } = options;
-  const { clock, logger } = ingester.deps;
-  await lifecycle.start();
-  const replayed = Array.from(unindexedChunks(ingester), ({ tenant, stream, minTime, maxTime }) => {
-    return { tenant, labels: stream.labels, minTime, maxTime };
-  });
-  if (replayed.length === 0) return;
-  const resubmitWithRetry = async () => {
-    while (!signal.aborted) {
+export class MissedDeletes {
+  readonly #context: RoleContext;
+  readonly #ingester: Ingester;
+  readonly #openRequests: () => Promise<DeleteRequests>;
+  /** The latest requests for which this ingester has flushed, which it therefore has not missed. */
+  #flushed: string[] = [];
+
+  constructor(
+    context: RoleContext,
+    ingester: Ingester,
+    openRequests: () => Promise<DeleteRequests>,
+  ) {
+    this.#context = context;
+    this.#ingester = ingester;
+    this.#openRequests = openRequests;
+  }
+
+  noteFlushed(requests: readonly DeleteRequest[]): void {
+    this.#flushed = [...this.#flushed, ...requests.map(toKey)].slice(-MAX_REMEMBERED_REQUESTS);
+  }
+
+  /** `writtenMs` is when the previous process last wrote to the WAL. */
+  async resubmitAfterReplay(writtenMs: number, signal: AbortSignal): Promise<void> {
+    const absence = { unixMs: writtenMs, ticksMs: -Infinity, isOver: true };
+    const { clock } = this.#context;
+    await waitAtMost(
+      { clock, ms: START_WAIT_MS, signal },
+      this.#resubmitWithRetry(absence, signal),
+    );
+  }
+
+  /** Resubmits during and after each time in which the compactor may have given this ingester up. */
+  async watch(rings: Rings, signal: AbortSignal): Promise<void> {
+    const { clock } = this.#context;
+    const ring = rings.ring("ingester");
+    const timeoutMs =
+      rings.config("ingester").lookup.heartbeatTimeoutMs || DEFAULT_RING.heartbeatTimeoutMs;
+    const readTime = (agoMs = 0) => ({
+      unixMs: clock.nowMs() - agoMs,
+      ticksMs: clock.ticksMs() - agoMs,
+    });
+    let since: Omit<Absence, "isOver"> | undefined;
+    let checkedMs = -Infinity;
+    for (let before = readTime(); !signal.aborted; ) {
+      await clock.sleep(WATCH_PERIOD_MS, signal);
+      const now = readTime();
+      // The monotonic clock stands still while a machine is suspended.
+      const elapsedMs = Math.max(now.ticksMs - before.ticksMs, now.unixMs - before.unixMs);
+      if (elapsedMs > WATCH_PERIOD_MS + timeoutMs / 2) since ??= before;
+      before = now;
+      const isCutOff =
+        !rings.history?.isStandalone &&
+        ring.healthy("reporting").length <= Math.max(1, ring.instances().length / 2);
+      if (isCutOff) since ??= readTime(timeoutMs);
+      if (since === undefined || (isCutOff && now.ticksMs - checkedMs < CUT_OFF_CHECK_MS)) continue;
+      await this.#resubmitWithRetry({ ...since, isOver: !isCutOff }, signal);
+      checkedMs = now.ticksMs;
+      since = isCutOff ? now : undefined;
+    }
+  }
+
+  async #resubmitWithRetry(absence: Absence, signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#context;
+    const ranges = [...this.#listRanges(absence)];
+    while (ranges.length > 0 && !signal.aborted) {
       try {
-        return await resubmitMissedRequests(options, replayed);
+        return await this.#resubmit(absence, ranges);
       } catch (err) {
-        logger.log("warn", "replayed lines are not yet checked against delete requests", { err });
+        logger.log("warn", "unflushed lines are not yet checked against delete requests", { err });
         await clock.sleep(RETRY_MS, signal);
       }
     }
-  };
-  await waitAtMost({ clock, ms: START_WAIT_MS, signal }, resubmitWithRetry());
+  }
+
+  /** A member that wakes up may flush before it notices, so recently indexed chunks count too. */
+  *#listRanges({ ticksMs }: Absence): Generator<ReplayedRange> {
+    for (const instance of this.#ingester.instances()) {
+      for (const { labels, chunks } of instance.streams()) {
+        for (const { builder, expiresMs = Infinity } of chunks) {
+          if (builder.rows > 0 && expiresMs >= ticksMs)
+            yield { tenant: instance.tenant, labels, ...builder.bounds() };
+        }
+      }
+    }
+  }
+
+  /** A request was missed if it was processed during the absence, or may be in progress elsewhere. */
+  async #resubmit({ unixMs, isOver }: Absence, ranges: readonly ReplayedRange[]): Promise<void> {
+    const { config, clock, logger, limits } = this.#context;
+    const processableBeforeMs = clock.nowMs() - config.ms("compactor.delete_request_cancel_period");
+    const isMissed = (request: DeleteRequest) => {
+      const { tenant, status, receipt, createdMs } = request;
+      if (this.#flushed.includes(toKey(request))) return false;
+      if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > unixMs;
+      const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
+      return isOver && sharesRings(config) && deletesPhysically && createdMs < processableBeforeMs;
+    };
+    const requests = await this.#openRequests();
+    const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
+    for (const request of repeatedRequests(missed, ranges, Math.floor(unixMs))) {
+      await requests.add([request]).catch((error) => {
+        // A BadRequest means that an earlier attempt already added the request.
+        if (!(error instanceof BadRequest)) throw error;
+      });
+      logger.log(
+        "info",
+        "delete request repeated for lines that this ingester held while it was away",
+        {
+          user: request.tenant,
+          id: request.id,
+        },
+      );
+    }
+  }
 }
 
-/**
- * Resubmits the missed requests that match replayed chunks. A request was missed if it was
- * processed after the last WAL write, or may be in progress elsewhere.
- */
-async function resubmitMissedRequests(
-  { ingester, openRequests, writtenMs, cancelPeriodMs, isClustered }: MissedDeletesOptions,
-  replayed: readonly ReplayedRange[],
-): Promise<void> {
-  const { clock, logger, limits } = ingester.deps;
-  const processableBeforeMs = clock.nowMs() - cancelPeriodMs;
-  const isMissed = ({ tenant, status, receipt, createdMs }: DeleteRequest) => {
-    if (status === "processed" || receipt) return (receipt?.processedMs ?? 0) > writtenMs;
-    // A compactor in another process may be processing this request right now.
-    const deletesPhysically = limits.forTenant(tenant).deletionMode === "filter-and-delete";
-    return isClustered && deletesPhysically && createdMs < processableBeforeMs;
-  };
-  const requests = await openRequests();
-  const missed = [...(await requests.rewritten()), ...(await requests.list())].filter(isMissed);
-  for (const request of repeatedRequests(missed, replayed, writtenMs)) {
-    await requests.add([request]).catch((error) => {
-      // A BadRequest means that an earlier attempt already added the request.
-      if (!(error instanceof BadRequest)) throw error;
-    });
-    logger.log("info", "delete request repeated for lines replayed from the WAL", {
-      user: request.tenant,
-      id: request.id,
-    });
-  }
+/** The parts of a request share its ID. */
+function toKey({ tenant, id, startMs }: DeleteRequest): string {
+  return `${tenant} ${id} ${startMs}`;
 }

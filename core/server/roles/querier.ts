@@ -13,6 +13,7 @@ import { createClusterSource, createStandaloneSource } from "../../query/remote/
 import { chooseSliceBytes, IngestersSource } from "../../query/remote/ingesters-source.ts";
 import { RingQueriers, serveShares } from "../../query/remote/peer-queriers.ts";
 import { tailIngesters } from "../../query/remote/tail-ingesters.ts";
+import { listIndexPeriods } from "../../storage/store/index/index-periods.ts";
 import type { Buckets } from "../../storage/store/objects/buckets.ts";
 import type { ListTenants } from "../http/tenant.ts";
 import type { AvailableSources } from "../settings/querier-sources.ts";
@@ -94,6 +95,7 @@ function createQuerySources(
     schema,
     clock,
     replication: rings.config("ingester").lookup,
+    indexes: listIndexPeriods(buckets),
     expireListings: () => buckets.expireListings(),
     release: PLAN_VERSION,
     withinMs: config.ms("querier.query_ingesters_within"),

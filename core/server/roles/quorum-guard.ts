@@ -65,7 +65,12 @@ export class QuorumGuard {
       others.map(async ({ id, address }) => {
         const options = asTenant(SINGLE_TENANT, { timeoutMs: CALL_TIMEOUT_MS });
         try {
-          const state = await callUnary(peers.getPeer(address), REPLICA.quorumState, {}, options);
+          const state = await callUnary(
+            peers.getPeer(address, id),
+            REPLICA.quorumState,
+            {},
+            options,
+          );
           // Of several that are waiting, the one with the lowest ID leaves last.
           return { ...state, remains: state.needsQuorum || (state.isWaiting && id < selfId) };
         } catch (err) {

@@ -9,20 +9,25 @@ import type { RingSettings } from "../../cluster/ring/ring.ts";
 import { DEFAULT_RING } from "../../cluster/ring/ring.ts";
 import type { RosterEntry } from "../../cluster/ring/roster.ts";
 import { isMinority, Roster } from "../../cluster/ring/roster.ts";
+import { REPLICATION_FACTOR_KEY } from "../../cluster/rpc/addressing.ts";
 import { callUnary, handleUnary } from "../../cluster/rpc/call.ts";
 import { asTenant } from "../../cluster/rpc/call-metadata.ts";
+import { findHandler } from "../../cluster/rpc/dispatch.ts";
 import type { Method } from "../../cluster/rpc/methods.ts";
-import { REPLICA } from "../../cluster/rpc/methods.ts";
+import { PUSHER, REPLICA } from "../../cluster/rpc/methods.ts";
 import type { ReplicaStatus } from "../../cluster/rpc/replica.ts";
 import { isUnimplemented } from "../../cluster/rpc/status.ts";
 import type { IngesterLifecycle } from "../../ingest/ingester/lifecycle.ts";
+import { deferred } from "../../lib/concurrency/deferred.ts";
 import { Semaphore } from "../../lib/concurrency/semaphore.ts";
 import { Unavailable } from "../../model/errors.ts";
 import { SINGLE_TENANT } from "../../model/tenant.ts";
 import type { Ring, RingIdentity } from "../../ports/ring.ts";
 import type { RpcHandlers } from "../../ports/rpc.ts";
 import type { WalDisk } from "../../ports/wal-disk.ts";
+import { differAt, type IndexPeriod } from "../../storage/store/index/index-periods.ts";
 import { LISTING_MS } from "../../storage/store/index/listings.ts";
+import type { IdentityFile } from "../../storage/wal/identity-file.ts";
 import { readMembership } from "../settings/ring-settings.ts";
 import type { RoleContext } from "./context.ts";
 import type { ClusterAccess } from "./rings.ts";
@@ -30,8 +35,6 @@ import { RosterFile } from "./roster-file.ts";
 
 /** This file is in the WAL directory while the ingester is incomplete. */
 const INCOMPLETE_MARKER = "replica-incomplete";
-/** This one tells a disk that has received no lines from a new one. */
-const IN_USE_MARKER = "replica-in-use";
 const WAL_FILE_NAME = /^(checkpoint\.)?\d+$/;
 /** A request to join under this identity only reads the roster. */
 const ANONYMOUS: RingIdentity = { id: "", address: "", zone: "" };
@@ -39,6 +42,8 @@ const CHECK_PERIOD_MS = 5000;
 const RETRY_MS = 1000;
 const CALL_TIMEOUT_MS = 2000;
 const STORE_TIMEOUT_MS = 30_000;
+/** A flush is pointless while pushes with a lower replication factor still arrive. */
+const LOW_FACTOR_QUIET_MS = 30_000;
 const WARNING_PERIOD_MS = 60_000;
 /** Longer than the age of a cached listing plus the time for which a query fetches lines. */
 const EPOCH_MS = 5 * LISTING_MS;
@@ -49,6 +54,8 @@ const GIVE_UP_MS = 5 * 60_000;
 
 export interface ReplicaPorts extends Pick<ClusterAccess, "rings" | "peers"> {
   readonly lifecycle: IngesterLifecycle;
+  readonly identity: IdentityFile;
+  readonly indexes: IndexPeriod[];
   /** Undefined without a WAL, which makes every start one with a new disk. */
   readonly disk: WalDisk | undefined;
 }
@@ -66,12 +73,21 @@ export class Replica {
   readonly #flushLock = new Semaphore(1);
   /** The members whose lines were stored after they had gone, and that remain in the ring. */
   readonly #covered = new WeakSet<RosterEntry>();
+  readonly #inspected = deferred<void>();
+  /** The start count with which each of the others was last seen. */
+  readonly #startCounts = new Map<string, number>();
+  #startCount = 0;
+  #lowestFactor: number;
+  #hasJoined = false;
   #hasNewDisk = false;
+  #hasForeignDisk = false;
   #hasSingleCopies = false;
   /** All times are readings of the monotonic clock. */
   #epoch: { readonly id: string; readonly startMs: number } | undefined;
   /** If set, this ingester is incomplete until all lines that arrived before then are stored. */
   #incompleteBeforeMs: number | undefined;
+  /** If set, it is not ready until the running ingesters have stored the lines from before then. */
+  #endangeredBeforeMs: number | undefined;
   #storedBeforeMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: RoleContext, ports: ReplicaPorts) {
@@ -80,6 +96,7 @@ export class Replica {
     this.#self = ports.rings.lifecycler("ingester").identity;
     this.#ring = ports.rings.ring("ingester");
     this.#settings = ports.rings.config("ingester").lookup;
+    this.#lowestFactor = this.#settings.replicationFactor;
     this.#roster = new Roster(this.#ring, context.clock);
     if (ports.disk !== undefined && this.#settings.replicationFactor > 1)
       this.#rosterFile = new RosterFile(ports.disk, context.logger);
@@ -87,23 +104,66 @@ export class Replica {
 
   /** Call it before the WAL is opened, after which a new disk looks like any other. */
   async inspectDisk(): Promise<void> {
-    const { disk, rings } = this.#ports;
+    const { disk, rings, identity, indexes } = this.#ports;
+    const recorded = identity.value;
     const names = (await disk?.list("")) ?? [];
-    this.#hasNewDisk = !names.some((name) => name === IN_USE_MARKER || WAL_FILE_NAME.test(name));
+    this.#hasNewDisk =
+      recorded.member === undefined && !names.some((name) => WAL_FILE_NAME.test(name));
+    this.#hasForeignDisk = (recorded.member ?? this.#self.id) !== this.#self.id;
     // The marker does not record its reason, so assume the worst.
     this.#hasSingleCopies =
       names.includes(INCOMPLETE_MARKER) ||
       (!this.#hasNewDisk && rings.history?.hadPeersAtStart === false);
-    if (this.#hasNewDisk || this.#hasSingleCopies) await this.#becomeIncomplete();
-    if (!names.includes(IN_USE_MARKER)) await this.#writeMarker(IN_USE_MARKER);
+    // The lines that it has flushed to another index may still be in the memory of other replicas.
+    const hadOtherIndex = differAt(this.#context.clock.nowMs(), indexes, recorded.indexes ?? []);
+    if (this.#hasNewDisk || this.#hasForeignDisk || this.#hasSingleCopies || hadOtherIndex)
+      await this.#becomeIncomplete();
+    this.#inspected.resolve();
+    await this.#noteFactor(recorded.replicationFactor ?? 0);
+    this.#startCount = (recorded.startCount ?? 0) + 1;
+    await identity.update({
+      member: this.#self.id,
+      startCount: this.#startCount,
+      replicationFactor: this.#lowestFactor,
+      indexes,
+    });
+  }
+
+  /**
+   * Call it if lines were acknowledged under a factor, or may be within `delayMs`; 0 is an unknown one.
+   * If its quorum is smaller than ours, queries must hear more ingesters until those lines are stored.
+   */
+  async #noteFactor(factor: number, delayMs = 0): Promise<void> {
+    if (!this.#hasSmallerQuorum(factor)) return;
+    await this.#inspected.promise;
+    if (factor < this.#lowestFactor) {
+      this.#lowestFactor = factor;
+      const text =
+        "some lines were acknowledged under a lower replication_factor: all ingesters will flush once every process has the same";
+      this.#context.logger.log("warn", text, { factor });
+    }
+    await this.#becomeIncomplete(delayMs);
+    await this.#ports.identity.update({ replicationFactor: this.#lowestFactor });
+  }
+
+  #hasSmallerQuorum(factor: number): boolean {
+    return factor > 0 && Math.floor(factor / 2) < Math.floor(this.#settings.replicationFactor / 2);
+  }
+
+  /** A rollout waits for readiness, and its next step could take the last copy of some lines. */
+  getNotReadyReason(): string | undefined {
+    if (!this.#hasJoined) return "joining the other ingesters";
+    if (this.#endangeredBeforeMs === undefined) return undefined;
+    return "waiting for the other ingesters to flush the lines that may have lost a copy";
   }
 
   /** Call it after the WAL replay, and before the ingester enters the ring. */
   async join(): Promise<void> {
-    const { config, logger } = this.#context;
+    const { config, clock, logger } = this.#context;
     this.#beginEpoch();
+    const lacksOwnDisk = this.#hasNewDisk || this.#hasForeignDisk;
     // Once one member has admitted this one, others may adopt it, and it would seem to have been there.
-    const earlierRosters = this.#hasNewDisk ? await this.#readRosters() : undefined;
+    const earlierRosters = lacksOwnDisk ? await this.#readRosters() : undefined;
     const responses = await this.#introduceSelf();
     const rosters = [
       this.#ring.instances(),
@@ -111,19 +171,38 @@ export class Replica {
     ];
     const wasMember = rosters.flat().some(({ id }) => id === this.#self.id);
     if (!wasMember) await this.#restoreRoster();
-    if ((this.#hasNewDisk && wasMember) || this.#ports.lifecycle.wasWalDamaged) {
+    const seenStartCount = Math.max(
+      ...responses.map(({ response }) => response?.callerStartCount ?? 0),
+    );
+    const hasOlderDisk = seenStartCount >= this.#startCount;
+    if (hasOlderDisk) {
+      // If the other disk comes back, it will be the older one.
+      this.#startCount = seenStartCount + 1;
+      await this.#becomeIncomplete();
+      await this.#ports.identity.update({ startCount: this.#startCount });
+      await this.#introduceSelf();
+    }
+    // Under a new name, this member may replace one that has left with its lines.
+    if (lacksOwnDisk && !this.#listOthers().every((member) => this.#isPresent(member, responses)))
+      this.#endangeredBeforeMs = clock.ticksMs();
+    if (((lacksOwnDisk || hasOlderDisk) && wasMember) || this.#ports.lifecycle.wasWalDamaged) {
       logger.log(
         "warn",
         "this ingester may have lost lines: all ingesters will flush their copies",
       );
       // A push that the lost disk acknowledged may still be on its way to another replica.
-      await this.#becomeIncomplete(2 * config.ms("ingester_client.remote_timeout"));
+      const delayMs = 2 * config.ms("ingester_client.remote_timeout");
+      await this.#becomeIncomplete(delayMs);
+      if (this.#settings.replicationFactor > 1)
+        this.#endangeredBeforeMs = clock.ticksMs() + delayMs;
     } else if (this.#hasNewDisk && responses.length > 0 && !this.#hasSingleCopies) {
       // A new member has acknowledged nothing, so it lacks nothing that a quorum relies on.
-      if (!responses.some(({ response }) => response?.hasSingleCopies))
+      const hasFewerCopies = this.#hasSmallerQuorum(this.#lowestFactor);
+      if (!hasFewerCopies && !responses.some(({ response }) => response?.hasSingleCopies))
         await this.#becomeComplete();
     }
     await this.#noteIfAlone();
+    this.#hasJoined = true;
   }
 
   /** Repairs until the signal aborts. */
@@ -149,7 +228,8 @@ export class Replica {
           hint,
         });
       }
-      await clock.sleep(err === undefined ? CHECK_PERIOD_MS : RETRY_MS, ringChanged.signal);
+      const isIdle = err === undefined && this.#endangeredBeforeMs === undefined;
+      await clock.sleep(isIdle ? CHECK_PERIOD_MS : RETRY_MS, ringChanged.signal);
     }
     unwatch();
   }
@@ -190,18 +270,45 @@ export class Replica {
       departures: this.#roster.departures,
       isIncomplete: this.#incompleteBeforeMs !== undefined,
       roster: this.#roster.list(),
+      lowestFactor: this.#lowestFactor,
+      indexes: this.#ports.indexes,
     };
   }
 
-  createHandlers(): RpcHandlers {
+  /** `served` are the ingester's other handlers. A push is replaced by one that notes its factor. */
+  createHandlers(served: RpcHandlers): RpcHandlers {
+    const push = findHandler(served, PUSHER.push.path, "unary");
     return {
+      [PUSHER.push.path]: {
+        unary: async (request, call) => {
+          await this.#noteFactor(
+            Number(call.metadata[REPLICATION_FACTOR_KEY]),
+            LOW_FACTOR_QUIET_MS,
+          );
+          return await push.unary(request, call);
+        },
+      },
       ...handleUnary(REPLICA.join, async (member) => {
         const known = { roster: this.#roster.list(), retired: this.#roster.listRetired() };
-        if (member.id !== ANONYMOUS.id) this.#roster.admit(member);
+        const callerStartCount = this.#startCounts.get(member.id) ?? 0;
+        if (member.id !== ANONYMOUS.id) {
+          this.#roster.admit(member);
+          this.#startCounts.set(member.id, member.startCount);
+          await this.#noteFactor(member.lowestFactor);
+        }
         await this.#noteIfAlone();
-        return { ...known, hasSingleCopies: this.#hasSingleCopies };
+        return {
+          ...known,
+          hasSingleCopies: this.#hasSingleCopies,
+          lowestFactor: this.#lowestFactor,
+          configuredFactor: this.#settings.replicationFactor,
+          // Until then, its own call would find this count and take it for that of an earlier start.
+          startCount: this.#hasJoined ? this.#startCount : 0,
+          callerStartCount,
+        };
       }),
       ...handleUnary(REPLICA.retire, async ({ id }) => {
+        this.#startCounts.delete(id);
         this.#roster.retire(id);
         return {};
       }),
@@ -214,14 +321,48 @@ export class Replica {
   async #repair(): Promise<void> {
     if (await this.#noteIfAlone()) return;
     if (!this.hasReachedQuorum) await this.#introduceSelf();
-    // Either step can be waiting for the other, so a failure must not skip the second.
-    await this.#retireGoneMembers().finally(() => this.#completeSelf());
+    // A step can be waiting for another, so a failure must not skip the later ones.
+    await this.#storeEndangeredLines()
+      .finally(() => this.#retireGoneMembers())
+      .finally(() => this.#completeSelf());
+  }
+
+  /** Absent members are left out, because they may be waiting for this one to become ready. */
+  async #storeEndangeredLines(): Promise<void> {
+    const beforeMs = this.#endangeredBeforeMs;
+    if (beforeMs === undefined || beforeMs > this.#context.clock.ticksMs()) return;
+    const responses = await this.#callJoin(ANONYMOUS);
+    const present = this.#listOthers().filter((member) => this.#isPresent(member, responses));
+    const known = [
+      ...this.#listOthers(),
+      ...responses.flatMap(({ response }) => response?.roster ?? []),
+    ];
+    const absent = known.filter(
+      ({ id }) => id !== this.#self.id && !present.some((member) => member.id === id),
+    );
+    await this.#storeAllLines(beforeMs, absent);
+    // If it can, it counts toward a quorum before the next member stops.
+    if (absent.length === 0 && this.hasReachedQuorum) await this.#completeSelf();
+    this.#endangeredBeforeMs = undefined;
+  }
+
+  #isPresent({ id }: RingIdentity, responders: readonly { readonly id: string }[]): boolean {
+    const isActive = this.#ring
+      .instances()
+      .some((instance) => instance.id === id && instance.state === "ACTIVE");
+    return isActive && responders.some((responder) => responder.id === id);
   }
 
   async #completeSelf(): Promise<void> {
     const beforeMs = this.#incompleteBeforeMs;
     if (beforeMs === undefined || beforeMs > this.#context.clock.ticksMs()) return;
     if (!this.hasReachedQuorum) throw new Unavailable("too few ingesters respond");
+    if (this.#hasSmallerQuorum(this.#lowestFactor)) {
+      const responses = await this.#callJoin(ANONYMOUS);
+      // Such a member keeps acknowledging lines with fewer copies.
+      if (responses.some(({ response }) => this.#hasSmallerQuorum(response?.configuredFactor ?? 0)))
+        return await this.#becomeIncomplete();
+    }
     await this.#storeAllLines(beforeMs, []);
     if (this.#incompleteBeforeMs === beforeMs) await this.#becomeComplete();
   }
@@ -309,8 +450,12 @@ export class Replica {
   /** Puts this ingester on the others' rosters, and returns the responses that arrive. */
   async #introduceSelf() {
     const responses = await this.#callJoin(this.#self);
-    for (const { response } of responses)
-      if (response) this.#roster.adopt(response.roster, response.retired);
+    for (const { id, response } of responses) {
+      if (response === undefined) continue;
+      this.#roster.adopt(response.roster, response.retired);
+      if (response.startCount > 0) this.#startCounts.set(id, response.startCount);
+      await this.#noteFactor(response.lowestFactor);
+    }
     // A quorum without that ingester would miss its lines.
     if (responses.some(({ response }) => response?.hasSingleCopies)) await this.#becomeIncomplete();
     this.hasReachedQuorum = responses.length >= Math.floor(this.#settings.replicationFactor / 2);
@@ -324,9 +469,10 @@ export class Replica {
   }
 
   async #callJoin(identity: RingIdentity) {
+    const request = { ...identity, lowestFactor: this.#lowestFactor, startCount: this.#startCount };
     const calls = this.#listOthers().map(async (member) => ({
       id: member.id,
-      response: await this.#call(member, REPLICA.join, identity),
+      response: await this.#call(member, REPLICA.join, request),
     }));
     return (await Promise.allSettled(calls)).flatMap((call) =>
       call.status === "fulfilled" ? [call.value] : [],
@@ -343,7 +489,7 @@ export class Replica {
     try {
       // Loki rejects a call without a tenant.
       return await callUnary(
-        this.#ports.peers.getPeer(address),
+        this.#ports.peers.getPeer(address, id),
         method,
         request,
         asTenant(SINGLE_TENANT, { timeoutMs }),
@@ -363,6 +509,7 @@ export class Replica {
     if (!this.#ports.rings.history?.isStandalone || this.#settings.replicationFactor <= 1)
       return false;
     this.#hasSingleCopies = true;
+    this.#endangeredBeforeMs = undefined;
     this.#storedBeforeMs = Number.NEGATIVE_INFINITY;
     await this.#becomeIncomplete();
     return true;
@@ -389,10 +536,14 @@ export class Replica {
   }
 
   async #becomeComplete(): Promise<void> {
+    const beforeMs = this.#incompleteBeforeMs;
     await this.#ports.disk?.remove(INCOMPLETE_MARKER);
+    if (this.#incompleteBeforeMs !== beforeMs) return await this.#writeMarker(INCOMPLETE_MARKER);
     this.#incompleteBeforeMs = undefined;
     this.#hasSingleCopies = false;
     this.#beginEpoch();
+    this.#lowestFactor = this.#settings.replicationFactor;
+    await this.#ports.identity.update({ replicationFactor: this.#lowestFactor });
   }
 
   #beginEpoch(): void {

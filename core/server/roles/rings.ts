@@ -7,6 +7,7 @@ import type { TokensFile } from "../../cluster/ring/lifecycler.ts";
 import { Lifecycler } from "../../cluster/ring/lifecycler.ts";
 import { MemoryRingStore } from "../../cluster/ring/memory-store.ts";
 import { StoredRing } from "../../cluster/ring/ring.ts";
+import { Addressing } from "../../cluster/rpc/addressing.ts";
 import { PeerPool } from "../../cluster/rpc/peer-pool.ts";
 import { Bug } from "../../model/errors.ts";
 import type { RingIdentity, RingMembers, RingName, RingStore } from "../../ports/ring.ts";
@@ -113,9 +114,33 @@ export function createClusterAccess(
 ): ClusterAccess {
   const hasIngester = rings.isShared && context.roles.includes("ingester");
   const ownAddress = hasIngester ? rings.lifecycler("ingester").identity.address : undefined;
-  const calls = new MemberCalls(context, ownAddress);
-  const peers = createIngesterPool(context, rings, calls.wrapDialer(dialer, INGESTER_CLIENT_BLOCK));
+  const addressing = createAddressing(context, rings);
+  const calls = new MemberCalls(context, ownAddress, addressing);
+  const peers = createIngesterPool(
+    context,
+    rings,
+    calls.wrapDialer(dialer, INGESTER_CLIENT_BLOCK),
+    addressing,
+  );
   return { rings, peers, calls };
+}
+
+/** Clusters differ in their gossip label, or in their key in a shared Consul or etcd. */
+function createAddressing(
+  { config, clock }: Pick<RoleContext, "config" | "clock">,
+  rings: Rings,
+): Addressing {
+  const { key, store, lookup } = rings.config("ingester");
+  const ring = rings.ring("ingester");
+  const usesGossip = store === "memberlist";
+  return new Addressing({
+    clusterName: usesGossip ? config.text("memberlist.cluster_label") : key,
+    acceptsAnyCluster: usesGossip && config.bool("memberlist.cluster_label_verification_disabled"),
+    replicationFactor: lookup.replicationFactor,
+    listOwnIds: () => Array.from(rings.lifecyclers().values(), ({ id }) => id),
+    listIngesters: () => ring.instances(),
+    clock,
+  });
 }
 
 /** Creates the pool of connections to the ingesters, pattern ingesters and queriers in the rings. */
@@ -123,6 +148,7 @@ function createIngesterPool(
   { config, clock, roles }: Pick<RoleContext, "config" | "clock" | "roles">,
   rings: Rings,
   dialer: RpcDialer,
+  addressing: Addressing,
 ): PeerPool {
   const peerRings: RingName[] = config.bool("pattern_ingester.enabled")
     ? ["ingester", "pattern-ingester"]
@@ -134,6 +160,7 @@ function createIngesterPool(
   // an empty ring.
   for (const name of peerRings) rings.members(name);
   return new PeerPool({
+    addressing,
     dialer,
     clock,
     checkIntervalMs: config.bool("ingester_client.pool_config.health_check_ingesters")

@@ -63,9 +63,9 @@ export function clusterPatterns(cluster: ClusterPatternsOptions): PatternSource 
       const selectors = policy?.get(tenant);
       // Pattern ingesters do not report per stream, so their counts cannot be restricted.
       const members = selectors === undefined ? patternIngesters.healthy("write") : [];
-      const dedicatedSums = members.map(async ({ address }) => {
+      const dedicatedSums = members.map(async ({ id, address }) => {
         const messages = callServerStream(
-          peers.getPeer(address),
+          peers.getPeer(address, id),
           PATTERN_INGESTER.query,
           request,
           callOptions,

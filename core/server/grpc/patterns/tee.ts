@@ -13,7 +13,7 @@ import type { PushStream } from "../../../model/push.ts";
 import type { Tenant } from "../../../model/tenant.ts";
 import type { Meter } from "../../../ports/meter.ts";
 import type { Pusher } from "../../../ports/pusher.ts";
-import type { Ring } from "../../../ports/ring.ts";
+import type { Ring, RingIdentity } from "../../../ports/ring.ts";
 
 interface TeeOptions {
   readonly ring: Ring;
@@ -33,7 +33,11 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       "lokits_pattern_lines_dropped_total",
       streams.reduce((sum, { rows }) => sum + rows.rows, 0),
     );
-  const send = async (address: string, tenant: Tenant, streams: readonly PushStream[]) => {
+  const send = async (
+    { id, address }: RingIdentity,
+    tenant: Tenant,
+    streams: readonly PushStream[],
+  ) => {
     if (inFlightBytes > MAX_IN_FLIGHT_BYTES) return countDroppedLines(streams);
     // Encode before the first await, because the rows are valid only until the push has been
     // acknowledged.
@@ -41,7 +45,7 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
     inFlightBytes += request.length;
     try {
       await peers
-        .getPeer(address)
+        .getPeer(address, id)
         .unary(PATTERN_INGESTER.push.path, request, asTenant(tenant, { timeoutMs }));
     } catch {
       countDroppedLines(streams);
@@ -56,10 +60,10 @@ export function teePatterns(pusher: Pusher, { ring, peers, meter, timeoutMs }: T
       if (members.length === 0) return;
       // Simple modulo hashing is enough: queriers sum over all pattern ingesters, so a stream may
       // move between them.
-      const pickIngesterAddress = ({ labelText }: PushStream) =>
-        members[streamToken(tenant, labelText) % members.length]!.address;
-      const batches = groupBy(streams, pickIngesterAddress);
-      for (const [address, batch] of batches) void send(address, tenant, batch);
+      const pickIngester = ({ labelText }: PushStream) =>
+        members[streamToken(tenant, labelText) % members.length]!;
+      const batches = groupBy(streams, pickIngester);
+      for (const [member, batch] of batches) void send(member, tenant, batch);
     },
   };
 }

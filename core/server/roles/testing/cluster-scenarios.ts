@@ -3,6 +3,7 @@
 import { assert } from "../../../model/errors.ts";
 import type { Layout, SimCluster, SimMember } from "./cluster.ts";
 import { HEARTBEAT_TIMEOUT_MS } from "./cluster.ts";
+import { MIX_UP_SUBJECTS, mixUp } from "./mix-ups.ts";
 import { failStore } from "./store-outage.ts";
 
 export interface Scenario {
@@ -39,6 +40,23 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "lost disks", layout: "chart", weight: 10, run: loseDisks },
   { name: "gone for good", layout: "chart", weight: 4, run: loseMember },
   { name: "failed discovery", layout: "chart", weight: 8, run: failDiscovery },
+  { name: "rollout without disks", layout: "chart", weight: 3, run: replaceDisks },
+  ...MIX_UP_SUBJECTS.map(
+    (subject): Scenario => ({
+      name: `wrong ${subject}`,
+      layout: "chart",
+      weight: 5,
+      mayFailRequests: true,
+      run: (cluster) => mixUp(cluster, subject),
+    }),
+  ),
+  {
+    name: "wrong things of roles",
+    layout: "roles",
+    weight: 5,
+    mayFailRequests: true,
+    run: (cluster) => mixUp(cluster, cluster.random.pick(MIX_UP_SUBJECTS)),
+  },
 ];
 
 const FAULTS = ["killed", "disk lost", "paused", "cut off", "slow", "wrong clock"] as const;
@@ -130,6 +148,13 @@ async function loseDisks(cluster: SimCluster): Promise<void> {
     await injectFault(cluster, member, "disk lost", cluster.random.int(100, 2000));
     if (member !== others.at(-1)) await cluster.clock.sleep(REPAIR_MS);
   }
+}
+
+/** Each member returns on an empty disk, and the next one goes as soon as it is ready. */
+async function replaceDisks(cluster: SimCluster): Promise<void> {
+  await cluster.clock.sleep(3000);
+  for (const member of cluster.listServing("ingester"))
+    await injectFault(cluster, member, "disk lost", 100);
 }
 
 /** A fourth member dies and never returns. The others must then tolerate a crash again. */

@@ -93,8 +93,6 @@ export interface SimMember {
   indexPrefix?: string | undefined;
   /** By default, each start draws a small or an ample one. */
   budgetBytes?: number;
-  /** The offset of its wall clock at its next start. */
-  skewMs?: number;
   disk: SimDisk;
   indexFolder: MemoryObjectStore;
   /** Replaces the cluster's store, as if each member had its own file system. */
@@ -217,7 +215,6 @@ export class SimCluster {
     const { name, host, roles } = member;
     if (member.startCount++ > 0) this.note(member, "starts");
     const clock = new MemberClock(this.clock);
-    clock.skewMs = member.skewMs ?? 0;
     const shutdown = new AbortController();
     const { gossip, ringStore, joined } = this.#startGossip(member, clock, shutdown.signal);
     const server = new SimServer({

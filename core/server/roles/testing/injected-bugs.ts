@@ -2,7 +2,8 @@
 
 import type { GossipCodec } from "../../../cluster/memberlist/key-value-store.ts";
 import type { RingDesc } from "../../../cluster/ring/desc.ts";
-import { StoredRing } from "../../../cluster/ring/ring.ts";
+import { DEFAULT_RING, StoredRing } from "../../../cluster/ring/ring.ts";
+import { Addressing } from "../../../cluster/rpc/addressing.ts";
 import type { PeerCall } from "../../../cluster/rpc/quorum.ts";
 import { Quorum } from "../../../cluster/rpc/quorum.ts";
 import type { ReplicaStatus } from "../../../cluster/rpc/replica.ts";
@@ -14,6 +15,7 @@ import type { PushStream } from "../../../model/push.ts";
 import type { ReplicationSet } from "../../../ports/ring.ts";
 import { Querier } from "../../../query/engine/querier.ts";
 import { CompleteReads } from "../../../query/remote/complete-reads.ts";
+import { StoreIdentity } from "../../../storage/store/identity.ts";
 import { Buckets } from "../../../storage/store/objects/buckets.ts";
 import { Replica } from "../replica.ts";
 import { patch } from "./patch.ts";
@@ -141,6 +143,22 @@ const BUGS = {
       });
     },
   },
+  "whoever has the address of a member answers in its name": {
+    scenario: "wrong address",
+    install: () => patch(Addressing.prototype, { addressTo: (peer) => peer }),
+  },
+  "any store is taken for the right one": {
+    scenario: "wrong store",
+    install: () => patch(StoreIdentity.prototype, { has: async () => true }),
+  },
+  "a member is ready before the repair": {
+    scenario: "rollout without disks",
+    install: () => patch(Replica.prototype, { getNotReadyReason: () => undefined }),
+  },
+  "queriers assume that all members have their configuration": {
+    scenario: "wrong configuration",
+    install: () => falsifyStatus({ lowestFactor: 0, indexes: [] }),
+  },
 } satisfies Record<string, Injection>;
 
 export type InjectedBug = keyof typeof BUGS;
@@ -162,7 +180,12 @@ function readUnchecked(change: (set: ReplicationSet) => ReplicationSet): () => v
       const quorum = this.createQuorum(select);
       return { value: await read({ quorum, callLater: (call) => call(quorum) }), flushed: [] };
     },
-    check: (_select, quorum) => ({ quorum, callLater: (call) => call(quorum), gaps: [] }),
+    check: (_select, quorum) => ({
+      quorum,
+      callLater: (call) => call(quorum),
+      gaps: [],
+      replication: DEFAULT_RING,
+    }),
   });
   return () => {
     restoreRing();

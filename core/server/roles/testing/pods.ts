@@ -56,7 +56,11 @@ export class Pods {
   }
 
   /** Pushes lines that are a second apart. */
-  async push(count: number, pickStream = (line: number) => line % STREAMS): Promise<void> {
+  async push(
+    count: number,
+    pickStream = (line: number) => line % STREAMS,
+    member = this.members[0]!,
+  ): Promise<void> {
     const streams = Array.from({ length: count }, () => {
       const number = this.lines.length;
       this.lines.push(`line${number};`);
@@ -66,7 +70,7 @@ export class Pods {
     });
     const bytes = utf8(JSON.stringify({ streams }));
     const body = { bytes, contentType: "application/json", contentEncoding: "" };
-    await this.run(this.members[0]!.running!.server.distributor!.push(SINGLE_TENANT, body));
+    await this.run(member.running!.server.distributor!.push(SINGLE_TENANT, body));
     await this.wait(500);
   }
 
