@@ -77,6 +77,7 @@ export function openFiles(
     isMultiline: multiline === true,
     isPlain: plain === true,
     onReadError: onWarning,
+    onDisorder: onWarning,
     onNote: () => {},
   };
   const runQuery: QueryRunner = async (request) => {

@@ -14,7 +14,8 @@ import type { SummaryLine } from "../../core/analysis/summary/summarizer.ts";
 import { toLanes } from "../../core/lib/bytes/timestamp-lanes.ts";
 import { labelValue, printLabels } from "../../core/lib/labels/labels.ts";
 import { levelByName } from "../../core/lib/log-format/message-level.ts";
-import { DETECTED_LEVEL } from "../../core/model/levels.ts";
+import type { Labels } from "../../core/model/labels.ts";
+import { LEVEL_LABELS } from "../../core/model/line-level.ts";
 import { nsToMs } from "../../core/model/time.ts";
 import { UsageError } from "../terminal/flags.ts";
 import type { Progress } from "../terminal/progress.ts";
@@ -46,7 +47,9 @@ export async function* readFileLines(
     (start === undefined || time >= start) && (end === undefined || time < end);
   const bounds = new LineBounds();
   for (const file of filesToRead) {
-    const reader = await file.open();
+    const reader = await file.openInTimeOrder({
+      createProgress: progress && (() => progress.startPhase("sort")),
+    });
     let number = 0;
     try {
       for (let text = await reader.next(); text !== undefined; text = await reader.next()) {
@@ -61,6 +64,7 @@ export async function* readFileLines(
         const lines = toLines(file.name, rowTexts(text, bounds), times, {
           number,
           firstLines,
+          lineNumbers: reader.lineNumbers,
           hasFoundTimestamp,
         });
         number += lineCount;
@@ -99,8 +103,14 @@ function toLines(
   {
     number,
     firstLines,
+    lineNumbers,
     hasFoundTimestamp,
-  }: { number: number; firstLines: Uint32Array | undefined; hasFoundTimestamp: boolean },
+  }: {
+    number: number;
+    lineNumbers: readonly number[] | undefined;
+    firstLines: Uint32Array | undefined;
+    hasFoundTimestamp: boolean;
+  },
 ): SummaryLine[] {
   const timeHalves = toLanes(times);
   const lines: SummaryLine[] = [];
@@ -109,10 +119,11 @@ function toLines(
     const timeMs = hasFoundTimestamp
       ? nanosecondHalvesToMs(timeHalves[2 * row]!, timeHalves[2 * row + 1]! | 0)
       : undefined;
+    const index = firstLines?.[row] ?? row;
     lines.push({
       source,
       line: lineAt(row),
-      number: number + (firstLines?.[row] ?? row) + 1,
+      number: lineNumbers?.[index] ?? number + index + 1,
       timeMs,
     });
   }
@@ -166,8 +177,7 @@ export async function* readQueryLines(
       ),
       line,
       timeMs: nsToMs(time),
-      level:
-        levelByName(labelValue(labels, "level")) ?? levelByName(labelValue(labels, DETECTED_LEVEL)),
+      level: readStoredLevel(labels),
     }));
     progress?.add({
       bytes: lines.reduce((sum, { line }) => sum + line.length, 0),
@@ -177,4 +187,10 @@ export async function* readQueryLines(
     yield lines;
   }
   for (const warning of new Set(response.diagnostics.warnings)) onWarning(warning);
+}
+
+/** Reads the labels in the order in which a search by level does. */
+function readStoredLevel(labels: Labels): string | undefined {
+  const name = LEVEL_LABELS.map((label) => labelValue(labels, label)).find(Boolean);
+  return name && (levelByName(name) ?? "unknown");
 }

@@ -49,6 +49,11 @@ export class Progress {
     process.stderr.write(`\r\x1b[K${this.text(now - this.#startMs)}`);
   }
 
+  /** Returns a separate bar for a phase that comes before this one's work. */
+  startPhase(title: string): Progress {
+    return new Progress(title, { quiet: !this.#isVisible });
+  }
+
   /** Formats the progress line. */
   text(elapsedMs: number): string {
     const rate = this.#bytes / Math.max(elapsedMs / 1000, 0.001);

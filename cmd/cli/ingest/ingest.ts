@@ -168,7 +168,10 @@ async function ingest(rawArgs: readonly string[]): Promise<number> {
         fromJson,
         ...parseTimestampFlags(flags, input),
       });
-      logReader = await input.open();
+      logReader = await input.openInTimeOrder({
+        createProgress: () => progress.startPhase("sort"),
+        signal,
+      });
       const lineBatches = readLineBatches(logReader, {
         signal,
         detectsLevel: flags.isEnabled("detect-level"),

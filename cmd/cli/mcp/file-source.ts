@@ -83,6 +83,7 @@ export async function openFileSource(flags: Flags): Promise<LogSource> {
           return queryInputFiles({ ...query, text, signal }, files, {
             zone,
             numbered: true,
+            onDisorder: addWarning,
             onNote: () => {},
           });
         },

@@ -203,9 +203,10 @@ function createServer(source: LogSource, zone: Zone): McpServer {
         const rows: string[] = [];
         for await (const batch of call.lines(file, {})) {
           for (const { number = 0, line: found } of batch) {
-            if (number > line + after) return rows;
-            if (number >= line - before)
-              rows.push(JSON.stringify({ number, line: truncateText(found) }));
+            // Lines come in order of time, in which their numbers need not ascend.
+            if (number < line - before || number > line + after) continue;
+            rows.push(JSON.stringify({ number, line: truncateText(found) }));
+            if (rows.length > Math.min(before, line - 1) + after) return rows;
           }
         }
         return rows;

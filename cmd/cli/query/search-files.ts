@@ -27,6 +27,7 @@ import {
 import { getLooksLikeRegexWarning, getSearchHighlights } from "../../query/grep-to-logql.ts";
 import type { UserQuery } from "../../query/user-query.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
+import { Progress } from "../../terminal/progress.ts";
 import { logToStderr, warn } from "../../terminal/stderr-log.ts";
 import { resolveTimezone } from "../../terminal/timezone.ts";
 import { countInRawBytes, countResultLines, createQueryCounter, printCounts } from "./counts.ts";
@@ -172,6 +173,8 @@ export async function searchFiles(
   const response = await queryInputFiles(adaptedQuery, files, {
     ...queryOptions,
     numbered: isNumbered && !printsCounts,
+    ignoresOrder: printsCounts && !Number.isFinite(userQuery.limit),
+    createProgress: () => new Progress("sort", { quiet }),
     colourAwareQuery: isPlainText ? adapt(files).text : undefined,
     skipsLineLabels: isPlainText && (printsCounts || printsTextOnly),
   });

@@ -334,45 +334,73 @@ test("lists are shortened to fit the height, and the first 15 rows stay the same
   ]);
 });
 
-test("a failed step counts as tolerated only if ordinary work follows it", () => {
+test("a failed step fails the job, whatever runs after it", () => {
   const script = `##[group]Run flake8\nshell: bash\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}`;
-  const action = "##[group]Run acme/setup@v1\n##[error]no mirror";
+  const action = `##[group]Run acme/lint@v1\n##[error]${LINT_ERROR}`;
   for (const failure of [script, action]) {
-    const followedBy = (step: string) =>
-      summarize(`${failure}\n##[group]Run ${step}\n${GITHUB_JOB_ENDED}`);
-    assert.match(
-      render(followedBy("npm run build")),
-      /^Passed.*a guess[\s\S]*did not stop the job/,
+    for (const step of ["npm run build", "make bundle", "pytest", "mvn verify", "cat build.log"]) {
+      for (const ending of [GITHUB_JOB_ENDED, ""]) {
+        const log = `${failure}\n##[group]Run ${step}\nBUILD SUCCESSFUL\nPost job cleanup.\n${ending}`;
+        assert.match(render(summarize(log)), /^Failed.*\n>[^\n]*E302.*1 later step ran/s, log);
+      }
+    }
+    assert.deepEqual(summarize(`${failure}\nPost job cleanup.\n${GITHUB_JOB_ENDED}`).notes, []);
+  }
+});
+
+test("a harmless annotation is no failed step, and a job's own success outweighs one", () => {
+  const notice = `##[group]Run acme/setup@v1\n##[error]WARNING: old pip\n${GITHUB_JOB_ENDED}`;
+  assert.match(render(summarize(notice)), /^Passed(?!.*guess)/);
+  const caught = `[Pipeline] { (lint)\n${LINT_ERROR}\nERROR: script returned exit code 1\n[Pipeline] // stage\nFinished: SUCCESS`;
+  assert.match(render(summarize(caught)), /^Passed.*did not stop the job\n {2}- lint/s);
+});
+
+test("a step that the runner could not start or finish fails the job", () => {
+  for (const reason of [
+    "##[error]An error occurred trying to start process '/usr/bin/bash' with working directory 'web'.",
+    "##[error]Unable to process file command 'env' successfully.",
+    "##[error]Can't find 'action.yml', 'action.yaml' or 'Dockerfile' under 'setup'.",
+  ]) {
+    const summary = summarize(
+      `##[group]Run a\nshell: bash\ncopied\n${reason}\n${GITHUB_JOB_ENDED}`,
     );
-    for (const step of [
-      "actions/upload-artifact@v4",
-      "cat build.log",
-      "make clean",
-      "acme/test-reporter@v1",
-      "./x.sh",
-    ])
-      assert.match(render(followedBy(step)), /^Failed/, step);
+    assert.deepEqual([summary.status, getCauseText(summary)], ["failed", reason]);
+  }
+});
+
+test("a passing line is never the cause", () => {
+  const tests = Array.from({ length: 30 }, (_, n) => `=== RUN   Test${n}\n--- PASS: Test${n} (0s)`);
+  for (const last of [
+    "coverage: 81.0% of statements",
+    "links ✓",
+    "9 runs, 0 failures",
+    "Compiled successfully",
+  ]) {
+    const passing = `${tests.join("\n")}\n${last}\n${GITHUB_STEP_FAILED}`;
+    assert.equal(getCauseText(summarize(passing)), GITHUB_STEP_FAILED);
     assert.equal(
-      getCauseText(followedBy(`make\ntoo many icons\n${GITHUB_STEP_FAILED}`)),
+      getCauseText(summarize(`too many icons\n${passing}`, { batchLines: 2 })),
       "too many icons",
     );
   }
-  const notice = `##[group]Run acme/setup@v1\n##[error]WARNING: old pip\n${GITHUB_JOB_ENDED}`;
-  assert.match(render(summarize(notice)), /^Passed(?!.*guess)/);
 });
 
-test("tests after a failed step do not make a job pass, since they may run always", () => {
-  const run = (failed: string, next: string, ending = GITHUB_JOB_ENDED) =>
-    render(
-      summarize(
-        `##[group]Run ${failed}\nshell: bash\n${LINT_ERROR}\n${GITHUB_STEP_FAILED}\n##[group]Run ${next}\nBUILD SUCCESSFUL\n${ending}`,
-      ),
+test("a task runner's report gives way to the error above it", () => {
+  for (const report of [
+    'task: Failed to run task "icons": exit status 1',
+    "error: Recipe `icons` failed on line 3 with exit code 1",
+    " ERROR  run failed: command  exited (1)",
+    " ERR_PNPM_RECURSIVE_RUN_FIRST_FAIL  web@1.0.0 icons: `node icons.js`",
+    " NX   Running target icons for project web failed",
+    "lerna ERR! npm run icons exited 1 in 'web'",
+    "subprocess.CalledProcessError: Command '['icons']' returned non-zero exit status 1.",
+    "Error: Command failed: node icons.js",
+    "  icons: FAIL code 1 (2.10=setup[1.00]+cmd[1.10] seconds)\n  evaluation failed :( (2.2 seconds)",
+  ])
+    assert.equal(
+      getCauseText(summarize(`too many icons\n${report}\n${GITHUB_STEP_FAILED}`)),
+      "too many icons",
     );
-  for (const next of ["npm test", "make check", "mvn verify"]) {
-    assert.match(run("pytest unit", next), /^Failed/);
-    for (const ending of [GITHUB_JOB_ENDED, ""])
-      assert.match(run("flake8", next, ending), /^Errors logged.*may have failed[\s\S]*flake8/);
-  }
 });
 
 test("a cancelled job says so, unless it had already failed", () => {

@@ -50,7 +50,7 @@ const STATUS_TITLES = {
   empty: "Nothing to summarise",
 };
 const CHANGE_TITLES = { new: "New against the baseline", more: "More frequent", gone: "Gone" };
-const LEVEL_TITLES = { error: "Errors", warn: "Warnings" };
+const LEVEL_TITLES = { error: "Errors", suspect: "Possible errors", warn: "Warnings" };
 /** The checkout on GitHub's runners. An annotation needs a path relative to it. */
 const WORKSPACE_PREFIX =
   /^(?:\.|(?:.*\/(?:runner\/work|_work|__w)|[A-Z]:\/a)\/[^/]+\/[^/]+|\/github\/workspace)\//;
@@ -213,6 +213,7 @@ export function renderJsonLines(summary: Summary, { top }: RenderOptions): strin
       lines,
       errors,
       warnings,
+      suspects: summary.suspects,
       first: toIsoTime(summary.firstMs),
       last: toIsoTime(summary.lastMs),
       failingStep,
@@ -366,16 +367,13 @@ function formatFailedStep({ labels, excerpt }: Explanation): string {
 function formatHeadline(summary: Summary, zone: Zone): string {
   const { verdict, errors, warnings, lines, firstMs, lastMs = 0 } = summary;
   let status = verdict.result === "passed" ? "Passed" : STATUS_TITLES[summary.status];
+  if (status === STATUS_TITLES.errors && errors === 0) status = LEVEL_TITLES.suspect;
   if (summary.jobs[0]?.isCancelled) status = "Cancelled";
   let headline = `${status}: ${pluralize(errors, "error")}, ${pluralize(warnings, "warning")} in ${pluralize(lines, "line")}`;
   if (firstMs !== undefined && firstMs !== lastMs) {
     const start = formatTime(msToNs(firstMs), "2006-01-02T15:04:05Z07:00", zone);
     headline += `, ${formatDuration(lastMs - firstMs)} from ${start}`;
   }
-  if (verdict.result === "passed" && verdict.basis === "guess")
-    return `${headline} (a guess: the job went on after a failed step)`;
-  if (verdict.result === "unknown" && summary.jobs.some((job) => job.toleratedFailures.length > 0))
-    return `${headline} (the job may have failed: only checks ran after a failed step)`;
   // A verdict is a guess if the log has no closing line, such as `Job succeeded`. Say so only for
   // failures and CI jobs, because an ordinary service log neither passes nor fails.
   const isGuess =
@@ -414,7 +412,7 @@ function formatJob({ source, job, result, basis, errors, explanation }: JobRepor
 }
 
 function formatCause(
-  { status, verdict, cause, explanation, firstError, failingStep, jobs }: Summary,
+  { status, verdict, cause, explanation, firstError, failingStep, jobs, errors }: Summary,
   top: number,
   truncate: (row: string) => string,
 ): string[] {
@@ -427,7 +425,8 @@ function formatCause(
 
   const rows: string[] = [];
   if (failingStep !== undefined) rows.push(truncate(`Failing step: ${failingStep}`));
-  rows.push(`${hasFailed ? "Likely cause" : "First error"}: ${formatLocation(cause)}`);
+  const first = errors > 0 ? "First error" : "First possible error";
+  rows.push(`${hasFailed ? "Likely cause" : first}: ${formatLocation(cause)}`);
   rows.push(...formatLines(lines, line, truncate));
   const exception = jobs.find(({ source }) => source === cause.source)?.lastException;
   if (!hasFailed && exception !== undefined && !isShown(exception))

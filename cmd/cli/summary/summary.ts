@@ -16,7 +16,11 @@ import {
 import { runtime } from "../../platform/runtime.ts";
 import type { InputFile } from "../../query/files/input-file.ts";
 import { openFiles } from "../../query/files/input-files.ts";
-import { describeGuessedTimes, hasNoTimes } from "../../query/files/timestamp-notes.ts";
+import {
+  describeGuessedTimes,
+  describeMissingTimes,
+  hasNoTimes,
+} from "../../query/files/timestamp-notes.ts";
 import { fetchOutliers } from "../../query/outliers.ts";
 import {
   findDuplicateStepFiles,
@@ -195,6 +199,11 @@ async function run(flags: Flags): Promise<number> {
   if (hasWindow || ["time-format", "timestamp-field"].some(flags.wasPassed))
     for (const { name } of inputFiles.filter(hasNoTimes))
       addNote(`${name}: no timestamp was found in the lines, so all of them were read`);
+  // Every record of an export has a time, so one without it was probably misread.
+  const exports = inputFiles.filter(
+    ({ records, isSplit }) => isSplit || records?.kind === "columns",
+  );
+  describeMissingTimes(exports).forEach(warn);
   describeGuessedTimes(inputFiles, zone.name, {
     isZoneGiven: flags.wasPassed("timezone") || !hasWindow,
   }).forEach(warn);

@@ -30,11 +30,38 @@ export async function queryInputFiles(
 ): Promise<QueryResponse> {
   const expr = parseQuery(userQuery.text);
   if (expr.kind === "log" && userQuery.explain === undefined)
-    return queryFileLines(expr, userQuery, files.inputs, options);
+    return queryFileLines(expr, userQuery, await orderInputs(files, userQuery, options), options);
   const { explainFileQuery, queryFileMetrics } = await import("./file-metrics.ts");
   if (userQuery.explain !== undefined)
     return await explainFileQuery(expr, userQuery, files, options);
   return await queryFileMetrics(expr, userQuery, files, options);
+}
+
+/** A search of one file keeps the order of its lines, as grep does, unless it asks for an order. */
+async function orderInputs(
+  { inputs }: InputFiles,
+  { isLast, limit, around }: UserQuery,
+  { ignoresOrder, createProgress, onNote, onDisorder = onNote }: FileQueryOptions,
+): Promise<readonly FileStream[]> {
+  const isMerge = inputs.length > 1;
+  const isLikeGrep = !isMerge && isLast && !Number.isFinite(limit) && around === undefined;
+  if (ignoresOrder || isLikeGrep) return inputs;
+  const streams: FileStream[] = [];
+  for (const input of inputs) {
+    const { stream, isAny, isMultiline, bytes, name } = input;
+    streams.push({
+      stream,
+      isAny,
+      isMultiline,
+      bytes,
+      first: isMerge ? await input.findStart() : input.first,
+      open: () => input.openInTimeOrder({ createProgress }),
+      done: (reader) => input.done(reader),
+      onDisorder: () =>
+        onDisorder(`${name} is not in order of time, so neither are the merged lines`),
+    });
+  }
+  return streams;
 }
 
 /**

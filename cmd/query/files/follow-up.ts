@@ -29,6 +29,7 @@ export function createFollowUpSource(
       return queryInputFiles({ ...query, text, direction, isLast: false }, files, {
         zone,
         numbered: false,
+        ignoresOrder: stopsEarly,
         onNote: () => {},
       });
     },

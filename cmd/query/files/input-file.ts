@@ -24,6 +24,14 @@ import {
 import type { StreamId } from "../../../core/model/block.ts";
 import type { LogFile } from "../../../core/ports/log-file.ts";
 import { type FileStream, hasColours } from "../../../core/query/engine/files/file-reader.ts";
+import {
+  detectOrder,
+  detectOrderInHead,
+  findEarliest,
+  type Order,
+  type SortOptions,
+  sortByTime,
+} from "./time-order.ts";
 
 export interface InputFileOptions {
   readonly stream: StreamId;
@@ -74,6 +82,7 @@ export class InputFile implements FileStream {
   /** The reader that sampled the first lines, kept for the first call of `open`. */
   #reader: LogReader | undefined;
   readonly #reportedErrors = new Set<string>();
+  #order: Order | undefined;
 
   private constructor(file: LogFile, reader: LogReader, options: InputFileOptions) {
     const { seconds, nanos } = reader.timestamper.previousTime;
@@ -100,7 +109,11 @@ export class InputFile implements FileStream {
   static async open(file: LogFile, options: InputFileOptions): Promise<InputFile> {
     const input = new InputFile(file, await LogReader.open(file, options.readerOptions), options);
     // A pipe, which has no size, cannot be reopened and so stays open.
-    if (!options.keepsOpen && file.size !== undefined) input.close();
+    if (!options.keepsOpen && file.size !== undefined) {
+      // This spares opening the file once more.
+      input.#order = detectOrderInHead(input.#reader!);
+      input.close();
+    }
     if (input.hasInvalidUtf8)
       options.onNote(
         `${file.name} uses a legacy code page, not UTF-8: non-ASCII characters are printed unchanged and will not match`,
@@ -133,12 +146,43 @@ export class InputFile implements FileStream {
     const openReader = this.#reader;
     this.#reader = undefined;
     if (openReader !== undefined) return openReader;
-    const reader = await LogReader.open(this.#file, {
-      ...this.#options.readerOptions,
-      records: this.records,
-    });
+    const reader = await this.#openReader();
     this.timestampers.push(reader.timestamper);
     return reader;
+  }
+
+  /** Like `open`, but sorts a file that is newest first, or an export that is in no order. */
+  async openInTimeOrder(options: SortOptions): Promise<LogReader> {
+    const order = await this.#detectOrder();
+    const reader = await this.open();
+    if (order !== "kept") await sortByTime(reader, order, options);
+    return reader;
+  }
+
+  /** Returns a time at or before the first line of `openInTimeOrder`. */
+  async findStart(): Promise<bigint> {
+    if ((await this.#detectOrder()) === "kept") return this.first;
+    return this.isPipe ? 0n : await this.#inspect((reader) => findEarliest(reader, this.first));
+  }
+
+  async #detectOrder(): Promise<Order> {
+    if (this.#options.readerOptions.isPlain) return "kept";
+    this.#order ??= this.#reader && detectOrderInHead(this.#reader);
+    this.#order ??= this.#file.size === undefined ? "kept" : await this.#inspect(detectOrder);
+    return this.#order;
+  }
+
+  async #inspect<T>(read: (reader: LogReader) => Promise<T>): Promise<T> {
+    const reader = await this.#openReader();
+    try {
+      return await read(reader);
+    } finally {
+      reader.close();
+    }
+  }
+
+  #openReader(): Promise<LogReader> {
+    return LogReader.open(this.#file, { ...this.#options.readerOptions, records: this.records });
   }
 
   close(): void {

@@ -11,6 +11,7 @@ import type { LogFile } from "../../../core/ports/log-file.ts";
 import type { SelectWorker } from "../../../core/query/engine/files/parallel-selector.ts";
 import { describeFileError, expandPaths } from "./expand-paths.ts";
 import { InputFile } from "./input-file.ts";
+import type { SortOptions } from "./time-order.ts";
 
 export interface InputFilesOptions extends SplitOptions {
   /** Labels in addition to `filename`. */
@@ -41,7 +42,11 @@ export interface InputFilesOptions extends SplitOptions {
   readonly onNote: (text: string) => void;
 }
 
-export interface FileQueryOptions {
+export interface FileQueryOptions extends Pick<SortOptions, "createProgress"> {
+  /** Set if the order of the result does not matter, so that no file need be sorted. */
+  readonly ignoresOrder?: boolean;
+  /** Called in place of `onNote` if a merge is not in order of time. */
+  readonly onDisorder?: (text: string) => void;
   /** Hour and day steps are aligned in this zone. */
   readonly zone: string;
   /** Whether to include line numbers. */

@@ -25,6 +25,7 @@ const GUESS_MESSAGES: Readonly<
     return `the format is unknown, so the date that most lines have was used${fields} (see --time-format and --timestamp-field)`;
   },
   "day-order": () => "dates such as 01/04 were read month first (see --time-format)",
+  "day-first": () => "dates such as 01-04 were read day first (see --time-format)",
   "repeated-hour": (zone) =>
     `times in the hour that ${zone} repeats were placed by the order of the lines`,
 };

@@ -5,9 +5,8 @@
  *
  * The result depends only on the input, so importing the same files again adds nothing.
  */
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { closeSync, readSync, writeFileSync } from "node:fs";
+import { openUnnamedFile } from "../../../adapters/disk/unnamed-file.ts";
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import { utf8 } from "../../../core/lib/bytes/text.ts";
 import { toLanes } from "../../../core/lib/bytes/timestamp-lanes.ts";
@@ -251,19 +250,4 @@ class KeyStore {
       return new Float64Array(bytes.buffer);
     };
   }
-}
-
-/**
- * Opens a temporary file and unlinks it immediately, so that it is freed even if the process is
- * killed.
- */
-function openUnnamedFile(): number {
-  const directory = mkdtempSync(join(tmpdir(), "lokits-keys-"));
-  const descriptor = openSync(join(directory, "keys"), "a+");
-  try {
-    rmSync(directory, { recursive: true });
-  } catch {
-    // Some file systems cannot remove an open file, which is no reason to fail the import.
-  }
-  return descriptor;
 }

@@ -10,7 +10,7 @@
 import { isDigit, isLetter } from "../../lib/bytes/ascii.ts";
 import type { Zone } from "../../lib/go/zone.ts";
 import { DAY_SECONDS, daysSinceEpoch, isDate, parseMonth } from "./calendar.ts";
-import { isColon, LOWERCASE_BIT, TimeOfDayParser } from "./time-of-day-parser.ts";
+import { isColon, TimeOfDayParser } from "./time-of-day-parser.ts";
 
 /** The family of a date format. The lines of one log usually share it. */
 export type DateShape =
@@ -44,6 +44,8 @@ export class DateParser extends TimeOfDayParser {
    * dates are rejected, except that one with AM or PM is read month first.
    */
   isDayFirst: boolean | undefined;
+  /** Accepts such dates without AM or PM too: day first with dashes, month first with slashes. */
+  guessesDayOrder = false;
 
   readonly #referenceSeconds: number;
   readonly #referenceYear: number;
@@ -93,7 +95,7 @@ export class DateParser extends TimeOfDayParser {
     if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!))
       end = this.readFraction(end + 1);
     // AM and PM need the slow path.
-    if (text[end] === SPACE && (text[end + 2]! | LOWERCASE_BIT) === LOWERCASE_M) return false;
+    if (this.findMeridiemEnd(end) > 0) return false;
     this.shape = "year-first";
     return this.setResult(this.#cachedMinuteSeconds + second, end);
   }
@@ -197,11 +199,12 @@ export class DateParser extends TimeOfDayParser {
     // order is still unknown, an AM or PM suffix suggests the US month-first order.
     const isUnambiguous = separator === DOT || firstNumber > 12 || secondNumber > 12;
     if (isUnambiguous && separator !== DOT) this.isDayFirst ??= firstNumber > 12;
-    const isDayFirst = isUnambiguous ? separator === DOT || firstNumber > 12 : this.isDayFirst;
+    let isDayFirst = isUnambiguous ? separator === DOT || firstNumber > 12 : this.isDayFirst;
     if (isDayFirst === undefined) {
-      if (!this.hasAmPm(text[yearStart + 4] === COMMA ? yearStart + 5 : yearStart + 4))
-        return false;
-      if (firstNumber !== secondNumber) this.guesses.add("day-order");
+      const hasAmPm = this.hasAmPm(text[yearStart + 4] === COMMA ? yearStart + 5 : yearStart + 4);
+      if (!hasAmPm && !this.guessesDayOrder) return false;
+      isDayFirst = !hasAmPm && separator === DASH;
+      if (firstNumber !== secondNumber) this.guesses.add(isDayFirst ? "day-first" : "day-order");
     }
     this.shape = isDayFirst ? "day-first" : "month-first";
     const month = isDayFirst ? secondNumber : firstNumber;
@@ -356,7 +359,6 @@ export class DateParser extends TimeOfDayParser {
 /** The length of a prefix like `2023-10-28T03:00:`. */
 const MINUTE_PREFIX_LENGTH = 17;
 
-const LOWERCASE_M = 0x6d;
 const SPACE = 0x20;
 const COMMA = 0x2c;
 const DASH = 0x2d;

@@ -17,6 +17,8 @@ import { DAY_SECONDS } from "./calendar.ts";
 import { DateParser, type DateParserOptions, type DateShape } from "./date-parser.ts";
 import type { Rows } from "./line-splitter.ts";
 import { type ColumnFormat, detectColumns, readTimeCell } from "./records/columns.ts";
+import { normalizeExportedTime } from "./records/exported-time.ts";
+import { getProduct, type Product } from "./records/products.ts";
 import { type RecordFormat, readRecord } from "./records/record.ts";
 import {
   findInJson,
@@ -73,6 +75,7 @@ const UNDETECTED = { majorityFormat: undefined, csv: undefined, isDayFirst: unde
 export class TimestampDetector {
   readonly #date: DateParser;
   #records: RecordFormat | undefined;
+  #product: Product = {};
   #majorityFormat: DetectedTimeFormat["majorityFormat"];
   /** Where `#findAnywhere` last found a timestamp. */
   #location: TimeLocation = "start";
@@ -131,6 +134,8 @@ export class TimestampDetector {
   useRecordFormat(format: RecordFormat): void {
     this.#records = format;
     if (format.kind === "columns") this.#csv = format;
+    if (format.kind === "envelope") this.#product = getProduct(format.product);
+    this.#date.guessesDayOrder = format.kind === "columns";
   }
 
   /** Detects the format from the first lines, whose offsets in `text` are `starts` and `ends`. */
@@ -143,6 +148,15 @@ export class TimestampDetector {
     const timestampedLines = this.#vote(text, starts, ends);
     if (isFirstSample && timestampedLines <= starts.length * STRAY_SHARE)
       this.#inferPosition(text, starts, ends);
+  }
+
+  /** Looks in these lines for a date that shows the order of day and month, and adopts that order. */
+  learnDayOrder(text: Uint8Array, { starts, ends, count }: Rows): boolean {
+    for (let row = 0; row < count && this.#date.isDayFirst === undefined; row++)
+      this.#findAt("csv", text, starts[row]!, ends[row]!);
+    if (this.#date.isDayFirst === undefined) return false;
+    this.#majorityFormat = undefined;
+    return true;
   }
 
   /** Looks for timestamps at an unusual position, and keeps it only if it wins a new vote. */
@@ -167,6 +181,7 @@ export class TimestampDetector {
     // The first of the two passes learns the day and month order.
     for (let row = 0; row < starts.length; row++) this.find(text, starts[row]!, ends[row]!);
     this.#date.guesses.delete("day-order");
+    this.#date.guesses.delete("day-first");
     for (let row = 0; row < starts.length; row++) {
       if (!this.find(text, starts[row]!, ends[row]!)) continue;
       const key = `${this.#location} ${this.#date.shape}`;
@@ -188,7 +203,7 @@ export class TimestampDetector {
    * `UNDECIDED` needs `find`. Returns undefined if the fast path does not apply.
    */
   findAll(text: Uint8Array, rows: Rows): Int32Array | undefined {
-    if (this.#majorityFormat?.shape !== "year-first") return undefined;
+    if (this.#majorityFormat?.shape !== "year-first" || this.#product.timeFields) return undefined;
     const { location } = this.#majorityFormat;
     if (location !== "json" && location !== "start") return undefined;
     if (!FAST_PATHS.timestampKernel.take()) return undefined;
@@ -278,7 +293,10 @@ export class TimestampDetector {
       case "brackets":
         return this.#findInBrackets(text, start, end);
       case "json":
-        return findInJson(text, start, end, this.#readValue);
+        return (
+          this.#findInProductField(text, start, end) ||
+          findInJson(text, start, end, this.#readValue)
+        );
       case "logfmt":
         return findInLogfmt(text, start, end, this.#readValue);
       case "position":
@@ -291,6 +309,24 @@ export class TimestampDetector {
       case "csv":
         return this.#csv !== undefined && this.#readText(readTimeCell(text, start, end, this.#csv));
     }
+  }
+
+  #findInProductField(text: Uint8Array, start: number, end: number): boolean {
+    const { timeFields, isUtc } = this.#product;
+    if (timeFields === undefined) return false;
+    const read: TryParseTimestamp = (_, from, to) => {
+      const [value] = fromUtf8(text, from, Math.min(to, from + MAX_TIME_BYTES)).split('"', 1);
+      return this.#readText(normalizeExportedTime(value!, isUtc));
+    };
+    return timeFields.some((name) =>
+      findInJson(
+        text,
+        start,
+        end,
+        read,
+        (_, from, to) => to - from === name.length && fromUtf8(text, from, to) === name,
+      ),
+    );
   }
 
   /** Finds an access log timestamp, as in `203.0.113.9 - alice [28/Oct/2023:03:00:01 +0200]`. */
@@ -343,6 +379,7 @@ function mayHaveTime(text: Uint8Array, start: number, end: number): boolean {
 
 /** How much of an indented JSON object is searched. */
 const OBJECT_BYTES = 1 << 16;
+const MAX_TIME_BYTES = 64;
 const LONG_NUMBER_DIGITS = 6;
 const ESCAPE = 0x1b;
 const SPACE = 0x20;

@@ -11,6 +11,7 @@ import { UNDECIDED } from "../../lib/bytes/scan-kernel.ts";
 import { fromUtf8 } from "../../lib/bytes/text.ts";
 import { toLanes } from "../../lib/bytes/timestamp-lanes.ts";
 import { loadZone, UTC, type Zone } from "../../lib/go/zone.ts";
+import { NS_PER_SECOND } from "../../model/time.ts";
 import { DAY_SECONDS } from "./calendar.ts";
 import { ConfiguredTimestampFinder } from "./configured-timestamp.ts";
 import { type DetectedTimeFormat, TimestampDetector } from "./detect-timestamp.ts";
@@ -64,6 +65,9 @@ const JITTER_SECONDS = 60;
  */
 const MAX_GAP_SECONDS = 200 * DAY_SECONDS;
 const MAX_LONG_GAPS = 3;
+const PROBE_POINTS = 32;
+/** How much of an export is searched for a date that shows the order of day and month. */
+const DAY_ORDER_SCAN_BYTES = 16 << 20;
 const SPACE = 0x20;
 const CLOSE_BRACE = 0x7d;
 const NEWLINE = 10;
@@ -173,6 +177,51 @@ export class LineTimestamper {
       this.cycle = this.#finder.cycle;
     }
     this.#isIndentedJson = this.#finder.detectedFormat.isIndentedJson === true;
+  }
+
+  /** Returns the offset of the first line with a timestamp, or −1 if evenly spaced lines have none. */
+  probe(text: Uint8Array): number {
+    const findEnd = (start: number) => text.indexOf(NEWLINE, start) + 1 || text.length;
+    const hasTime = (start: number) => this.#finder.find(text, start, findEnd(start));
+    const stride = Math.ceil(text.length / PROBE_POINTS);
+    for (let sample = 0; sample < text.length; sample = findEnd(sample + stride)) {
+      if (!hasTime(sample)) continue;
+      let first = 0;
+      while (first < sample && !hasTime(first)) first = findEnd(first);
+      return first;
+    }
+    return -1;
+  }
+
+  /**
+   * If the order of day and month was guessed, scans the log for a date that shows it. Returns true
+   * if there is one, and `learn` must then be called again.
+   */
+  async inferDayOrder(batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<boolean> {
+    const finder = this.#finder;
+    const isGuessed = this.guesses.has("day-order") || this.guesses.has("day-first");
+    if (!isGuessed || !(finder instanceof TimestampDetector)) return false;
+    const bounds = new LineBounds();
+    let bytes = 0;
+    for await (const text of batches) {
+      bounds.split(text);
+      if (finder.learnDayOrder(text, bounds)) {
+        this.#hasFoundTimestamp = false;
+        return true;
+      }
+      bytes += text.length;
+      if (bytes >= DAY_ORDER_SCAN_BYTES) break;
+    }
+    return false;
+  }
+
+  /** Starts another pass over the log, at this time in Unix nanoseconds. */
+  rewind(time: bigint): void {
+    this.untimed = 0;
+    this.#previousTime = {
+      seconds: Number(time / NS_PER_SECOND),
+      nanos: Number(time % NS_PER_SECOND),
+    };
   }
 
   /**

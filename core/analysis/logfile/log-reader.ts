@@ -17,6 +17,7 @@ import {
   type TimestamperState,
   type TimestampOptions,
 } from "./line-timestamper.ts";
+import { joinEvents } from "./multiline.ts";
 import { measureRecords } from "./records/cells.ts";
 import { parseFieldsDirective } from "./records/columns.ts";
 import { MAX_RECORD_BYTES } from "./records/json-splitter.ts";
@@ -55,6 +56,12 @@ export interface ReaderOptions extends Omit<TimestampOptions, "referenceSeconds"
   readonly timestamperState?: TimestamperState | undefined;
 }
 
+/** The lines of a log in another order, in batches of whole records. */
+export interface Replay {
+  next(): { readonly text: Uint8Array; readonly lineNumbers: readonly number[] } | undefined;
+  close(): void;
+}
+
 export class LogReader {
   readonly file: LogFile;
   /**
@@ -79,6 +86,9 @@ export class LogReader {
   #tailSize = 0;
   /** Whether lines were read before those of `tail`. */
   isTailPartial = false;
+  #replay: Replay | undefined;
+  /** During a replay, the number that each line of the current batch has in the file. */
+  lineNumbers: readonly number[] | undefined;
 
   private constructor(
     file: LogFile,
@@ -123,10 +133,13 @@ export class LogReader {
     if (!isPlain) this.#detectRecords(batch, records);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, LEARN_LINES);
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PREAMBLE_LINES);
+    const readAhead = () => (this.file.size === undefined ? [batch] : readBatches(this.file));
+    if (this.records?.kind === "columns" && (await this.timestamper.inferDayOrder(readAhead())))
+      this.#detectFormat(batch, LEARN_LINES);
+    if (!this.timestamper.hasFoundTimestamp) this.#detectAfterPreamble(batch);
     if (joinsJson && isIndentedJson(batch)) this.isMultiline = true;
     if (!this.isSplit && (await this.#mayRollOver(batch))) {
-      const isPipe = this.file.size === undefined;
-      await this.timestamper.inferStartDate(isPipe ? [batch] : readBatches(this.file));
+      await this.timestamper.inferStartDate(readAhead());
     }
     this.isBinary = batch.subarray(0, BINARY_CHECK_BYTES).includes(0);
     this.hasInvalidUtf8 = !this.isBinary && !isUtf8(batch);
@@ -135,7 +148,7 @@ export class LogReader {
   }
 
   #detectRecords(head: Uint8Array, known = this.records): void {
-    const format = known ?? (this.isSplit ? { kind: "envelope" } : detectRecordFormat(head));
+    const format = known ?? detectRecordFormat(head, this.isSplit);
     if (format === undefined) return;
     this.timestamper.useRecordFormat(format);
     // Any quoted cell may span lines, even if none of the first does.
@@ -152,6 +165,19 @@ export class LogReader {
     return this.#recordStream.splitter !== undefined;
   }
 
+  /** Whether the file is a JSON document, which is certain to end. */
+  get isDocument(): boolean {
+    return this.#recordStream.isDocument === true;
+  }
+
+  /** Once the file has been read, makes `next` return these lines, which start at `firstTime`. */
+  replay(lines: Replay, firstTime: bigint): void {
+    this.#replay = lines;
+    this.#batch = undefined;
+    this.hasOnlySingleLines = false;
+    this.timestamper.rewind(firstTime);
+  }
+
   /** The first batch, until it has been consumed. */
   get head(): Uint8Array | undefined {
     return this.#firstBatch;
@@ -166,9 +192,13 @@ export class LogReader {
     }
     if (this.#batch !== undefined) {
       this.timestamper.advancePast(this.#batch);
-      this.#keepTail(this.#batch);
+      if (this.#replay === undefined) this.#keepTail(this.#batch);
     }
-    return this.#read();
+    if (this.#replay === undefined) return this.#read();
+    const replayed = this.#replay.next();
+    this.lineNumbers = replayed?.lineNumbers;
+    this.#batch = replayed?.text;
+    return this.#batch;
   }
 
   /** A faster alternative to `next` for callers that need neither timestamps nor labels. */
@@ -208,6 +238,7 @@ export class LogReader {
   }
 
   close(): void {
+    this.#replay?.close();
     this.#stream.close();
   }
 
@@ -217,6 +248,7 @@ export class LogReader {
     const batch = lines && this.#endAtNewColumns(lines);
     // A log may start with a long section without timestamps.
     if (!this.timestamper.hasFoundTimestamp) this.#detectFormat(batch, PROBE_LINES);
+    if (batch && !this.timestamper.hasFoundTimestamp) this.#detectAfterPreamble(batch);
     if (batch !== undefined) this.timestamper.labels.probe(batch);
     this.#batch = batch;
     this.hasOnlySingleLines = false;
@@ -293,10 +325,16 @@ export class LogReader {
     this.#tailSize += batch.length - start;
   }
 
+  #detectAfterPreamble(batch: Uint8Array): void {
+    const start = this.timestamper.probe(batch);
+    if (start >= 0) this.#detectFormat(batch.subarray(start), LEARN_LINES);
+  }
+
   #detectFormat(batch: Uint8Array | undefined, lines: number): void {
     if (batch === undefined) return;
     const bounds = new LineBounds();
     bounds.split(batch, lines);
+    if (this.timestamper.csvDelimiter !== undefined) joinEvents(batch, bounds, this.timestamper);
     this.timestamper.learn(batch, bounds);
   }
 }

@@ -22,6 +22,7 @@ export type TimeGuess =
   /** Dates without a year jump by most of a year, which may be forwards or backwards. */
   | "order"
   | "day-order"
+  | "day-first"
   | "repeated-hour";
 
 export class TimeOfDayParser {
@@ -42,6 +43,7 @@ export class TimeOfDayParser {
   #cachedQuarterHour = Number.NaN;
   #cachedOffset = 0;
   #cachedRepeatSeconds = 0;
+  #hasMeridiem = false;
 
   /** `zone` applies to timestamps that do not specify a time zone. */
   constructor(zone: Zone) {
@@ -67,17 +69,37 @@ export class TimeOfDayParser {
     if ((text[end] === DOT || text[end] === COMMA) && isDigit(text[end + 1]!)) {
       end = this.readFraction(end + 1);
     }
-    const meridiem = text[end] === SPACE ? text[end + 1]! | LOWERCASE_BIT : 0;
-    if (
-      (meridiem === LOWERCASE_A || meridiem === LOWERCASE_P) &&
-      (text[end + 2]! | LOWERCASE_BIT) === LOWERCASE_M &&
-      this.endsWord(end + 3)
-    ) {
-      if (hour <= 12) hour = (hour % 12) + (meridiem === LOWERCASE_P ? 12 : 0);
-      end += 3;
+    const meridiemEnd = this.findMeridiemEnd(end);
+    this.#hasMeridiem = meridiemEnd > 0;
+    if (meridiemEnd > 0) {
+      const isPm = (text[this.#skipSpace(end)]! | LOWERCASE_BIT) === LOWERCASE_P;
+      if (hour <= 12) hour = (hour % 12) + (isPm ? 12 : 0);
+      end = meridiemEnd;
     }
     this.end = end;
     return 3600 * hour + 60 * minute + second;
+  }
+
+  /** Returns the end of the `PM`, `p.m.` or `p. m.` that follows a time, or −1. */
+  protected findMeridiemEnd(position: number): number {
+    const text = this.text;
+    const start = this.#skipSpace(position);
+    const letter = text[start]! | LOWERCASE_BIT;
+    if (letter !== LOWERCASE_A && letter !== LOWERCASE_P) return -1;
+    const hasDots = text[start + 1] === DOT;
+    const last = hasDots ? this.#skipSpace(start + 2) : start + 1;
+    if ((text[last]! | LOWERCASE_BIT) !== LOWERCASE_M || !this.endsWord(last + 1)) return -1;
+    return hasDots && text[last + 1] === DOT ? last + 2 : last + 1;
+  }
+
+  /** Skips one space. Browsers and Java write a no-break space here, U+00A0 or U+202F. */
+  #skipSpace(position: number): number {
+    const text = this.text;
+    if (text[position] === SPACE) return position + 1;
+    if (text[position] === 0xc2 && text[position + 1] === 0xa0) return position + 2;
+    const isNarrow =
+      text[position] === 0xe2 && text[position + 1] === 0x80 && text[position + 2] === 0xaf;
+    return isNarrow ? position + 3 : position;
   }
 
   /** Whether a word ends here, which distinguishes `PM` from `PM2` and `pm.example.com`. */
@@ -90,9 +112,7 @@ export class TimeOfDayParser {
   /** Whether the time after the separator at `position` ends in AM or PM. Keeps the last result. */
   protected hasAmPm(position: number): boolean {
     const { end, nanos } = this;
-    const found =
-      this.readTimeOfDay(position + 1) >= 0 &&
-      (this.text[this.end - 1]! | LOWERCASE_BIT) === LOWERCASE_M;
+    const found = this.readTimeOfDay(position + 1) >= 0 && this.#hasMeridiem;
     this.end = end;
     this.nanos = nanos;
     return found;
@@ -272,7 +292,7 @@ const QUARTER_HOUR_SECONDS = 900;
 const MAX_REGION_BYTES = 40;
 
 /** Setting this bit turns an ASCII letter into lower case. */
-export const LOWERCASE_BIT = 0x20;
+const LOWERCASE_BIT = 0x20;
 const UNDERSCORE = 0x5f;
 const ZERO = 0x30;
 const LOWERCASE_A = 0x61;

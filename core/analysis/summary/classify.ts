@@ -85,6 +85,7 @@ const BOILERPLATE = anyOf(
   /^g?make(?:\[\d+\])?: (?:Leaving|Entering|\*\*\* Waiting)|^\S+ recipe for target/,
   /^\s*(?:note: (?:This error originates|This is an issue with|run with `RUST_BACK)|hint: See above|\[end of output\]|\[notice\])/,
   // Stack frames.
+  /^\s+(?:File ".*", line \d|❯ .*:\d+:\d+$)|^Traceback \(most recent/,
   /^(?:\[\w+\])?\s+(?:at \S.*[\d)]$|from \S+:\d)|^\S+:\d+:in [`'][^']*'$/,
   // The output of `time`, and shell commands traced by `set -x`.
   /^(?:real|user|sys)\s+\d+m|^\++ (?:exit|set|echo|return|\[\[?|'\[') /,
@@ -93,6 +94,10 @@ const BOILERPLATE = anyOf(
 );
 const STACK_FRAME =
   /^\s+(?:at |from \S+:\d|File "|\d+: |#\d* |\.\.\. \d+ (?:more|common))|^\t\S|^\s+\S.*:\d+:\d+\)$/;
+
+/** GitHub's runner fails a step with these, and gives no exit code. */
+const RUNNER_FAILURE =
+  /^##\[error\](?:An error occurred trying to start process|Unable to process file command|Can't find 'action\.yml'|The template is not valid|\w+: command not found)/;
 
 /** The first rule that matches decides. */
 const RULES: readonly (readonly [Role, RegExp])[] = [
@@ -118,6 +123,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
   [
     "exit",
     anyOf(
+      RUNNER_FAILURE,
       /^##\[error\](?:Process completed with exit code|.* exited with code|\S+ failed with (?:exit|return) code)/,
       /^##\[error\]The (?:[Oo]peration (?:was|will be) cancel|runner has received|action .*timed out|job .*(?:exceeded|ran longer))/,
       /^Error: Process completed with exit code/,
@@ -176,6 +182,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^\[ERROR\] Failed to execute goal/,
       /^\* What went wrong/,
       /^│ Error: /,
+      /^go: (?!warning|downloading).*(?:no such|cannot|not found|does not|missing|invalid)/,
       /^(?:CMake Error|configure: error|ERROR in \S|Fatal Python error|(?:PHP )?(?:Fatal|Parse) error:|! (?:\w+ ){1,2}Error|! Undefined control|\*\* \([\w.]+\) |Undefined symbols for)/,
       /^\[error\] \S+\.\w+:\d+: |^ERROR: \S+\.\w+(?::\d+:\d+|\[\d+, \d+\])|\berror [A-Z]{2,4}\d{4}:/,
       /^Failed asserting that|ERROR: \w+Sanitizer|^WARNING: DATA RACE|\(core dumped\)/,
@@ -202,6 +209,7 @@ const RULES: readonly (readonly [Role, RegExp])[] = [
       /^##\[error\]|^npm (?:ERR!|error) /,
       /\([\w:]+Error\)$|^Error in .* :|\bKilled(?:$| {2})|No space left on device/,
       /: (?:command )?not found$/,
+      /^\s*(?:Fatal error|Error \(\d+\)|Module not found|\w+ Exception): |^curl: \(\d+\) .*(?:[Ff]ail|error|not )/,
       /^(?:docker: )?Error (?:response from daemon|from server)|^\s*ERR_[A-Z_]+ |^Type error: |heap out of memory/,
     ),
   ],
@@ -253,13 +261,42 @@ const RELAYED_FAILURE = anyOf(
   /^(?:\W*[Ee]rror\W+)?exit (?:status|code):? \d+$/,
   /^\W*(?:\w+ ){0,2}(?:[Bb]uild|[Tt]ests?|[Cc]ommand|[Jj]ob|[Ss]cript|[Cc]hecks?|run) (?:FAILED|[Ff]ailed)\W*$/,
   /^\W*(?:FAILED|Failed)\W*(?:\d+ [Tt]ests?|to compile\.)?$|^Failed in branch |did NOT complete successfully/,
+  /^\W*(?:TEST FAILURE|(?:Error: )?Too many retries\b)|^##\[error\]Too many retries|\bresult to FAILURE$|^The command "/,
+  // Task runners: Task, just, Turborepo, pnpm, Nx, Lerna, gulp, tox and Composer.
+  /^task: Failed to run task|^error: [Rr]ecipe .* failed|\bcommand\b.* exited \(\d+\)$|^\s*Failed: +\S+#|ERR_PNPM_RECURSIVE|^Exit status \d/,
+  /\bNX +Running targets? .* failed|^lerna ERR! .* (?:exited \d|std(?:out|err):$)|' errored after \d|: FAIL code \d|evaluation failed :\(|^\S+: exit \d+ \(|^Script .* returned with error code/,
+  // Programs that ran another program.
+  /^(?:subprocess\.)?CalledProcessError: |^(?:##\[error\])?(?:Error: )?Command failed(?::| with)|did not complete successfully: exit code/,
 );
 /** What tools print after the reason: advice, links, timings and the files that they wrote. */
 const AFTERWORD = anyOf(
   /\b(?:[Tt]ry (?:running|again)|[Ff]or (?:more|further) (?:info|details|help)|[Ll]earn more|[Ss]ee (?:also|above|https?:)|[Rr]un [`'"].*[`'"] (?:to|for) )| --help\b/,
   /^\W*(?:[Hh]int|[Hh]elp|[Nn]ote|[Tt]ip|[Uu]sage|Duration|Time|Elapsed(?: time)?):|^\W*(?:Done|Finished|Completed) in \d|^Wrote /,
 );
-const BARE_HEADING = /^\W*(?:\d+\) )?(?:Failure|Error|What went wrong|Caused by):$/i;
+const BARE_HEADING = anyOf(
+  /^\W*(?:\d+\) )?(?:Failure|FAILURE|[Ee]rror|ERROR|What went wrong|Caused by):$/,
+  /^(?:\[\w+\] )?(?:Error: [\w ]{1,30} failed|error during build|Build failed with \d+ errors?|Fail(?:ed|ing) tests):$/,
+  /^Execution failed for task '[^']*'\.$/,
+);
+/** Progress and success, in lines that have no role. */
+const PASSING = anyOf(
+  /^\s*(?:=== (?:RUN|CONT|PAUSE|NAME)|\[ RUN|# Subtest|#\d+ (?:DONE|CACHED))|\bcoverage: [\d[]|\[no test files\]/,
+  /[✓✔✅]|\bPASS(?:ED)?\b|\b0 fail(?:ures|ed)\b|(?:\.\.\.|…) ?(?:ok|OK|done|Passed|Skipped)\b|\bFinished '.*' after/,
+  /^(?!.*(?:\b[Nn]ot?\b|n't|\b[Oo]nly\b|fail)).*\b(?:[Ss]uccessful(?:ly)?|succeeded|passed|passing)\b/,
+);
+
+export function isPassing({ role, text }: Classified): boolean {
+  if (role === "passed" || role === "success") return true;
+  return role === "other" && PASSING.test(text.slice(0, MAX_RULE_INPUT_LENGTH));
+}
+
+export function isRunnerFailure(text: string): boolean {
+  return RUNNER_FAILURE.test(text);
+}
+
+export function isErrorLevel(level: string): boolean {
+  return LEVEL_ROLES[level] === "error";
+}
 
 export function isRelayedFailure(text: string): boolean {
   return RELAYED_FAILURE.test(text.slice(0, MAX_RULE_INPUT_LENGTH));

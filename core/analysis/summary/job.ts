@@ -2,10 +2,11 @@
  * Decides for `lokits summary` whether a CI job passed or failed, and which step is to blame. A
  * plain log file or a container also counts as a job.
  *
- * A status line of the CI system, such as `Job succeeded`, decides the result. Failing that, a
- * build tool's final message does, and otherwise the result is a guess. Lines arrive tagged with
- * what they report (`Role` in classify.ts). Each step's lines go to a `CauseRanker`, which picks
- * the line that best explains a failure of that step.
+ * A failed step fails the job, unless the CI system says that it passed, as in `Job succeeded`.
+ * The steps that follow prove nothing, since they may run after any failure. Without a status line
+ * of the CI system, a build tool's final message decides, and otherwise the result is a guess.
+ * Lines arrive tagged with what they report (`Role` in classify.ts). Each step's lines go to a
+ * `CauseRanker`, which picks the line that best explains a failure of that step.
  */
 import { labelValue } from "../../lib/labels/labels.ts";
 import type { Labels } from "../../model/labels.ts";
@@ -17,6 +18,7 @@ import {
   type Explanation,
   INDIRECT_STRENGTH,
   isCancellation,
+  isEarlier,
 } from "./rank-causes.ts";
 
 export interface Verdict {
@@ -44,12 +46,14 @@ export interface JobReport extends Verdict {
    * CI job can be configured to tolerate a step's failure.
    */
   readonly laterFailures: readonly Explanation[];
-  /** The steps that failed, but after which the job went on with its ordinary work. */
+  /** The steps that failed in a job that says that it passed. */
   readonly toleratedFailures: readonly Explanation[];
+  /** How many steps ran after the one that is blamed, without those that only clean up. */
+  readonly laterStepCount: number;
   /** Whether the job failed only because it was cancelled. */
   readonly isCancelled: boolean;
   readonly firstError: Finding | undefined;
-  /** The first line whose wording alone suggests an error. */
+  /** The first line that suggests a failure, although its level is not error. */
   readonly firstSuspect: Finding | undefined;
   readonly lastException: TextLine | undefined;
 }
@@ -61,18 +65,8 @@ const TOOL_CLOSING_LINES = 10;
 /** The same limit for a CI system, which may still list the processes that it terminates. */
 const CI_CLOSING_LINES = 200;
 /** Steps that also run after a failure. */
-const CLEANUP_STEP = /after_script|clean ?up|^clean\w*$|upload|archive|\bpost\b/i;
-/**
- * GitHub's logs show neither `continue-on-error` nor `if: always()`. A failure counts as tolerated
- * if a step follows that builds, tests or deploys, and does not just report or clean up.
- */
-const WORK_STEP =
-  /\b(?:build|compile|tests?|deploy|publish|release|pytest|tox|jest|vitest|rspec|ctest|c?make|mvnw?|gradlew?)(?![\w/-])/i;
-/** Such steps often have `if: always()`, so that one run reports every failure. */
-const CHECKING_STEP = /(?:\b|py|vi|c)test|\b(?:tox|jest|rspec|e2e|check|verify|lint)\b/i;
-const SETUP_STEP = /\b(?:install|npm ci|actions\/setup-)/i;
-const REPORTING_STEP =
-  /report|result|summar|cov(?:er|$|\W)|junit|artifact|\blogs?\b|notif|slack|comment|status|stats|dump|debug|fail|clean|stop|down|destroy|lock|print|show|^Run (?:echo|cat|ls|rm|cp|mv|tar|zip|find|tail|if|for|#)\s/i;
+const CLEANUP_STEP =
+  /after_script|clean ?up|^clean\w*$|upload|archive|^(?:complete|finalize) job$|\bpost\b/i;
 /** Some actions annotate everything that a tool writes to stderr. */
 const ERROR_ANNOTATION = /^##\[error\](?!\W*(?:$|notice|warn|deprecat|npm (?:warn|notice)))/i;
 /** Matches status lines of the whole job, which must not be blamed on the current step. */
@@ -96,9 +90,7 @@ export class Job {
    */
   #step = { isScript: false, isSkipped: false, hasAnnotation: false };
   readonly #failedSteps: Explanation[] = [];
-  readonly #toleratedSteps: Explanation[] = [];
-  /** Set if only checks have run since the last tolerated step, which may have failed the job. */
-  #isToleranceDoubtful = false;
+  #laterStepCount = 0;
   /** Set within Jenkins's `parallel`, whose branches share the log, until one of them fails. */
   #parallel: { best?: Explanation | undefined } | undefined;
   /** The first GitHub Actions step that failed with `##[error]` but no exit code. */
@@ -130,8 +122,6 @@ export class Job {
 
   startStep(labels: Labels): void {
     this.#endStep();
-    const name = labelValue(labels, "step");
-    if (!CLEANUP_STEP.test(name) && !REPORTING_STEP.test(name)) this.#tolerateFailures(name);
     this.#stepCauses = new CauseRanker(labels);
     this.#step = { isScript: false, isSkipped: false, hasAnnotation: false };
   }
@@ -198,7 +188,8 @@ export class Job {
     return {
       ...verdict,
       isCancelled: cancellation !== undefined,
-      toleratedFailures: this.#toleratedSteps,
+      toleratedFailures: verdict.result === "passed" ? this.#failedSteps : [],
+      laterStepCount: failure === undefined ? 0 : this.#laterStepCount,
       source: this.#source,
       job: labelValue(this.labels, "job"),
       errors: this.errors,
@@ -215,35 +206,6 @@ export class Job {
       firstSuspect: this.#firstSuspect,
       lastException: this.#lastException,
     };
-  }
-
-  #tolerateFailures(nextStep: string): void {
-    const isWork = WORK_STEP.test(nextStep);
-    const isSetup = SETUP_STEP.test(nextStep);
-    if (isWork && CHECKING_STEP.test(nextStep)) {
-      // A failed build or test is seldom tolerated.
-      if (this.#failedSteps.some(({ labels }) => WORK_STEP.test(labelValue(labels, "step"))))
-        return;
-      this.#isToleranceDoubtful ||=
-        this.#failedSteps.length > 0 || (this.#failedActionStep !== undefined && !isSetup);
-    } else if (isWork) this.#isToleranceDoubtful = false;
-    if (isWork || isSetup) this.#tolerateActionFailure();
-    if (isWork) this.#tolerateScriptFailures();
-  }
-
-  #tolerateActionFailure(): void {
-    if (this.#failedActionStep !== undefined && this.#toleratedSteps.length < MAX_FAILED_STEPS)
-      this.#toleratedSteps.push(this.#failedActionStep);
-    this.#failedActionStep = undefined;
-  }
-
-  #tolerateScriptFailures(): void {
-    const isGithubScript = ({ exit }: Explanation) =>
-      exit?.text.includes("Process completed with exit code");
-    if (this.#failedSteps.length === 0 || !this.#failedSteps.every(isGithubScript)) return;
-    this.#toleratedSteps.push(...this.#failedSteps.splice(0));
-    this.#toleratedSteps.splice(MAX_FAILED_STEPS);
-    this.#exitLine = undefined;
   }
 
   /** The stage markers of parallel branches interleave, so only this line names the failed one. */
@@ -288,9 +250,7 @@ export class Job {
     if (closing === "job-passed") return { result: "passed", basis: "ci" };
     if ((this.#exitLine ?? this.#failedActionStep) !== undefined)
       return { result: "failed", basis: "ci" };
-    if (this.#isToleranceDoubtful) return { result: "unknown", basis: "guess" };
-    if (closing === "job-ended")
-      return { result: "passed", basis: this.#toleratedSteps.length > 0 ? "guess" : "ci" };
+    if (closing === "job-ended") return { result: "passed", basis: "ci" };
     if (this.#hasToolFailed) return { result: "failed", basis: "tool" };
     if (this.#linesSinceSuccess <= TOOL_CLOSING_LINES) return { result: "passed", basis: "tool" };
     return {
@@ -308,16 +268,15 @@ export class Job {
         failedTests: this.#failedSteps.flatMap(({ failedTests }) => failedTests),
       };
     if (this.#failedActionStep !== undefined) return this.#failedActionStep;
-    if (this.#exitLine === undefined && !endsAtFailure)
-      return this.#toleratedSteps[0] ?? this.#highestScoringStep;
+    if (this.#exitLine === undefined && !endsAtFailure) return this.#highestScoringStep;
     // GitLab and Jenkins report failure only at the end, so blame the last step. If that step shows
-    // no cause, prefer a step with failed tests, because Jenkins can continue after those.
+    // no cause, prefer a step in which a test or tool failed, because Jenkins can continue after it.
     this.#stepCauses.exit ??= this.#exitLine;
     const last =
       (endsAtFailure ? undefined : this.#lastStep) ?? this.#stepCauses.explain({ hasFailed: true });
     const hasReason = last !== undefined && last.score > ENDING_SCORE;
-    const blamed =
-      !hasReason && this.#highestScoringStep?.failedTests.length ? this.#highestScoringStep : last;
+    const other = this.#highestScoringStep;
+    const blamed = !hasReason && (other?.failedTests.length || other?.ending.length) ? other : last;
     return blamed && { ...blamed, exit: this.#exitLine };
   }
 
@@ -326,10 +285,14 @@ export class Job {
     const stepCauses = this.#stepCauses;
     const { labels, exit, firstError, firstSuspect } = stepCauses;
     const source = this.#source;
-    this.#firstError ??= firstError && { source, labels, excerpt: firstError };
+    if (firstError && isEarlier(firstError, this.#firstError?.excerpt))
+      this.#firstError = { source, labels, excerpt: firstError };
     this.#firstSuspect ??= firstSuspect && { source, labels, excerpt: firstSuspect };
     const name = labelValue(labels, "step");
+    const isWork = name !== "" && !this.#step.isSkipped && !CLEANUP_STEP.test(name);
+    if (isWork && (this.#failedSteps[0] ?? this.#failedActionStep)) this.#laterStepCount++;
     if (exit !== undefined && name !== "") {
+      if (this.#failedSteps.length === 0) this.#laterStepCount = 0;
       if (this.#failedSteps.length < MAX_FAILED_STEPS)
         this.#failedSteps.push(stepCauses.explain({ hasFailed: true })!);
       return;
@@ -338,8 +301,7 @@ export class Job {
     // exit code, which was handled above.
     if (this.#step.hasAnnotation && !this.#step.isScript)
       this.#failedActionStep ??= stepCauses.explain({ hasFailed: true });
-    if (name !== "" && !this.#step.isSkipped && !CLEANUP_STEP.test(name))
-      this.#lastStep = stepCauses.explain({ hasFailed: true }) ?? this.#lastStep;
+    if (isWork) this.#lastStep = stepCauses.explain({ hasFailed: true }) ?? this.#lastStep;
     const evidence = stepCauses.explain({ hasFailed: false });
     if (evidence !== undefined && evidence.score >= (this.#highestScoringStep?.score ?? 0))
       this.#highestScoringStep = evidence;

@@ -12,8 +12,10 @@ import {
   isAfterword,
   isBareHeading,
   isBoilerplate,
+  isPassing,
   isRecap,
   isRelayedFailure,
+  isRunnerFailure,
   type Role,
 } from "./classify.ts";
 import { copyLine, Excerpt, type TextLine } from "./excerpt.ts";
@@ -22,6 +24,8 @@ import { type FailedTest, FailedTests } from "./failed-tests.ts";
 export interface ClassifiedLine extends TextLine {
   readonly role: Role;
   readonly timeMs: number | undefined;
+  /** Whether its log level is error or worse. */
+  readonly isError: boolean;
   /** Whether the baseline has the line too. */
   readonly isInBaseline: boolean;
 }
@@ -60,8 +64,8 @@ const STRENGTHS: Partial<Record<Role, number>> = {
   cause: 100,
   failure: 88,
   exception: 70,
-  error: 62,
-  suspect: 58,
+  error: 66,
+  suspect: 60,
   verdict: 50,
 };
 /** The score of a failed step's last line, which other evidence has to beat. */
@@ -85,8 +89,6 @@ const NEAR_LINES = 25;
 const ADJACENT_LINES = 3;
 const CONTEXT_LINES = 3;
 const ENDING_LINES = 12;
-/** Lines that state a result and give no reason. */
-const RESULT_ROLES: readonly Role[] = ["verdict", "passed", "success"];
 /** If the CI system reports a timeout or a lost runner, that line is the cause. */
 const TIMEOUT =
   /^(?!.*The command ").*(?:no output|exceeded the maximum|timed out|(?:took|ran) longer|shutdown signal)/i;
@@ -97,14 +99,22 @@ export function isCancellation(exit: TextLine | undefined): boolean {
   return exit !== undefined && CANCELLATION.test(exit.text) && !TIMEOUT.test(exit.text);
 }
 
+/** Whether a line precedes the first one so far. Without times, the order of the lines decides. */
+export function isEarlier(
+  { timeMs }: { timeMs: number | undefined },
+  first: Excerpt | undefined,
+): boolean {
+  return first === undefined || (timeMs !== undefined && timeMs < (first.timeMs ?? timeMs));
+}
+
 /** Call `add` with each line of the section, then `explain`. */
 export class CauseRanker {
   readonly labels: Labels;
   /** The CI system's report that the step failed. Later lines are not evidence. */
   exit: TextLine | undefined;
-  /** The first error that the baseline does not have. */
+  /** The earliest error that the baseline does not have. */
   firstError: Excerpt | undefined;
-  /** Likewise, the first line whose wording alone suggests an error. */
+  /** Likewise, the first line that suggests a failure, although its level is not error. */
   firstSuspect: Excerpt | undefined;
   /** The candidates of each role: the latest ones, and the strongest earlier one. */
   readonly #candidates = new Map<Role, Candidate[]>();
@@ -132,7 +142,9 @@ export class CauseRanker {
       for (const excerpt of this.#incompleteExcerpts) excerpt.append(line);
       this.#incompleteExcerpts = this.#incompleteExcerpts.filter(({ isComplete }) => !isComplete);
     }
-    if (role !== "other" && role in STRENGTHS) this.#recordCandidate(line);
+    const isCandidate = role !== "other" && role in STRENGTHS;
+    const excerpt = isCandidate || line.isError ? this.#recordFirst(line) : undefined;
+    if (isCandidate) this.#recordCandidate(line, excerpt);
     this.#recentLines.push(line);
   }
 
@@ -142,6 +154,8 @@ export class CauseRanker {
       ...this.#getLastInformativeLines(),
       ...this.#recentLines.slice(-CONTEXT_LINES),
     ]);
+    const reason = this.#recentLines.findLast(mayGiveReason);
+    if (reason !== undefined) kept.add(reason);
     this.#recentLines = [...kept].sort((a, b) => a.position - b.position);
   }
 
@@ -164,30 +178,33 @@ export class CauseRanker {
     this.detach();
     const ending =
       hasFailed || this.#candidates.has("verdict") ? this.#getLastInformativeLines() : [];
+    const reason = ending.length > 0 ? this.#recentLines.findLast(mayGiveReason) : undefined;
     const ranked = [...this.#candidates.values()]
       .flat()
       .map((candidate) => ({
         ...candidate,
-        score: this.#score(candidate, (ending.findLast(mayGiveReason) ?? ending.at(-1))?.position),
+        score: this.#score(candidate, (reason ?? ending.at(-1))?.position),
       }))
       .sort((a, b) => b.score - a.score || a.line.position - b.line.position);
     const best = ranked[0];
+    const notPassing = ending.filter((line) => !isPassing(line));
     const last =
-      ending.findLast(mayGiveReason) ??
-      ending.findLast(({ role, isInBaseline }) => !isInBaseline && !RESULT_ROLES.includes(role)) ??
-      ending.at(-1) ??
+      reason ??
+      notPassing.findLast(({ role, isInBaseline }) => !isInBaseline && role !== "verdict") ??
+      notPassing.at(-1) ??
       this.exit;
-    const hasTimedOut = TIMEOUT.test(this.exit?.text ?? "");
+    const exitText = this.exit?.text ?? "";
+    const exitGivesReason = TIMEOUT.test(exitText) || isRunnerFailure(exitText);
     const usesBestCandidate =
-      !hasTimedOut && best !== undefined && (last === undefined || best.score > ENDING_SCORE);
-    const fallbackLine = hasTimedOut ? this.exit : last;
+      !exitGivesReason && best !== undefined && (last === undefined || best.score > ENDING_SCORE);
+    const fallbackLine = exitGivesReason ? this.exit : last;
     const line = usesBestCandidate ? best.line : fallbackLine;
     if (line === undefined) return undefined;
 
     const excerpt = (usesBestCandidate ? best.excerpt : undefined) ?? this.#recentExcerpt(line);
     return {
       labels: this.labels,
-      excerpt: isBareHeading(line.text) ? excerpt.advance() : excerpt,
+      excerpt: skipHeadings(excerpt),
       score: usesBestCandidate ? best.score : ENDING_SCORE,
       related: listEvidence(ranked).filter(({ text }) => text !== line.text),
       ending,
@@ -256,14 +273,17 @@ export class CauseRanker {
     return candidate !== undefined && candidate.last.position >= start ? candidate : undefined;
   }
 
-  #recordCandidate(line: ClassifiedLine): void {
+  #recordFirst(line: ClassifiedLine): Excerpt | undefined {
+    // Python names the exception below the frames.
+    if (line.text === "Traceback (most recent call last):") return undefined;
+    const first = line.isError ? "firstError" : "firstSuspect";
+    if (line.isInBaseline || !isEarlier(line, this[first])) return undefined;
+    this[first] = this.#startExcerpt(line);
+    return this[first];
+  }
+
+  #recordCandidate(line: ClassifiedLine, excerpt: Excerpt | undefined): void {
     const { role, isInBaseline } = line;
-    let excerpt: Excerpt | undefined;
-    const first = role === "suspect" ? "firstSuspect" : "firstError";
-    if (!isInBaseline && this[first] === undefined) {
-      excerpt = this.#startExcerpt(line);
-      this[first] = excerpt;
-    }
     if (role === "failure" || role === "verdict") this.#promotePrecedingException(line);
     if (role !== "verdict" && role !== "cause" && isRelayedFailure(line.text)) return;
     const isStrong = role === "cause" || role === "failure";
@@ -325,8 +345,16 @@ export class CauseRanker {
   }
 }
 
-function mayGiveReason({ role, text, isInBaseline }: ClassifiedLine): boolean {
-  if (isInBaseline || RESULT_ROLES.includes(role) || isRelayedFailure(text)) return false;
+function skipHeadings(excerpt: Excerpt): Excerpt {
+  const [next] = excerpt.after;
+  const hasContent = next !== undefined && !isPassing({ role: "other", text: next.text });
+  return hasContent && isBareHeading(excerpt.line.text) ? skipHeadings(excerpt.advance()) : excerpt;
+}
+
+function mayGiveReason(line: ClassifiedLine): boolean {
+  const { role, text, isInBaseline } = line;
+  if (isInBaseline || role === "verdict" || isPassing(line)) return false;
+  if (isBoilerplate(text) || isRelayedFailure(text)) return false;
   return role in STRENGTHS || !isAfterword(text);
 }
 

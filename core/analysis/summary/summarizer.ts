@@ -8,7 +8,9 @@
  */
 
 import { labelsKey, labelValue } from "../../lib/labels/labels.ts";
+import { messageLevel } from "../../lib/log-format/message-level.ts";
 import { type Unwrapped, unwrap } from "../../lib/log-format/unwrap.ts";
+import { pluralize } from "../../lib/text/pluralize.ts";
 import type { Labels } from "../../model/labels.ts";
 import type { Outliers } from "../../ports/analysis.ts";
 import { withStep } from "../logfile/line-labels.ts";
@@ -18,7 +20,14 @@ import {
   PatternComparison,
   type PatternCount,
 } from "../patterns/comparison.ts";
-import { type Classified, classify, classifyRecord, isRoutineJson, type Role } from "./classify.ts";
+import {
+  type Classified,
+  classify,
+  classifyRecord,
+  isErrorLevel,
+  isRoutineJson,
+  type Role,
+} from "./classify.ts";
 import { copyText } from "./excerpt.ts";
 import { MAX_FAILED_TESTS } from "./failed-tests.ts";
 import { type Finding, Job, type JobReport, type Verdict } from "./job.ts";
@@ -44,7 +53,7 @@ export interface Summary {
   /** The caller adds them, if the lines come from a query. */
   readonly outliers?: Outliers | undefined;
   /**
-   * `failed` means that a job failed. `errors` means that errors were logged, but no job failed.
+   * `failed` means that a job failed. `errors` means errors or suspects, but no failed job.
    * `unknown` takes the place of `clean` if some input was not understood.
    */
   readonly status: "failed" | "errors" | "clean" | "empty" | "unknown";
@@ -54,7 +63,10 @@ export interface Summary {
   /** The evidence in the first failed job. */
   readonly explanation: Explanation | undefined;
   readonly lines: number;
+  /** The lines that a search for `level=error` finds. */
   readonly errors: number;
+  /** The other lines that suggest a failure. */
+  readonly suspects: number;
   readonly warnings: number;
   readonly firstMs: number | undefined;
   readonly lastMs: number | undefined;
@@ -96,22 +108,16 @@ const MAX_STEPS = 5000;
 const MAX_BASELINE_DIAGNOSTICS = 10_000;
 /** The name shared by all sources and jobs beyond `MAX_SOURCES`. */
 const OVERFLOW = "other sources";
-const LEVELS = ["error", "warn", "other"];
-const ROLE_LEVELS: Readonly<Record<Role, string>> = {
-  cause: "error",
-  failure: "error",
-  exception: "error",
-  error: "error",
-  suspect: "error",
-  verdict: "error",
-  exit: "error",
-  warning: "warn",
-  "job-passed": "other",
-  "job-ended": "other",
-  success: "other",
-  passed: "other",
-  other: "other",
-};
+const LEVELS = ["error", "suspect", "warn", "other"];
+const SUSPECT_ROLES: ReadonlySet<Role> = new Set([
+  "cause",
+  "failure",
+  "exception",
+  "error",
+  "suspect",
+  "verdict",
+  "exit",
+]);
 
 /**
  * Takes the lines of one or more sources. A source is a file or stream, and may contain several
@@ -131,7 +137,7 @@ export class Summarizer {
    * different tests.
    */
   readonly #baselineDiagnostics = new Set<string>();
-  readonly #counts = { lines: 0, errors: 0, warnings: 0 };
+  readonly #counts = { lines: 0, errors: 0, suspects: 0, warnings: 0 };
   /** The one job that may still refer to the buffers of earlier batches. */
   #attachedJob: Job | undefined;
   #batches = 0;
@@ -141,16 +147,12 @@ export class Summarizer {
   /** The whole baseline must be added before the first call to `add`. */
   addBaseline(lines: Iterable<SummaryLine>): void {
     const tracker = new StepTracker();
-    for (const { line, message, level = "" } of lines) {
+    for (const entry of lines) {
       this.#hasBaseline = true;
-      const { role, text } = classifyLine(
-        line,
-        tracker.read(line, message ?? unwrap(line).message),
-        level,
-        message !== undefined,
-      );
+      const message = entry.message ?? unwrap(entry.line).message;
+      const { role, text, level } = classifyLine(entry, message, tracker.read(entry.line, message));
       if (text === "") continue;
-      this.#patterns.add("baseline", { line: patternText(text), level: ROLE_LEVELS[role] });
+      this.#patterns.add("baseline", { line: patternText(text), level });
       if (isDiagnostic(role) && this.#baselineDiagnostics.size < MAX_BASELINE_DIAGNOSTICS)
         this.#baselineDiagnostics.add(diagnosticKey(text));
     }
@@ -221,14 +223,14 @@ export class Summarizer {
         .map(({ name, firstMs, lastMs }) => ({ name, durationMs: lastMs - firstMs }))
         .filter(({ durationMs }) => durationMs > 0)
         .sort((a, b) => b.durationMs - a.durationMs),
-      notes: this.#describeReachedLimits(explanation),
+      notes: [...describeLaterSteps(worst), ...this.#describeReachedLimits(explanation)],
     };
   }
 
   #getStatus(worstJob: JobReport | undefined): Summary["status"] {
     if (this.#counts.lines === 0) return "empty";
     if (worstJob?.result === "failed") return "failed";
-    if (this.#counts.errors > 0) return "errors";
+    if (this.#counts.errors + this.#counts.suspects > 0) return "errors";
     return this.#hasUnknownFormat ? "unknown" : "clean";
   }
 
@@ -250,12 +252,16 @@ export class Summarizer {
   }
 
   /** The fast path of `#addLine`. Returns undefined if it does not apply. */
-  #addRoutineLine(source: Source, { line, message, number, timeMs }: SummaryLine): Job | undefined {
+  #addRoutineLine(
+    source: Source,
+    { line, message, number, timeMs, level }: SummaryLine,
+  ): Job | undefined {
     // It applies to routine JSON without a baseline, outside CI steps, after a line without prefix
     // labels.
     if (
       this.#hasBaseline ||
       message !== undefined ||
+      (level !== undefined && isErrorLevel(level)) ||
       source.last?.key !== "" ||
       source.step !== undefined ||
       !isRoutineJson(line)
@@ -271,16 +277,16 @@ export class Summarizer {
       role: "other",
       timeMs,
       isInBaseline: false,
+      isError: false,
     });
     return job;
   }
 
-  #addLine(
-    source: Source,
-    { line, message, number, timeMs, level: stored = "" }: SummaryLine,
-  ): Job {
+  #addLine(source: Source, entry: SummaryLine): Job {
+    const { line, number, timeMs } = entry;
     const unwrapped = unwrap(line);
-    const visible = source.tracker.read(line, message ?? unwrapped.message);
+    const message = entry.message ?? unwrapped.message;
+    const visible = source.tracker.read(line, message);
     const { isTravis, endedStepDurationMs } = source.tracker;
     // Travis CI reports only a duration, so the step is recorded as running from 0 to that
     // duration.
@@ -291,9 +297,9 @@ export class Summarizer {
     // Travis CI adds no timestamps, so any in its logs are only dates that a program printed.
     const stepTimeMs = isTravis ? undefined : timeMs;
     const job = this.#selectJob(source, unwrapped, stepTimeMs);
-    const { role, text } = classifyLine(line, visible, stored, message !== undefined);
-    const level = role === "other" ? role : ROLE_LEVELS[role];
+    const { role, text, level, isEcho } = classifyLine(entry, message, visible);
     this.#counts.lines++;
+    if (level === "suspect") this.#counts.suspects++;
     if (level === "warn") this.#counts.warnings++;
     if (level === "error") {
       this.#counts.errors++;
@@ -303,7 +309,7 @@ export class Summarizer {
     extendStep(source.step, stepTimeMs);
     if (text === "") return job;
     // Routine lines need patterns only for the comparison with a baseline.
-    const isCounted = level !== "other" || this.#hasBaseline;
+    const isCounted = (level !== "other" && !isEcho) || this.#hasBaseline;
     let isInBaseline =
       isCounted && this.#patterns.add("current", { line: patternText(text), level, timeMs }) > 0;
     // A full set of diagnostics may be incomplete, in which case the match by pattern stands.
@@ -317,7 +323,16 @@ export class Summarizer {
     let shown = level === "error" && text !== visible ? `${text}\n  ${visible}` : text;
     const container = source.step === undefined ? "" : labelValue(unwrapped.labels, "container");
     if (container !== "") shown = `${container} | ${shown}`;
-    job.add({ text: shown, number, position: ++source.position, role, timeMs, isInBaseline });
+    const isError = level === "error" && !isEcho;
+    job.add({
+      isError,
+      text: shown,
+      number,
+      position: ++source.position,
+      role,
+      timeMs,
+      isInBaseline,
+    });
     return job;
   }
 
@@ -438,19 +453,31 @@ function compareTimes(aMs: number | undefined, bMs: number | undefined): number 
   return aMs === undefined || bMs === undefined ? 0 : aMs - bMs;
 }
 
+function describeLaterSteps(job: JobReport | undefined): string[] {
+  return job?.laterStepCount
+    ? [`${pluralize(job.laterStepCount, "later step")} ran after the failing step`]
+    : [];
+}
+
 /**
- * Like `classify`, but ignores the script source that GitHub Actions echoes in cyan, which may
- * contain error messages that were never printed.
+ * Returns a line's role, and the one of `LEVELS` under which it is counted. Its log level alone
+ * makes it an error, so that a summary and a gate agree. The script that GitHub Actions echoes in
+ * cyan has no role, because its error messages may never have been printed.
  */
-function classifyLine(
-  line: string,
-  visible: string,
-  storedLevel: string,
-  isRecord: boolean,
-): Classified {
-  return line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line)
+function classifyLine(entry: SummaryLine, message: string, visible: string) {
+  const { line, level: stored = "" } = entry;
+  const isRecord = entry.message !== undefined;
+  const isEcho = line.length !== visible.length && /Z (?:\x1b|\^\[)\[36;1m/.test(line);
+  const logLevel = isRecord ? stored : stored || messageLevel(message);
+  const isError = isErrorLevel(logLevel);
+  const { role, text }: Classified = isEcho
     ? { role: "other", text: visible }
-    : (isRecord ? classifyRecord : classify)(visible, storedLevel);
+    : (isRecord ? classifyRecord : classify)(visible, stored);
+  let level = role === "warning" ? "warn" : "other";
+  if (isError) level = "error";
+  else if (SUSPECT_ROLES.has(role)) level = "suspect";
+  // An error without a message is shown as its whole record.
+  return { role, text: isError && isRecord && text === "" ? line : text, level, isEcho };
 }
 
 export function stepName(labels: Labels): string | undefined {

@@ -361,7 +361,7 @@ export const LEVEL_FORMATS: readonly LevelFormat[] = [
   {
     name: "pino, bunyan",
     isJson: true,
-    pattern: /"level": ?([1-6])0[,}]/,
+    pattern: /"level": ?"?([1-6])0"?[,}]/,
     level: (code) => PINO_LEVELS[Number(code)],
     sample: ['{"level":50,"msg":"no info"}', "error"],
   },

@@ -1,7 +1,8 @@
 /**
  * Detects the log level of a message whose CI or container prefix has been removed. In order of
  * precedence, it uses a JSON or logfmt level field, the level code of a known format, a level word
- * in the text, or a sign of failure: an uncaught exception or an HTTP status of 5xx.
+ * in the text, or a sign of failure: an uncaught exception, a failed test, a crash or an HTTP
+ * status of 5xx.
  */
 import { FILE_LEVEL_FIELDS, LEVEL_NAMES, LEVEL_WORDS } from "../../model/levels.ts";
 import { fieldLevel, type LevelFieldSettings } from "./field-level.ts";
@@ -42,8 +43,8 @@ export const LEVELS_BY_FIELD_VALUE: ReadonlyMap<string, string> = new Map([
   ["verbose", "trace"],
 ]);
 const WORD = new RegExp(String.raw`\b(?:${[...LEVELS_BY_WORD.keys()].join("|")})\b`, "gi");
-const LEFT_DELIMITERS = ' \t\n\r[({"=,;|';
-const RIGHT_DELIMITERS = ' \t\n\r[](){}:,!"=;|';
+const LEFT_DELIMITERS = ' \u00a0\t\n\r[({"=,;|';
+const RIGHT_DELIMITERS = ' \u00a0\t\n\r[](){}:,!"=;|';
 /** Level words are searched for in this many leading characters. */
 const WORD_SEARCH_LENGTH = 512;
 const OPEN_BRACE = 0x7b;
@@ -72,7 +73,17 @@ const EXCEPTION =
   /^(?:Traceback \(most recent|Exception in thread |Unhandled [Ee]xception|thread '[^']{0,200}'[ (\d)]{0,20} panicked|(?:Uncaught )?[\w.$:]{0,200}(?:Error|Exception)(?::| \[\w+\]:|\r?\n|$))/;
 /** A 5xx status in an access log, in Gin's log, or in a field such as `status` or `statusCode`. */
 const SERVER_ERROR =
-  /(?:HTTP\/\d(?:\.\d)?\\?" |:\d\d \| |(?:[Ss]tatus(?:_?[Cc]ode)?|response_?[Cc]ode)(?:": ?|=)"?)5\d\d\b/;
+  /(?:HTTP\/\d(?:\.\d)?\\?" |\d\] "[^"]*" |:\d\d \| |(?:[Ss]tatus(?:_?[Cc]ode)?|response_?[Cc]ode)(?:": ?|=)"?)5\d\d\b/;
+
+/** How test runners, build tools and the shell begin the report of a failure. */
+const FAILURE_REPORT =
+  /^(?:\s{0,40}(?:--- FAIL: |FAIL(?:ED|URE)?(?:[\s:]|$)|not ok \d(?!.*# (?:TODO|SKIP)))|BUILD FAILED|Segmentation fault)/;
+/** AWS Lambda reports a timeout without a level. */
+const LAMBDA_TIMEOUT =
+  /^(?:(?:\S{1,40}\s){0,4}Task timed out after \d|(?:INIT_|RESTORE_)?REPORT .*\sStatus: timeout)/;
+/** The words of such a line are the name of a test that has not failed. */
+const TEST_TITLE =
+  /^\s{0,40}(?:[✓✔√]|ok \d+ |\(pass\) |# Subtest: |--- (?:PASS|SKIP): )|^[^\s:]+::.* (?:PASSED|SKIPPED|XFAIL)\b|^test .* \.\.\. ok$/;
 
 /** Returns the message's level, or "" if it has none. */
 export function messageLevel(message: string): string {
@@ -80,10 +91,15 @@ export function messageLevel(message: string): string {
 }
 
 function reportsFailure(message: string): boolean {
-  return SERVER_ERROR.test(message) || EXCEPTION.test(message);
+  return (
+    SERVER_ERROR.test(message) ||
+    EXCEPTION.test(message) ||
+    FAILURE_REPORT.test(message) ||
+    LAMBDA_TIMEOUT.test(message)
+  );
 }
 
-/** Like `messageLevel`, but does not take an exception or a 5xx status for an error. */
+/** Like `messageLevel`, but does not take a sign of failure for an error. */
 export function statedLevel(message: string): string {
   return leadingLevel(message) ?? parsedLevel(message, guessLevelFromWords(message));
 }
@@ -139,6 +155,7 @@ function guessLevelFromWords(message: string): string {
     const before = message.slice(0, match.index);
     const after = message.slice(WORD.lastIndex);
     if (!isDelimited(before, word, after)) continue;
+    if (TEST_TITLE.test(text)) return "";
     const level = LEVELS_BY_WORD.get(word.toLowerCase())!;
     const isCapitals = word === word.toUpperCase();
     if (JSON_START.test(message)) {

@@ -2,6 +2,9 @@
 import { quote } from "../../lib/go/quote.ts";
 import { escapeRegex } from "../../lib/text/escape-regex.ts";
 
+/** The date and a request such as `"-"`. The month is the only word that such a line must have. */
+const ANY_REQUEST = String.raw`(?:Jan/|Feb/|Mar/|Apr/|Jun/|May/|Jul/|Aug/|Sep/|Oct/|Nov/|Dec/)[\d: +-]+\] "+[^"]*"+`;
+
 /**
  * The patterns for each field of an access log. A quoted request line is common to nginx, Apache,
  * Envoy, Traefik, HAProxy and AWS load balancers; the last two write the status before it. Every
@@ -11,7 +14,7 @@ export const ACCESS_LOG_PATTERNS: ReadonlyMap<string, readonly string[]> = new M
   [
     "status",
     [
-      String.raw`(?:HTTP/[\d.]+\\?"+|\[GIN\][^|]+\|\S*|Z app/\S+(?: \S+){5}|haproxy\[.*?\d/\+?\d+) (?P<status>\d{3})\b`,
+      String.raw`(?:HTTP/[\d.]+\\?"+|${ANY_REQUEST}|\[GIN\][^|]+\|\S*|Z app/\S+(?: \S+){5}|haproxy\[.*?\d/\+?\d+) (?P<status>\d{3})\b`,
     ],
   ],
   [

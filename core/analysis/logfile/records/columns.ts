@@ -2,11 +2,14 @@
  * Names the columns of a log: from the header of a CSV file, from the `#Fields:` directive of the
  * W3C format (IIS, CloudFront, Zeek), or from a known layout.
  */
+
 import { fromUtf8, utf8 } from "../../../lib/bytes/text.ts";
 import { UTC } from "../../../lib/go/zone.ts";
 import { DateParser } from "../date-parser.ts";
 import { TIME_FIELDS } from "../time-fields.ts";
 import { findRecordEnd, splitCells } from "./cells.ts";
+import { normalizeExportedTime } from "./exported-time.ts";
+import { createCellReader, findColumn, findProduct, getProduct } from "./products.ts";
 
 export interface ColumnFormat {
   readonly kind: "columns";
@@ -21,29 +24,15 @@ export interface ColumnFormat {
   /** The column of the timestamp, or those of the date and the time of day. */
   readonly timeColumns: readonly number[];
   readonly isUtc?: boolean;
+  /** The name of an entry in products.ts. */
+  readonly product?: string | undefined;
   /** Further names of columns, by which all logs can be searched alike. */
   readonly aliases: readonly (readonly [name: string, column: number])[];
 }
 
-const LOAD_BALANCER =
-  "time elb client target request_processing_time target_processing_time response_processing_time elb_status_code target_status_code received_bytes sent_bytes request user_agent ssl_cipher ssl_protocol";
-
-/** Logs without a header: AWS's Application and Classic Load Balancers, and default VPC flow logs. */
-const KNOWN_LAYOUTS: readonly (readonly [start: RegExp, names: string])[] = [
-  [
-    /^(?:https?|h2|grpcs|wss?) \S{19,30}Z app\//,
-    `type ${LOAD_BALANCER} target_group_arn trace_id domain_name chosen_cert_arn matched_rule_priority request_creation_time actions_executed redirect_url error_reason target_list target_status_code_list classification classification_reason conn_trace_id`,
-  ],
-  [/^\S{19,30}Z [\w-]+ \S+:\d+ \S+ (?:[\d.-]+ ){7}"/, LOAD_BALANCER],
-  [
-    /^2 \w+ eni-\w+ (?:\S+ ){7}\d{10} \d{10} /,
-    "version account-id interface-id srcaddr dstaddr srcport dstport protocol packets bytes start end action log-status",
-  ],
-];
-
 const ALIASES: Readonly<Record<string, RegExp>> = {
   level:
-    /^(?:(?:log|detected)[ _.]?)?(?:level|lvl|severity|entrytype)(?:[ _]?(?:displayname|name|text|level))?$/i,
+    /^(?:(?:log|detected)[ _.]?)?(?:level|lvl|severity|entrytype|n[ií]vel|niveau|ebene|livello)(?:[ _]?(?:displayname|name|text|level))?$/i,
   message: /^(?:[@_]?(?:message|msg)|line|log|_raw|body|content|text|textPayload)$/i,
   status: /^(?:sc-|elb_|http[ _.]?)?status(?:[ _]?code)?$/i,
   method: /^(?:cs-|http[ _.]?)?method$/i,
@@ -51,8 +40,9 @@ const ALIASES: Readonly<Record<string, RegExp>> = {
 };
 
 const FIELDS_DIRECTIVE = /^#Fields(?:: *|\t)(\S.*)/i;
-const COLUMN_NAME = /^(?:[\p{L}_@#$][\p{L}\p{M}\w @.:/()[\]%#?&'+-]{0,99})?$/u;
+const COLUMN_NAME = /^(?:[\p{L}_@#$][\p{L}\p{M}\w @.:/()[\]%#?&'"*{}+-]{0,99})?$/u;
 const TIME_NAME = /time|date|created|^start$|[_ ](?:at|ts)$|zeit|datum|fecha|heure|hora/i;
+const SINGLE_COLUMN = /^"?(?:@?message|_raw|textPayload)"?$/i;
 const DELIMITERS = [",", ";", "\t", "|", " "];
 const MAX_TITLE_LINES = 5;
 const MAX_COLUMNS = 1000;
@@ -72,8 +62,17 @@ export function detectColumns(text: Uint8Array): ColumnFormat | undefined {
   const directives = firstRecord < 0 ? lines : lines.slice(0, firstRecord);
   const declared = directives.map(parseFieldsDirective).findLast(Boolean);
   if (declared !== undefined) return declared;
-  const known = KNOWN_LAYOUTS.find(([start]) => start.test(lines[0] ?? ""));
-  if (known !== undefined) return describeColumns(known[1].split(" "), " ", []);
+  const [firstLine = ""] = lines;
+  const product = findProduct(({ layout }) => layout?.[0].test(firstLine));
+  if (product !== undefined)
+    return describeColumns(getProduct(product).layout![1].split(" "), " ", [], product);
+  if (SINGLE_COLUMN.test(firstLine) && lines.some((line) => /^["@_]/.test(line)))
+    // No cell ends before its record does, even if it has a comma and no quotes.
+    return {
+      ...describeColumns(splitCells(firstLine, ","), "\0", []),
+      isCsv: true,
+      headerLines: [firstLine],
+    };
   for (const [index, line] of lines.slice(0, MAX_TITLE_LINES + 1).entries()) {
     for (const delimiter of DELIMITERS) {
       const names = splitCells(line, delimiter, MAX_COLUMNS).map((name) => name.trim());
@@ -131,7 +130,7 @@ export function readTimeCell(
   const recordEnd = isCsv && count > 1 ? findRecordEnd(text, start, delimiter) : end;
   const record = fromUtf8(text, start, Math.max(end, recordEnd)).replace(/\r$/, "");
   const time = joinCells(readCells(record, format, count) ?? [], timeColumns);
-  return isUtc && /[ T]\d\d?:[\d:.]+(?: [AP]M)?$/.test(time) ? `${time} UTC` : time;
+  return normalizeExportedTime(time, isUtc);
 }
 
 function joinCells(cells: readonly string[], columns: readonly number[]): string {
@@ -163,7 +162,9 @@ function describeColumns(
   header: readonly string[],
   delimiter: string,
   rows: readonly string[][],
+  product = findProduct(({ matches }) => matches?.(createCellReader(header, rows[0] ?? []), true)),
 ): ColumnFormat {
+  const known = getProduct(product);
   // Windows Event Viewer leaves its last column unnamed.
   const lacksLastName = rows.length > 0 && rows.every(({ length }) => length === header.length + 1);
   const names =
@@ -173,22 +174,40 @@ function describeColumns(
   const aliases = Object.entries(ALIASES).flatMap(([alias, pattern]) =>
     names.flatMap((name, column) => (pattern.test(name) ? [[alias, column] as const] : [])),
   );
-  const timeColumns = findTimeColumns(names, rows);
-  const isUtc = timeColumns.some((column) => /utc|^@timestamp$/i.test(names[column]!));
-  return { kind: "columns", names, delimiter, headerLines: [], timeColumns, isUtc, aliases };
+  for (const [name, alias] of Object.entries(known.aliases ?? {})) {
+    const column = findColumn(names, name);
+    if (column >= 0) aliases.push([alias, column]);
+  }
+  const timeColumns = findTimeColumns(names, rows, known.timeFields);
+  const isUtc = known.isUtc || timeColumns.some((column) => /utc/i.test(names[column]!));
+  return {
+    kind: "columns",
+    names,
+    delimiter,
+    headerLines: [],
+    timeColumns,
+    isUtc,
+    aliases,
+    product,
+  };
 }
 
-function findTimeColumns(names: readonly string[], rows: readonly string[][]): number[] {
+function findTimeColumns(
+  names: readonly string[],
+  rows: readonly string[][],
+  preferred: readonly string[] = [],
+): number[] {
   const columnsWhere = (test: (name: string) => boolean) =>
     names.flatMap((name, column) => (test(name.toLowerCase()) ? [[column]] : []));
   const dateAndTime = [/^dat(?:e|um)$/i, /^(?:time|(?:uhr)?zeit)$/i].map((pattern) =>
     names.findIndex((name) => pattern.test(name)),
   );
   const parser = new DateParser({ zone: UTC, referenceSeconds: 0 });
+  parser.guessesDayOrder = true;
   const holdsTimes = (columns: number[], required = /./) =>
     isMostly(rows, (cells) => {
       const time = joinCells(cells, columns);
-      const text = utf8(time);
+      const text = utf8(normalizeExportedTime(time));
       return (
         required.test(time) &&
         (parser.read(text, 0, text.length) || parser.readNumber(text, 0, text.length))
@@ -196,6 +215,7 @@ function findTimeColumns(names: readonly string[], rows: readonly string[][]): n
     });
   const usual = columnsWhere((name) => TIME_FIELDS.has(name));
   const named = [
+    ...preferred.flatMap((field) => columnsWhere((name) => name === field.toLowerCase())),
     ...(dateAndTime.includes(-1) ? [] : [dateAndTime]),
     ...usual,
     ...columnsWhere((name) => TIME_NAME.test(name)),
@@ -211,7 +231,7 @@ function findTimeColumns(names: readonly string[], rows: readonly string[][]): n
 }
 
 function fitsRows(
-  { names, delimiter, timeColumns, aliases }: ColumnFormat,
+  { names, delimiter, timeColumns, aliases, product }: ColumnFormat,
   rows: readonly string[][],
 ): boolean {
   const timeName = names[timeColumns[0] ?? -1]?.toLowerCase() ?? "";
@@ -223,6 +243,8 @@ function fitsRows(
       TIME_NAME.test(timeName) &&
       isMostly(rows, (cells) => /\d{4}/.test(joinCells(cells, timeColumns)))
     );
+  // An export without results is only a header.
+  if (rows.length === 0 && product !== undefined) return true;
   return TIME_FIELDS.has(timeName) || (hasExactWidth && timeColumns.length + aliases.length > 0);
 }
 

@@ -11,6 +11,8 @@ export interface RecordStream {
   readonly lines: ByteStream;
   /** Set if the lines are not those of the file. */
   readonly splitter?: JsonSplitter;
+  /** Set for a JSON array or an indented response, neither of which a live source writes. */
+  readonly isDocument?: boolean;
   /** What the input is, if its lines are not events and no records were found in it. */
   readonly unknownFormat?: string;
 }
@@ -46,6 +48,7 @@ export async function openRecords(
     if (layout.kind === "lines")
       return MARKUP_START.test(text) ? { lines, unknownFormat: "XML or HTML" } : { lines };
     const splitter = new JsonSplitter(lines, layout.paths, name, options);
-    return { lines: splitter, splitter };
+    const isDocument = /^\s*\[/.test(text) || (layout.paths.size > 0 && /^\{\r?\n/.test(text));
+    return { lines: splitter, splitter, isDocument };
   }
 }

@@ -24,11 +24,18 @@ import { TIME_FIELDS } from "../time-fields.ts";
 import { type ColumnFormat, detectColumns, readCells } from "./columns.ts";
 import { findLineField, findNestedRecord, isEnvelope } from "./envelope.ts";
 import { MAX_JSON_DEPTH } from "./json-document.ts";
+import {
+  createCellReader,
+  createObjectReader,
+  findProduct,
+  getProduct,
+  type Product,
+} from "./products.ts";
 
 /** Plain data, so that other threads read the log alike. */
 export type RecordFormat =
   | ColumnFormat
-  | { readonly kind: "envelope" }
+  | { readonly kind: "envelope"; readonly product?: string | undefined }
   | { readonly kind: "prefixed"; readonly hasGrafanaHeader?: boolean };
 
 export interface LogRecord {
@@ -47,18 +54,31 @@ const MIN_SHARE = 0.1;
 const MAX_NESTED_ENVELOPES = 2;
 /** Objects whose members are the labels of the wrapped line. */
 const LABEL_FIELDS = ["labels", "fields", "structuredMetadata", "attributes"];
+/** Consoles show levels in their user's language. */
+const CONSOLE_LEVELS: readonly (readonly [RegExp, string])[] = [
+  [/^informa/i, "info"],
+  [/^(?:warnung|avertissement|advertencia|av?viso)$/i, "warn"],
+  [/^(?:fehler|erreur|errore)$/i, "error"],
+  [/^(?:kritisch|critique|cr[ií]tico)$/i, "critical"],
+];
 const KNOWN_PREFIX = new RegExp(`${JSON_PREFIX}\\{`);
 const GRAFANA_HEADER = /^(?:(?:Common labels|Line limit|Total bytes processed): |$)/;
 
-/** Returns undefined for a log whose lines need no more than `unwrap`. */
-export function detectRecordFormat(head: Uint8Array): RecordFormat | undefined {
-  const columns = detectColumns(head);
+/**
+ * Returns undefined for a log whose lines need no more than `unwrap`. `isSplit` means that the
+ * lines are the records of a JSON document.
+ */
+export function detectRecordFormat(head: Uint8Array, isSplit: boolean): RecordFormat | undefined {
+  const columns = isSplit ? undefined : detectColumns(head);
   if (columns !== undefined) return columns;
   const sampleEnd = head.indexOf(0x0a, SAMPLE_BYTES);
   const lines = fromUtf8(head, 0, sampleEnd < 0 ? head.length : sampleEnd).split(
     /\r?\n/,
     SAMPLE_LINES,
   );
+  const objects = lines.map(parseObject).filter(isObject).map(createObjectReader);
+  const product = findProduct(({ matches }) => objects.some((field) => matches?.(field, isSplit)));
+  if (isSplit || product !== undefined) return { kind: "envelope", product };
   if (lines[0] && GRAFANA_HEADER.test(lines[0]))
     return { kind: "prefixed", hasGrafanaHeader: true };
   const isCommon = (test: (line: string) => boolean) =>
@@ -82,8 +102,11 @@ export function isHeader(line: string, format: RecordFormat): boolean {
 /** Returns undefined for a line that is not in the format. */
 export function readRecord(line: string, format: RecordFormat): LogRecord | undefined {
   if (format.kind === "columns") return readColumns(line, format);
-  if (format.kind === "envelope") return readEnvelope(line, 1);
-  return isHeader(line, format) ? undefined : readPrefixed(line);
+  if (format.kind === "envelope")
+    return format.product === undefined
+      ? readEnvelope(line, 1)
+      : readProductJson(line, getProduct(format.product));
+  return isHeader(line, format) ? readHeader(line) : readPrefixed(line);
 }
 
 /** Returns one JSON object with the line's own fields, followed by those of its record. */
@@ -105,8 +128,32 @@ export function readRecordField(
   return record && readLineField(mergeFields(line, record), name);
 }
 
-function readEnvelope(line: string, depth: number): LogRecord | undefined {
+function readProductJson(
+  line: string,
+  { payload, aliases = {}, level }: Product,
+): LogRecord | undefined {
   const object = parseObject(line);
+  if (object === undefined) return undefined;
+  const field = createObjectReader(object);
+  const values = new Map<string, string>();
+  for (const [name, alias] of Object.entries(aliases)) {
+    const value = field(name);
+    if (value) values.set(alias, value);
+  }
+  const event = payload && object[payload];
+  const record = isObject(event) ? readMessage(printJson(event), 1) : readEnvelope(line, 1, object);
+  return {
+    message: record?.message ?? values.get("message") ?? line,
+    level: level?.(field) ?? (record?.level || messageLevel(line)),
+    fields: [...(record?.fields ?? []), printFields([...values])],
+  };
+}
+
+function readEnvelope(
+  line: string,
+  depth: number,
+  object = parseObject(line),
+): LogRecord | undefined {
   if (object === undefined) return undefined;
   const field = findLineField(object);
   const nested = field === undefined ? findNestedRecord(object) : undefined;
@@ -124,9 +171,14 @@ function readEnvelope(line: string, depth: number): LogRecord | undefined {
   };
 }
 
+/** Without a level, a search would take one from the words of the line, such as `Error code`. */
+function readHeader(line: string): LogRecord {
+  return { message: "", level: messageLevel(line) && "unknown", fields: [] };
+}
+
 function readColumns(line: string, format: ColumnFormat): LogRecord {
   const cells = readCells(line, format);
-  if (cells === undefined) return { message: "", level: "", fields: [] };
+  if (cells === undefined) return readHeader(line);
   const values = new Map<string, string>();
   const add = (name: string, column: number) => {
     const value = cells[column]?.trim();
@@ -145,10 +197,11 @@ function readColumns(line: string, format: ColumnFormat): LogRecord {
   const levels = format.aliases.map(([alias, column]) =>
     alias === "level" ? toLevel(cells[column]?.trim()) : undefined,
   );
-  let level = chooseLevel(levels.find(Boolean) ?? toLevel(status), inner);
-  if (/^5\d\d$/.test(status)) level ||= "error";
+  const productLevel = getProduct(format.product).level?.(createCellReader(format.names, cells));
+  let level = chooseLevel(productLevel ?? levels.find(Boolean) ?? toLevel(status), inner);
+  if (Math.floor(Number(status) / 100) === 5) level ||= "error";
   // Without a column for it, any cell may state the level.
-  else if (format.isCsv) level ||= messageLevel(line);
+  else level ||= messageLevel(line);
   return {
     message: message === undefined ? line : inner.message,
     level,
@@ -201,7 +254,8 @@ function mostSevere(a: string, b: string): string {
 }
 
 function toLevel(name: unknown): string | undefined {
-  return typeof name === "string" ? levelByName(name) : undefined;
+  if (typeof name !== "string") return undefined;
+  return levelByName(name) ?? CONSOLE_LEVELS.find(([pattern]) => pattern.test(name))?.[1];
 }
 
 /** Returns the offset of the JSON object that ends the line, or -1. */

@@ -29,6 +29,8 @@ export interface FileStream {
   open(): Promise<LogReader>;
   /** Called when the reader has reached the end. */
   done(reader: LogReader): void;
+  /** Called if a merge finds that the file's times go backwards. */
+  readonly onDisorder?: () => void;
 }
 
 /** Returns the files that a stream selector matches. */
@@ -43,6 +45,8 @@ export interface FilePart {
   /** Assigns timestamps and per-line labels to the lines. */
   readonly timestamper: LineTimestamper;
   readonly isMultiline: boolean;
+  /** The number of each line, if the lines are not in the order of the file. */
+  readonly lineNumbers?: readonly number[] | undefined;
 }
 
 /**
@@ -56,6 +60,7 @@ export async function* readFileParts(file: FileStream): AsyncGenerator<FilePart>
       yield {
         text,
         timestamper: reader.timestamper,
+        lineNumbers: reader.lineNumbers,
         isMultiline: file.isMultiline === true && !reader.hasOnlySingleLines,
       };
     file.done(reader);

@@ -74,6 +74,7 @@ export function createFileScanner(
     const chooseFilter = createFilterChooser(consumer, sumBytes(selected), options, context);
     return selected.map((file) => ({
       first: file.first,
+      onDisorder: file.onDisorder,
       blocks: readBlocks(file, chooseFilter, options, context),
     }));
   };
@@ -165,7 +166,10 @@ async function* readBlocks(
       hasRecordLabel,
     });
     const lineIndexByRow = firstLines ?? keptLineIndexes;
-    const lineNumber = (row: number) => firstNumber + (lineIndexByRow?.[row] ?? row);
+    const lineNumber = (row: number) => {
+      const index = lineIndexByRow?.[row] ?? row;
+      return input.lineNumbers?.[index] ?? firstNumber + index;
+    };
     yield {
       stream: file.stream,
       block,

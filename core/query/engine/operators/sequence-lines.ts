@@ -24,6 +24,9 @@ import { LinePipeline } from "./pipeline.ts";
 
 type Batches = AsyncGenerator<readonly OrderedLine[]>;
 
+/** The threads of one program write their lines up to about this much out of order. */
+const JITTER_NS = 1_000_000_000n;
+
 /**
  * Yields the matches in the requested direction. For a forward query, the caller applies the limit.
  */
@@ -110,7 +113,7 @@ function mergeSequences(
 ): Batches {
   if (sequences.length === 1) return read(sequences[0]!, 0);
   const runs = sequences.map((sequence, index) =>
-    sequenceRun(read(sequence, index), sequence.first, BigInt(index)),
+    sequenceRun(read(sequence, index), sequence, BigInt(index)),
   );
   runs.sort((a, b) => Number(a.start - b.start));
   return mergeRuns(runs, { direction: "forward", size: estimateLineMemory });
@@ -121,7 +124,12 @@ function mergeSequences(
  * timestamp so far. The lines of a context group share their first line's key, so that they stay
  * together.
  */
-function sequenceRun(batches: Batches, start: bigint, rank: bigint): Run<OrderedLine> {
+function sequenceRun(
+  batches: Batches,
+  { first: start, onDisorder }: Sequence,
+  rank: bigint,
+): Run<OrderedLine> {
+  let isInOrder = true;
   let latest = start;
   let key = start;
   let lastGroup: number | undefined;
@@ -130,6 +138,10 @@ function sequenceRun(batches: Batches, start: bigint, rank: bigint): Run<Ordered
     if (done === true) return undefined;
     const keys = lines.map(({ time, group }) => {
       if (time > latest) latest = time;
+      else if (isInOrder && latest - time > JITTER_NS) {
+        isInOrder = false;
+        onDisorder?.();
+      }
       if (group === undefined || group !== lastGroup) key = latest;
       lastGroup = group;
       return key;

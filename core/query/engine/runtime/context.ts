@@ -92,6 +92,8 @@ export interface Sequence {
   readonly first: bigint;
   /** Read lazily and from the start. Each block is valid until the next is requested. */
   readonly blocks: AsyncIterable<SequenceBlock>;
+  /** Called once if a merge finds that the times go backwards. */
+  readonly onDisorder?: (() => void) | undefined;
 }
 
 /** Rows in the order of their sequence. Any of them may lie outside the requested range. */
