@@ -112,6 +112,16 @@ ruler: {enable_api: true, webhook_url: "${webhook.url}", storage: {type: local, 
         .text,
       /Failures/,
     );
+    for (const [method, path] of [
+      ["POST", "test"],
+      ["GET", "receivers"],
+    ] as const) {
+      const request = { method, authorization: bearer("owner") };
+      assert.equal(
+        (await sendRequest(`${url}/prometheus/api/v1/alerts/${path}`, request)).status,
+        403,
+      );
+    }
     assert.equal((await send("owner", "DELETE", "rules/shop/Failures")).status, 202);
   });
 });

@@ -256,7 +256,7 @@ const KEYS_READ_BY_FILE: Readonly<Record<string, Readonly<Record<string, string>
   },
   "core/ruler/send/alert-targets.ts": {
     ruler:
-      "alertmanager_url webhook_url enable_alertmanager_discovery alertmanager_refresh_interval enable_alertmanager_v2 alert_relabel_configs notification_queue_capacity notification_timeout",
+      "alertmanager_url webhook_url webhook_format webhook_template webhook_headers webhook_repeat_interval enable_alertmanager_discovery alertmanager_refresh_interval enable_alertmanager_v2 alert_relabel_configs notification_queue_capacity notification_timeout",
   },
   "core/ruler/send/remote-write-targets.ts": {
     "ruler.remote_write": "enabled client clients add_org_id_header",

@@ -36,6 +36,7 @@ import { openPortWarnings } from "./auth/open-ports.ts";
 import { usesCurrentDefaults } from "./defaults-marker.ts";
 import { type ExistingBucket, examineExistingBucket } from "./existing-bucket.ts";
 import { chooseStorageDirectory, unreadLocalChunkWarnings } from "./legacy-data-location.ts";
+import { listWebhookWarnings } from "./ruler/chat-defaults.ts";
 import { checkRuler } from "./ruler/ruler-check.ts";
 
 /**
@@ -124,6 +125,7 @@ export async function loadSettings(
   const warnings = [
     ...checked.warnings,
     ...(bucket?.warnings ?? []),
+    ...listWebhookWarnings(loaded.config),
     ...(await checkRuler(loaded.config, { isVerifying: loaded.verify })),
     // Neither `-health` nor `--read-only` opens the ports for members.
     ...(loaded.healthUrl === undefined && loaded.readOnlyFolder === undefined

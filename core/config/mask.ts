@@ -41,6 +41,7 @@ export const HEADERS = /(^|[._])(headers|proxy_connect_header)$/;
 const LOCATION_SUFFIX = /_(file|path|url|dir)$/i;
 
 function holdsSecrets(keyName: string): boolean {
+  if (keyName === "webhook_url" || keyName === "webhook_template") return true;
   return HEADERS.test(keyName) || (SECRET_NAME.test(keyName) && !LOCATION_SUFFIX.test(keyName));
 }
 

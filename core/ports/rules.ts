@@ -29,6 +29,10 @@ export interface RuleApi {
   rules(tenant: Tenant, filter: RuleFilter, signal: AbortSignal): Promise<string>;
   /** Returns the Prometheus `/api/v1/alerts` response, merged from all rulers. */
   alerts(tenant: Tenant, filter: Pick<RuleFilter, "policy">, signal: AbortSignal): Promise<string>;
+  /** Returns the receivers of alerts with their last delivery and error, merged from all rulers. */
+  receivers(tenant: Tenant, signal: AbortSignal): Promise<string>;
+  /** Sends a test alert, and returns the receivers with its outcome. */
+  sendTest(tenant: Tenant): Promise<string>;
 }
 
 /** Selects the rules to return. An empty `files`, `groups` or `names` list matches everything. */

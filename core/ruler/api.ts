@@ -15,7 +15,7 @@ import type { TenantRulerSettings } from "./settings.ts";
 import { alertsJson, restrictStatus, rulesJson, type TenantStatus } from "./status.ts";
 import { mergeRules, type RuleStore } from "./store/store.ts";
 
-export interface RuleApiDeps {
+export interface RuleApiDeps extends Pick<RuleApi, "receivers" | "sendTest"> {
   readonly store: RuleStore;
   getTenantSettings(tenant: Tenant): TenantRulerSettings;
   status(tenant: Tenant, signal: AbortSignal): Promise<TenantStatus>;
@@ -36,12 +36,14 @@ const MAX_GROUP_LABEL_CHARS = 1 << 20;
 const DECODE_ERROR_MESSAGE = "unable to decoded rule group";
 
 export function createRuleApi(deps: RuleApiDeps): RuleApi {
-  const { store, onChange } = deps;
+  const { store, onChange, receivers, sendTest } = deps;
   const getStatus = async (tenant: Tenant, policy: LabelPolicy | undefined, signal: AbortSignal) =>
     restrictStatus(await deps.status(tenant, signal), policy?.get(tenant));
   // Changes are serialised because each first reads the file's other groups or the group count.
   const writeLock = new Semaphore(1);
   return {
+    receivers,
+    sendTest,
     async list(tenant, namespaceFilter) {
       const reads = [namespaceFilter].flat().map((namespace) => store.read(tenant, namespace));
       const { groups, errors } = mergeRules(await Promise.all(reads));

@@ -39,22 +39,37 @@ export interface PeerDeps extends Pick<Sharding, "ring" | "instanceId"> {
 export async function collectStatus(
   tenant: Tenant,
   local: readonly GroupStatus[],
-  { ring, instanceId, peers, signal }: PeerDeps,
+  deps: PeerDeps,
 ): Promise<TenantStatus> {
+  const { responses, warnings } = await callOtherRulers(tenant, {}, deps);
+  return { groups: mergeGroups([...local, ...responses.flatMap(parseRulesResponse)]), warnings };
+}
+
+/** Returns what the other rulers know of the tenant's receivers. */
+export async function collectReceivers(tenant: Tenant, deps: PeerDeps) {
+  const { responses, warnings } = await callOtherRulers(tenant, { wantsReceivers: true }, deps);
+  return { receivers: responses.flatMap(({ receivers }) => receivers), warnings };
+}
+
+async function callOtherRulers(
+  tenant: Tenant,
+  request: MessageInit<typeof RULES_REQUEST>,
+  { ring, instanceId, peers, signal }: PeerDeps,
+) {
   const warnings: string[] = [];
   const others = ring.healthy("write").filter(({ id }) => id !== instanceId);
   const responses = others.map(({ id, address }) =>
     callUnary(
       peers.getPeer(address),
       RULER.rules,
-      {},
+      request,
       asTenant(tenant, { signal, timeoutMs: TIMEOUT_MS }),
-    ).then(parseRulesResponse, (error) => {
+    ).catch((error) => {
       warnings.push(`unable to retrieve rules from ruler ${id}: ${publicErrorMessage(error)}`);
       return [];
     }),
   );
-  return { groups: mergeGroups([...local, ...(await Promise.all(responses)).flat()]), warnings };
+  return { responses: (await Promise.all(responses)).flat(), warnings };
 }
 
 /**

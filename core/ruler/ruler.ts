@@ -21,7 +21,9 @@ import { type Sharding, selectOwnedShards, splitIntoShards } from "./sharding.ts
 import { type GroupStatus, getGroupStatus } from "./status.ts";
 import type { RuleStore } from "./store/store.ts";
 
-export interface RulerDeps extends SendersDeps, Pick<ScheduleDeps, "getOffsetMs" | "deletes"> {
+export interface RulerDeps
+  extends SendersDeps,
+    Pick<ScheduleDeps, "getOffsetMs" | "deletes" | "getMessageLineCount"> {
   readonly store: RuleStore;
   /** Where alerts are saved. */
   readonly objects: ObjectStore;
@@ -39,10 +41,10 @@ const MIN_RELOAD_INTERVAL_MS = 1000;
 const OBJECT_CONCURRENCY = 16;
 
 export class Ruler {
+  readonly senders: Senders;
   readonly #deps: RulerDeps;
   readonly #scheduleDeps: ScheduleDeps;
   readonly #ruleCache: RuleCache;
-  readonly #senders: Senders;
   readonly #scheduled = new Map<string, ScheduledGroup>();
   readonly #controller = new AbortController();
   /** Aborting this ends the sleep between polls early. */
@@ -72,7 +74,7 @@ export class Ruler {
     const scans = new SharedScans(runQuery, clock);
     this.#deps = deps;
     this.#ruleCache = new RuleCache(deps);
-    this.#senders = new Senders(deps);
+    this.senders = new Senders(deps);
     this.#scheduleDeps = {
       ...deps,
       runQuery,
@@ -90,14 +92,14 @@ export class Ruler {
       hasGroupLabel: settings.hasGroupLabel,
       isShared: deps.sharding !== undefined,
       getDelayMs: (tenant) => getTenantSettings(tenant).delayMs,
-      dispatch: (tenant, outcome) => this.#senders.dispatch(tenant, outcome),
+      dispatch: (tenant, outcome) => this.senders.dispatch(tenant, outcome),
     };
   }
 
   /** Resolves after the first load. `wasEmpty` means that the store had no rules just before. */
   async start({ wasEmpty = false } = {}): Promise<void> {
     if (wasEmpty) this.#knownIds = new Set();
-    await this.#senders.resume();
+    await this.senders.resume();
     await this.#reload();
     void this.#poll();
     if (this.#deps.sharding !== undefined) void this.#watchRing(this.#deps.sharding);
@@ -121,7 +123,7 @@ export class Ruler {
     this.#wakeup.abort();
     const groups = [...this.#scheduled.values()];
     for (const group of groups) group.stop();
-    await this.#senders.close(waitMs / 2);
+    await this.senders.close(waitMs / 2);
     const { clock, logger } = this.#deps;
     await withTimeout({ clock, ms: waitMs / 2 }, () =>
       Promise.all(groups.map((group) => group.save())),
@@ -178,7 +180,7 @@ export class Ruler {
       this.#scheduled.delete(id);
       group.stop();
       // A shard that still exists has moved to another ruler. Otherwise it was deleted or disabled.
-      void (allIds.has(id) ? group.save() : group.remove());
+      void (allIds.has(id) ? group.handOver() : group.remove());
     }
     for (const [id, shard] of owned) {
       const scheduled = this.#scheduled.get(id);

@@ -47,6 +47,7 @@ export class ScheduledGroup {
   #pendingUpdate: StoredGroup | undefined;
   /** Every due time up to this one has been evaluated or skipped. */
   #handledUntilMs: number;
+  #isHandedOver = false;
 
   /**
    * `isNew` means that the group was just created, so its alerts wait their full `for` duration.
@@ -87,6 +88,12 @@ export class ScheduledGroup {
   /** Saves the alerts for a restart or the group's next owner. */
   async save(): Promise<void> {
     if (this.state.evaluatedAtMs !== undefined) await this.#saved.save(this.state.snapshot());
+  }
+
+  /** Leaves the alerts, and their unsent webhook notifications, to the group's next owner. */
+  handOver(): Promise<void> {
+    this.#isHandedOver = true;
+    return this.save();
   }
 
   /**
@@ -196,7 +203,11 @@ export class ScheduledGroup {
     };
     dispatch(group.tenant, {
       ...result,
-      notifications: result.notifications.map((notification) => ({ ...notification, onDelivered })),
+      notifications: result.notifications.map((notification) => ({
+        ...notification,
+        onDelivered,
+        isHandedOver: () => this.#isHandedOver && !notification.isAbandoned,
+      })),
     });
   }
 

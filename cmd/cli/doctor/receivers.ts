@@ -20,7 +20,7 @@ export function receiverProbes(config: Config): Probe[] {
   try {
     const { alertTargets, writeTargets } = readTenantSettings(config);
     return [
-      ...alertTargets.filter(({ isWebhook }) => !isWebhook).map(alertmanagerProbe),
+      ...alertTargets.filter(({ webhook }) => webhook === undefined).map(alertmanagerProbe),
       ...writeTargets.map(remoteWriteProbe),
     ];
   } catch (error) {

@@ -5,6 +5,7 @@
 import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
+import { ChatService } from "../../../fixtures/ruler/chat-services.ts";
 import { freePort } from "../../../scripts/integration/free-port.ts";
 import { TEST_KEYS } from "../../../scripts/integration/s3-service.ts";
 import { startS3rver } from "../../../scripts/integration/s3rver.ts";
@@ -23,16 +24,67 @@ import {
 /** Enough groups that both rulers own some. */
 const GROUP_NAMES = Array.from({ length: 20 }, (_, index) => `${index} of many`);
 
-test("rulers shard the groups, list all alerts, and take over those of a killed ruler", async () => {
+test("rulers shard the groups, list all alerts, and take over those of a killed ruler", () =>
+  withMembers({ enable_sharding: true }, runScenario));
+
+test("with a chat webhook, rulers send each alert once and report each other's errors", async () => {
+  const chat = new ChatService("slack", Date.now);
+  let isRevoked = true;
+  await using service = Bun.serve({
+    hostname: "127.0.0.1",
+    port: 0,
+    fetch: (request) =>
+      isRevoked ? new Response("no_service", { status: 404 }) : chat.handle(request),
+  });
+  const settings = { webhook_url: `${service.url}hook`, webhook_format: "slack" };
+  await withMembers(settings, async (_, startMember) => {
+    const rulers = [await startMember("ruler"), await startMember("ruler")];
+    const [first, second] = rulers.map(({ url }) => url);
+    await eventuallyEquals(() => Promise.all(rulers.map(countActiveMembers)), [2, 2]);
+    await fetch(`${first}/prometheus/api/v1/alerts/test`, { method: "POST" });
+    const receivers = await getJson(`${second}/prometheus/api/v1/alerts/receivers`);
+    assert.match(JSON.stringify(receivers), /"slack".*"health":"err".*404: no_service/);
+    isRevoked = false;
+    const names = GROUP_NAMES.slice(0, 4);
+    const expected: string[] = [];
+    const expectMessages = (status: string) => {
+      expected.push(...names.map((name) => `${status}: \`${name}`));
+      return eventuallyEquals(
+        () => chat.messages.map(({ text }) => /\w.*many/.exec(text)![0]).sort(),
+        expected,
+      );
+    };
+    for (const name of names) {
+      const body = JSON.stringify({ name, rules: [{ alert: name, expr: "vector(1)" }] });
+      await fetch(`${first}/api/prom/rules/shop`, { method: "POST", body });
+    }
+    await expectMessages("Firing");
+    await fetch(`${first}/api/prom/rules/shop`, { method: "DELETE" });
+    await expectMessages("No longer evaluated");
+  });
+});
+
+async function countActiveMembers({ url }: RunningServer): Promise<number | undefined> {
+  const response = await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } });
+  return (await response.text()).match(/ACTIVE/g)?.length;
+}
+
+async function withMembers(rulerSettings: object, run: typeof runScenario): Promise<void> {
   const s3 = await startS3rver();
   await s3.makeBucket("rules");
   await inFolder((folder) =>
     withWebhook(async (hook) => {
       const servers: RunningServer[] = [];
       try {
-        await runScenario(
+        await run(
           hook,
-          await createMemberStarter({ folder, hook, servers, endpoint: s3.endpoint }),
+          await createMemberStarter({
+            folder,
+            hook,
+            servers,
+            endpoint: s3.endpoint,
+            rulerSettings,
+          }),
         );
       } finally {
         await Promise.all(
@@ -42,7 +94,7 @@ test("rulers shard the groups, list all alerts, and take over those of a killed 
       }
     }),
   );
-});
+}
 
 type StartMember = (target: string, ...flags: string[]) => Promise<RunningServer>;
 
@@ -56,10 +108,6 @@ async function runScenario(hook: Webhook, startMember: StartMember): Promise<voi
     `-gateway.distributor-url=${main.url}`,
     `-gateway.query-frontend-url=${main.url}`,
   );
-  const countActiveMembers = async ({ url }: RunningServer) => {
-    const response = await fetch(`${url}/ruler/ring`, { headers: { Accept: "application/json" } });
-    return (await response.text()).match(/ACTIVE/g)?.length;
-  };
   // Wait until each ruler sees both rulers in the ring.
   await eventuallyEquals(() => Promise.all([local, remote].map(countActiveMembers)), [2, 2]);
   await eventually(() =>
@@ -116,11 +164,13 @@ async function createMemberStarter({
   hook,
   servers,
   endpoint,
+  rulerSettings,
 }: {
   folder: string;
   hook: Webhook;
   servers: RunningServer[];
   endpoint: string;
+  rulerSettings: object;
 }): Promise<StartMember> {
   const allocatePorts = async () => ({ grpcPort: await freePort(), gossipPort: await freePort() });
   // The first server is both the gossip seed and the query frontend.
@@ -152,7 +202,7 @@ async function createMemberStarter({
       },
       ruler: {
         storage: { type: "s3", s3 },
-        enable_sharding: true,
+        ...rulerSettings,
         ring: { instance_id: name },
         evaluation_interval: "1s",
         poll_interval: "1s",

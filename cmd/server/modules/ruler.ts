@@ -13,6 +13,7 @@ import {
 } from "../../../core/server/lifecycle/module.ts";
 import { createRulerRole, type RulerRole } from "../../../core/server/roles/ruler.ts";
 import { createNetworkPorts } from "../cluster/grpc.ts";
+import { guessPageUrl, isShardedByDefault } from "../ruler/chat-defaults.ts";
 import { ruleStorageOpener } from "../ruler/rule-storage.ts";
 import { evaluatesLocally } from "../ruler/ruler-features.ts";
 import type { ModuleContext } from "./context.ts";
@@ -52,6 +53,8 @@ export function rulerApiModule(
           return await (await network).post(endpoint, request);
         },
         getOffsetMs: undefined,
+        isShardedByDefault: isShardedByDefault(config),
+        fallbackPageUrl: guessPageUrl(config),
       }),
   });
 }

@@ -19,6 +19,8 @@ interface RuleStorageOpener {
   (telemetry: StoreTelemetry): Promise<RuleStorage>;
   /** Set for a folder that the API may not change. */
   readonly isReadOnly?: boolean;
+  /** Set for a bucket, in which all rulers see the same rules. */
+  readonly isShared?: boolean;
 }
 
 const BUCKET_TYPES = ["s3", "gcs", "azure"];
@@ -78,7 +80,7 @@ function bucketOpener(
   { prefix = "", keys = {} as Item } = {},
 ): RuleStorageOpener | undefined {
   if (!BUCKET_TYPES.includes(type)) return undefined;
-  return async (telemetry) => {
+  const open: RuleStorageOpener = async (telemetry) => {
     const opener = await STORE_PROVIDERS.find(({ names }) => names.includes(type))!.load();
     const read = (key: string) => {
       const configKey = `ruler.storage.${type}.${key}`;
@@ -87,4 +89,5 @@ function bucketOpener(
     const { objects } = await opener.openFromConfig(read, telemetry);
     return { objects: prefix === "" ? objects : prefixedStore(objects, `${prefix}/`) };
   };
+  return Object.assign(open, { isShared: true });
 }

@@ -7,6 +7,7 @@ import { BadRequest } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
 import { hasRules } from "../../../core/server/roles/ruler.ts";
+import { listWebhookOptions } from "./chat-defaults.ts";
 import { ruleStorageOpener } from "./rule-storage.ts";
 
 const LIST_TIMEOUT_MS = 5000;
@@ -70,10 +71,10 @@ function includesRuler(config: Config): boolean {
 /**
  * Whether the server may start despite an invalid `ruler` block, which it may with `-target=all`
  * and no rules. The first lokits release ignored that block, and such configurations must keep
- * working.
+ * working. None of them has an option of the webhook.
  */
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
-  if (config.text("target") !== "all") return false;
+  if (config.text("target") !== "all" || listWebhookOptions(config).length > 0) return false;
   try {
     const storage = await ruleStorageOpener(config)!({ logger: NOOP_LOGGER, meter: NOOP_METER });
     return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));

@@ -1,6 +1,7 @@
 /** Browser tests of numeric fields, and of creating and editing alerts. */
 import assert from "node:assert/strict";
 import { readRuleFile } from "../../../core/ruler/rules/parse.ts";
+import { ChatService } from "../../../fixtures/ruler/chat-services.ts";
 import { inFolder, startServer } from "../../testing/process.ts";
 import { checkAccessibility } from "../testing/accessibility.ts";
 import {
@@ -156,4 +157,60 @@ uiTest(
     assert.equal(await page.locator(".rule .badge").textContent(), "not evaluated yet");
   },
   { usesNewTab: true },
+);
+
+uiTest(
+  "a test notification reaches the chat, and each receiver shows its last error",
+  ({ page, user }) =>
+    inFolder(async (cwd) => {
+      const chat = new ChatService("slack", Date.now);
+      let isRevoked = true;
+      await using services = Bun.serve({
+        hostname: "127.0.0.1",
+        port: 0,
+        fetch: (request) => {
+          const { pathname } = new URL(request.url);
+          if (pathname.endsWith("/alerts")) return new Response("<b>down</b>", { status: 503 });
+          return isRevoked
+            ? new Response(`no_service ${pathname}`, { status: 404 })
+            : chat.handle(request);
+        },
+      });
+      const flags = [
+        `-ruler.webhook-url=${services.url}hooks/s3cret`,
+        "-ruler.webhook-format=slack",
+        `-ruler.alertmanager-url=${services.url}`,
+      ];
+      const server = await startServer(flags, { cwd });
+      try {
+        await user.visit(server.url);
+        await user.activate("Alerts");
+        await user.waitForText(/Slack.*nothing sent yet/, ".receiver");
+        await user.activate("Send test");
+        await user.waitForText(/Slack.*failing.*404: no_service/, ".receiver");
+        await user.waitForText(/Alertmanager.*failing.*503: <b>down<\/b>/, ".receiver");
+        isRevoked = false;
+        await user.activate("Send test");
+        await user.waitForText("The test failed for 1 of 2 receivers");
+        await user.waitForText(/Slack.*working.*last delivery.*no_service/, ".receiver");
+        assert.equal(chat.messages.length, 1);
+        assert.match(chat.messages[0]!.text, /This is a test/);
+        assert.doesNotMatch((await page.content()) + server.log(), /s3cret/);
+        await checkAccessibility(page, "receivers");
+        await user.leave();
+      } finally {
+        await server.stop("SIGKILL");
+      }
+    }),
+  { usesNewTab: true },
+);
+
+uiTest(
+  "without a receiver, the alerts screen says how to add one",
+  async ({ page, user, open }) => {
+    await open("", { screen: "alerts" });
+    await user.waitForText(/Nobody is notified.*-ruler.webhook-url/);
+    assert.equal(await page.getByText("Send test").count(), 0);
+    await checkAccessibility(page, "no-receivers");
+  },
 );

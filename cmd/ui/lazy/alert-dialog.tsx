@@ -385,7 +385,8 @@ function RuleActions({ yaml }: { yaml: string }) {
       {!readOnlyReason && settingToEnable("notifications") && (
         <small>
           The alert will appear under Alerts and on the overview. To be notified, set{" "}
-          <code>ruler.alertmanager_url</code> or <code>ruler.webhook_url</code>.
+          <code>ruler.webhook_url</code> and <code>ruler.webhook_format</code> for a chat service,
+          or <code>ruler.alertmanager_url</code>.
         </small>
       )}
       <details>

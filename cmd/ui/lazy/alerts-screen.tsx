@@ -3,7 +3,7 @@
  * the log lines that triggered it. Users who may change rules can edit and delete their groups.
  */
 
-import { useSignal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { narrowSearch } from "../../../core/logql/search/narrow.ts";
 import {
@@ -25,7 +25,7 @@ import {
   updateGroup,
 } from "../state/rules.ts";
 import { buildLogQueryForPoint } from "../state/series-table.ts";
-import { session } from "../state/session.ts";
+import { hasMultipleTenants, session } from "../state/session.ts";
 import { secondsToNs, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -35,6 +35,7 @@ import { Button, ErrorMessage } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Card, Form, reportOutcome, Snippet } from "./components.tsx";
 import { Dialog } from "./dialog.tsx";
+import { ReceiversCard } from "./receivers-card.tsx";
 
 const BADGES: LabelMap = {
   firing: "error",
@@ -50,6 +51,17 @@ const ALERTS_SHOWN = 100;
 
 export function AlertsScreen() {
   const refreshCount = useSignal(0);
+  // A delivery error may quote an alert of any stream, so restricted users cannot read it.
+  const seesReceivers = !session.value?.selectors && !hasMultipleTenants();
+  return (
+    <>
+      {seesReceivers && <ReceiversCard refreshCount={refreshCount.value} />}
+      <RulesCard refreshCount={refreshCount} />
+    </>
+  );
+}
+
+function RulesCard({ refreshCount }: { refreshCount: Signal<number> }) {
   const editedGroup = useSignal<GroupId | undefined>(undefined);
   const readOnlyReason = explainReadOnlyRules();
   const selectors = session.value?.selectors;

@@ -1,6 +1,6 @@
 /** The messages in which rulers exchange the status of their groups. */
 import { message, repeated } from "./message.ts";
-import { bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
+import { bool, bytes, double, int, nanoseconds, string, uint } from "./scalars.ts";
 
 const LABELS = repeated(message({ name: [1, bytes], value: [2, bytes] }));
 
@@ -32,6 +32,8 @@ export const RULES_REQUEST = message({
   ruleName: [2, repeated(string)],
   ruleGroup: [3, repeated(string)],
   file: [4, repeated(string)],
+  /** A lokits extension, which asks for the receivers instead of the groups. */
+  wantsReceivers: [100, bool],
 });
 
 /** Also the stored format of a group in a bucket. Fields from 100 on are lokits extensions. */
@@ -57,6 +59,14 @@ const ACTIVE_RULE = message({
   evaluationDuration: [7, nanoseconds],
 });
 
+const RECEIVER = message({
+  kind: [1, string],
+  address: [2, string],
+  deliveredAtMs: [3, double],
+  failedAtMs: [4, double],
+  error: [5, string],
+});
+
 export const RULES_RESPONSE = message({
   groups: [
     1,
@@ -69,4 +79,5 @@ export const RULES_RESPONSE = message({
       }),
     ),
   ],
+  receivers: [100, repeated(RECEIVER)],
 });

@@ -138,7 +138,8 @@ export const RULER: readonly KeyDefinition[] = [
   setting("enable_sharding", "bool", {
     default: "false",
     flag: "ruler.enable-sharding",
-    description: "Divides rules among rulers through a ring; otherwise each ruler evaluates all",
+    description:
+      "Divides rules among rulers through a ring; otherwise each ruler evaluates all. Unless it is set, a cluster with rules in a bucket and a chat webhook does so",
   }),
   setting("sharding_strategy", "string", {
     default: "default",
@@ -299,7 +300,30 @@ export const RULER: readonly KeyDefinition[] = [
     default: "",
     flag: "ruler.webhook-url",
     description:
-      "URL that receives Alertmanager's request body when an alert fires and when it resolves",
+      "URL of a chat service or other webhook, which is called when an alert fires and when it resolves",
+    lokitsOnly: true,
+  }),
+  setting("webhook_format", "string", {
+    default: "",
+    flag: "ruler.webhook-format",
+    description:
+      "Body for the webhook: `slack`, `discord`, `ntfy` or `alertmanager`. The last is the default, except for Slack's and Discord's own URLs",
+    lokitsOnly: true,
+  }),
+  setting("webhook_template", "secret", {
+    default: "",
+    flag: "ruler.webhook-template",
+    description: "Go template for the webhook's body, instead of a format",
+    lokitsOnly: true,
+  }),
+  setting("webhook_headers", "free", {
+    description: "HTTP headers for the webhook, by name",
+    lokitsOnly: true,
+  }),
+  setting("webhook_repeat_interval", "span", {
+    flag: "ruler.webhook-repeat-interval",
+    description:
+      "How often the webhook is reminded of a firing alert; 0 for never. By default 4h, but never with the format `alertmanager`",
     lokitsOnly: true,
   }),
   setting("max_text_per_tenant", "size", {
@@ -318,7 +342,8 @@ export const RULER: readonly KeyDefinition[] = [
   setting("sample_lines", "int", {
     default: "0",
     flag: "ruler.sample-lines",
-    description: "Number of recent log lines attached to every alert",
+    description:
+      "Number of recent log lines attached to every alert. Unless it is set, chat messages have 3",
     lokitsOnly: true,
   }),
   setting("page_url", "url", {

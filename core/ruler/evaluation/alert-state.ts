@@ -26,6 +26,8 @@ export interface Alert {
   sentAtMs?: number | undefined;
   /** The last state that the webhook accepted. */
   told?: AlertState | undefined;
+  /** When it last accepted one, by the clock. */
+  toldAtMs?: number | undefined;
   /** The newest log lines behind the alert. */
   lines?: string | undefined;
   /**

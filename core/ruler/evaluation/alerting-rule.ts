@@ -216,7 +216,10 @@ export class AlertEvaluator {
    */
   async #fetchLines(candidates: readonly { alert: Alert; sample: Sample }[]): Promise<void> {
     const { group, settings, runQuery, logger, clock, intervalMs } = this.#context;
-    const { count } = getSampleLineOptions(this.#alertingRule.rule, settings.sampleLines);
+    const { rule } = this.#alertingRule;
+    const count =
+      getSampleLineOptions(rule, settings.sampleLines).count ||
+      getSampleLineOptions(rule, this.#context.getMessageLineCount?.(group.tenant) ?? 0).count;
     if (count <= 0) return;
     const deadlineMs = clock.ticksMs() + intervalMs / 2;
     try {
@@ -272,8 +275,10 @@ export class AlertEvaluator {
     const search = annotations.find(([name]) => name === SEARCH_ANNOTATION)?.[1];
     // A rule from the web UI has the address at which its author opened it.
     const pageUrl =
-      settings.pageUrl || (search === undefined ? "" : labelValue(annotations, WEB_UI_ANNOTATION));
-    if (pageUrl === "") return "";
+      settings.pageUrl ||
+      (search === undefined ? "" : labelValue(annotations, WEB_UI_ANNOTATION)) ||
+      settings.fallbackPageUrl;
+    if (!pageUrl) return "";
     const lastHour = { query: expr, start: msToNs(timeMs - 3_600_000), end: msToNs(timeMs) };
     const lines = this.#lineQueries(sample)[0] ?? lastHour;
     const narrowed =

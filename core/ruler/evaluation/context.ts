@@ -33,6 +33,8 @@ export interface EvaluationDeps {
    * there are none.
    */
   readonly deletes?: { generation(tenants: readonly Tenant[]): Promise<string> } | undefined;
+  /** The number of lines for a chat message of a rule that does not say how many it wants. */
+  readonly getMessageLineCount?: (tenant: Tenant) => number;
   readonly budget?: TextBudget;
   readonly settings: EvaluationSettings;
   readonly clock: Clock;
@@ -68,6 +70,8 @@ export interface AlertNotification {
   readonly isAbandoned?: boolean;
   /** Called when a webhook has accepted the notification, so that this can be persisted. */
   readonly onDelivered?: () => void;
+  /** Whether another ruler has taken over the alert, and will send this to the webhook itself. */
+  readonly isHandedOver?: () => boolean;
 }
 
 /** A sample to be sent by remote write. */

@@ -9,6 +9,8 @@ export interface LinkSettings {
   readonly datasourceUid: string;
   /** The web UI's base URL, or "" if it is not configured. */
   readonly pageUrl: string;
+  /** A guess at that URL, for chat messages that would otherwise have no link. */
+  readonly fallbackPageUrl?: string | undefined;
 }
 
 /** Returns a Grafana Explore link, identical to that of Loki 3.7. */

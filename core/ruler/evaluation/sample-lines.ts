@@ -178,11 +178,11 @@ const COLOR_CODES_AND_CR = /\x1b\[[\d;]*m|\r(?=\n)/g;
 /** Control characters, text direction overrides and lone surrogates. */
 const UNSAFE_CHARACTERS = /[\x00-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]|\p{Surrogate}/gu;
 
-function sanitize(line: string): string {
+export function sanitize(line: string): string {
   return line.replace(COLOR_CODES_AND_CR, "").replace(UNSAFE_CHARACTERS, "\ufffd");
 }
 
-function truncate(text: string, maxLength: number): string {
+export function truncate(text: string, maxLength: number): string {
   // The regex drops the first half of a surrogate pair that the cut would split.
   return text.length <= maxLength
     ? text

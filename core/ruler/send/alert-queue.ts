@@ -2,6 +2,8 @@
  * Queues and retries the notifications for one Alertmanager or webhook. Each receiver has its own
  * queue, so that an unavailable receiver does not block the others.
  */
+
+import { redact } from "../../config/redact.ts";
 import { utf8 } from "../../lib/bytes/text.ts";
 import { backoffMs } from "../../lib/concurrency/backoff.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
@@ -9,54 +11,88 @@ import { escapeHtmlInJson } from "../../lib/go/json-text.ts";
 import { msToNs, printNanos } from "../../model/time.ts";
 import type { Logger } from "../../ports/logger.ts";
 import type { Meter } from "../../ports/meter.ts";
+import { publicErrorMessage } from "../error-message.ts";
 import type { Alert } from "../evaluation/alert-state.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
+import type { AlertRequest } from "./alert-message.ts";
 import type { AlertTarget } from "./alert-targets.ts";
 import { deliver, type Failure, type Network } from "./endpoint.ts";
+import type { RateLimiter } from "./rate-limiter.ts";
+import {
+  createReceiverStatus,
+  maskWebhookSecrets,
+  type ReceiverStatus,
+} from "./receiver-status.ts";
 
 export interface SendDeps extends Network {
   readonly logger: Logger;
   readonly meter: Meter;
 }
 
+export interface AlertQueueDeps extends SendDeps {
+  readonly rateLimiter: RateLimiter;
+}
+
 const MAX_BATCH_SIZE = 64;
 const BACKOFF = { minMs: 500, maxMs: 10_000 };
+const MAX_RETRY_AFTER_MS = 3_600_000;
 
 export class AlertQueue {
-  /** May be replaced by a target with the same URL. */
+  /** May be replaced by a target with the same URL and format. */
   target: AlertTarget;
-  readonly #deps: SendDeps;
+  readonly status: ReceiverStatus;
+  readonly #deps: AlertQueueDeps;
   readonly #labels: { readonly alertmanager: string; readonly user: string };
-  /** Oldest first. Only the latest notification of each alert is kept. */
-  readonly #pending = new Map<Alert, AlertNotification>();
+  /** Oldest first. Only the latest notification for each key of `#getKey` is kept. */
+  readonly #pending = new Map<object, AlertNotification>();
+  readonly #resolutionKeys = new WeakMap<Alert, object>();
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   #sending: Promise<void> | undefined;
   #isApiV1Removed = false;
 
-  constructor(user: string, target: AlertTarget, deps: SendDeps) {
-    const { origin, pathname } = new URL(target.endpoint.url);
+  constructor(user: string, target: AlertTarget, deps: AlertQueueDeps) {
     this.target = target;
+    this.status = createReceiverStatus(target);
     this.#deps = deps;
-    // Keep a webhook's path out of metrics and logs, because it often contains a secret.
-    this.#labels = { alertmanager: target.isWebhook ? origin : origin + pathname, user };
+    this.#labels = { alertmanager: this.status.address, user };
+  }
+
+  /** Queues notifications and starts sending. */
+  add(notifications: readonly AlertNotification[]): void {
+    for (const notification of notifications) {
+      if (this.#isWanted(notification)) this.#pending.set(this.#getKey(notification), notification);
+    }
+    const excess = this.#pending.size - this.target.capacity;
+    if (excess > 0) this.#recordFailure("the queue is full: raise notification_queue_capacity");
+    this.#drop(this.#peekOldest(excess), "the queue is full");
+    if (this.#pending.size > 0) this.#sending ??= this.#send();
+  }
+
+  /** Makes one attempt, ahead of the queue. Its outcome is in `status`. */
+  async sendOnce(notification: AlertNotification): Promise<void> {
+    await this.#waitForRateLimit();
+    await this.#post([notification]);
   }
 
   /**
-   * Queues notifications and starts sending. A webhook gets only changes of state; `alert.told` is
-   * the last state that it accepted. An Alertmanager gets everything except the resolutions of
-   * alerts that are no longer evaluated (`isAbandoned`), which it expires by itself.
+   * A webhook gets changes of state and reminders; `alert.told` is the last state that it accepted.
+   * An Alertmanager gets everything except the resolutions of alerts that are no longer evaluated,
+   * which it expires by itself.
    */
-  add(notifications: readonly AlertNotification[]): void {
-    for (const notification of notifications) {
-      const shouldSend = this.target.isWebhook
-        ? notification.alert.told !== notification.state
-        : !notification.isAbandoned;
-      if (shouldSend) this.#pending.set(notification.alert, notification);
-    }
-    const excess = this.#pending.size - this.target.capacity;
-    this.#drop(this.#peekOldest(excess), "the queue is full");
-    if (this.#pending.size > 0) this.#sending ??= this.#send();
+  #isWanted({ alert, state, startsAtMs, isAbandoned }: AlertNotification): boolean {
+    const { webhook } = this.target;
+    if (webhook === undefined) return !isAbandoned;
+    if (alert.told !== state) return true;
+    const silenceMs = this.#deps.clock.nowMs() - (alert.toldAtMs ?? startsAtMs);
+    return state === "firing" && webhook.repeatMs > 0 && silenceMs >= webhook.repeatMs;
+  }
+
+  /** A person gets the firing message, which has the lines, even if the alert has resolved since. */
+  #getKey({ alert, state }: AlertNotification): object {
+    if (state !== "resolved" || this.target.webhook?.format === undefined) return alert;
+    if (!this.#resolutionKeys.has(alert)) this.#resolutionKeys.set(alert, {});
+    return this.#resolutionKeys.get(alert)!;
   }
 
   /** Pending notifications get one more attempt. */
@@ -73,9 +109,13 @@ export class AlertQueue {
   async #send(): Promise<void> {
     const { clock, logger, meter } = this.#deps;
     for (let failures = 0; this.#pending.size > 0; ) {
-      const batch = this.#peekOldest(MAX_BATCH_SIZE);
+      if (this.target.webhook !== undefined) {
+        await this.#waitForRateLimit();
+        this.#remove([...this.#pending.values()].filter((each) => each.isHandedOver?.()));
+        if (this.#pending.size === 0 || this.#closed.signal.aborted) break;
+      }
       const startMs = clock.ticksMs();
-      const failure = await this.#post(batch);
+      const { batch, failure } = await this.#post(this.#peekOldest(MAX_BATCH_SIZE));
       meter.observe(
         "loki_prometheus_notifications_latency_seconds",
         (clock.ticksMs() - startMs) / 1000,
@@ -95,31 +135,82 @@ export class AlertQueue {
           err: failure.text,
         });
       failures = failure?.isRetryable ? failures + 1 : 0;
-      if (failures > 0) await clock.sleep(backoffMs(BACKOFF, failures), this.#closing.signal);
+      // An Alertmanager's alerts would expire during a long pause.
+      const requestedMs = Math.min(
+        (this.target.webhook && failure?.retryAfterMs) ?? 0,
+        MAX_RETRY_AFTER_MS,
+      );
+      if (failures > 0)
+        await clock.sleep(
+          Math.max(requestedMs, backoffMs(BACKOFF, failures)),
+          this.#closing.signal,
+        );
     }
     this.#sending = undefined;
   }
 
-  async #post(batch: readonly AlertNotification[]): Promise<Failure | undefined> {
-    const { endpoint, isWebhook } = this.target;
+  async #waitForRateLimit(): Promise<void> {
+    const { endpoint, webhook } = this.target;
+    if (webhook?.format !== undefined)
+      await this.#deps.rateLimiter.acquire(
+        endpoint.url,
+        webhook.format.rateLimit,
+        this.#closed.signal,
+      );
+  }
+
+  /** Sends as many notifications as fit into one request, and returns those as the batch. */
+  async #post(
+    waiting: readonly AlertNotification[],
+  ): Promise<{ batch: readonly AlertNotification[]; failure: Failure | undefined }> {
+    const { endpoint, webhook } = this.target;
+    const { user } = this.#labels;
     const version = this.#isApiV1Removed ? 2 : this.target.version;
+    let encoded: AlertRequest;
+    try {
+      encoded = webhook?.format?.encode(waiting, user) ?? {
+        count: waiting.length,
+        body: encodeAlerts(waiting, version),
+        headers: {
+          "content-type": "application/json",
+          "user-agent": "Prometheus/",
+          "x-scope-orgid": user,
+        },
+      };
+    } catch (error) {
+      const text = this.#recordFailure(publicErrorMessage(error));
+      return { batch: waiting.slice(0, 1), failure: { status: 0, text, isRetryable: false } };
+    }
     const url = new URL(endpoint.url);
-    if (!isWebhook) url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v${version}/alerts`;
-    const headers = {
-      "content-type": "application/json",
-      "user-agent": "Prometheus/",
-      "x-scope-orgid": this.#labels.user,
-    };
+    if (!webhook) url.pathname = `${url.pathname.replace(/\/$/, "")}/api/v${version}/alerts`;
+    for (const [name, value] of Object.entries(encoded.parameters ?? {}))
+      url.searchParams.set(name, value);
     const request = {
-      headers,
-      body: utf8(encodeAlerts(batch, version)),
+      headers: { ...encoded.headers, ...webhook?.headers },
+      body: utf8(encoded.body),
       signal: this.#closed.signal,
     };
     const failure = await deliver({ ...endpoint, url: url.href }, request, this.#deps);
     // Since 0.27, Alertmanager returns 410 for API v1, which is Loki 2.9's default.
-    if (failure?.status !== 410 || version === 2 || isWebhook) return failure;
-    this.#isApiV1Removed = true;
-    return await this.#post(batch);
+    if (failure?.status === 410 && version === 1 && !webhook) {
+      this.#isApiV1Removed = true;
+      return await this.#post(waiting);
+    }
+    const batch = waiting.slice(0, encoded.count);
+    if (failure === undefined) {
+      this.status.deliveredAtMs = this.#deps.clock.nowMs();
+      return { batch, failure };
+    }
+    const mayNeedFormat = failure.status === 400 && webhook && !webhook.format;
+    const hint = mayNeedFormat ? "; for a chat service, set ruler.webhook_format" : "";
+    return { batch, failure: { ...failure, text: this.#recordFailure(failure.text, hint) } };
+  }
+
+  /** Returns the text without secrets. */
+  #recordFailure(text: string, hint = ""): string {
+    this.status.failedAtMs = this.#deps.clock.nowMs();
+    this.status.error = redact(maskWebhookSecrets(text, this.target)) + hint;
+    return this.status.error;
   }
 
   #peekOldest(count: number): AlertNotification[] {
@@ -133,8 +224,11 @@ export class AlertQueue {
 
   #markDelivered(batch: readonly AlertNotification[]): void {
     this.#deps.meter.count("loki_prometheus_notifications_sent_total", batch.length, this.#labels);
-    if (this.target.isWebhook) {
-      for (const { alert, state } of batch) alert.told = state;
+    if (this.target.webhook !== undefined) {
+      for (const { alert, state } of batch) {
+        alert.told = state;
+        alert.toldAtMs = Math.floor(this.#deps.clock.nowMs());
+      }
       for (const onDelivered of new Set(batch.map((notification) => notification.onDelivered)))
         onDelivered?.();
     }
@@ -159,12 +253,10 @@ export class AlertQueue {
    */
   #remove(batch: readonly AlertNotification[]): void {
     for (const notification of batch) {
-      const newest = this.#pending.get(notification.alert);
-      if (
-        newest === notification ||
-        (this.target.isWebhook && newest?.state === notification.state)
-      )
-        this.#pending.delete(notification.alert);
+      const key = this.#getKey(notification);
+      const newest = this.#pending.get(key);
+      if (newest === notification || (this.target.webhook && newest?.state === notification.state))
+        this.#pending.delete(key);
     }
     this.#deps.meter.gauge(
       "loki_prometheus_notifications_queue_length",

@@ -5,12 +5,13 @@ import type { Item } from "../../config/value.ts";
 import type { RelabelRule } from "../../lib/labels/relabel.ts";
 import { BadRequest } from "../../model/errors.ts";
 import { type Endpoint, parseEndpoint } from "./endpoint.ts";
-import { UntypedBlock } from "./untyped-block.ts";
+import { isBlock, UntypedBlock } from "./untyped-block.ts";
+import { readWebhookSettings, type WebhookSettings } from "./webhook-settings.ts";
 
 export interface AlertTarget {
   readonly endpoint: Endpoint;
-  /** A webhook does not deduplicate, so it is sent each state change once. */
-  readonly isWebhook: boolean;
+  /** Undefined for an Alertmanager. A webhook does not deduplicate, so it gets each change once. */
+  readonly webhook: WebhookSettings | undefined;
   readonly version: 1 | 2;
   /** How to expand the host into several receivers: by SRV records or by address records. */
   readonly lookup: "services" | "addresses" | undefined;
@@ -36,6 +37,10 @@ const CLIENT_KEYS: Readonly<Record<string, string>> = {
 const KEYS = [
   "alertmanager_url",
   "webhook_url",
+  "webhook_format",
+  "webhook_template",
+  "webhook_headers",
+  "webhook_repeat_interval",
   "enable_alertmanager_discovery",
   "alertmanager_refresh_interval",
   "enable_alertmanager_v2",
@@ -48,7 +53,12 @@ const KEYS = [
 /** Returns the configured receivers. Throws BadRequest if a setting is invalid. */
 export function readAlertTargets(config: Config): AlertTarget[] {
   const override = config.value("limits_config.ruler_alertmanager_config");
-  const defaults = Object.fromEntries(KEYS.map((key) => [key, config.value(`ruler.${key}`) ?? ""]));
+  // The operator's headers and template may hold secrets, and suit only the operator's webhook.
+  const hasOwnWebhook = isBlock(override) && Boolean(override["webhook_url"]);
+  const inherited = KEYS.filter((key) => !(hasOwnWebhook && key.startsWith("webhook_")));
+  const defaults = Object.fromEntries(
+    inherited.map((key) => [key, config.value(`ruler.${key}`) ?? ""]),
+  );
   const block = new UntypedBlock(
     override ? "ruler_alertmanager_config" : "ruler",
     defaults,
@@ -85,7 +95,7 @@ export function readAlertTargets(config: Config): AlertTarget[] {
     return {
       ...sharedSettings,
       endpoint,
-      isWebhook: false,
+      webhook: undefined,
       lookup: isService ? "services" : addressLookup,
     };
   };
@@ -94,7 +104,10 @@ export function readAlertTargets(config: Config): AlertTarget[] {
   const endpoint = block.withKeyContext("webhook_url", () =>
     parseEndpoint(block.text("webhook_url"), { http: {}, timeoutMs }),
   );
-  return [...targets, { ...sharedSettings, endpoint, isWebhook: true, lookup: undefined }];
+  return [
+    ...targets,
+    { ...sharedSettings, endpoint, webhook: readWebhookSettings(block), lookup: undefined },
+  ];
 }
 
 function readHttpConfig({ values }: UntypedBlock): Item {

@@ -38,6 +38,8 @@ export interface Failure {
   readonly status: number;
   readonly text: string;
   readonly isRetryable: boolean;
+  /** The pause that the receiver asks for, if any. */
+  readonly retryAfterMs?: number;
 }
 
 const EXCERPT_BYTES = 300;
@@ -90,7 +92,9 @@ export async function deliver(
         const excerpt = await readExcerpt(response);
         if (ok) return undefined;
         const text = `bad response status ${status}: ${status < 400 ? "redirects are not followed" : excerpt}`;
-        return { status, text, isRetryable: status >= 500 || status === 429 || status === 408 };
+        const isRetryable = status >= 500 || status === 429 || status === 408;
+        const retryAfterMs = 1000 * Number(response.headers.get("retry-after"));
+        return { status, text, isRetryable, ...(retryAfterMs > 0 && { retryAfterMs }) };
       },
     );
   } catch (error) {

@@ -7,16 +7,19 @@ import { withTimeout } from "../../lib/concurrency/timeout.ts";
 import { createLabels } from "../../lib/labels/labels.ts";
 import { relabel } from "../../lib/labels/relabel.ts";
 import type { Labels } from "../../model/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import type { AlertNotification } from "../evaluation/context.ts";
-import { AlertQueue, type SendDeps } from "./alert-queue.ts";
+import { createTestNotification } from "./alert-message.ts";
+import { AlertQueue, type AlertQueueDeps } from "./alert-queue.ts";
 import type { AlertTarget } from "./alert-targets.ts";
+import { createReceiverStatus, type ReceiverStatus } from "./receiver-status.ts";
 
 const LOOKUP_TIMEOUT_MS = 5000;
 
 export class Notifier {
   readonly #user: string;
   readonly #externalLabels: Labels;
-  readonly #deps: SendDeps;
+  readonly #deps: AlertQueueDeps;
   /** Keyed by receiver kind and URL. */
   readonly #queues = new Map<string, AlertQueue>();
   readonly #dnsCache = new Map<
@@ -26,7 +29,7 @@ export class Notifier {
   /** Chains the sends, so that notifications stay in order during a DNS lookup. */
   #lastSend: Promise<void> = Promise.resolve();
 
-  constructor(user: string, externalLabels: Labels, deps: SendDeps) {
+  constructor(user: string, externalLabels: Labels, deps: AlertQueueDeps) {
     this.#user = user;
     this.#externalLabels = externalLabels;
     this.#deps = deps;
@@ -38,6 +41,38 @@ export class Notifier {
       .catch((err) =>
         this.#deps.logger.log("error", "Error sending alert", { user: this.#user, err }),
       );
+  }
+
+  /** Sends a test alert to every receiver, without relabelling or retries. */
+  async sendTest(targets: readonly AlertTarget[], link: string): Promise<void> {
+    const labels = createLabels(new Map([...this.#externalLabels, ["alertname", "LokitsTest"]]));
+    const notification = createTestNotification(Math.floor(this.#deps.clock.nowMs()), labels, link);
+    const sendTo = async (target: AlertTarget) => {
+      const urls = await this.#resolveUrls(target);
+      await Promise.all(
+        urls.map((url) => this.#openQueue(withUrl(target, url)).sendOnce(notification)),
+      );
+    };
+    await Promise.all(targets.map(sendTo));
+  }
+
+  async listReceivers(targets: readonly AlertTarget[]): Promise<ReceiverStatus[]> {
+    const lists = targets.map(async (configured) => {
+      const urls = await this.#resolveUrls(configured);
+      if (urls.length === 0) {
+        const failure = {
+          failedAtMs: this.#deps.clock.nowMs(),
+          error: "DNS discovery finds no address",
+        };
+        return [{ ...createReceiverStatus(configured), ...failure }];
+      }
+      return urls
+        .map((url) => withUrl(configured, url))
+        .map(
+          (target) => this.#queues.get(getQueueKey(target))?.status ?? createReceiverStatus(target),
+        );
+    });
+    return (await Promise.all(lists)).flat();
   }
 
   async close(waitMs: number): Promise<void> {
@@ -63,12 +98,8 @@ export class Notifier {
       // Mark the alerts as unsent, so that the next evaluation sends them.
       if (urls.length === 0) for (const { alert } of relabelled) alert.sentAtMs = undefined;
       for (const url of urls) {
-        const key = `${configured.isWebhook} ${url}`;
-        const target = { ...configured, endpoint: { ...configured.endpoint, url } };
-        const queue = this.#queues.get(key) ?? new AlertQueue(this.#user, target, this.#deps);
-        this.#queues.set(key, queue);
-        unused.delete(key);
-        queue.target = target;
+        const queue = this.#openQueue(withUrl(configured, url));
+        unused.delete(getQueueKey(queue.target));
         queue.add(relabelled);
       }
     }
@@ -81,6 +112,16 @@ export class Notifier {
       this.#queues.size,
       { user: this.#user },
     );
+  }
+
+  #openQueue(target: AlertTarget): AlertQueue {
+    const queue = getOrInsert(
+      this.#queues,
+      getQueueKey(target),
+      () => new AlertQueue(this.#user, target, this.#deps),
+    );
+    queue.target = target;
+    return queue;
   }
 
   /** Returns the last known URLs if DNS fails. */
@@ -111,4 +152,12 @@ export class Notifier {
     });
     return urls;
   }
+}
+
+function withUrl(target: AlertTarget, url: string): AlertTarget {
+  return { ...target, endpoint: { ...target.endpoint, url } };
+}
+
+function getQueueKey({ webhook, endpoint }: AlertTarget): string {
+  return `${webhook !== undefined} ${webhook?.format?.name} ${endpoint.url}`;
 }

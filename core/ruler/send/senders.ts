@@ -1,13 +1,19 @@
 /** Routes evaluation results to each tenant's notifier and remote write queues. */
+
+import { BadRequest } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
+import { getOrInsert } from "../../model/maps.ts";
 import { storedTenant, type Tenant } from "../../model/tenant.ts";
 import type { EvaluationResult } from "../evaluation/context.ts";
+import type { LinkSettings } from "../evaluation/links.ts";
 import type { TenantRulerSettings } from "../settings.ts";
 import { Notifier } from "./notifier.ts";
+import { RateLimiter } from "./rate-limiter.ts";
+import type { ReceiverStatus } from "./receiver-status.ts";
 import { type WriteDeps, WriteQueue } from "./remote-write-queue.ts";
 
 export interface SendersDeps extends WriteDeps {
-  readonly settings: { readonly externalLabels: Labels };
+  readonly settings: { readonly externalLabels: Labels } & LinkSettings;
   getTenantSettings(tenant: Tenant): TenantRulerSettings;
 }
 
@@ -15,10 +21,12 @@ export class Senders {
   readonly #deps: SendersDeps;
   readonly #notifiers = new Map<Tenant, Notifier>();
   readonly #queues = new Map<string, WriteQueue>();
+  readonly #rateLimiter: RateLimiter;
   #isClosed = false;
 
   constructor(deps: SendersDeps) {
     this.#deps = deps;
+    this.#rateLimiter = new RateLimiter(deps.clock);
   }
 
   /**
@@ -39,7 +47,7 @@ export class Senders {
   /** Queues the samples and notifications of one evaluation, without waiting for their delivery. */
   dispatch(tenant: Tenant, { notifications, points }: EvaluationResult): void {
     if (this.#isClosed) return;
-    const { settings, getTenantSettings, meter, logger } = this.#deps;
+    const { getTenantSettings, meter, logger } = this.#deps;
     const queues = this.#getQueues(tenant);
     if (queues.length > 0)
       meter.count("loki_ruler_wal_samples_appended_total", points.length, { tenant });
@@ -47,7 +55,7 @@ export class Senders {
     if (notifications.length === 0) return;
     const { alertTargets } = getTenantSettings(tenant);
     if (!this.#notifiers.has(tenant)) {
-      this.#notifiers.set(tenant, new Notifier(tenant, settings.externalLabels, this.#deps));
+      this.#notifiers.set(tenant, this.#createNotifier(tenant));
       if (alertTargets.length === 0)
         logger.log(
           "warn",
@@ -58,11 +66,38 @@ export class Senders {
     this.#notifiers.get(tenant)!.send(notifications, alertTargets);
   }
 
+  listReceivers(tenant: Tenant): Promise<ReceiverStatus[]> {
+    // A new notifier is not retained, because a reader may name any tenant.
+    const notifier = this.#notifiers.get(tenant) ?? this.#createNotifier(tenant);
+    return notifier.listReceivers(this.#deps.getTenantSettings(tenant).alertTargets);
+  }
+
+  /** Sends a test alert, and returns the receivers with its outcome. */
+  async sendTest(tenant: Tenant): Promise<ReceiverStatus[]> {
+    const { settings, getTenantSettings } = this.#deps;
+    const { alertTargets } = getTenantSettings(tenant);
+    if (alertTargets.length === 0)
+      throw new BadRequest(
+        "no receiver is configured: set ruler.webhook_url or ruler.alertmanager_url",
+      );
+    const notifier = getOrInsert(this.#notifiers, tenant, () => this.#createNotifier(tenant));
+    await notifier.sendTest(
+      alertTargets,
+      settings.pageUrl || settings.fallbackPageUrl || settings.externalUrl,
+    );
+    return await notifier.listReceivers(alertTargets);
+  }
+
   async close(waitMs: number): Promise<void> {
     this.#isClosed = true;
     await Promise.all(
       [...this.#notifiers.values(), ...this.#queues.values()].map((sender) => sender.close(waitMs)),
     );
+  }
+
+  #createNotifier(tenant: Tenant): Notifier {
+    const deps = { ...this.#deps, rateLimiter: this.#rateLimiter };
+    return new Notifier(tenant, deps.settings.externalLabels, deps);
   }
 
   #getQueues(tenant: Tenant): WriteQueue[] {

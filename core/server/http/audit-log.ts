@@ -79,6 +79,7 @@ function nameAction(method: string, path: string, access: RouteAccess, form: For
     const isRemoval = method === "DELETE";
     if (/\/(v1|prom)\/rules\//.test(path)) return isRemoval ? "rule_remove" : "rule_save";
     if (path.endsWith("/v1/delete")) return isRemoval ? "delete_cancel" : "delete";
+    if (path.endsWith("/v1/alerts/test")) return "alert_test";
     if (isRemoval && path.includes("/v1/queries/")) return "query_cancel";
   }
   if (/\/(v1|prom)\/tail$/.test(path)) return "tail";

@@ -18,9 +18,10 @@ import type { QueryService } from "../../ports/query-service.ts";
 import type { RuleApi, RuleStorage } from "../../ports/rules.ts";
 import { createRuleApi } from "../../ruler/api.ts";
 import type { RunQuery } from "../../ruler/evaluation/queries.ts";
-import { buildRulesResponse, collectStatus } from "../../ruler/peer-status.ts";
+import { buildRulesResponse, collectReceivers, collectStatus } from "../../ruler/peer-status.ts";
 import { createRemoteQuerier } from "../../ruler/remote-queries.ts";
 import { Ruler, type RulerDeps } from "../../ruler/ruler.ts";
+import { receiversJson } from "../../ruler/send/receiver-status.ts";
 import {
   createTenantSettingsLookup,
   rulerSettings,
@@ -49,6 +50,7 @@ export interface EvaluatorPorts extends NetworkPorts {
   readonly post: RulerDeps["post"];
   /** Undefined spreads the groups over their interval, as Loki does. */
   readonly getOffsetMs: RulerDeps["getOffsetMs"];
+  readonly fallbackPageUrl?: string | undefined;
 }
 
 export interface RunningRuler {
@@ -59,8 +61,10 @@ export interface RunningRuler {
   listRules(
     tenant: Tenant,
     request: Parameters<typeof buildRulesResponse>[2],
-  ): ReturnType<typeof buildRulesResponse>;
+  ): Promise<ReturnType<typeof buildRulesResponse>>;
 }
+
+const MESSAGE_LINE_COUNT = 3;
 
 /** The signal cancels queries and closes connections. */
 export async function createEvaluator(
@@ -102,7 +106,13 @@ export async function createEvaluator(
     sharding,
     logger,
     deletes: ports.deletes,
-    settings: rulerSettings(config),
+    settings: { ...rulerSettings(config), fallbackPageUrl: ports.fallbackPageUrl },
+    getMessageLineCount: (tenant) => {
+      const sendsMessages = getTenantSettings(tenant).alertTargets.some(
+        ({ webhook }) => webhook?.format,
+      );
+      return sendsMessages && !context.isSet("ruler.sample_lines") ? MESSAGE_LINE_COUNT : 0;
+    },
     meter: readCompatibilityRelease(config) === "3" ? meter : withCortexPrefix(meter),
     runQuery: createQueryRunner(
       context,
@@ -123,9 +133,18 @@ export async function createEvaluator(
       store,
       getTenantSettings,
       status,
+      receivers: async (tenant, signal) => {
+        const own = await ruler.senders.listReceivers(tenant);
+        const others = sharding && (await collectReceivers(tenant, { ...sharding, signal }));
+        return receiversJson([...own, ...(others?.receivers ?? [])], others?.warnings);
+      },
+      sendTest: async (tenant) => receiversJson(await ruler.senders.sendTest(tenant)),
       onChange: () => ruler.requestReload(),
     }),
-    listRules: (tenant, request) => buildRulesResponse(tenant, ruler.status(tenant), request),
+    listRules: async (tenant, request) =>
+      request.wantsReceivers
+        ? { receivers: await ruler.senders.listReceivers(tenant) }
+        : buildRulesResponse(tenant, ruler.status(tenant), request),
   };
 }
 

@@ -18,6 +18,8 @@ import type { EvaluatorPorts, RulerContext, RunningRuler } from "./ruler-evaluat
 export interface RulerPorts extends EvaluatorPorts {
   readonly openStorage: () => Promise<RuleStorage>;
   readonly http: HttpSettings;
+  /** The value of `ruler.enable_sharding` if that is not set. */
+  readonly isShardedByDefault?: boolean;
 }
 
 export interface RulerRole {
@@ -48,7 +50,10 @@ const EMPTY_FOLDER_POLL_MS = 5000;
 export function createRulerRole(context: RulerContext, ports: RulerPorts): RulerRole {
   const { config, clock, logger } = context;
   const { rings } = ports;
-  const lifecycler = config.bool("ruler.enable_sharding") ? rings.lifecycler("ruler") : undefined;
+  const isSharded =
+    config.bool("ruler.enable_sharding") ||
+    (ports.isShardedByDefault && !context.isSet("ruler.enable_sharding"));
+  const lifecycler = isSharded ? rings.lifecycler("ruler") : undefined;
   const shutdown = new AbortController();
   const { signal } = shutdown;
   let isStarted = false;

@@ -70,6 +70,8 @@ const ROUTE_CASES: readonly RouteCase[] = [
   expectStatus(`${V1}/cache/generation_numbers`, "GET", "one", 200),
   expectStatus("/prometheus/api/v1/rules", "GET", "one", 200),
   expectStatus("/prometheus/api/v1/alerts", "GET", "one", 200),
+  expectStatus("/prometheus/api/v1/alerts/receivers", "GET", "one", 200),
+  expectStatus("/prometheus/api/v1/alerts/test", "POST", "one", 405),
   expectStatus(`${V1}/rules`, "GET", "one", 404),
   expectStatus(`${V1}/rules/:namespace`, "GET POST DELETE", "one", 404, 405, 405),
   expectStatus(`${V1}/rules/:namespace/:group`, "GET DELETE", "one", 404, 405),

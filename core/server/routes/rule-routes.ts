@@ -58,6 +58,8 @@ export function ruleRoutes(
   const listAlerts = jsonHandler((api, { tenant, request, signal }) =>
     api.alerts(tenant, { policy: getLabelPolicy(request) }, signal),
   );
+  const listReceivers = jsonHandler((api, { tenant, signal }) => api.receivers(tenant, signal));
+  const sendTest = jsonHandler((api, { tenant }) => api.sendTest(tenant));
   const listGroups = yamlHandler((api, { tenant, namespace, request }) => {
     // A restricted request gets here only if its credential owns namespaces.
     const owned =
@@ -84,6 +86,9 @@ export function ruleRoutes(
   return [
     route(["GET"], "/prometheus/api/v1/rules", listRules, RULE_DOCS.rules),
     route(["GET"], "/prometheus/api/v1/alerts", listAlerts, RULE_DOCS.alerts),
+    // Gateways send every path with this prefix to the ruler.
+    route(["GET"], "/prometheus/api/v1/alerts/receivers", listReceivers, RULE_DOCS.receivers),
+    route(["POST"], "/prometheus/api/v1/alerts/test", sendTest, RULE_DOCS.test),
     ...["/loki/api/v1/rules", "/api/prom/rules"].flatMap((path): Route[] => [
       route(["GET"], path, listGroups, RULE_DOCS.all),
       {
@@ -158,6 +163,8 @@ export const NO_RULER: RuleApi = {
   get: rejectWith(404, "group does not exist"),
   set: rejectWith(405, NO_RULER_MESSAGE),
   remove: rejectWith(405, NO_RULER_MESSAGE),
+  sendTest: rejectWith(405, NO_RULER_MESSAGE),
+  receivers: async () => '{"status":"success","data":{"receivers":[]}}',
   rules: async () => '{"status":"success","data":{"groups":[]},"errorType":"","error":""}',
   alerts: async () => '{"status":"success","data":{"alerts":[]},"errorType":"","error":""}',
 };
@@ -186,7 +193,30 @@ const STATE_RESPONSES = {
   },
 };
 
+const RECEIVER_RESPONSE = {
+  text: "`health` is `ok`, `err`, or `unknown` before the first attempt.",
+  type: "application/json",
+  example:
+    '{"status":"success","data":{"receivers":[{"kind":"slack","address":"https://chat.example","health":"err","lastFailure":"2023-11-14T22:13:20.000Z","lastError":"bad response status 404: no_service"}]}}',
+};
+
 const RULE_DOCS = {
+  receivers: {
+    ...READ_DOC,
+    isExtension: true,
+    summary: "The Alertmanagers and the webhook, with their last delivery and error.",
+    responses: { 200: RECEIVER_RESPONSE },
+  },
+  test: {
+    ...READ_DOC,
+    access: "admin",
+    isExtension: true,
+    summary: "Sends a test alert to every receiver, and reports the outcome.",
+    responses: {
+      200: RECEIVER_RESPONSE,
+      400: { text: "No receiver is configured.", type: "text/plain" },
+    },
+  },
   rules: {
     ...READ_DOC,
     summary: "Active rules, with their health and alerts.",
