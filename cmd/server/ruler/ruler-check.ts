@@ -57,7 +57,9 @@ export async function checkRuler(config: Config, { isVerifying = false } = {}): 
   } catch (error) {
     if (!(error instanceof BadRequest)) throw error;
     const text = `invalid ruler config: ${error.message}`;
-    if (!isVerifying && (await canServeWithoutRuler(config)))
+    // No configuration of an earlier release has these keys, so they need no leniency.
+    const isWebhookOption = listWebhookOptions(config).some((key) => text.includes(key));
+    if (!isVerifying && !isWebhookOption && (await canServeWithoutRuler(config)))
       return [`${text}; no rules are evaluated until this is corrected`];
     throw new ConfigError("values", text, [{ text }]);
   }
@@ -71,10 +73,10 @@ function includesRuler(config: Config): boolean {
 /**
  * Whether the server may start despite an invalid `ruler` block, which it may with `-target=all`
  * and no rules. The first lokits release ignored that block, and such configurations must keep
- * working. None of them has an option of the webhook.
+ * working.
  */
 async function canServeWithoutRuler(config: Config): Promise<boolean> {
-  if (config.text("target") !== "all" || listWebhookOptions(config).length > 0) return false;
+  if (config.text("target") !== "all") return false;
   try {
     const storage = await ruleStorageOpener(config)!({ logger: NOOP_LOGGER, meter: NOOP_METER });
     return !(await hasRules(storage, AbortSignal.timeout(LIST_TIMEOUT_MS)));

@@ -209,7 +209,7 @@ uiTest(
   "without a receiver, the alerts screen says how to add one",
   async ({ page, user, open }) => {
     await open("", { screen: "alerts" });
-    await user.waitForText(/Nobody is notified.*-ruler.webhook-url/);
+    await user.waitForText(/notifies nobody.*ruler.webhook_url/);
     assert.equal(await page.getByText("Send test").count(), 0);
     await checkAccessibility(page, "no-receivers");
   },

@@ -49,9 +49,9 @@ export function ReceiversCard({ refreshCount }: { refreshCount: number }) {
         {(receivers) =>
           receivers.length === 0 ? (
             <p class="muted">
-              Nobody is notified of alerts. For Slack, Mattermost, Discord or ntfy, start the server
-              with <code>-ruler.webhook-url</code> and <code>-ruler.webhook-format</code>; for an
-              Alertmanager, with <code>-ruler.alertmanager-url</code>.
+              This server notifies nobody. For Slack, Mattermost, Discord or ntfy, set{" "}
+              <code>ruler.webhook_url</code> and <code>ruler.webhook_format</code>; or set{" "}
+              <code>ruler.alertmanager_url</code>.
             </p>
           ) : (
             receivers.map((receiver, index) => <ReceiverRow key={index} receiver={receiver} />)

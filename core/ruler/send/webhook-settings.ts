@@ -34,7 +34,7 @@ function readFormat(block: UntypedBlock, contentType: string): MessageFormat | u
   const template = block.text("webhook_template");
   if (template !== "") {
     if (name !== "template")
-      throw new BadRequest(`${block.path}: set webhook_format or webhook_template, not both`);
+      throw new BadRequest(`set ${block.path}.webhook_format or webhook_template, not both`);
     return block.withKeyContext("webhook_template", () =>
       createTemplateFormat(template, contentType),
     );
