@@ -29,15 +29,13 @@ const HAS_ZSTD = typeof zlib.zstdDecompressSync === "function";
 const ZSTD_LEVEL = 1;
 const ZSTD_PARAMS = zstdParams(ZSTD_LEVEL);
 /**
- * Stronger compression shrinks chunk blocks by about 16 % at 5 MB/s, and does not slow down reading.
- * The strategy is explicit because zstd gives a level a weaker one above 256 KiB, which full blocks
- * just exceed.
+ * Stronger compression shrinks chunk blocks by about a tenth, and does not slow down reading. The
+ * strategy is explicit because zstd picks its binary-tree searches for smaller blocks. Those save a
+ * further 6 % at most, and can take more CPU time than ingesting the lines did.
  */
 const ZSTD_PARAMS_HIGH = {
-  ...zstdParams(15),
-  [zlib.constants.ZSTD_c_strategy]: zlib.constants.ZSTD_btopt,
-  [zlib.constants.ZSTD_c_minMatch]: 3,
-  [zlib.constants.ZSTD_c_targetLength]: 128,
+  ...zstdParams(11),
+  [zlib.constants.ZSTD_c_strategy]: zlib.constants.ZSTD_lazy2,
 };
 
 function zstdParams(level: number): Record<number, number> {
