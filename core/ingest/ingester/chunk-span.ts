@@ -30,8 +30,11 @@ import { MAX_SPARSE_FRACTION, openSpan, toInMemoryBlock } from "../../storage/st
 import { type Run, rowMs, startOfMs } from "./chunk-coverage.ts";
 import type { MemChunk } from "./stream.ts";
 
-/** The memory of a spilled chunk's span, and of the handle of each of its blocks. */
-const SPILLED_HANDLE_BYTES = 350;
+/** The memory of a span with the scan's records of it, and of the handle of each of its blocks. */
+const SPAN_BYTES = 350;
+const HANDLE_BYTES = 350;
+/** The memory of a span of selected rows, besides their positions. */
+const SELECTION_BYTES = 600;
 const NO_RUNS: readonly Run[] = [];
 
 /**
@@ -39,7 +42,7 @@ const NO_RUNS: readonly Run[] = [];
  * the chunk's distinct entries in time order, so the row is found in the blocks by counting.
  */
 interface SelectedRows {
-  readonly positions: readonly number[];
+  readonly positions: Uint32Array;
   readonly minTime: bigint;
   readonly maxTime: bigint;
 }
@@ -58,6 +61,7 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
   readonly #content: SmallHead | readonly BlockHandle[];
   readonly #query: Select;
   readonly #codecs: Codecs;
+  #selectionBytes = 0;
 
   /** Returns undefined unless the chunk overlaps the query's time range. */
   static create(chunk: MemChunk, query: Select, codecs: Codecs): ChunkSpan | undefined {
@@ -66,10 +70,8 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
     if (smallContent === undefined && builder.rows === 0) return undefined;
     const bounds = smallContent ?? builder.bounds();
     if (bounds.maxTime < query.from || bounds.minTime >= query.through) return undefined;
-    // Only spilled chunks are charged to the query. The memory limit for lines already bounds the
-    // number of in-memory chunks.
-    if (builder.isSpilled)
-      query.memory?.reserve(SPILLED_HANDLE_BYTES * (1 + builder.blocks.length));
+    const hasHead = smallContent === undefined && !builder.isSpilled;
+    query.memory?.reserve(SPAN_BYTES + HANDLE_BYTES * (builder.blocks.length + Number(hasHead)));
     return new ChunkSpan(chunk, bounds, query, codecs);
   }
 
@@ -139,11 +141,18 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
 
   /** Returns a span with the selected rows and the tail. `selection[i]` lists rows of `runs[i]`. */
   select(selection: readonly (ArrayLike<number> | undefined)[], runs = this.runs): MemorySpan {
-    const selected = locateRows(runs, selection);
+    const selectedRows = selection.reduce((sum, rows) => sum + (rows?.length ?? 0), 0);
+    // A scan keeps one selection of a span at a time, so only the largest is charged.
+    const bytes = SELECTION_BYTES + Uint32Array.BYTES_PER_ELEMENT * selectedRows;
+    if (bytes > this.#selectionBytes) {
+      this.#query.memory?.reserve(bytes - this.#selectionBytes);
+      this.#selectionBytes = bytes;
+    }
+    const selected = selectedRows > 0 ? locateRows(runs, selection, selectedRows) : undefined;
     const { hasTail } = this;
     const allRows = sumRows(this.#handles);
     const tailRows = hasTail ? allRows - sumRows(this.runs) : 0;
-    const rows = (selected?.positions.length ?? 0) + tailRows;
+    const rows = selectedRows + tailRows;
     const data = async (): Promise<SpanData> => {
       const blocks = selected === undefined ? [] : await this.#takeSelected(selected);
       if (hasTail) blocks.push(...(await this.#takeTail()));
@@ -187,7 +196,9 @@ export class ChunkSpan implements MemorySpan, MemoryIndex {
       const endPosition = firstPosition + (merged?.rows ?? sumRows(handles));
       const end = lowerBound(positions, endPosition, nextSelected, positions.length);
       if (end > nextSelected) {
-        const rows = positions.slice(nextSelected, end).map((position) => position - firstPosition);
+        const rows: number[] = [];
+        for (let index = nextSelected; index < end; index++)
+          rows.push(positions[index]! - firstPosition);
         const block = merged === undefined ? await toInMemoryBlock(handles[0]!) : wrapBlock(merged);
         blocks.push(narrowBlock(block, rows, selected));
       }
@@ -215,23 +226,26 @@ async function readFrom(handle: BlockHandle, from: bigint): Promise<Block> {
   return sliceRows(block, first, end);
 }
 
-/** Converts rows of runs to positions in the chunk. Returns undefined if no row is selected. */
+/** Converts `count` rows of runs, at least one, to positions in the chunk. */
 function locateRows(
   runs: readonly Run[],
   selection: readonly (ArrayLike<number> | undefined)[],
-): SelectedRows | undefined {
-  const positions: number[] = [];
+  count: number,
+): SelectedRows {
+  const positions = new Uint32Array(count);
+  let next = 0;
   let minTime: bigint | undefined;
   let maxTime = 0n;
   for (const [index, run] of runs.entries()) {
     const rows = selection[index];
     if (rows !== undefined && rows.length > 0) {
-      for (let row = 0; row < rows.length; row++) positions.push(run.firstPosition + rows[row]!);
+      for (let row = 0; row < rows.length; row++)
+        positions[next++] = run.firstPosition + rows[row]!;
       minTime ??= maxBigInt(run.minTime, startOfMs(rowMs(run, rows[0]!)));
       maxTime = minBigInt(run.maxTime, msToNs(rowMs(run, rows[rows.length - 1]!)));
     }
   }
-  return minTime === undefined ? undefined : { positions, minTime, maxTime };
+  return { positions, minTime: minTime!, maxTime };
 }
 
 /** Keeps some rows of a block. A compressed block is left for its reader to decode. */

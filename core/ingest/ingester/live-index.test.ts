@@ -98,9 +98,9 @@ class Testbed {
 
   /** Lets another holder take all memory but `leftBytes` for a moment. */
   squeezeMemory(leftBytes: number): void {
-    const query = this.budget.holder("queries").createReservation();
-    query.reserve(BUDGET_BYTES - leftBytes);
-    query.close();
+    const push = this.budget.holder("pushes").createReservation();
+    push.reserve(BUDGET_BYTES - leftBytes);
+    push.close();
   }
 
   async spans(): Promise<MemorySpan[]> {
@@ -255,12 +255,12 @@ test("segments give way to other holders of memory, and are rebuilt later", asyn
   // set again.
   await testbed.index();
   assert.ok(testbed.memory.usedBytes > 0);
-  const query = testbed.budget.holder("queries").createReservation();
-  query.reserve(BUDGET_BYTES);
+  const push = testbed.budget.holder("pushes").createReservation();
+  push.reserve(BUDGET_BYTES);
   await testbed.index();
   assert.equal(testbed.memory.usedBytes, 0);
   assert.equal(await testbed.coveredRows(), 0);
-  query.close();
+  push.close();
   await testbed.index();
   assert.equal(await testbed.coveredRows(), 100);
 });

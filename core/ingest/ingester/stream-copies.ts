@@ -31,9 +31,9 @@ export interface ChunkSnapshot {
  */
 const ALIGNMENT_MS = 1 << 16;
 const STREAMS_PER_STEP = 256;
-/** The memory of a listed copy, and of the snapshot of one of its chunks. */
+/** The memory of a listed copy, and of the snapshot of one of its chunks besides its span. */
 const COPY_BYTES = 100;
-const SNAPSHOT_BYTES = 300;
+const SNAPSHOT_BYTES = 100;
 
 export async function listCopies(
   ingester: Ingester,

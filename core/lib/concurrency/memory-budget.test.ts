@@ -110,11 +110,30 @@ test("the cache gives way first, down to its guarantee, and then the live segmen
     .reserve(20 * MB);
   assert.deepEqual(usedMegabytes(), [12, 32]);
   budget
-    .holder("queries")
+    .holder("chunks")
     .createReservation()
-    .reserve(20 * MB);
+    .reserve(40 * MB);
   assert.deepEqual(usedMegabytes(), [4, 20]);
 });
+
+for (const name of ["queries", "frontend"] as const) {
+  test(`${name} cannot take the memory of the live segments`, () => {
+    const budget = new MemoryBudget(64 * MB, { queries: { guaranteedBytes: 8 * MB } });
+    const segments = budget.holder("live_segments");
+    const index = segments.createReservation();
+    segments.onReclaim((bytes) => index.release(bytes));
+    assert.throws(() => index.reserve(57 * MB), MemoryExhausted);
+    index.reserve(32 * MB);
+    const query = budget.holder(name).createReservation();
+    assert.throws(() => query.reserve(33 * MB), MemoryExhausted);
+    query.reserve(32 * MB);
+    // Nor do they through the lines that arrive while they run.
+    const chunks = budget.holder("chunks");
+    chunks.createReservation().forceReserve(10 * MB);
+    assert.equal(segments.usedBytes, 32 * MB);
+    assert.equal(chunks.limitWithoutQueries, 56 * MB);
+  });
+}
 
 test("work waits in order for memory, and is rejected when the wait times out", async () => {
   const clock = new SimClock(0n);

@@ -8,6 +8,10 @@
  * memory counts as free, and it must evict when another holder needs the room. All memory is
  * held through reservations, each of which belongs to one task or one long-lived structure.
  *
+ * Queries are the exception: they never take memory from `live_segments`. A running query keeps the
+ * segments that it reads alive, so evicting them would free nothing, and later queries would need
+ * far more memory to read the same lines as text.
+ *
  * The counters are in shared memory, so reservations on worker threads count too.
  */
 
@@ -39,6 +43,9 @@ const HOLDERS = [
 const BACKGROUND_HOLDERS = ["segment_builds", "compactor", "index_downloads", "grpc"] as const;
 /** The holders that hold nothing while the process is idle. */
 const TASK_HOLDERS = ["pushes", "queries", "frontend", ...BACKGROUND_HOLDERS] as const;
+
+const LIVE_SEGMENTS = HOLDERS.indexOf("live_segments");
+const IS_QUERY_HOLDER = HOLDERS.map((name) => name === "queries" || name === "frontend");
 
 export type HolderName = (typeof HOLDERS)[number];
 
@@ -120,11 +127,12 @@ export class MemoryBudget {
    * does so by itself. Call it periodically to make up for growth on worker threads.
    */
   reclaim(): void {
-    for (const name of RECLAIMABLE_HOLDERS) {
-      const excessBytes = this.usedBytes - this.capacityBytes;
-      if (excessBytes <= 0) return;
-      this.holder(name).evict(excessBytes);
-    }
+    const excessBytes = this.usedBytes - this.capacityBytes;
+    if (excessBytes <= 0) return;
+    this.holder("cache").evict(excessBytes);
+    const queryBytes = this.holder("queries").usedBytes + this.holder("frontend").usedBytes;
+    const lastingExcessBytes = this.usedBytes - queryBytes - this.capacityBytes;
+    if (lastingExcessBytes > 0) this.holder("live_segments").evict(lastingExcessBytes);
   }
 
   report(meter: Meter): void {
@@ -174,11 +182,28 @@ export class MemoryHolder {
 
   /** The most that this holder may use now, given what the other holders use. */
   get limitBytes(): number {
-    const { capacityBytes, limits } = this.#shared;
+    return this.#findLimit(true);
+  }
+
+  /** What `limitBytes` will be when the running queries have ended. */
+  get limitWithoutQueries(): number {
+    return this.#findLimit(false);
+  }
+
+  #findLimit(countsQueries: boolean): number {
+    const { capacityBytes, limits, usedKib } = this.#shared;
     let leftBytes = capacityBytes;
+    let unusedGuaranteeBytes = 0;
     for (let other = 0; other < HOLDERS.length; other++) {
-      if (other !== this.#index) leftBytes -= this.#bytesWithheldBy(other);
+      if (other === this.#index) continue;
+      const { guaranteedBytes } = limits[other]!;
+      const isIgnored = !countsQueries && IS_QUERY_HOLDER[other];
+      leftBytes -= isIgnored ? guaranteedBytes : this.#bytesWithheldBy(other);
+      unusedGuaranteeBytes += Math.max(0, guaranteedBytes - KIB * Atomics.load(usedKib, other));
     }
+    // The part of the live segments that is borrowed from guarantees has been subtracted already.
+    if (IS_QUERY_HOLDER[this.#index])
+      leftBytes -= Math.max(0, KIB * Atomics.load(usedKib, LIVE_SEGMENTS) - unusedGuaranteeBytes);
     return Math.min(this.maxBytes, Math.max(leftBytes, limits[this.#index]!.guaranteedBytes));
   }
 
@@ -314,7 +339,10 @@ export class MemoryHolder {
     if (givesWay) return guaranteedBytes;
     const usedBytes = KIB * Atomics.load(this.#shared.usedKib, other);
     // A reclaimable holder may borrow an unused guarantee, since it returns the memory on demand.
-    const canBorrow = this.#index < RECLAIMABLE_HOLDERS.length;
+    const canBorrow =
+      this.#index === LIVE_SEGMENTS
+        ? !IS_QUERY_HOLDER[other]
+        : this.#index < RECLAIMABLE_HOLDERS.length;
     return canBorrow ? usedBytes : Math.max(usedBytes, guaranteedBytes);
   }
 }

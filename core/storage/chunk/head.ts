@@ -195,7 +195,8 @@ export class HeadBlock {
     const { minTime, maxTime, rows, size: bytes } = this;
     const { bytes: buffer, size: textSize } = this.#text;
     const read = () => {
-      if (rows !== this.#rows || buffer !== this.#text.bytes)
+      // Only sorted rows are worth caching. The views take about 1 kB, in every stream that is read.
+      if (this.#isAscending || rows !== this.#rows || buffer !== this.#text.bytes)
         return sortedByTime(this.#inArrivalOrder(rows, buffer.subarray(0, textSize)));
       this.#snapshot ??= sortedByTime(this.#inArrivalOrder());
       return this.#snapshot;

@@ -255,3 +255,19 @@ test("a short lookup needs neither a slot nor free memory, but a long one waits 
   await clock.advance(500);
   assert.deepEqual(await Promise.all(endsMs), [0, 100]);
 });
+
+test("queries take turns in the little memory that a full ingester leaves", async () => {
+  const { clock, budget, memory } = setUp();
+  budget
+    .holder("chunks")
+    .createReservation()
+    .reserve(54 * MB);
+  const sizesMb = [6, 6, 6, 6];
+  const results = Promise.all(
+    sizesMb.map((sizeMb) =>
+      memory.run(createGrowingQuery(clock, sizeMb), neverAborted).catch(String),
+    ),
+  );
+  await clock.advance(2000);
+  assert.deepEqual(await results, sizesMb);
+});

@@ -37,7 +37,7 @@ export interface QueryMemoryDeps {
 const MAX_OTHER_WORK_FRACTION = 1 / 4;
 /**
  * While other work, such as ingestion, leaves the pool less than this fraction of its maximum, no
- * query is judged too large, and restarts wait.
+ * query is judged too large, and one that has failed with priority waits.
  */
 const MIN_POOL_FRACTION = 1 / 4;
 /**
@@ -227,14 +227,14 @@ export class QueryMemory {
 
   /** Whether a query would get about as much memory now as at any other time. */
   #isPoolFree(): boolean {
-    const { bytesHeldByBackground, limitBytes } = this.#deps.pool;
+    const { bytesHeldByBackground, limitBytes, maxBytes } = this.#deps.pool;
+    if (limitBytes < MIN_POOL_FRACTION * maxBytes) return false;
     return !this.#isContended() && bytesHeldByBackground <= MAX_OTHER_WORK_FRACTION * limitBytes;
   }
 
-  /** Whether other work holds much of the memory that a query could otherwise use. */
+  /** Whether other queries hold much of the pool. */
   #isContended(): boolean {
-    const { usedBytes, limitBytes, maxBytes } = this.#deps.pool;
-    if (limitBytes < MIN_POOL_FRACTION * maxBytes) return true;
+    const { usedBytes, limitBytes } = this.#deps.pool;
     return usedBytes > MAX_OTHER_WORK_FRACTION * limitBytes;
   }
 }

@@ -43,7 +43,7 @@ import { isIndexFailure } from "./index-failure.ts";
 import { IndexScan, locateChunks } from "./index-scan.ts";
 import { aggregateLargePartition } from "./large-partition.ts";
 import { aggregateWithCache, type PartialResultCache } from "./partial-results.ts";
-import { worstCaseBytes } from "./prefetch.ts";
+import { taskInputBytes } from "./prefetch.ts";
 import { dropDuplicates, findLikelyReplicas } from "./replicas.ts";
 import type { ScanTarget, SourceSpan } from "./scan-order.ts";
 import {
@@ -368,7 +368,7 @@ async function* runTasks(
   const running: { readonly result: Promise<PartialResult>; readonly bytes: number }[] = [];
   for (const partition of partitionSpans(streams, { taskBytes, threadCount: workers.maxThreads })) {
     const spans = partition.ranges.flatMap((range) => range.spans);
-    const bytes = spans.reduce((sum, { span }) => sum + worstCaseBytes(span), 0);
+    const bytes = spans.reduce((sum, { span }) => sum + taskInputBytes(span), 0);
     const limitBytes = memory.limitBytes;
     if (bytes > TASK_MEMORY_FRACTION * limitBytes) {
       while (running.length > 0) yield await running.shift()!.result;

@@ -39,7 +39,7 @@ import { SkeletonReader } from "../operators/text/skeletons.ts";
 import type { ScanContext } from "../runtime/context.ts";
 import type { GroupRuns } from "./batch-rows.ts";
 import { getGroupId } from "./group-ids.ts";
-import { worstCaseBytes } from "./prefetch.ts";
+import { taskInputBytes } from "./prefetch.ts";
 import { estimateLineBytes, listParts, type ScanTarget } from "./scan-order.ts";
 
 export interface CachedColumns {
@@ -89,6 +89,8 @@ interface ChunkRead {
 /** Extracting a line takes about this fraction of the time that the stages would. */
 const RELATIVE_COST = 1 / 4;
 const MAX_TASK_FETCHES = 32;
+/** The in-memory chunks of a task are prepared without yielding to the event loop. */
+const MAX_TASK_CHUNKS = 256;
 /** The fractions of the memory for queries that the chunks of one task, and of one scan, may take. */
 const TASK_MEMORY_FRACTION = 1 / 8;
 const SCAN_MEMORY_FRACTION = 1 / 2;
@@ -322,7 +324,7 @@ function planRead(target: ScanTarget, pieces: Piece[]): ChunkRead | undefined {
     const { rows } = pieces[0]!;
     const lineBytes = (estimateLineBytes(span) * rows.length) / chunk!.rows;
     const fetch = () => span.data(splitByBlock(rows, chunk!));
-    return { target, pieces, lineBytes, bytes: worstCaseBytes(span), fetch };
+    return { target, pieces, lineBytes, bytes: taskInputBytes(span), fetch };
   }
   if (span?.kind !== "memory") return undefined;
   const { runs } = span.indexed!;
@@ -330,8 +332,9 @@ function planRead(target: ScanTarget, pieces: Piece[]): ChunkRead | undefined {
   const selection = runs.map((run) =>
     pieces.find((piece) => piece.run === run)?.rows.map((row) => row - run.firstRow),
   );
-  const { data, lineBytes = 0 } = span.indexed!.select(selection);
-  return data && { target, pieces, lineBytes, bytes: 0, fetch: data };
+  const selected = span.indexed!.select(selection);
+  const { data, lineBytes = 0 } = selected;
+  return data && { target, pieces, lineBytes, bytes: taskInputBytes(selected), fetch: data };
 }
 
 function splitByBlock(rows: Uint32Array, { firstRow, blockRows }: IndexedChunk): RowSelection {
@@ -354,7 +357,8 @@ function* packTasks(reads: readonly ChunkRead[], maxBytes: number): Generator<Ch
   let bytes = 0;
   let fetches = 0;
   for (const read of reads.filter((candidate) => candidate.bytes <= maxBytes)) {
-    if (lineBytes >= TASK_BYTES || fetches === MAX_TASK_FETCHES || bytes + read.bytes > maxBytes) {
+    const isFull = fetches === MAX_TASK_FETCHES || task.length === MAX_TASK_CHUNKS;
+    if (isFull || lineBytes >= TASK_BYTES || bytes + read.bytes > maxBytes) {
       yield task;
       task = [];
       lineBytes = bytes = fetches = 0;
@@ -362,7 +366,7 @@ function* packTasks(reads: readonly ChunkRead[], maxBytes: number): Generator<Ch
     task.push(read);
     lineBytes += read.lineBytes;
     bytes += read.bytes;
-    if (read.bytes > 0) fetches++;
+    if (read.target.span!.kind === "stored") fetches++;
   }
   if (task.length > 0) yield task;
 }

@@ -6,6 +6,7 @@
  * one pipeline of the query.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { countsBytes } from "../../../logql/syntax/ast.ts";
 import { type StreamId, sumRows } from "../../../model/block.ts";
@@ -70,6 +71,10 @@ const MAX_BATCH_ROWS = 1 << 19;
  */
 const CONSUMERS_PER_FULL_BATCH = 8;
 const MAX_BATCH_GROUPS = 48;
+/** A row's number, flags, column codes and result. */
+const BATCH_ROW_BYTES = 16;
+/** The fraction of the memory for queries that a batch may take. */
+const BATCH_MEMORY_FRACTION = 1 / 16;
 const DIRECT_BATCH = 256;
 
 /** Looks up stored chunks in their index, and sets `chunk` on each target that is found. */
@@ -179,18 +184,34 @@ export class IndexScan {
       addTextReason(stats, this.bypassReason, targets.length);
       return [];
     }
-    const narrower = new SpanNarrower(stats);
     const builder = new SearchUnitBuilder(this.#consumers);
     builder.addTargets(targets, timeRange);
     builder.addDirectRuns(direct);
-    const units = builder.build();
+    return await this.#context.memory.child().use(async (memory) => {
+      const narrower = new SpanNarrower(stats, memory);
+      await this.#scanUnits(builder.build(), timeRange, narrower, memory);
+      const unreadDirect = narrower.listUnreadDirect();
+      narrower.apply(targets);
+      return unreadDirect;
+    });
+  }
+
+  async #scanUnits(
+    units: SearchUnit[],
+    timeRange: ScanBounds | undefined,
+    narrower: SpanNarrower,
+    memory: MemoryReservation,
+  ): Promise<void> {
     while (units.length > 0) {
       const searches = units
         .splice(0, this.#maxConcurrentGroups)
         .map((unit) => this.#search(unit).catch((error) => fallBackToText(unit, error, narrower)));
       const found = (await Promise.all(searches)).filter((candidates) => candidates !== undefined);
       while (found.length > 0) {
-        const evaluating = this.#takeBatch(found).map((unit) =>
+        const batch = this.#takeBatch(found);
+        const batchBytes = BATCH_ROW_BYTES * batch.reduce((sum, { count }) => sum + count, 0);
+        memory.reserve(batchBytes);
+        const evaluating = batch.map((unit) =>
           this.#evaluate(unit, timeRange).catch((error) => fallBackToText(unit, error, narrower)),
         );
         const evaluated = (await Promise.all(evaluating)).filter((rows) => rows !== undefined);
@@ -201,11 +222,9 @@ export class IndexScan {
           await this.#pacer.step();
           this.#commit(rows, narrower);
         }
+        memory.release(batchBytes);
       }
     }
-    const unreadDirect = narrower.listUnreadDirect();
-    narrower.apply(targets);
-    return unreadDirect;
   }
 
   /** Completes the leaves of a metric query. */
@@ -215,7 +234,10 @@ export class IndexScan {
 
   /** Removes and returns as many of the first groups as may be evaluated concurrently. */
   #takeBatch(queue: Candidates[]): Candidates[] {
-    const maxRows = MAX_BATCH_ROWS / Math.ceil(this.#consumers.length / CONSUMERS_PER_FULL_BATCH);
+    const fittingRows = (BATCH_MEMORY_FRACTION * this.#context.memory.limitBytes) / BATCH_ROW_BYTES;
+    const maxRows =
+      Math.max(1, Math.min(MAX_BATCH_ROWS, fittingRows)) /
+      Math.ceil(this.#consumers.length / CONSUMERS_PER_FULL_BATCH);
     const maxGroups = Math.min(queue.length, MAX_BATCH_GROUPS);
     let groups = 0;
     for (let rows = 0; rows < maxRows && groups < maxGroups; groups++) rows += queue[groups]!.count;

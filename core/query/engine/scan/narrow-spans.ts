@@ -7,6 +7,7 @@
  * and may have a tail of rows that are not indexed yet.
  */
 
+import type { MemoryReservation } from "../../../lib/concurrency/memory-budget.ts";
 import { addTextReason, type ScanStats } from "../../../model/stats.ts";
 import type { IndexedChunk, IndexedRows, RowSet } from "../../../ports/chunk-index.ts";
 import type { StreamSpans } from "../../../ports/log-source.ts";
@@ -29,15 +30,20 @@ import { estimateLineBytes } from "./scan-order.ts";
  */
 const DECOMPRESSION_FRACTION = 1 / 4;
 const REASON_NOT_STORED = "they are not stored";
+/** The memory of a list of selected rows, and of each of its elements. */
+const ROW_LIST_BYTES = 100;
+const LISTED_ROW_BYTES = 8;
 
 export class SpanNarrower {
+  readonly #memory: MemoryReservation;
   readonly #stats: ScanStats;
   /** Bitmaps are compact, which matters because all selections are in memory at the same time. */
   readonly #storedRows = new Map<ScanTarget, RowSet>();
   /** The selected rows of each run of an in-memory chunk. */
   readonly #memoryRows = new Map<ScanTarget, (readonly number[] | undefined)[]>();
 
-  constructor(stats: ScanStats) {
+  constructor(stats: ScanStats, memory: MemoryReservation) {
+    this.#memory = memory;
     this.#stats = stats;
   }
 
@@ -58,6 +64,9 @@ export class SpanNarrower {
       this.#storedRows.set(target, rows === "all" ? rows : toBitmap(rows, run.rows));
       return;
     }
+    this.#memory.reserve(
+      ROW_LIST_BYTES + LISTED_ROW_BYTES * (rows === "all" ? run.rows : rows.length),
+    );
     const selection = this.#memoryRows.get(target) ?? [];
     selection[span.indexed!.runs.indexOf(run)] =
       rows === "all" ? Array.from({ length: run.rows }, (_, row) => row) : rows;

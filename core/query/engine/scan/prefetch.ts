@@ -49,6 +49,18 @@ export function worstCaseBytes({ kind, bytes }: Span): number {
   return Math.max(bytes, Math.min(MAX_UNDERESTIMATE * bytes, FULL_CHUNK_BYTES));
 }
 
+/** The objects that describe an in-memory span to a task, on both threads. */
+const TASK_SPAN_BYTES = 4096;
+
+/**
+ * Returns the memory to reserve before a span is handed to a task. Of lines in memory, the task gets
+ * a copy, which stays compressed if they are many.
+ */
+export function taskInputBytes(span: Span): number {
+  if (span.kind !== "memory") return worstCaseBytes(span);
+  return TASK_SPAN_BYTES + Math.min(span.lineBytes ?? span.bytes, FULL_CHUNK_BYTES);
+}
+
 export function isBeyondPage(span: Span): boolean {
   return span.kind === "remote" && span.isBeyondPage === true;
 }
