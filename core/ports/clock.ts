@@ -28,7 +28,7 @@ export function toTicksMs(clock: Clock, unixMs: number): number {
   return clock.ticksMs() - Math.max(0, clock.nowMs() - unixMs);
 }
 
-export type WorkClass = "ingest" | "query" | "background";
+export type WorkClass = "ingest" | "flush" | "query" | "background";
 
 /** The unit of scheduling: one query, one push or one maintenance task. */
 export interface Job {

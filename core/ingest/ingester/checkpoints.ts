@@ -65,7 +65,7 @@ async function* iterateSeries(
   ingester: Ingester,
   counts: { records: number },
 ): AsyncGenerator<CheckpointSeries> {
-  const pacer = new Pacer(ingester.deps.clock, undefined, "ingest");
+  const pacer = new Pacer(ingester.deps.clock, undefined, "flush");
   for (const instance of ingester.instances()) {
     for (const stream of instance.streams()) {
       // Waits for background compression. Entries that arrive meanwhile are included in the record.

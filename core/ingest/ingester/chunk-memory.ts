@@ -36,8 +36,8 @@ const TARGET_FRACTION = 1 / 2;
 const MIN_ROOM_FRACTION = 1 / 4;
 /** Memory is measured again after an estimated growth of this fraction of the maximum. */
 const MEASURE_FRACTION = 1 / 16;
-/** A smaller head would compress poorly. */
-const MIN_EARLY_CUT_BYTES = 16 << 10;
+/** Compressing a smaller head would save little more than its block's objects take. */
+const MIN_EARLY_CUT_BYTES = 4 << 10;
 /** Closed chunks beyond this size are spilled even if there is room, since the store is far behind. */
 const MAX_WAITING_BYTES = 256 << 20;
 
@@ -68,6 +68,8 @@ export interface ChunkUsage {
 
 export class ChunkMemory {
   readonly holder: MemoryHolder;
+  /** As of the last measurement; see `ChunkUsage`. */
+  spilledBytes = 0;
   readonly #deps: ChunkMemoryDeps;
   readonly #reservation: MemoryReservation;
   #spillFiles: SpillFiles | undefined;
@@ -140,6 +142,7 @@ export class ChunkMemory {
       }
     }
     this.#unmeasuredBytes = 0;
+    this.spilledBytes = usage.spilledBytes;
     this.#reservation.resize(usage.overheadBytes + usage.dataBytes);
     this.#deps.meter.gauge("lokits_ingester_spilled_bytes", usage.spilledBytes);
     return usage;
@@ -169,7 +172,7 @@ export class ChunkMemory {
 
   async #relieve(ceilingBytes: number): Promise<void> {
     const { clock, startFlush } = this.#deps;
-    const pacer = new Pacer(clock, undefined, "ingest");
+    const pacer = new Pacer(clock, undefined, "flush");
     let usage = this.measure();
     const roomBytes = Math.min(ceilingBytes, this.#roomForData(usage));
     const targetBytes = TARGET_FRACTION * roomBytes;
@@ -185,11 +188,12 @@ export class ChunkMemory {
   }
 
   /**
-   * Returns the memory that lines may use. `maxBytes` is the hard cap, while `limitBytes` also
-   * shrinks as other holders grow.
+   * Returns the memory that lines may use. `maxBytes` is the hard cap, while the limit also
+   * shrinks as other holders grow. Queries do not count: they end within seconds, whereas a chunk
+   * that is closed early stays small.
    */
   #roomForData({ overheadBytes }: ChunkUsage): number {
-    const { limitBytes, maxBytes } = this.holder;
+    const { limitWithoutQueries: limitBytes, maxBytes } = this.holder;
     const preferredBytes = Math.max(limitBytes - overheadBytes, MIN_ROOM_FRACTION * maxBytes);
     return Math.max(0, Math.min(preferredBytes, maxBytes - overheadBytes));
   }

@@ -169,7 +169,7 @@ export class Flusher {
   async #sweep(options: FlushOptions, isForced = options.force ?? false): Promise<number> {
     const { force = false, isUrgent = force, uploadIndex, keepStreams, signal } = options;
     const { instances, earlyFlush, onIndexed, clock, logger, settings, meter } = this.#deps;
-    const pacer = new Pacer(clock, undefined, "ingest");
+    const pacer = new Pacer(clock, undefined, "flush");
     earlyFlush.clear();
     const onEmptyStream = keepStreams
       ? () => {}
@@ -407,7 +407,7 @@ async function putChunk(
   const { fingerprint, labels } = stream;
   const { builder } = chunk;
   const startMs = clock.ticksMs();
-  const pacer = new Pacer(clock, undefined, "ingest");
+  const pacer = new Pacer(clock, undefined, "flush");
   const chunkBytes = await builder.close(() => pacer.step());
   await pacer.step();
   const { minTime, maxTime } = builder.bounds();

@@ -24,6 +24,7 @@ import type { WalWriter } from "../../storage/wal/writer.ts";
 import { type ChunkFactory, createChunkFactory } from "./chunk-factory.ts";
 import { ChunkMemory } from "./chunk-memory.ts";
 import { Flusher, type FlusherDeps, type FlushOptions } from "./flush.ts";
+import { FlushBacklog } from "./flush-backlog.ts";
 import { EarlyFlushTrigger } from "./flush-policy.ts";
 import { type Instance, InstanceMap } from "./instance.ts";
 import { LiveIndex } from "./live-index.ts";
@@ -73,6 +74,7 @@ export class Ingester implements Pusher {
   readonly rates: StreamRates;
   readonly budget: MemoryBudget;
   readonly memory: ChunkMemory;
+  readonly backlog: FlushBacklog;
   /** Set while an outage of the store has nearly filled the WAL's disk. Pushes are then rejected. */
   isDiskFull = false;
   /** Set once the ingester shares its streams with other replicas. Until then it owns them all. */
@@ -104,6 +106,7 @@ export class Ingester implements Pusher {
       instances: this.#instances,
       startFlush: () => this.#startFlush?.({ uploadIndex: true, isUrgent: true }),
     });
+    this.backlog = new FlushBacklog(deps, this.memory.holder.maxBytes);
     this.rates = new StreamRates(deps.clock);
     this.#appenderDeps = { ...deps, rates: this.rates, chunkFactory: this.#chunkFactory };
   }
@@ -170,6 +173,7 @@ export class Ingester implements Pusher {
 
   async push(tenant: Tenant, streams: readonly PushStream[]): Promise<void> {
     if (this.isDiskFull) throw this.#recordDiskRejection();
+    this.backlog.admitPush();
     if (this.memory.isFull) await this.memory.waitForRoom();
     if (this.#rejectReason !== undefined) throw new Unavailable(this.#rejectReason);
     // If the WAL is still unwritable, fail before appending. Otherwise the lines of every retry

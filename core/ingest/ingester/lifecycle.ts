@@ -286,6 +286,9 @@ export class IngesterLifecycle {
     const ingester = this.#ingester;
     this.#storeHealth.check();
     await ingester.memory.relieve();
+    ingester.backlog.update(ingester.memory.spilledBytes, {
+      isStoreDown: this.#storeHealth.outageMs > 0,
+    });
     const isNearlyFull = (await this.#diskMonitor?.isNearlyFull()) ?? false;
     // The remaining space is kept for the spill and the checkpoint that a restart needs.
     ingester.isDiskFull =

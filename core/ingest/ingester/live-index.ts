@@ -99,7 +99,7 @@ export class LiveIndex {
   /** Runs the cuts and merges that are due, until `signal` aborts. Calls must not overlap. */
   async update(signal?: AbortSignal): Promise<void> {
     const { instances, clock, logger } = this.#deps;
-    const pacer = new Pacer(clock, signal, "background");
+    const pacer = new Pacer(clock, signal, "flush");
     for (const instance of instances) {
       if (signal?.aborted || clock.ticksMs() < this.#pausedUntilMs) break;
       try {

@@ -7,9 +7,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { getSortedLines, Machine } from "../../../fixtures/machine.ts";
+import { unlimitedMemory } from "../../lib/concurrency/memory-budget.ts";
+import { SINGLE_TENANT } from "../../model/tenant.ts";
 import { NOOP_METER } from "../../ports/meter.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { Random } from "../../sim/random.ts";
+import { IngesterSource } from "./source.ts";
 
 const MEMORY_BYTES = 256 << 10;
 const LINE_BYTES = 4096;
@@ -71,6 +74,50 @@ test("open chunks are flushed early when memory is short", async () => {
   await pushLines(3 * LINES_THAT_FIT);
   assert.ok(measure().dataBytes < MEMORY_BYTES);
   assert.equal(measure().spilledBytes, 0);
+  await assertAllLinesReturned();
+});
+
+test("no chunk is closed for memory that a query holds", async () => {
+  const { machine, pushLines, measure } = await setUp();
+  await pushLines(LINES_THAT_FIT / 4);
+  const { budget, memory } = machine.process.ingester;
+  const { openBytes } = measure();
+  budget.holder("queries").createReservation().forceReserve(MEMORY_BYTES);
+  await memory.relieve();
+  assert.equal(measure().openBytes, openBytes);
+});
+
+test("a query is charged for each block in memory that it lists", async () => {
+  const { machine, pushLines } = await setUp();
+  const measureListing = async () => {
+    const memory = unlimitedMemory();
+    const select = { tenant: SINGLE_TENANT, matchers: [], from: 0n, through: 2n ** 62n, memory };
+    await new IngesterSource(machine.process.ingester).streams(select);
+    return memory.usedBytes;
+  };
+  await pushLines(3);
+  const withThreeBlocks = await measureListing();
+  await pushLines(12);
+  assert.ok((await measureListing()) > withThreeBlocks);
+});
+
+test("pushes are slowed down while a working store keeps falling behind", async () => {
+  const { machine, pushLines, waitMinutes, assertAllLinesReturned } = await setUp({
+    isStoreDown: false,
+  });
+  const put = machine.objects.put.bind(machine.objects);
+  let lastPut = Promise.resolve();
+  machine.objects.put = async (...args) => {
+    lastPut = lastPut.then(() => machine.clock.sleep(18_000));
+    await lastPut;
+    return await put(...args);
+  };
+  await pushLines(5 * 60);
+  await assert.rejects(pushLines(10 * 60), /faster than the ingester stores them/);
+  await assertAllLinesReturned();
+  machine.objects.put = put;
+  await waitMinutes(2);
+  await pushLines(1);
   await assertAllLinesReturned();
 });
 

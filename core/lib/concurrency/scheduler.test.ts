@@ -53,6 +53,14 @@ test("ingest and background work keep their shares however many queries wait", (
   assert.equal(order.slice(0, 14), "iqiqiqibiqqqbq");
 });
 
+test("a long flush gets a fifth of the turns however many pushes and queries wait", () => {
+  const others = (["ingest", "query", "background"] as const).flatMap((workClass) =>
+    Array.from({ length: 100 }, (): [Job, string] => [newJob(workClass), "."]),
+  );
+  const order = dequeueOrder(...others, [{ workClass: "flush", serviceMs: 100 }, "f".repeat(100)]);
+  assert.equal(order.slice(0, 100).replaceAll(".", "").length, 20);
+});
+
 test("a removed item is not served, and removing an absent one does nothing", () => {
   const queue = new RunQueue<string>();
   const job = newJob("query");

@@ -1,7 +1,7 @@
 /**
  * The scheduling policy for the event loop and for worker threads.
  *
- * The classes of work (ingest, query and background) take turns in fixed proportions. Within a
+ * The classes of work (ingest, flush, query, background) take turns in fixed proportions. Within a
  * class, owners (tenants, and their rules) take turns. Of one owner's jobs, the one that has used
  * the least time runs first, so short queries overtake long ones without needing a cost estimate.
  */
@@ -12,14 +12,19 @@ import type { Job, Scheduler, WorkClass } from "../../ports/clock.ts";
 /** How long work may occupy the event loop before it yields. */
 export const TIME_SLICE_MS = 4;
 
-/** The order in which classes take turns. A class with nothing queued is skipped. */
+/**
+ * The order in which classes take turns. A class with nothing queued is skipped. "flush" is the work
+ * that pushes leave behind. Among the pushes it would starve, since a new one is always less served.
+ */
 const CLASS_ROTATION: readonly WorkClass[] = [
   "ingest",
   "query",
+  "flush",
   "ingest",
   "query",
   "ingest",
   "query",
+  "flush",
   "ingest",
   "background",
 ];
@@ -83,6 +88,7 @@ export class RunQueue<T> {
   /** The owners that have queued items, in round-robin order. */
   readonly #classes: Record<WorkClass, Map<string | undefined, OwnerQueue<T>>> = {
     ingest: new Map(),
+    flush: new Map(),
     query: new Map(),
     background: new Map(),
   };

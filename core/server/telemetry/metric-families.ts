@@ -38,8 +38,8 @@ const SERVER: readonly FamilyDefinition[] = [
   [
     "lokits_pushes_refused_total",
     "counter",
-    "Pushes rejected by in-flight, memory or disk limits.",
-    seriesPerValue("limit", ["memory", "disk_full_threshold"]),
+    "Pushes rejected by in-flight, memory, disk or backlog limits.",
+    seriesPerValue("limit", ["memory", "disk_full_threshold", "flush_backlog"]),
   ],
   [
     "lokits_queries_refused_total",

@@ -95,6 +95,8 @@ export class ChunkBuilder {
   #rebuilding: Promise<void> | undefined;
   /** Whether an asynchronous encoding is using the blocks' buffers. */
   #isEncoding = false;
+  /** Whether `compressHead` has made blocks that have not been joined since. */
+  #hasCompressedHeads = false;
 
   constructor(options: ChunkOptions) {
     this.#options = options;
@@ -235,6 +237,7 @@ export class ChunkBuilder {
 
   get #hasBlocksToJoin(): boolean {
     if (!this.#cutsEarly || this.isSpilled) return false;
+    if (this.#hasCompressedHeads) return true;
     return this.blocks.slice(0, -1).some((block) => this.#isPartial(block));
   }
 
@@ -308,6 +311,7 @@ export class ChunkBuilder {
   compressHead(): Promise<void> {
     this.cut();
     this.#head = SmallHead.EMPTY;
+    this.#hasCompressedHeads = true;
     return this.settle();
   }
 
@@ -405,6 +409,7 @@ export class ChunkBuilder {
       await maybeYield?.();
     }
     this.#blocks = joined;
+    this.#hasCompressedHeads = false;
   }
 
   /**

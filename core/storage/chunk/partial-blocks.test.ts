@@ -65,6 +65,19 @@ test("partial blocks leave the stored chunk unchanged, also with late lines and 
   assert.ok(extraBlocks > 100, `${extraBlocks} blocks were cut early`);
 });
 
+test("heads that were compressed to save memory are joined in the stored chunk", async () => {
+  const ordinaryChunk = new ChunkBuilder(OPTIONS);
+  const compressedChunk = new ChunkBuilder({ ...OPTIONS, cutsEarly: true });
+  for (let time = 0n; time < 30n; time++) {
+    const rows = rowsToBlock([[time, "x".repeat(50), [["id", `${time}`]]]]);
+    ordinaryChunk.append(rows, 0);
+    compressedChunk.append(rows, 0);
+    await compressedChunk.compressHead();
+  }
+  assert.equal(compressedChunk.blocks.length, 30);
+  assert.deepEqual(await compressedChunk.close(), await ordinaryChunk.close());
+});
+
 test("a fast stream has no partial blocks", () => {
   const builder = new ChunkBuilder({ ...OPTIONS, cutsEarly: true });
   for (let time = 0n; time < 13n; time++) builder.append(rowsToBlock([[time, "x".repeat(100)]]), 0);
