@@ -54,6 +54,13 @@ test("a delete request hides lines from server and store queries until it is can
     await restarted.stop();
     assert.equal(await query("--store", `file://${chunks}`), "one\ntwo\n");
 
+    const off = await startServer(
+      ["-config.file=loki.yaml", "-compactor.retention-enabled=false"],
+      { cwd },
+    );
+    assert.equal(await query("--addr", off.url), "one\ntwo\n");
+    await off.stop();
+
     // Simulate the loss of the compactor's disk. The request remains in the bucket.
     await rm(join(cwd, "data/compactor"), { recursive: true });
     const last = await start();

@@ -30,7 +30,11 @@ export function deletesProbe(settings: AppSettings): Probe {
         if (names.length === 0) return [];
         const text = `${owner} has pending delete requests (${names.length}): ${names.slice(0, MAX_LISTED_IDS).join(", ")}`;
         if (isRetentionEnabled) return [warning(text, fix)];
-        const message = `${text}; the deleted lines would reappear`;
+        const effect =
+          owner === "Loki"
+            ? "the deleted lines would reappear"
+            : "their lines are hidden, but never removed";
+        const message = `${text}; ${effect}`;
         return [failure(message, "set compactor.retention_enabled: true")];
       };
       const results = [

@@ -18,7 +18,7 @@ import { groupBy } from "../../../core/model/maps.ts";
 import type { DeleteRequests } from "../../../core/ports/delete-requests.ts";
 import type { LogSource } from "../../../core/ports/log-source.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
-import type { Meter } from "../../../core/ports/meter.ts";
+import { type Meter, NOOP_METER } from "../../../core/ports/meter.ts";
 import type { GenerationLookup } from "../../../core/query/frontend/cache-generation.ts";
 import type { Route } from "../../../core/server/http/route.ts";
 import { deleteRoutes } from "../../../core/server/routes/delete-routes.ts";
@@ -33,6 +33,7 @@ import {
   FilteredSource,
 } from "../../../core/storage/deletes/filtered-source.ts";
 import { MirroredDeleteRequests } from "../../../core/storage/deletes/mirrored-request-store.ts";
+import { PausedDeletes } from "../../../core/storage/deletes/paused-deletes.ts";
 import { failFastStore } from "../../../core/storage/store/objects/fail-fast.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { openNamedStore } from "../../stores/named-store.ts";
@@ -77,13 +78,6 @@ export interface Deletes {
 const IMPORT_WAIT_MS = 10_000;
 const IMPORT_PERIOD_MS = 300_000;
 
-const NO_DELETES: Deletes = {
-  requests: undefined,
-  routes: [],
-  withoutDeletedLines: (source) => source,
-  close: async () => {},
-};
-
 /**
  * Opens the stored delete requests, and starts importing any that a Loki compactor left pending.
  */
@@ -92,7 +86,7 @@ export async function openDeletes(
   { logger, metrics }: { readonly logger: Logger; readonly metrics: Metrics },
 ): Promise<Deletes> {
   const { config } = settings.loaded;
-  if (!config.bool("compactor.retention_enabled")) return NO_DELETES;
+  if (!config.bool("compactor.retention_enabled")) return await openPausedDeletes(settings, logger);
   const { clock } = runtime;
   const { limits } = settings;
   const requests = await openRequestStore(settings, logger);
@@ -124,6 +118,31 @@ export async function openDeletes(
       closing.abort();
       return requests.close();
     },
+  };
+}
+
+/** Without retention no request is accepted or processed, but the pending ones still hide lines. */
+export async function openPausedDeletes(settings: AppSettings, logger: Logger): Promise<Deletes> {
+  const { config } = settings.loaded;
+  // An unused `delete_request_store` need not name a store that can be opened.
+  const { objects } = await resolveDeleteRequestStore(settings).catch((err) => {
+    const store = config.text("compactor.delete_request_store");
+    logger.log("warn", "compactor.delete_request_store cannot be opened", { store, err });
+    return settings.storage.stores.at(-1)!;
+  });
+  const requests = new BucketDeleteRequests({
+    objects: failFastStore(objects),
+    clock: runtime.clock,
+    logger,
+  });
+  const filters = new PausedDeletes(
+    createActiveDeletes(settings, requests, { logger, meter: NOOP_METER }),
+  );
+  return {
+    requests: undefined,
+    routes: [],
+    withoutDeletedLines: (source) => new FilteredSource(source, filters),
+    close: async () => {},
   };
 }
 

@@ -21,7 +21,12 @@ import { runtime } from "../../platform/runtime.ts";
 import { getClusterAuth } from "../auth/cluster-auth.ts";
 import { createGrpcDialer } from "../cluster/grpc.ts";
 import type { AppSettings } from "../config.ts";
-import { createActiveDeletes, type Deletes, openBucketRequests } from "./deletes.ts";
+import {
+  createActiveDeletes,
+  type Deletes,
+  openBucketRequests,
+  openPausedDeletes,
+} from "./deletes.ts";
 import { openStoredFilters } from "./read-only-deletes.ts";
 
 /** Returns undefined if no compactor address is configured. */
@@ -64,7 +69,7 @@ export async function openRemoteDeletes(
   const { config } = settings.loaded;
   const base = { requests: undefined, routes: [], close: async () => {} };
   if (!config.bool("compactor.retention_enabled"))
-    return { ...base, withoutDeletedLines: (source) => source };
+    return await openPausedDeletes(settings, deps.logger);
   const { logger, metrics: meter } = deps;
   let stored: Awaited<ReturnType<typeof openStoredFilters>> | undefined;
   const openStored = async () => (stored ??= await openStoredFilters(settings, { logger, meter }));
