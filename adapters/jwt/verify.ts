@@ -28,6 +28,8 @@ export interface VerifyOptions {
   readonly clockSkewMs: number;
   readonly fetch?: Fetch;
   readonly nowMs: () => number;
+  /** The clock for the age of cached keys, which must not run backwards; `nowMs` by default. */
+  readonly readExpiryMs?: () => number;
   /** Called when a JWKS refresh fails and the cached keys stay in use. */
   readonly onRefreshFailed: (error: unknown) => void;
 }
@@ -70,10 +72,12 @@ function createKeyGetter({
   keys,
   issuer,
   nowMs,
+  readExpiryMs = nowMs,
   onRefreshFailed,
   fetch,
 }: VerifyOptions): KeyGetter {
-  const remoteKeys = (url: string) => new RemoteKeys(url, { nowMs, onRefreshFailed, fetch }).getKey;
+  const remoteKeys = (url: string) =>
+    new RemoteKeys(url, { nowMs: readExpiryMs, onRefreshFailed, fetch }).getKey;
   switch (keys.kind) {
     case "url": {
       const getKey = remoteKeys(keys.url);
@@ -91,7 +95,7 @@ function createKeyGetter({
           importSPKI(text, alg);
     }
     case "discovery":
-      return discoverLazily(() => discover(issuer, remoteKeys, fetch), nowMs);
+      return discoverLazily(() => discover(issuer, remoteKeys, fetch), readExpiryMs);
   }
 }
 

@@ -13,6 +13,7 @@ import {
 import type { Item } from "../../../core/config/value.ts";
 import { sha256 } from "../../../core/lib/bytes/digest.ts";
 import { fromHex } from "../../../core/lib/bytes/text.ts";
+import { createExpiryClock } from "../../../core/lib/concurrency/expiry-clock.ts";
 import type { Fetch } from "../../../core/lib/net/transport.ts";
 import type { TokenVerifier } from "../../../core/ports/authentication.ts";
 import { CERTIFICATE_FIELDS } from "../../../core/ports/authentication.ts";
@@ -187,6 +188,7 @@ async function openVerifier(
     algorithms: config.list("auth.jwt.algorithms"),
     clockSkewMs: config.ms("auth.jwt.clock_skew"),
     nowMs: () => clock.nowMs(),
+    readExpiryMs: createExpiryClock(clock),
     onRefreshFailed: (error) =>
       logger.log("warn", "failed to refresh the token signing keys, using the previous ones", {
         err: error,

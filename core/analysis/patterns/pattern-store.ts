@@ -177,7 +177,10 @@ export class PatternStore implements PatternSource {
    */
   #evict(): void {
     const nowMs = this.#clock.nowMs();
-    if (nowMs - this.#lastSweepMs > this.#settings.retainMs / SWEEPS_PER_RETENTION_PERIOD) {
+    if (
+      Math.abs(nowMs - this.#lastSweepMs) >
+      this.#settings.retainMs / SWEEPS_PER_RETENTION_PERIOD
+    ) {
       this.#lastSweepMs = nowMs;
       const oldest = Math.floor((nowMs - this.#settings.retainMs) / BUCKET_MS);
       this.#remove(this.#allStreams(), ({ counts }) => counts.last < oldest);

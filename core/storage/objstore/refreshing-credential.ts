@@ -3,6 +3,7 @@
  * before expiry. A slow or failing token service fails no request while the cached value is valid.
  */
 
+import { createExpiryClock } from "../../lib/concurrency/expiry-clock.ts";
 import { waitAtMost } from "../../lib/concurrency/timeout.ts";
 import type { Clock } from "../../ports/clock.ts";
 
@@ -27,6 +28,7 @@ const EXPIRY_MARGIN_MS = 10_000;
 
 export class RefreshingCredential<T> {
   readonly #clock: Clock;
+  readonly #readExpiryMs: () => number;
   readonly #issue: () => Promise<Issued<T>>;
   #cached: { readonly value: T; readonly endMs: number; renewMs: number } | undefined;
   #renewal: Promise<T> | undefined;
@@ -34,11 +36,12 @@ export class RefreshingCredential<T> {
 
   constructor(clock: Clock, issue: () => Promise<Issued<T>>) {
     this.#clock = clock;
+    this.#readExpiryMs = createExpiryClock(clock);
     this.#issue = issue;
   }
 
   async get(): Promise<T> {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#readExpiryMs();
     const cached = this.#cached;
     if (cached === undefined || nowMs >= cached.endMs) return await this.#renew();
     if (nowMs < cached.renewMs) return cached.value;
@@ -57,7 +60,7 @@ export class RefreshingCredential<T> {
   }
 
   #renew(): Promise<T> {
-    const nowMs = this.#clock.nowMs();
+    const nowMs = this.#readExpiryMs();
     if (this.#renewal !== undefined && nowMs - this.#renewalStartMs < ABANDON_MS)
       return this.#renewal;
     this.#renewalStartMs = nowMs;
@@ -68,7 +71,7 @@ export class RefreshingCredential<T> {
   }
 
   async #fetch(): Promise<T> {
-    const startMs = this.#clock.nowMs();
+    const startMs = this.#readExpiryMs();
     const { value, lifeMs } = await this.#issue();
     // The fractions keep the fixed margins from using up the life of a short-lived credential.
     this.#cached = {

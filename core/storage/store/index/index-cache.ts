@@ -59,7 +59,7 @@ export class IndexCache {
 
   /** Keeps a file's table from expiring, also while the file is served from memory. */
   touch(path: string): void {
-    this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.nowMs());
+    this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.ticksMs());
     const name = this.#names.get(path);
     if (name !== undefined) this.#options.folder.touch(name);
   }
@@ -97,7 +97,7 @@ export class IndexCache {
   async expire(): Promise<void> {
     const { clock, logger, ttlMs } = this.#options;
     for (const [table, paths] of await this.tables()) {
-      if ((this.#lastUsedMs.get(table) ?? 0) > clock.nowMs() - ttlMs) continue;
+      if ((this.#lastUsedMs.get(table) ?? -Infinity) > clock.ticksMs() - ttlMs) continue;
       this.#lastUsedMs.delete(table);
       await this.remove(paths);
       const fields = { "table-name": table, files: paths.length };
@@ -114,7 +114,7 @@ export class IndexCache {
       for (const name of names) {
         const path = CACHE_FILE_PATTERN.exec(name)?.[1];
         if (path === undefined || name.startsWith(SEGMENTS_FOLDER)) continue;
-        this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.nowMs());
+        this.#lastUsedMs.set(tableFromPath(path), this.#options.clock.ticksMs());
         this.#names.set(path, name);
       }
       return this.#names;

@@ -1,11 +1,13 @@
 /**
  * Tests the cache of index folder listings: expiry, store outages, and listings that omit files.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StoreUnreachable, Unavailable } from "../../../model/errors.ts";
 import type { CallOptions, Folders, GetOptions } from "../../../ports/object-store.ts";
 import { SimClock, settle } from "../../../sim/clock.ts";
+import { MemberClock } from "../../../sim/member-clock.ts";
 import { MemoryObjectStore } from "../../../sim/store.ts";
 import { type Lag, Listings } from "./listings.ts";
 
@@ -187,4 +189,15 @@ test("an old file and its folders stay listed when listings omit them, until it 
   }
   await store.delete(key);
   assert.deepEqual(await list(), []);
+});
+
+test("a listing expires by elapsed time after the clock is set back", async () => {
+  const { clock, store } = await setUp("index/t_1/a.tsdb");
+  const wrong = new MemberClock(clock);
+  const listings = new Listings({ objects: store, clock: wrong });
+  await listings.get("index/t_1/");
+  wrong.skewMs = -60 * MINUTE;
+  await store.put("index/t_1/b.tsdb", new Uint8Array(1));
+  await clock.advance(2 * MINUTE);
+  assert.equal((await listings.get("index/t_1/")).keys.length, 2);
 });

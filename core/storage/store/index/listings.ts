@@ -11,9 +11,10 @@
  */
 
 import { type CacheRegion, MemoryCache, type Sized } from "../../../lib/cache/cache.ts";
+import { createExpiryClock } from "../../../lib/concurrency/expiry-clock.ts";
 import { mapConcurrent } from "../../../lib/concurrency/map-concurrent.ts";
 import { Unavailable } from "../../../model/errors.ts";
-import type { Clock } from "../../../ports/clock.ts";
+import { type Clock, toTicksMs } from "../../../ports/clock.ts";
 import type { Folders, ObjectStore } from "../../../ports/object-store.ts";
 import { isIndexKey } from "../../tsdb/table.ts";
 import { ListingBatcher } from "../objects/listing-batcher.ts";
@@ -82,7 +83,8 @@ export class Listings {
   readonly #options: ListingsOptions;
   readonly #cache: CacheRegion<Entry>;
   readonly #batcher: ListingBatcher;
-  /** Upload times of recent files, by key. */
+  readonly #readExpiryMs: () => number;
+  /** Upload times of recent files on the monotonic clock, by key. */
   readonly #recentUploads = new Map<string, number>();
   /** For each request in flight, the files that this process has uploaded meanwhile. */
   readonly #concurrentUploads = new Set<string[]>();
@@ -95,6 +97,7 @@ export class Listings {
   constructor(options: ListingsOptions) {
     this.#options = options;
     this.#coveredSinceMs = options.clock.ticksMs();
+    this.#readExpiryMs = createExpiryClock(options.clock);
     this.#batcher = new ListingBatcher(options.objects);
     // Use a separate cache. In the shared one, a large index file and its listings would evict each
     // other.
@@ -135,11 +138,11 @@ export class Listings {
     changedAfter = 0,
   ): Promise<Entry> {
     const afterRequest = Math.max(changedAfter, this.#expiredRequest);
-    const { clock, listingMs = LISTING_MS } = this.#options;
+    const { listingMs = LISTING_MS } = this.#options;
     const cached = this.#cache.get(folder);
     if (fresh || cached === undefined) return await this.#refresh(folder, afterRequest);
     const ttlMs = Math.min(maxAgeMs ?? LISTING_MS, listingMs);
-    const ageMs = clock.nowMs() - cached.requestedMs;
+    const ageMs = this.#readExpiryMs() - cached.requestedMs;
     const isOutdated = cached.isInvalid || cached.request <= afterRequest;
     if (isOutdated || ageMs >= 2 * ttlMs) {
       return await this.#refresh(folder, afterRequest).catch((error: unknown) => {
@@ -170,7 +173,7 @@ export class Listings {
   /** Adds a file that this process uploaded to the cached listings. */
   add(key: string): void {
     this.#coveredSinceMs = this.#options.clock.ticksMs();
-    this.#recentUploads.set(key, this.#options.clock.nowMs());
+    this.#recentUploads.set(key, this.#options.clock.ticksMs());
     this.#expireRecent();
     for (const uploads of this.#concurrentUploads) uploads.push(key);
     for (const folder of this.#cache.keys()) {
@@ -223,7 +226,7 @@ export class Listings {
   }
 
   async #load(folder: string): Promise<Sized<Entry>> {
-    const requestedMs = this.#options.clock.nowMs();
+    const requestedMs = this.#readExpiryMs();
     const request = ++this.#lastRequestNumber;
     const uploads: string[] = [];
     this.#concurrentUploads.add(uploads);
@@ -252,10 +255,12 @@ export class Listings {
   async #list(folder: string): Promise<Listing> {
     const previous = this.#cache.peek(folder)?.listing ?? { folders: [], keys: [] };
     const { folders, objects } = await this.#request(folder);
+    const { clock } = this.#options;
     const keys = new Set<string>();
     for (const { key, modifiedMs = 0 } of objects.filter(({ key }) => isIndexKey(key))) {
       keys.add(key);
-      this.#recentUploads.set(key, Math.max(modifiedMs, this.#recentUploads.get(key) ?? 0));
+      const uploadedMs = toTicksMs(clock, modifiedMs);
+      this.#recentUploads.set(key, Math.max(uploadedMs, this.#recentUploads.get(key) ?? -Infinity));
     }
     this.#expireRecent();
     const recent = () => [...this.#recentUploads.keys()].filter((key) => key.startsWith(folder));
@@ -295,7 +300,7 @@ export class Listings {
   }
 
   #expireRecent(): void {
-    const oldestMs = this.#options.clock.nowMs() - MAX_LISTING_LAG_MS;
+    const oldestMs = this.#options.clock.ticksMs() - MAX_LISTING_LAG_MS;
     for (const [key, uploadedMs] of this.#recentUploads) {
       if (uploadedMs <= oldestMs) this.#recentUploads.delete(key);
     }

@@ -73,7 +73,7 @@ export async function expireCopies(folder: ObjectStore, clock: Clock): Promise<v
   for (const receiptKey of await listKeys(folder, RECEIPTS_PREFIX)) {
     const key = receiptKey.slice(RECEIPTS_PREFIX.length);
     const receipt = await readReceipt(folder, key);
-    if (receipt && receipt.uploadedMs + INDEX_PROPAGATION_MS > clock.nowMs()) continue;
+    if (receipt && Math.abs(clock.nowMs() - receipt.uploadedMs) < INDEX_PROPAGATION_MS) continue;
     if (await isUploadedCopy(folder, key)) await folder.delete(key);
     await folder.delete(receiptKey);
   }

@@ -52,7 +52,7 @@ export class ReplacementTracker {
     tenant: string,
     isWanted: (table: string) => boolean,
   ): (lookup: CompletedLookup) => Promise<string[]> {
-    const listedMs = this.#clock.nowMs();
+    const listedMs = this.#clock.ticksMs();
     const expected = new Map<string, readonly string[]>();
     const tables = this.#used.get(tenant);
     for (const [table, files] of tables ?? []) {

@@ -128,9 +128,11 @@ export async function reconcile(
   const { segments, uncovered, copySources } = await assignChunksToSegments(files, context, counts);
   const newestMs = segments[0]?.file.createdMs ?? 0;
   const isPastGrace = (sinceMs: number) => graceMs === 0 || clock.nowMs() - sinceMs >= graceMs;
+  // A segment that a wrong clock has dated in the future would otherwise stay until that date.
+  const isOld = (createdMs: number) => Math.abs(clock.nowMs() - createdMs) >= graceMs;
 
   const invalid = segments.filter(
-    ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && isPastGrace(file.createdMs)),
+    ({ isDamaged, strays, file }) => isDamaged || (strays > 0 && isOld(file.createdMs)),
   );
   // Chunks also look removed if a listing omitted their index file.
   if (invalid.some(({ strays }) => strays > 0) && (await context.relistIndex()))
