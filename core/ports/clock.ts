@@ -9,6 +9,8 @@ export interface Clock {
   nowMs(): number;
   /** Monotonic milliseconds, for durations. */
   ticksMs(): number;
+  /** A coarse `ticksMs` that also counts the time for which the machine was suspended. */
+  uptimeMs?(): number;
   /**
    * Resolves after `ms` milliseconds, or as soon as the signal aborts; it never rejects. A sleep of
    * 0 lets due timers and ready sockets run first.

@@ -2,6 +2,7 @@
  * The system clock. `Date.now()` has only millisecond resolution, so nanosecond timestamps are
  * computed as a base wall-clock time plus the monotonic time elapsed since then.
  */
+import { uptime } from "node:os";
 import { LoopScheduler, queryJob } from "../../../core/lib/concurrency/scheduler.ts";
 import type { Clock } from "../../../core/ports/clock.ts";
 
@@ -24,6 +25,7 @@ export const systemClock: Clock = {
   now,
   nowMs: () => Date.now(),
   ticksMs: () => performance.now(),
+  uptimeMs: () => 1000 * uptime(),
   sleep,
   startTimer,
   scheduler,

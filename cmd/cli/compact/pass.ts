@@ -73,7 +73,7 @@ const args: ArgsDef = {
   },
   confirm: {
     type: "boolean",
-    description: "Apply retention that is shorter than before",
+    description: "Apply retention that is shorter than before, or after a jump of the clock",
   },
   streams: {
     type: "string",
@@ -262,7 +262,7 @@ async function loadConfiguredOptions(
     tenantLimits: limits,
     appliedDeletes: () => listAppliedDeletes(app, logger),
     unreadableTermMs: 2 * loaded.config.ms("compactor.compaction_interval"),
-    retention: { ...retention, confirmed: retention.confirmed || flags.isEnabled("confirm") },
+    retention: { ...retention, confirmed: flags.isEnabled("confirm") },
     ...(requests && {
       deletes: { requests, settings: deletes, barrier: createCliFlushBarrier(settings, logger) },
     }),

@@ -71,7 +71,7 @@ export const COMPACTOR: readonly KeyDefinition[] = [
     default: "false",
     flag: "compactor.retention-confirm",
     description:
-      "Confirms a reduction of retention periods. Without it, a shorter period is not applied, and the log reports what it would delete",
+      "Confirms one reduction of retention: that of the rules at the next start. It counts again only after a pass without it. An unconfirmed period is not applied, and the log reports what it would delete",
     lokitsOnly: true,
   }),
   setting("take_over_bucket", "bool", {

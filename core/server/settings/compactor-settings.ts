@@ -27,7 +27,8 @@ export function compactorSettings(config: Config): CompactorSettings {
     retention: {
       enabled: config.bool("compactor.retention_enabled"),
       sizeBytes: config.bytes("compactor.retention_size"),
-      confirmed: config.bool("compactor.retention_confirm"),
+      confirmed: false,
+      confirmsOnce: config.bool("compactor.retention_confirm"),
       recordsKeepAll: config.isDefaultServer,
       tableTimeoutMs: ms("retention_table_timeout"),
     },

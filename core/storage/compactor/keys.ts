@@ -15,6 +15,9 @@ export const LEASE_PREFIX = `${STATE_PREFIX}lease/`;
 
 export { RETENTION_POLICY_KEY } from "../store/index/replacement-tracker.ts";
 
+/** The time of the last retention pass, and any unconfirmed jump of the clock. */
+export const RETENTION_CLOCK_KEY = `${STATE_PREFIX}retention-clock.json`;
+
 /** The delete requests of the current run, and their progress. */
 export const DELETE_BATCH_KEY = `${STATE_PREFIX}delete-run/batch.json`;
 export const DELETE_PROGRESS_PREFIX = `${STATE_PREFIX}delete-run/progress/`;

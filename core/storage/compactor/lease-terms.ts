@@ -43,6 +43,7 @@ export interface LeaseDeps {
   /** How long a term that cannot be read counts as held. */
   readonly unreadableTermMs?: number;
   readonly logger?: Logger;
+  readonly signal?: AbortSignal | undefined;
 }
 
 type TermTime = Pick<Term, "atMs" | "endMs">;
@@ -108,9 +109,12 @@ export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<
     if (!(error instanceof Corrupt)) throw error;
     const key = termKey(number);
     // Using the store's modification time makes all processes agree.
-    const endMs = (await readModifiedMs(store, key)) + unreadableTermMs;
+    const atMs = await findModifiedMs(store, number);
+    if (atMs === undefined)
+      throw new Unavailable(`the store does not report when ${key} was written`);
+    const endMs = atMs + unreadableTermMs;
     const holder = `an unknown holder whose lease cannot be read (${key}: ${error.message})`;
-    if (clock.nowMs() < endMs) return { number, holder, atMs: 0, endMs };
+    if (clock.nowMs() < endMs) return { number, holder, atMs, endMs };
     logger.log("warn", "took over a lease that cannot be read and did not change", {
       key,
       err: error.message,
@@ -119,11 +123,14 @@ export async function readCurrentTerm(deps: LeaseDeps, number: number): Promise<
   }
 }
 
-async function readModifiedMs(store: ObjectStore, key: string): Promise<number> {
-  for await (const info of store.list(key)) {
-    if (info.key === key && info.modifiedMs !== undefined) return info.modifiedMs;
-  }
-  throw new Unavailable(`the store does not report when ${key} was written`);
+/** Returns when a term was written, by the store's clock. */
+export async function findModifiedMs(
+  store: ObjectStore,
+  number: number,
+): Promise<number | undefined> {
+  const key = termKey(number);
+  for await (const info of store.list(key)) if (info.key === key) return info.modifiedMs;
+  return undefined;
 }
 
 /** Returns undefined if the term does not exist. Throws Corrupt. */

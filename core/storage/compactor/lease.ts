@@ -8,7 +8,8 @@
  * stale view cannot reuse a number, and the creator of a term checks afterwards for a higher one.
  *
  * An unreadable term (corrupt or of a later version) may belong to a running compactor, so it
- * counts as held until a timeout passes.
+ * counts as held until a timeout passes. A term from the future says nothing about its age, so it
+ * counts only if its holder renews it.
  */
 
 import { Unavailable } from "../../model/errors.ts";
@@ -24,11 +25,13 @@ import type {
 import {
   createTerm,
   deleteTermsBefore,
+  findModifiedMs,
   type LeaseDeps,
   listAndProbeTerms,
   readCurrentTerm,
   readTerm,
   TERM_MS,
+  type Term,
 } from "./lease-terms.ts";
 
 const RENEW_INTERVAL_MS = 15_000;
@@ -63,7 +66,12 @@ export class Lease {
    */
   static async acquire(deps: LeaseDeps, renewalStore = deps.store): Promise<Lease | LeaseHolder> {
     const highest = (await listAndProbeTerms(deps.store)).at(-1) ?? 0;
-    const last = await readCurrentTerm(deps, highest);
+    let last = await readCurrentTerm(deps, highest);
+    if (last !== undefined && last.atMs > deps.clock.nowMs() + TERM_MS) {
+      // A living holder takes the next number meanwhile, and this attempt then fails.
+      if (last.endMs > 0) await outlastTerm(last, deps);
+      last = undefined;
+    }
     const nowMs = deps.clock.nowMs();
     if (last !== undefined && last.endMs > 0 && nowMs < last.endMs + MAX_CLOCK_SKEW_MS) return last;
     // Another process has released the lease, and it may still be reserved for that process.
@@ -141,6 +149,22 @@ export class Lease {
       }
     }
   }
+}
+
+/** Waits until a term has ended, without relying on the dates in it. */
+async function outlastTerm(term: Term, { store, clock, logger, signal }: LeaseDeps): Promise<void> {
+  const waitMs = TERM_MS + MAX_CLOCK_SKEW_MS;
+  if (((await findModifiedMs(store, term.number)) ?? Infinity) + waitMs < clock.nowMs()) return;
+  logger?.log(
+    "warn",
+    "the lease is dated in the future; waiting a minute to see if it is renewed",
+    {
+      holder: term.holder,
+      dated: new Date(term.atMs).toISOString(),
+    },
+  );
+  await clock.sleep(waitMs, signal);
+  signal?.throwIfAborted();
 }
 
 /** A store that calls `check` before each write. */

@@ -35,6 +35,7 @@ import {
 } from "./delete-run.ts";
 import type { TableFailure } from "./failure.ts";
 import { findMissedIndex } from "./foreign-index.ts";
+import { redateMarks, redateReceipts } from "./future-dates.ts";
 import type { IndexDeps } from "./index-io.ts";
 import {
   type ChunkMergeOptions,
@@ -58,6 +59,7 @@ import {
   type RetentionReport,
   type RetentionSettings,
 } from "./retention.ts";
+import { checkClock, describeJump, MAX_STOP_MS } from "./retention-clock.ts";
 import { recordKeepAll } from "./retention-policy.ts";
 import {
   type MaintenanceOptions,
@@ -71,7 +73,9 @@ import { findWaitingRequests, type SweepOptions, type SweepReport, sweep } from 
 import { reportProcessed, reportRetention } from "./telemetry.ts";
 import { verifyUnknownTables } from "./verify-indexes.ts";
 
-export interface PassOptions extends MaintenanceOptions {
+export interface PassOptions
+  extends MaintenanceOptions,
+    Pick<RetentionOptions, "previousPass" | "rulesAtStart"> {
   readonly random: Random;
   readonly tenantLimits: LimitsProvider;
   readonly tableSelection: TableSelection;
@@ -219,12 +223,13 @@ export async function runRetention(
   const { retention, locations, deletes: deleteOptions, onMerged: _, ...rest } = options;
   const isEnabled = retention.enabled || retention.sizeBytes > 0 || deleteOptions !== undefined;
   if (retention.recordsKeepAll && !retention.enabled && retention.sizeBytes <= 0 && !options.dryRun)
-    for (const { objects } of locations) await recordKeepAll(objects, options.logger);
+    for (const { objects } of locations) await recordKeepAll(objects, retention, options.logger);
   if (!isEnabled) return undefined;
   const startMs = options.clock.ticksMs();
   const deletes = await beginDeletes(options, repeated);
   const removalStats = { removals: new RemovalStats(), withheldRemovals: new RemovalStats() };
   const appliesDeletes = deletes !== undefined && !options.dryRun;
+  if (appliesDeletes) await redateAllMarks(options);
   const scanFailures = appliesDeletes
     ? await scanStoresForOrphans(options, (store) => recoverForDeletes(deletes, store))
     : [];
@@ -379,7 +384,10 @@ export async function runRecompression(
 export async function runSweep(options: PassOptions): Promise<SweepReport> {
   const reports: SweepReport[] = [];
   const swept = new Set<ObjectStore>();
-  const rewritten = (await options.deletes?.requests.rewritten()) ?? [];
+  await redateAllMarks(options);
+  const rewritten = options.deletes
+    ? await redateReceipts(options.deletes.requests, options.clock)
+    : [];
   const audit = new DeleteAudit(rewritten);
   for (const { objects, chunks } of options.locations) {
     if (swept.has(objects)) continue;
@@ -408,6 +416,11 @@ export async function runSweep(options: PassOptions): Promise<SweepReport> {
     chunksRestored: a.chunksRestored + b.chunksRestored,
     failures: [...a.failures, ...b.failures],
   }));
+}
+
+async function redateAllMarks(options: PassOptions): Promise<void> {
+  for (const store of new Set(options.locations.map(({ objects }) => objects)))
+    await redateMarks(store, options);
 }
 
 /**
@@ -479,7 +492,9 @@ async function beginDeletes(
   const { deletes, tenantLimits: limits, locations } = options;
   if (deletes === undefined) return undefined;
   const { settings, ...deleteDeps } = deletes;
-  const deps = { ...options, ...deleteDeps, limits, store: locations.at(-1)!.objects };
+  const barrier: FlushBarrier = async (due, signal) =>
+    (await isClockFarAhead(options)) ? [] : ((await deletes.barrier?.(due, signal)) ?? due);
+  const deps = { ...options, ...deleteDeps, barrier, limits, store: locations.at(-1)!.objects };
   if (repeated !== undefined) return DeleteRun.repeat(deps, repeated);
   try {
     const run = await DeleteRun.begin(deps, settings);
@@ -497,6 +512,24 @@ async function beginDeletes(
     });
     return undefined;
   }
+}
+
+/** Such a clock would end the time to cancel a request, and the wait for unflushed lines. */
+async function isClockFarAhead(options: PassOptions): Promise<boolean> {
+  if (options.retention.confirmed) return false;
+  const { objects: store, measureDisk } = options.locations.at(-1)!;
+  const { nowMs, jumpMs } = await checkClock("none", {
+    ...options,
+    store,
+    measureDisk,
+    dryRun: true,
+  });
+  if (jumpMs <= MAX_STOP_MS) return false;
+  options.logger.log("error", "deletes are paused: the clock has jumped", {
+    change: describeJump(nowMs, jumpMs),
+    hint: "lokits compact --config.file FILE --confirm accepts the time",
+  });
+  return true;
 }
 
 /** Adds a failure for each corrupt table that is not in the schema. */

@@ -79,9 +79,10 @@ export function createRetentionForecast(
         const plan = await planRetention(new Set([tenant]), retention, { ...options, store });
         for (const change of plan.unconfirmedReductions) changes.add(change);
       }
-      return [...changes].filter(
-        (change) =>
-          change.startsWith(`tenant ${tenant}: `) || change.startsWith("retention_size: "),
+      return [...changes].filter((change) =>
+        [`tenant ${tenant}: `, "retention_size: ", "clock: "].some((start) =>
+          change.startsWith(start),
+        ),
       );
     },
     async preview(tenant, aheadMs, signal) {

@@ -2,6 +2,7 @@
  * Chooses the retention policy for a compactor run. The last applied policy is stored in the
  * bucket, and a configuration that retains less takes effect only after the operator confirms it.
  */
+
 import {
   decodeVersionedJson,
   encodeVersionedJson,
@@ -28,6 +29,12 @@ import {
   reducesRetention,
 } from "../deletes/retention-cutoffs.ts";
 import { RETENTION_POLICY_KEY } from "./keys.ts";
+import {
+  checkClock,
+  describeJump,
+  type RetentionClockDeps,
+  readAcceptedTimeMs,
+} from "./retention-clock.ts";
 
 export interface RetentionPlan {
   /**
@@ -47,12 +54,11 @@ export interface RetentionPlan {
   readonly unconfirmedReductions: readonly string[];
 }
 
-export interface RetentionPlanDeps {
-  readonly store: ObjectStore;
-  readonly clock: Clock;
+export interface RetentionPlanDeps extends RetentionClockDeps {
   readonly logger: Logger;
   readonly tenantLimits: LimitsProvider;
-  readonly dryRun?: boolean;
+  /** A server's `snapshotRules` at its start. `confirmsOnce` covers no other rules. */
+  readonly rulesAtStart?: string | undefined;
   readonly preview?: { readonly aheadMs: number } | undefined;
 }
 
@@ -61,6 +67,11 @@ export interface ConfiguredRetention {
   readonly sizeBytes: number;
   /** Whether the operator has accepted a policy that retains less than the previous one. */
   readonly confirmed: boolean;
+  /**
+   * `retention_confirm`, which may stay in a file. It counts as `confirmed` for one pass, and again
+   * only after a pass without it.
+   */
+  readonly confirmsOnce?: boolean;
 }
 
 /** No tenant has this name, so it has the default limits. */
@@ -87,79 +98,122 @@ export async function planRetention(
   deps: RetentionPlanDeps,
 ): Promise<RetentionPlan> {
   if (!configured.enabled && configured.sizeBytes <= 0) return RETENTION_DISABLED;
-  const { store, clock, tenantLimits, dryRun } = deps;
-  const rules = (tenant: Tenant) =>
-    configured.enabled ? getRetentionRules(tenantLimits.forTenant(tenant)) : KEEP_FOREVER;
-  const nowMs = clock.nowMs() + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
-  const storedOrError = await readAppliedPolicy(store).catch((error) => {
+  const { store, tenantLimits, dryRun, rulesAtStart } = deps;
+  const stored = await readAppliedPolicy(store).catch((error) => {
     if (error instanceof Corrupt) return error;
     throw error;
   });
-  const isNewerVersion = storedOrError instanceof UnknownVersion;
-  if (isNewerVersion || (storedOrError instanceof Corrupt && !configured.confirmed)) {
+  const previous = stored instanceof Corrupt ? undefined : stored;
+  // Overrides can be reloaded at any await, so the pass applies the copy that it has compared.
+  const current = copyPolicy(
+    [...(previous?.tenants.keys() ?? []), ...tenants],
+    configured,
+    tenantLimits,
+  );
+  const usesSetting =
+    current.hadConfirmSetting &&
+    !previous?.hadConfirmSetting &&
+    deps.previousPass === undefined &&
+    (rulesAtStart === undefined || rulesAtStart === snapshotRules(tenantLimits));
+  const isConfirmed = configured.confirmed || usesSetting;
+  const confirmedBySetting = usesSetting ? "reported" : "none";
+  const { nowMs, jumpMs } = await checkClock(
+    configured.confirmed ? "any" : confirmedBySetting,
+    deps,
+  );
+  const timeMs = nowMs + (dryRun ? (deps.preview?.aheadMs ?? 0) : 0);
+  const unconfirmed = (tenant: Tenant) => computeCutoffs(getRules(current, tenant), timeMs);
+  if (stored instanceof UnknownVersion || (stored instanceof Corrupt && !isConfirmed)) {
     // The previous policy is unknown, so everything is retained.
-    const hint = isNewerVersion ? "retention is paused until it is removed" : "";
+    const hint =
+      stored instanceof UnknownVersion ? ": retention is paused until it is removed" : "";
     return {
-      enforced: () => KEEP_ALL,
-      unconfirmed: (tenant) => computeCutoffs(rules(tenant), nowMs),
-      sizeBytes: 0,
-      unconfirmedSizeBytes: Math.max(0, configured.sizeBytes),
-      isFirst: false,
+      ...RETENTION_DISABLED,
+      unconfirmed,
+      unconfirmedSizeBytes: current.sizeBytes,
       unconfirmedReductions: [
-        `${RETENTION_POLICY_KEY} holds the previous policy, and ${storedOrError.message}${hint && `: ${hint}`}`,
+        `${RETENTION_POLICY_KEY} holds the previous policy, and ${stored.message}${hint}`,
       ],
     };
   }
-  const previous = storedOrError instanceof Corrupt ? undefined : storedOrError;
-  // A tenant with no data now may have data again later.
-  const allTenants = new Set([
-    ...(previous?.tenants.keys() ?? []),
-    ...tenants,
-    ...(tenantLimits.overridden?.() ?? []),
-  ]);
-  const current: AppliedPolicy = {
-    tenants: new Map([...allTenants].map((tenant) => [tenant, rules(tenant)])),
-    defaults: rules(NO_TENANT),
-    sizeBytes: Math.max(0, configured.sizeBytes),
-  };
   const reductions =
-    previous === undefined || configured.confirmed
-      ? []
-      : describeReductions(previous, current, tenants);
-  if (reductions.length === 0) {
-    if (!dryRun && (previous === undefined || !isSamePolicy(previous, current)))
-      await writeAppliedPolicy(store, current);
-    return {
-      enforced: (tenant) => computeCutoffs(rules(tenant), nowMs),
-      unconfirmed: () => undefined,
-      sizeBytes: current.sizeBytes,
-      unconfirmedSizeBytes: 0,
-      isFirst: storedOrError === undefined,
-      unconfirmedReductions: [],
-    };
-  }
+    previous === undefined || isConfirmed ? [] : describeReductions(previous, current, tenants);
+  const applied =
+    reductions.length === 0
+      ? current
+      : { ...previous!, hadConfirmSetting: current.hadConfirmSetting };
+  if (!dryRun && (previous === undefined || !isSamePolicy(previous, applied)))
+    await writeAppliedPolicy(store, applied);
+  if (jumpMs > 0 && hasPeriod(current)) reductions.push(describeJump(nowMs, jumpMs));
   // Until confirmation, only data that has expired under both policies is removed.
-  const previousRules = (tenant: Tenant) =>
-    previous!.tenants.get(tenant) ?? previous!.defaults ?? KEEP_FOREVER;
-  const newCutoffs = (tenant: Tenant) => computeCutoffs(rules(tenant), nowMs);
+  const policies = [...new Set([current, applied])];
   return {
     enforced: (tenant) =>
-      intersectCutoffs(newCutoffs(tenant), computeCutoffs(previousRules(tenant), nowMs)),
-    unconfirmed: newCutoffs,
-    // The more generous limit applies, and 0 means no limit.
-    sizeBytes:
-      previous!.sizeBytes === 0 || current.sizeBytes === 0
-        ? 0
-        : Math.max(previous!.sizeBytes, current.sizeBytes),
-    unconfirmedSizeBytes: current.sizeBytes,
-    isFirst: false,
+      policies
+        .map((policy) => computeCutoffs(getRules(policy, tenant), timeMs - jumpMs))
+        .reduce(intersectCutoffs),
+    unconfirmed: reductions.length > 0 ? unconfirmed : () => undefined,
+    sizeBytes: findLargestSize(policies),
+    unconfirmedSizeBytes: reductions.length > 0 ? current.sizeBytes : 0,
+    isFirst: stored === undefined,
     unconfirmedReductions: reductions,
   };
 }
 
+/** Returns a text that changes with any tenant's retention rules. */
+export function snapshotRules(limits: LimitsProvider): string {
+  const format = (tenant: Tenant) => JSON.stringify(getRetentionRules(limits.forTenant(tenant)));
+  const defaults = format(NO_TENANT);
+  const others = [...(limits.overridden?.() ?? [])].filter((tenant) => format(tenant) !== defaults);
+  return [defaults, ...others.sort().map((tenant) => tenant + format(tenant))].join();
+}
+
+function copyPolicy(
+  tenants: readonly Tenant[],
+  { enabled, sizeBytes, confirmsOnce = false }: ConfiguredRetention,
+  limits: LimitsProvider,
+): AppliedPolicy {
+  const rules = (tenant: Tenant) =>
+    enabled ? getRetentionRules(limits.forTenant(tenant)) : KEEP_FOREVER;
+  return {
+    tenants: new Map(
+      [...tenants, ...(limits.overridden?.() ?? [])].map((tenant) => [tenant, rules(tenant)]),
+    ),
+    defaults: rules(NO_TENANT),
+    sizeBytes: Math.max(0, sizeBytes),
+    hadConfirmSetting: confirmsOnce,
+  };
+}
+
+function getRules(
+  { tenants, defaults = KEEP_FOREVER }: AppliedPolicy,
+  tenant: Tenant,
+): RetentionRules {
+  return tenants.get(tenant) ?? defaults;
+}
+
+function hasPeriod({ tenants, defaults = KEEP_FOREVER }: AppliedPolicy): boolean {
+  return [defaults, ...tenants.values()].some((rules) => reducesRetention(KEEP_FOREVER, rules));
+}
+
+/** A size of 0 means no limit. */
+function findLargestSize(policies: readonly { readonly sizeBytes: number }[]): number {
+  const sizes = policies.map(({ sizeBytes }) => sizeBytes);
+  return Math.min(...sizes) > 0 ? Math.max(...sizes) : 0;
+}
+
 /** Records that everything is kept. A record that cannot be decoded already has that effect. */
-export async function recordKeepAll(store: ObjectStore, logger: Logger): Promise<void> {
-  const policy = { tenants: new Map(), defaults: KEEP_FOREVER, sizeBytes: 0 };
+export async function recordKeepAll(
+  store: ObjectStore,
+  { confirmsOnce = false }: ConfiguredRetention,
+  logger: Logger,
+): Promise<void> {
+  const policy = {
+    tenants: new Map(),
+    defaults: KEEP_FOREVER,
+    sizeBytes: 0,
+    hadConfirmSetting: confirmsOnce,
+  };
   try {
     const previous = await readAppliedPolicy(store);
     if (previous === undefined || !isSamePolicy(previous, policy))
@@ -200,21 +254,17 @@ export async function readPolicyInForce(
       ? new Corrupt(`${RETENTION_POLICY_KEY}: ${cause.message}`, { cause })
       : cause;
   });
-  if (recorded !== undefined) {
-    const { tenants, defaults = KEEP_FOREVER, sizeBytes } = recorded;
-    policies.push({ rules: (tenant) => tenants.get(tenant) ?? defaults, sizeBytes });
-  }
+  if (recorded !== undefined)
+    policies.push({ rules: (tenant) => getRules(recorded, tenant), sizeBytes: recorded.sizeBytes });
   if (policies.length === 0) return RETENTION_DISABLED;
-  const sizes = policies.map(({ sizeBytes }) => sizeBytes);
+  const timeMs = await readAcceptedTimeMs(objects, clock);
   const cutoffs = new Map<Tenant, Cutoffs>();
   return {
     enforced: (tenant) =>
       getOrInsert(cutoffs, tenant, () =>
-        policies
-          .map(({ rules }) => computeCutoffs(rules(tenant), clock.nowMs()))
-          .reduce(intersectCutoffs),
+        policies.map(({ rules }) => computeCutoffs(rules(tenant), timeMs)).reduce(intersectCutoffs),
       ),
-    sizeBytes: Math.min(...sizes) > 0 ? Math.max(...sizes) : 0,
+    sizeBytes: findLargestSize(policies),
   };
 }
 
@@ -228,6 +278,8 @@ interface AppliedPolicy {
   readonly defaults: RetentionRules | undefined;
   /** `retention_size`, bytes; 0 for none. */
   readonly sizeBytes: number;
+  /** Whether the last pass ran with `retention_confirm`, which is therefore used up. */
+  readonly hadConfirmSetting: boolean;
 }
 
 /**
@@ -246,21 +298,27 @@ async function readAppliedPolicy(store: ObjectStore): Promise<AppliedPolicy | un
     tenants: new Map(tenantRules),
     defaults,
     sizeBytes: readIntegerField(fields, "sizeBytes"),
+    hadConfirmSetting: fields["hadConfirmSetting"] === true,
   };
 }
 
 async function writeAppliedPolicy(store: ObjectStore, applied: AppliedPolicy): Promise<void> {
-  const { tenants, defaults, sizeBytes } = applied;
+  const { tenants, defaults, sizeBytes, hadConfirmSetting } = applied;
   await store.put(
     RETENTION_POLICY_KEY,
-    encodeVersionedJson({ tenants: Object.fromEntries(tenants), defaults, sizeBytes }),
+    encodeVersionedJson({
+      tenants: Object.fromEntries(tenants),
+      defaults,
+      sizeBytes,
+      ...(hadConfirmSetting && { hadConfirmSetting }),
+    }),
   );
 }
 
 function isSamePolicy(a: AppliedPolicy, b: AppliedPolicy): boolean {
   const text = ({ tenants, defaults, sizeBytes }: AppliedPolicy) =>
     JSON.stringify([sizeBytes, defaults, [...tenants].sort(([x], [y]) => (x < y ? -1 : 1))]);
-  return text(a) === text(b);
+  return text(a) === text(b) && a.hadConfirmSetting === b.hadConfirmSetting;
 }
 
 /** Returns one sentence for each change that retains less than before. */

@@ -49,7 +49,7 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
 
 /**
  * Returns the bytes of chunks and segments by the day of their last line, and the bucket total.
- * Marked chunks are excluded.
+ * Marked chunks and their marks are excluded.
  */
 async function measureBytesByDay(
   memory: MemoryReservation,
@@ -60,7 +60,7 @@ async function measureBytesByDay(
   let total = 0;
   for await (const { key, size } of deps.store.list("")) {
     const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
-    if (name !== undefined && marked.has(name)) continue;
+    if (name === undefined ? key.startsWith(MARKS_PREFIX) : marked.has(name)) continue;
     total += size;
     // An object that is not a chunk has a day only if it is an index segment.
     const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;

@@ -33,7 +33,7 @@ import {
 } from "./index-io.ts";
 import { Marker, type SizeCutoff } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
-import { planRetention } from "./retention-policy.ts";
+import { planRetention, type RetentionPlanDeps } from "./retention-policy.ts";
 import { computeSizeCutoff } from "./retention-size.ts";
 import { withTaskMemory } from "./task-memory.ts";
 
@@ -44,6 +44,8 @@ export interface RetentionSettings {
   readonly sizeBytes: number;
   /** Whether a policy that retains less than the previous one may be applied. */
   readonly confirmed: boolean;
+  /** The same for one pass only, however long it stays set. */
+  readonly confirmsOnce?: boolean;
   /** How long one table may take; 0 for no limit. */
   readonly tableTimeoutMs: number;
   /** Whether a pass without retention records that, so that a first period needs confirmation. */
@@ -52,7 +54,9 @@ export interface RetentionSettings {
   readonly isUnknown?: boolean;
 }
 
-export interface RetentionOptions extends CompactOptions {
+export interface RetentionOptions
+  extends CompactOptions,
+    Pick<RetentionPlanDeps, "measureDisk" | "previousPass" | "rulesAtStart"> {
   /** Holds the chunks and the compactor's state. */
   readonly objects: ObjectStore;
   readonly chunks: ChunkStore;

@@ -13,7 +13,7 @@ import { SpaceReclaimer } from "./full-store.ts";
 import { Lease, type LeaseHolder } from "./lease.ts";
 import type { LeaseDeps } from "./lease-terms.ts";
 import { ORPHAN_AGE_MS } from "./orphans.ts";
-import type { PassOptions } from "./pass.ts";
+import type { PassOptions, PassRetention } from "./pass.ts";
 import {
   runChunkMerge,
   runCompaction,
@@ -25,6 +25,8 @@ import {
   runSweep,
   withSweepOnFullStore,
 } from "./pass.ts";
+import { type ClockReading, readClocks } from "./retention-clock.ts";
+import { snapshotRules } from "./retention-policy.ts";
 import { SegmentMaintenance, type SegmentReport } from "./segments.ts";
 import { withSharedListings } from "./shared-listing.ts";
 import { isSweepDue, type SweepReport } from "./sweep.ts";
@@ -82,6 +84,7 @@ export class Compactor {
   readonly #stopping = new AbortController();
   #loop: Promise<void> | undefined;
   #lastRetentionMs = -Infinity;
+  #previousPass: ClockReading | undefined;
   #lastOrphanScanMs = -Infinity;
   /** Files that need no merging are verified once per process. */
   #hasVerified = false;
@@ -95,7 +98,7 @@ export class Compactor {
   readonly #finishedTables = new Map<string, string>();
 
   constructor(options: CompactorOptions) {
-    this.#options = options;
+    this.#options = { ...options, rulesAtStart: snapshotRules(options.tenantLimits) };
   }
 
   /** Returns at once. The first pass is after one interval, as with Loki. */
@@ -157,7 +160,7 @@ export class Compactor {
         unreadableTermMs: twoPassesMs,
       };
       const otherHolder = await withLease(
-        { ...this.#options, signal, ...leaseOptions },
+        { ...this.#options, signal, ...leaseOptions, previousPass: this.#previousPass },
         async (options) => {
           this.#hasHeldLease = true;
           meter.gauge(RUNNING_METRIC, 1);
@@ -204,7 +207,7 @@ export class Compactor {
       this.#failedTables = new Set(failures.map(({ table }) => table));
       const nowMs = clock.ticksMs();
       if (nowMs - this.#lastRetentionMs < retentionIntervalMs) return undefined;
-      const report = await runRetention(options);
+      const report = await this.#applyRetention(options);
       if (report?.failures.length === 0) this.#lastRetentionMs = nowMs;
       return report;
     });
@@ -234,6 +237,13 @@ export class Compactor {
     await this.#scanForOrphans(options, startMs);
   }
 
+  async #applyRetention(options: PassOptions): Promise<PassRetention | undefined> {
+    const reading = readClocks(options.clock);
+    const report = await runRetention({ ...options, previousPass: this.#previousPass });
+    this.#previousPass = reading;
+    return report;
+  }
+
   async #sweep(options: PassOptions): Promise<SweepReport> {
     const report = await runSweep(options);
     const { chunksDeleted: count, failures } = report;
@@ -249,7 +259,7 @@ export class Compactor {
     const { count, isFinished } = await runOrphanScan(options, untilMs);
     if (isFinished) this.#lastOrphanScanMs = passStartMs;
     // Some of the recovered chunks may have expired.
-    if (count > 0) await runRetention(options);
+    if (count > 0) await this.#applyRetention(options);
   }
 
   async #updateSegments(
@@ -292,7 +302,13 @@ export async function withLease(
         reservationMs,
         ...(unreadableTermMs !== undefined && { unreadableTermMs }),
       };
-      const deps = { store: indexLocation.objects, clock, logger, ...leaseOptions };
+      const deps = {
+        store: indexLocation.objects,
+        clock,
+        logger,
+        signal: options.signal,
+        ...leaseOptions,
+      };
       const reclaimer = new SpaceReclaimer(indexLocation, options);
       reclaimers.set(indexLocation.objects, reclaimer);
       const lease = await reclaimer.acquireLease(deps);

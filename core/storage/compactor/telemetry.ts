@@ -35,7 +35,7 @@ export function reportRetention(
       change,
       would_lose_lines: lines,
       would_lose_bytes: bytes,
-      hint: "start with -compactor.retention-confirm=true (compactor.retention_confirm: true) for one pass, or run lokits compact --config.file FILE --confirm",
+      hint: "run lokits compact --config.file FILE --confirm, or restart with -compactor.retention-confirm=true (compactor.retention_confirm: true); that setting counts once, and again only after a pass without it",
     });
   }
   const status = report.failures.length === 0 ? "success" : "failure";

@@ -153,6 +153,7 @@ export class CompactorTestEnv {
       random: new Random(7),
       tenantLimits: {
         forTenant: (tenant) => ({ ...DEFAULT_LIMITS, ...this.#limits.get(tenant) }),
+        overridden: () => this.#limits.keys() as Iterable<Tenant>,
       },
       tableSelection: { skipLatestTables: 0, maxTables: 0, parallelism: 1 },
       retention: {
