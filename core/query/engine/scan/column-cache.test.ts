@@ -161,3 +161,15 @@ test("a query that is cancelled while it extracts does not fail one that waits f
   const plain = await createLayoutQuerier(DOCKER_LINES, MEMORY);
   assert.deepEqual(result, (await ask(plain, countBy("a"))).result);
 });
+
+test("a column that was extracted for some rows is completed for the others", async () => {
+  configureFastPaths("paneReuse=off");
+  const caching = await createLayoutQuerier(DOCKER_LINES, { ...CACHING, blockSize: 2000 });
+  const plain = await createLayoutQuerier(DOCKER_LINES, MEMORY);
+  await ask(caching, countBy("a"));
+  await ask(caching, countBy("b"), { to: 20 });
+  assert.deepEqual(
+    (await ask(caching, countBy("b"))).result,
+    (await ask(plain, countBy("b"))).result,
+  );
+});
