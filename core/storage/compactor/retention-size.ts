@@ -12,7 +12,7 @@ import type { ObjectStore } from "../../ports/object-store.ts";
 import { fromFilesystemKey, parseChunkKey } from "../chunk/keys.ts";
 import { parseListing, partitionDay } from "../store/segments/keys.ts";
 import { ChunkSet } from "./chunk-set.ts";
-import { MARKS_PREFIX } from "./keys.ts";
+import { MARKS_PREFIX, STATE_PREFIX } from "./keys.ts";
 import { decodeMarks } from "./marks.ts";
 import { type MemoryDeps, withTaskMemory } from "./task-memory.ts";
 
@@ -48,7 +48,7 @@ export async function computeSizeCutoff(sizeBytes: number, deps: SizeCutoffDeps)
 }
 
 /**
- * Returns the bytes of chunks and segments by the day of their last line, and the bucket total.
+ * Returns the bytes of chunks and indexes by the day of their last line, and the bucket total.
  * Marked chunks and their marks are excluded.
  */
 async function measureBytesByDay(
@@ -62,12 +62,18 @@ async function measureBytesByDay(
     const name = parseChunkKey(key) ?? parseFilesystemChunkKey(key);
     if (name === undefined ? key.startsWith(MARKS_PREFIX) : marked.has(name)) continue;
     total += size;
-    // An object that is not a chunk has a day only if it is an index segment.
-    const day = name ? partitionDay(name) : parseListing([{ key, size }])[0]?.day;
+    const day = name ? partitionDay(name) : findIndexDay(key);
     if (day === undefined) continue;
     days.set(day, (days.get(day) ?? 0) + size);
   }
   return { days, total };
+}
+
+/** Returns the day of an index segment or a TSDB file, which go with the chunks of that day. */
+function findIndexDay(key: string): number | undefined {
+  if (key.startsWith(STATE_PREFIX)) return parseListing([{ key, size: 0 }])[0]?.day;
+  const digits = /(\d{5})\/(?:[^/]+\/)?[^/]+\.tsdb\.gz$/.exec(key)?.[1];
+  return digits === undefined ? undefined : Number(digits);
 }
 
 async function readMarkedChunks(
