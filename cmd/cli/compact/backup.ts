@@ -18,7 +18,7 @@ import {
   QUIET_ARGS,
   runInterruptible,
 } from "./bucket-tools.ts";
-import { loadAppliedDeletes } from "./marked-chunks.ts";
+import { loadAppliedDeletes } from "./store-state.ts";
 
 const args: ArgsDef = {
   ...BUCKET_ARGS,
@@ -84,7 +84,9 @@ function formatSummary({ chunks, indexFiles, unindexed, bytes, findings }: Backu
     `${pluralize(chunks, "chunk")} and ${pluralize(indexFiles, "index file")}, ${formatByteCount(bytes)} written`,
   ];
   if (unindexed > 0)
-    clauses.push(`${pluralize(unindexed, "chunk")} in no index: compact rebuild indexes them`);
+    clauses.push(
+      `${pluralize(unindexed, "chunk")} in no index: a pass or compact rebuild indexes those that are needed`,
+    );
   clauses.push(
     findings > 0 ? `${pluralize(findings, "object")} missing or damaged` : "the backup is complete",
   );

@@ -119,12 +119,16 @@ export async function openBucketFromFlags(flags: Flags, logger: Logger): Promise
 
 /**
  * Runs `work` on each configured bucket in turn and returns the highest exit code. Throws
- * UsageError if several schema periods keep their indexes in different folders of the same store.
+ * UsageError if several schema periods keep their indexes in different folders of the same store,
+ * unless that is allowed.
  */
 export async function forEachBucket(
   flags: Flags,
-  work: (bucket: Bucket) => Promise<number>,
-  { tenants = [] }: { tenants?: readonly string[] } = {},
+  work: (bucket: Bucket, all: readonly Bucket[]) => Promise<number>,
+  {
+    tenants = [],
+    allowsSharedStore = false,
+  }: { tenants?: readonly string[]; allowsSharedStore?: boolean } = {},
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
   const namedBuckets = await openNamedBuckets({
@@ -132,13 +136,14 @@ export async function forEachBucket(
     logger: NOOP_LOGGER,
     mustExist: true,
   });
-  await assertTenantsExist(
-    namedBuckets.map(({ bucket }) => bucket),
-    tenants,
-  );
-  if (namedBuckets.length === 1) return await work(namedBuckets[0]!.bucket);
+  const all = namedBuckets.map(({ bucket }) => bucket);
+  await assertTenantsExist(all, tenants);
+  if (all.length === 1) return await work(all[0]!, all);
   const names = namedBuckets.map(({ name }) => name).join(", ");
-  if (new Set(namedBuckets.map(({ bucket }) => bucket.objects)).size < namedBuckets.length)
+  if (
+    !allowsSharedStore &&
+    new Set(namedBuckets.map(({ bucket }) => bucket.objects)).size < namedBuckets.length
+  )
     throw new UsageError(`the configuration has indexes of one store in several folders: ${names}`);
   if (flags.text("resume") !== undefined)
     throw new UsageError(`--resume supports one store, not ${names}: select one with --store`);
@@ -146,7 +151,7 @@ export async function forEachBucket(
   for (const { name, bucket } of namedBuckets) {
     const isJson = flags.text("output") === "jsonl";
     await print([isJson ? JSON.stringify({ kind: "store", name }) : `store ${name}`]);
-    highestExitCode = Math.max(highestExitCode, await work(bucket));
+    highestExitCode = Math.max(highestExitCode, await work(bucket, all));
     if (highestExitCode === INTERRUPTED) break;
   }
   return highestExitCode;

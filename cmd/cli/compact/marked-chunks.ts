@@ -3,11 +3,10 @@
  * await deletion.
  */
 
-import { loadConfig } from "../../../core/config/load.ts";
-import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import type { ChunkName } from "../../../core/storage/chunk/keys.ts";
 import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
 import {
@@ -16,12 +15,11 @@ import {
 } from "../../../core/storage/compactor/marked-chunks.ts";
 import { decodeMarks } from "../../../core/storage/compactor/marks.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { Buckets } from "../../../core/storage/store/objects/buckets.ts";
 import { runtime } from "../../platform/runtime.ts";
-import { readTextFile } from "../../platform/text-file.ts";
-import { listAppliedDeletes } from "../../server/compactor/deletes.ts";
-import { resolveStores } from "../../stores/open-buckets.ts";
 import type { Flags } from "../../terminal/flags.ts";
 import { Progress } from "../../terminal/progress.ts";
+import { loadAppliedDeletes } from "./store-state.ts";
 
 /**
  * Returns false if any mark file is corrupt. In that case there is no telling whether an unindexed
@@ -45,7 +43,7 @@ export async function areMarksReadable(store: ObjectStore): Promise<boolean> {
  * stderr and skipped.
  */
 export async function* readMarkedChunks(
-  { objects, chunks, indexObjects, indexPrefix }: Bucket,
+  bucket: Bucket,
   flags: Flags,
   { signal, ...selection }: MarkSelection & { readonly signal: AbortSignal },
 ): AsyncGenerator<ChunkName> {
@@ -62,30 +60,13 @@ export async function* readMarkedChunks(
     },
     {
       ...runtime,
-      objects,
-      chunks,
-      indexes: [{ store: indexObjects, prefix: indexPrefix }],
+      objects: bucket.objects,
+      chunks: bucket.chunks,
+      indexes: listIndexLocations(new Buckets([bucket])),
       logger: NOOP_LOGGER,
       appliedDeletes: () => loadAppliedDeletes(flags),
       signal,
     },
   );
   progress.done();
-}
-
-export async function loadAppliedDeletes(flags: Flags): Promise<DeleteRequest[]> {
-  const store = flags.text("store");
-  const config = flags.text("config.file");
-  // With --store, the request store of the configuration belongs to another bucket.
-  const usesConfig = config !== undefined && store === undefined;
-  // If no configuration applies, load an empty document to get the defaults.
-  const loaded = await loadConfig({
-    args: ["-config.file", config ?? "empty"],
-    readFile: usesConfig ? readTextFile : async () => "{}",
-    env: process.env,
-  });
-  return await listAppliedDeletes(
-    { loaded, storage: await resolveStores({ store, config }) },
-    NOOP_LOGGER,
-  );
 }

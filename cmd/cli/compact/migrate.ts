@@ -10,7 +10,7 @@ import {
   type MigrateReport,
   type MigrateState,
   migrateBucket,
-} from "../../../core/storage/repair/migrate.ts";
+} from "../../../core/storage/compactor/migrate.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { discoverSchema } from "../../../core/storage/store/index/discover-schema.ts";
 import { runtime } from "../../platform/runtime.ts";
@@ -34,6 +34,7 @@ import {
 } from "./bucket-tools.ts";
 import { migrateIndexes } from "./migrate-index.ts";
 import { ResumeFile } from "./resume-file.ts";
+import { isStoreShared, loadAppliedDeletes, loadDeletes } from "./store-state.ts";
 
 /** A timestamp later than any log line's, used when --from or --to is omitted. */
 const UNBOUNDED_NS = 2n ** 62n;
@@ -86,8 +87,10 @@ export const command = defineCommand({
     name: "compact migrate",
     description: `Copy a bucket, optionally changing encoding, schema, tenants or time range
 
-Lines are counted on both sides; exit code 1 when any could not be read. An interrupted run can
-be repeated; with --resume it skips finished work.
+Servers may keep running. The copy has every line that was flushed before the
+start, except those of delete requests. Lines are counted on both sides; exit
+code 1 when any could not be read. An interrupted run can be repeated; with
+--resume it skips finished work.
 
 --index tsdb instead converts a boltdb-shipper or boltdb index in place, and verifies it before deleting the
 old files. It is safe to interrupt. At the end it prints the new schema_config.
@@ -141,9 +144,18 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   const printRecord = createReportWriter(flags, progress);
   let bytesRead = 0;
   const report = await migrateBucket({
-    store: source.objects,
-    codecs: runtime.codecs,
-    indexPrefix: source.indexPrefix,
+    ...runtime,
+    logger: NOOP_LOGGER,
+    objects: source.objects,
+    chunks: source.chunks,
+    indexes: [{ store: source.indexObjects, prefix: source.indexPrefix }],
+    appliedDeletes: () => loadAppliedDeletes(flags),
+    listDeletes: () => loadDeletes(flags),
+    ignoresOrphans: await isStoreShared(flags),
+    // The record names tenants, and tells a default server that the schema is its own.
+    copiesPolicy:
+      !["tenant", "schema", "index-prefix"].some((name) => flags.wasPassed(name)) &&
+      (await target.files.tables()).length === 0,
     target: {
       objects: target.objects,
       chunks: target.withSchema(schema).chunks,
@@ -173,7 +185,6 @@ async function migrate(rawArgs: readonly string[], signal: AbortSignal): Promise
   await printRecord({ kind: "report", ...report }, formatSummary(report, bytesRead));
   if (!report.complete) return INTERRUPTED;
   await resume.remove();
-  // `isWhole` means that the target's index references every line written.
   return report.isWhole && report.damaged === 0 ? 0 : 1;
 }
 
@@ -224,12 +235,21 @@ async function resolveSchema(flags: Flags, source: Bucket, target: Bucket): Prom
 }
 
 function formatSummary(report: MigrateReport, bytes: number): string {
-  const { chunks, linesIn, linesOut, linesNamed, damaged, complete, isWhole } = report;
+  const { chunks, linesIn, linesOut, linesNamed, damaged, complete } = report;
+  const { linesExpected, linesDeleted, unindexed, skipped } = report;
   const clauses = [
     `${pluralize(chunks, "chunk")} of ${formatByteCount(bytes)}: ${pluralize(linesIn, "line")} in, ${pluralize(linesOut, "line")} out`,
   ];
-  if (linesIn > linesOut) clauses.push(`${linesIn - linesOut} were duplicates within their chunk`);
-  if (complete && !isWhole) clauses.push(`the index of the target names ${linesNamed}`);
+  const duplicates = linesIn - linesDeleted - linesOut;
+  if (linesDeleted > 0) clauses.push(`${linesDeleted} left out for delete requests`);
+  if (duplicates > 0) clauses.push(`${duplicates} were duplicates within their chunk`);
+  if (linesExpected !== linesIn) clauses.push(`the index of the source names ${linesExpected}`);
+  if (linesNamed !== linesOut) clauses.push(`the index of the target names ${linesNamed}`);
+  if (unindexed > 0) clauses.push(`${unindexed} of the chunks were in no index`);
+  if (skipped > 0)
+    clauses.push(
+      `${pluralize(skipped, "unindexed chunk")} of Loki or of another index left out: compact verify lists them`,
+    );
   if (damaged > 0) clauses.push(`${damaged} objects were missing or damaged`);
   if (!complete) clauses.push("interrupted");
   return clauses.join("; ");

@@ -9,8 +9,7 @@ import { pluralize } from "../../../core/lib/text/pluralize.ts";
 import type { DeleteRequest } from "../../../core/model/delete-request.ts";
 import { Corrupt } from "../../../core/model/errors.ts";
 import { DAY_MS, isBolt, type Schema, type SchemaVersion } from "../../../core/model/schema.ts";
-import type { Tenant } from "../../../core/model/tenant.ts";
-import { storeWithoutDeleted } from "../../../core/storage/compactor/rewrite-chunk.ts";
+import { adoptTables, type UnreadTable } from "../../../core/storage/compactor/unread-tables.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { type RebuildReport, rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
@@ -29,8 +28,9 @@ import {
   RESUME_ARGS,
   runInterruptible,
 } from "./bucket-tools.ts";
-import { areMarksReadable, loadAppliedDeletes, readMarkedChunks } from "./marked-chunks.ts";
+import { areMarksReadable, readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
+import { listUnreadTables, loadAppliedDeletes } from "./store-state.ts";
 
 /** The default prefix of index table names, taken from Loki's documentation. */
 const DEFAULT_TABLE_PREFIX = "index_";
@@ -85,12 +85,32 @@ Examples:
 async function rebuild(rawArgs: readonly string[], signal: AbortSignal): Promise<number> {
   const flags = parseSubcommandFlags(rawArgs, { args, repeatable: ["tenant"] });
   let chunks = 0;
-  const code = await forEachBucket(flags, async (bucket) => {
-    const report = await rebuildBucket(bucket, flags, signal);
-    chunks += report.chunks;
-    return report.code;
-  });
   const tenants = flags.list("tenant");
+  const unread: UnreadTable[] = [];
+  const isPartial =
+    tenants.length > 0 || flags.isEnabled("dry-run") || flags.text("schema") !== undefined;
+  const code = await forEachBucket(
+    flags,
+    async (bucket, all) => {
+      const isFirstOfStore =
+        all.find(({ indexObjects }) => indexObjects === bucket.indexObjects) === bucket;
+      if (!isPartial && isFirstOfStore && (await areMarksReadable(bucket.objects)))
+        unread.push(...(await listUnreadTables(bucket, all, flags)));
+      const report = await rebuildBucket(bucket, flags, signal);
+      chunks += report.chunks;
+      return report.code;
+    },
+    { allowsSharedStore: flags.text("schema") === undefined },
+  );
+  if (code === INTERRUPTED) return code;
+  await adoptTables(unread);
+  for (const { folder, replacement, problem } of unread) {
+    console.error(
+      replacement === ""
+        ? `warning: ${folder}: ${problem}`
+        : `the chunks of ${folder} are now in ${replacement}; the next pass moves the old table away`,
+    );
+  }
   // The index may be gone, so an unknown tenant is recognized afterward by its lack of chunks.
   if (tenants.length > 0 && chunks === 0 && code === 0)
     throw new Error(`--tenant: the bucket has no ${tenants.join(", ")}`);
@@ -136,12 +156,12 @@ async function rebuildBucket(
     // If marks are corrupt, the unindexed chunks of an indexed table may hold deleted lines.
     skipIndexedTables: !(await areMarksReadable(bucket.objects)),
     withoutMarked: flags.isEnabled("without-marked"),
-    applyDeletes: async (tenant, entry) => {
-      const chunk = { ...entry, tenant: tenant as Tenant };
-      const deps = { chunks: bucket.chunks, codecs: runtime.codecs };
-      const rewrite = await storeWithoutDeleted(chunk, filters.get(chunk.tenant), deps);
-      deletedLines += rewrite.deletedLines;
-      return rewrite.ref;
+    deletes: {
+      filters,
+      chunks: bucket.chunks,
+      onDeleted: (lines) => {
+        deletedLines += lines;
+      },
     },
     dryRun,
     signal,

@@ -10,6 +10,7 @@ import type { Finding } from "../../../core/storage/repair/finding.ts";
 import { type VerifyReport, verifyBucket } from "../../../core/storage/repair/verify.ts";
 import type { VerifyState } from "../../../core/storage/repair/verify-progress.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
+import { tableNamed } from "../../../core/storage/tsdb/table.ts";
 import { runtime } from "../../platform/runtime.ts";
 import { INTERRUPTED } from "../../platform/stop-signals.ts";
 import { type Flags, UsageError } from "../../terminal/flags.ts";
@@ -28,6 +29,7 @@ import {
 } from "./bucket-tools.ts";
 import { readMarkedChunks } from "./marked-chunks.ts";
 import { ResumeFile } from "./resume-file.ts";
+import { listUnreadTables } from "./store-state.ts";
 
 const DEFAULT_GRACE = "1h";
 
@@ -70,8 +72,8 @@ async function verify(rawArgs: readonly string[], signal: AbortSignal): Promise<
   const flags = parseSubcommandFlags(rawArgs, { args });
   const share = parseSampleRate(flags.text("sample"));
   const graceNs = parseDuration("grace", flags.text("grace") ?? DEFAULT_GRACE);
-  return await forEachBucket(flags, (bucket) =>
-    verifyAndReport(bucket, { flags, share, graceNs, signal }),
+  return await forEachBucket(flags, (bucket, all) =>
+    verifyAndReport(bucket, all, { flags, share, graceNs, signal }),
   );
 }
 
@@ -86,6 +88,7 @@ interface VerifyRun {
 
 async function verifyAndReport(
   bucket: Bucket,
+  all: readonly Bucket[],
   { flags, share, graceNs, signal }: VerifyRun,
 ): Promise<number> {
   const location = { store: flags.text("store"), config: flags.text("config.file") };
@@ -104,6 +107,8 @@ async function verifyAndReport(
     codecs: runtime.codecs,
     clock: runtime.clock,
     indexPrefix: bucket.indexPrefix,
+    owns: (table) => bucket.schema === undefined || tableNamed(bucket.schema, table) !== undefined,
+    unreadTables: await listUnreadTables(bucket, all, flags),
     sample: { share, seed },
     graceMs: Number(graceNs / 1_000_000n),
     schemaFromMs: bucket.schema?.[0]?.fromMs,

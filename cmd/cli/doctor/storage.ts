@@ -6,7 +6,12 @@
 
 import { NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { hasRules } from "../../../core/server/roles/ruler.ts";
+import {
+  findUnreadTables,
+  type UnreadTable,
+} from "../../../core/storage/compactor/unread-tables.ts";
 import type { Bucket } from "../../../core/storage/store/bucket.ts";
 import { tableNamed, tableNumber } from "../../../core/storage/tsdb/table.ts";
 import type { CheckedSettings } from "../../server/config.ts";
@@ -27,18 +32,28 @@ export async function storageProbes(settings: CheckedSettings): Promise<Probe[]>
   // An error in opening the stores is ignored here, because the configuration check reports it.
   const storage = await openConfigured(config, FEW_RETRIES).catch(() => undefined);
   if (storage === undefined) return [];
-  const buckets = createServerBuckets(storage, {
+  const opened = createServerBuckets(storage, {
     limits: settings.limits,
     logger: NOOP_LOGGER,
     uploader: "doctor",
-  }).all;
+  });
+  const buckets = opened.all;
+  const locations = listIndexLocations(opened);
+  const layout = {
+    locations,
+    schema: storage.schema,
+    ignoresOrphans: !config.bool("compactor.recover_orphans"),
+  };
   const listings = buckets.map((bucket) => bucket.files.tables());
   const probes = storage.stores.flatMap((store, index): Probe[] => [
     {
       check: "storage",
       subject: store.remote ?? store.folder ?? store.name,
       fix: "check the endpoint, region, proxy and permissions of the store",
-      run: async () => await checkTables(settings, store, buckets[index]!, await listings[index]!),
+      run: async () =>
+        await checkTables(settings, store, buckets[index]!, await listings[index]!, () =>
+          findUnreadTables(layout, [locations[index]!]),
+        ),
     },
     ...[...(store.periods ?? [])].map((period) =>
       skipIfListingFails(listings[index]!, chunkProbe(buckets[index]!, period)),
@@ -78,16 +93,28 @@ async function checkTables(
   store: PeriodStore,
   bucket: Bucket,
   folders: readonly string[],
+  findUnread: () => Promise<UnreadTable[]>,
 ): Promise<ProbeResult[]> {
   const tables = folders.filter((name) => tableNumber(name) !== undefined);
   if (tables.length === 0) return [await explainEmpty(settings, store, bucket)];
-  const unmatchedTables = tables.filter((name) => tableNamed(settings.schema, name) === undefined);
-  if (unmatchedTables.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
-  const createResult = unmatchedTables.length === tables.length ? failure : warning;
+  const unread = await findUnread();
+  const isUnderPrefix = (name: string) =>
+    unread.some(({ folder }) => folder === `${store.indexPrefix}${name}/`);
+  const unmatched = tables.filter(
+    (name) => tableNamed(settings.schema, name) === undefined && isUnderPrefix(name),
+  );
+  if (unread.length === 0) return [ok(`listed; index tables: ${tables.length}`)];
+  if (unmatched.length === 0) {
+    const { folder, problem } = unread[0]!;
+    return [
+      warning(`index tables that are not read: ${unread.length}, such as ${folder}`, problem),
+    ];
+  }
+  const createResult = unmatched.length === tables.length ? failure : warning;
   return [
     createResult(
-      `${unmatchedTables.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unmatchedTables[0]}`,
-      "copy schema_config from the installation that wrote them: every period, with its from and index.prefix",
+      `${unmatched.length} of ${tables.length} index tables belong to no schema period and are not read, such as ${unmatched[0]}`,
+      "copy schema_config from the installation that wrote them: every period, with its from and index.prefix; if this file is right, run lokits compact rebuild with it",
     ),
   ];
 }

@@ -27,6 +27,7 @@ import { ActiveDeletes } from "../../../core/storage/deletes/active-deletes.ts";
 import {
   appliedRequests,
   BucketDeleteRequests,
+  listAllRequests,
 } from "../../../core/storage/deletes/bucket-request-store.ts";
 import {
   type DeleteFilters,
@@ -284,18 +285,39 @@ export async function listAppliedDeletes(
   settings: DeleteStorageSettings,
   logger: Logger,
 ): Promise<DeleteRequest[]> {
+  const { requestStores, fromLoki } = await openRequestStores(settings, logger);
+  const fromLokits = await Promise.all(requestStores.map(appliedRequests));
+  return [...fromLokits.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
+}
+
+/** Lists the pending and processed requests of lokits and Loki. Throws Corrupt if one is damaged. */
+export async function listStoredDeletes(
+  settings: DeleteStorageSettings,
+  logger: Logger,
+): Promise<DeleteRequest[]> {
+  const { requestStores, fromLoki } = await openRequestStores(settings, logger);
+  const fromLokits = await Promise.all(requestStores.map(listAllRequests));
+  // Loki's file does not show that an imported request was cancelled or processed since.
+  const states = await Promise.all(requestStores.map((store) => store.listStates()));
+  const imported = new Set(states.flat().map(({ tenant, id }) => `${tenant}/${id}`));
+  const onlyInLoki = fromLoki.filter(
+    ({ tenant, id, status }) => status === "processed" || !imported.has(`${tenant}/${id}`),
+  );
+  return [...fromLokits.flat(), ...onlyInLoki];
+}
+
+async function openRequestStores(settings: DeleteStorageSettings, logger: Logger) {
   const { config } = settings.loaded;
   const stores = new Set(settings.storage.stores.map(({ objects }) => objects));
   const name = config.text("compactor.delete_request_store");
   if (name !== "") stores.add((await openNamedStore(config, name)).objects);
-  const fromLokits: DeleteRequest[][] = [];
-  for (const objects of stores)
-    fromLokits.push(
-      await appliedRequests(new BucketDeleteRequests({ objects, clock: runtime.clock, logger })),
-    );
+  const requestStores = Array.from(
+    stores,
+    (objects) => new BucketDeleteRequests({ objects, clock: runtime.clock, logger }),
+  );
   // The last store is the delete request store, if a separate one is configured.
   const fromLoki = (await readLokiDeleteRequests(settings, [...stores].at(-1)!)) ?? [];
-  return [...fromLokits.flat(), ...fromLoki.filter(({ status }) => status === "processed")];
+  return { requestStores, fromLoki };
 }
 
 /**

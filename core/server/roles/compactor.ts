@@ -85,7 +85,21 @@ export function listIndexLocations({ all }: Buckets): IndexLocation[] {
       measureDisk,
     } = bucket;
     const ownsTable = (name: string) => bucket.ownsTable(name);
-    return { store, prefix, objects, chunks, segments, segmentWriter, measureDisk, ownsTable };
+    const sharing = all.filter(
+      (other) => other.indexObjects === store && other.indexPrefix === prefix,
+    );
+    const readsTable = (name: string) => sharing.some((other) => other.ownsTable(name));
+    return {
+      store,
+      prefix,
+      objects,
+      chunks,
+      segments,
+      segmentWriter,
+      measureDisk,
+      ownsTable,
+      readsTable,
+    };
   });
 }
 

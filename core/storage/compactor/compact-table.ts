@@ -53,6 +53,8 @@ export interface IndexLocation {
   readonly measureDisk?: MeasureDisk | undefined;
   /** Whether a table of the schema is stored at this location. If omitted, every table is. */
   readonly ownsTable?: (name: string) => boolean;
+  /** Like `ownsTable`, but includes other locations that share the store and prefix of this index. */
+  readonly readsTable?: (name: string) => boolean;
   readonly segments?: SegmentCatalog;
   /** If absent, stale index segments are still removed but none are built. */
   readonly segmentWriter?: SegmentWriter | undefined;

@@ -13,9 +13,9 @@ import { Corrupt } from "../../model/errors.ts";
 import type { RewrittenRequest } from "../../ports/delete-requests.ts";
 import { DeleteFilter } from "../deletes/filter.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
+import { findMatchingDeletes } from "../repair/rewrite-chunk.ts";
 import { logBlockedRequests } from "./delete-run.ts";
 import { toChunkLocation } from "./index-lookup.ts";
-import { findMatchingDeletes } from "./rewrite-chunk.ts";
 import type { KeptChunk, SweepOptions } from "./sweep.ts";
 
 export class DeleteAudit {

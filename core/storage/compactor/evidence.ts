@@ -1,6 +1,6 @@
 /**
- * Decides whether a marked chunk may be deleted. The sweep, the orphan scan, `verify`, `rebuild`
- * and `backup` all ask `Evidence.judge`.
+ * Decides whether a marked chunk may be deleted. The sweep, the orphan scan, `verify`, `rebuild`,
+ * `backup` and `migrate` all ask `Evidence.judge`.
  *
  * Neither a mark nor the absence of an index entry is evidence, since the index may be lost, partly
  * restored or under another prefix. A chunk is obsolete only if each of its lines has expired, is
@@ -152,17 +152,10 @@ export class Evidence {
     );
   }
 
-  /**
-   * Returns the requests that cover lines of a marked chunk. One that was processed before the mark
-   * does not count: the chunk was indexed afterwards, so its matching lines were pushed again.
-   */
+  /** Returns the requests that cover lines of a marked chunk. */
   async findDeletes(mark: StoredMark, labels: Labels): Promise<StreamDeletes | undefined> {
     const { reason, markedMs } = mark;
-    const isUndated = reason.kind === "unknown" || reason.kind === "loki";
-    const applied = (await this.#applied()).filter(
-      ({ status, receipt, createdMs }) =>
-        isUndated || status === "received" || (receipt?.processedMs ?? createdMs) >= markedMs,
-    );
+    const applied = (await this.#applied()).filter((request) => appliesToMark(request, mark));
     const inProgress = [...(await this.#recorded()).requests.values()].flatMap((recorded) =>
       recorded.markedMs >= markedMs ? [recorded.request] : [],
     );
@@ -318,6 +311,21 @@ export class Evidence {
       this.#lastFilter = { key, filter: new DeleteFilter(selected) };
     return this.#lastFilter.filter.forChunk(labels, chunk);
   }
+}
+
+/**
+ * A request that was processed before a mark does not apply to it: the chunk was indexed afterwards,
+ * so its matching lines were pushed again.
+ */
+export function appliesToMark(request: DeleteRequest, { reason, markedMs }: StoredMark): boolean {
+  const { tenant, id, status, receipt, createdMs } = request;
+  if (reason.kind === "unknown" || reason.kind === "loki" || status === "received") return true;
+  if (
+    reason.kind === "deleted" &&
+    reason.requests.some((own) => own.tenant === tenant && own.id === id)
+  )
+    return true;
+  return (receipt?.processedMs ?? createdMs) >= markedMs;
 }
 
 /** Whether a request has the chunk's tenant and overlaps its time. */

@@ -18,6 +18,7 @@ import { msToNs } from "../../model/time.ts";
 import type { DeleteFilter } from "../deletes/filter.ts";
 import type { Cutoffs } from "../deletes/retention-cutoffs.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
+import { rewriteChunk } from "../repair/rewrite-chunk.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import type { StoredChunk } from "../store/sink.ts";
 import type { IndexReader } from "../tsdb/reader.ts";
@@ -34,7 +35,6 @@ import {
   type SizeCutoff,
 } from "./marks.ts";
 import type { RemovalStats } from "./removal-stats.ts";
-import { rewriteChunk } from "./rewrite-chunk.ts";
 import { maxPendingUploadBytes } from "./task-memory.ts";
 
 interface ExpireDeps extends IndexDeps {

@@ -13,27 +13,32 @@ const TABLE_FOLDER = /\d{4}\//;
  * Returns a folder that holds another installation's index, if any. That installation's chunks
  * would all look like orphans.
  */
-export async function findForeignIndex(
-  options: IndexLookupOptions,
+export async function findForeignIndex(options: IndexLookupOptions): Promise<string | undefined> {
+  for await (const folder of listForeignIndexes(options)) return folder;
+  return undefined;
+}
+
+export async function* listForeignIndexes(
+  options: Pick<IndexLookupOptions, "objects" | "indexes">,
   parent = "",
-): Promise<string | undefined> {
+): AsyncGenerator<string> {
   const { objects, indexes } = options;
   const prefixes = indexes.map(({ prefix }) => prefix);
   for (const name of (await objects.folders(parent)).folders) {
     const folder = `${parent}${name}/`;
+    // Only root may read this folder of a freshly formatted volume.
+    if (folder === "lost+found/") continue;
     // Skips this installation's own state and tables.
     if (folder === STATE_PREFIX || (prefixes.includes(parent) && tableNumber(name) !== undefined))
       continue;
     // The folder is one of our index prefixes or leads to one, so its subfolders are examined.
     if (prefixes.some((prefix) => prefix.startsWith(folder))) {
-      const found = await findForeignIndex(options, folder);
-      if (found !== undefined) return found;
+      yield* listForeignIndexes(options, folder);
     } else {
       const keys = await firstKeys(objects, folder, SAMPLED_KEYS);
-      if (keys.some((key) => isIndexKey(key) && TABLE_FOLDER.test(key))) return folder;
+      if (keys.some((key) => isIndexKey(key) && TABLE_FOLDER.test(key))) yield folder;
     }
   }
-  return undefined;
 }
 
 export async function firstKeys(

@@ -16,7 +16,10 @@ export interface IndexLookupOptions extends Omit<IndexDeps, "store" | "prefix"> 
   /** Holds the marks and the chunks. */
   readonly objects: ObjectStore;
   /** Every index that can reference a chunk in this store. */
-  readonly indexes: readonly Pick<IndexDeps, "store" | "prefix">[];
+  readonly indexes: readonly (Pick<IndexDeps, "store" | "prefix"> & {
+    /** Whether queries read a table. By default they read all. */
+    readonly readsTable?: (name: string) => boolean;
+  })[];
 }
 
 export interface IndexedChunk extends ChunkName {
@@ -37,6 +40,8 @@ export interface IndexFile {
   readonly number: number;
   readonly tenant?: Tenant;
   readonly deps: IndexDeps;
+  /** Whether queries read its table. */
+  readonly isRead: boolean;
 }
 
 interface TimeRange {
@@ -55,6 +60,8 @@ const REQUIRED_LISTINGS = 2;
 export class IndexView {
   readonly #streams = new Map<string, TimeRange & { readonly indexed: IndexedChunk[] }>();
   readonly #byName = new Map<string, IndexedChunk>();
+  /** By stream, the entries of tables that queries do not read, each with the key of its file. */
+  readonly #unread = new Map<string, (TimeRange & { readonly key: string })[]>();
   readonly #unreadable: (TimeRange & { tenant: Tenant | undefined; failure: ObjectFailure })[] = [];
 
   private constructor(chunks: readonly ChunkName[]) {
@@ -99,24 +106,34 @@ export class IndexView {
       .indexed.filter((other) => overlaps(other, chunk));
   }
 
-  /** Returns an unreadable index file that may reference the chunk. */
+  /**
+   * Returns an index file that may have the chunk's lines, but is no evidence: it is unreadable, or
+   * queries do not read it.
+   */
   findFailure(chunk: ChunkName): ObjectFailure | undefined {
+    const unread = this.#unread
+      .get(formatStreamKey(chunk))
+      ?.find((other) => overlaps(other, chunk));
+    if (unread !== undefined) {
+      const message =
+        "queries do not read its table: correct schema_config, or run lokits compact rebuild";
+      return { key: unread.key, error: new Unavailable(message) };
+    }
     return this.#unreadable.find(
       (file) => (file.tenant ?? chunk.tenant) === chunk.tenant && overlaps(file, chunk),
     )?.failure;
   }
 
-  async #addFile(
-    { key, number, tenant, deps }: IndexFile,
-    tenants: ReadonlySet<Tenant>,
-  ): Promise<void> {
+  async #addFile(file: IndexFile, tenants: ReadonlySet<Tenant>): Promise<void> {
+    const { key, number, tenant, deps } = file;
     const tableMs = tableDays(key, number) * DAY_MS;
     const fromMs = number * tableMs;
     try {
       await withIndex(key, deps, (reader) => {
-        if (tenant !== undefined) return this.#addSeries(tenant, reader.wholeSeries(), fromMs);
+        if (tenant !== undefined)
+          return this.#addSeries(tenant, reader.wholeSeries(), fromMs, file);
         for (const owner of tenants)
-          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), fromMs);
+          this.#addSeries(owner, reader.wholeSeries([tenantMatcher(owner)]), fromMs, file);
       });
     } catch (error) {
       if (!(error instanceof Corrupt || error instanceof Unavailable)) throw error;
@@ -129,7 +146,12 @@ export class IndexView {
     }
   }
 
-  #addSeries(tenant: Tenant, allSeries: Iterable<SeriesRefs>, firstTableMs: number): void {
+  #addSeries(
+    tenant: Tenant,
+    allSeries: Iterable<SeriesRefs>,
+    firstTableMs: number,
+    { key, isRead }: IndexFile,
+  ): void {
     for (const series of allSeries) {
       const { fingerprint } = series;
       const stream = this.#streams.get(formatStreamKey({ tenant, fingerprint }));
@@ -138,6 +160,14 @@ export class IndexView {
       for (const { fromMs, throughMs, checksum } of series.chunks) {
         const chunk = { tenant, fingerprint, fromMs, throughMs, checksum, labels, firstTableMs };
         if (!overlaps(chunk, stream)) continue;
+        if (!isRead) {
+          getOrInsert(this.#unread, formatStreamKey(chunk), () => []).push({
+            key,
+            fromMs,
+            throughMs,
+          });
+          continue;
+        }
         const entry = getOrInsert(this.#byName, formatChunkName(chunk), () => chunk);
         if (entry === chunk) stream.indexed.push(chunk);
         else entry.firstTableMs = Math.min(entry.firstTableMs, firstTableMs);
@@ -180,9 +210,10 @@ export async function* indexFiles(
       const number = tableNumber(table);
       if (number === undefined || numbers?.has(number) === false) continue;
       const files = await listTable(index.store, index.prefix, table, options.logger);
+      const isRead = index.readsTable?.(table) ?? true;
       for (const [tenant, keys] of files.tenantFiles)
-        for (const key of keys) yield { key, number, tenant, deps };
-      for (const key of files.multiTenantFiles) yield { key, number, deps };
+        for (const key of keys) yield { key, number, tenant, deps, isRead };
+      for (const key of files.multiTenantFiles) yield { key, number, deps, isRead };
     }
   }
 }

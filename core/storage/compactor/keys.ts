@@ -34,6 +34,10 @@ export const OVERLAPS_PREFIX = `${STATE_PREFIX}overlaps/`;
 /** When a large store was last scanned for orphaned chunks. */
 export const ORPHAN_SCANS_PREFIX = `${STATE_PREFIX}orphan-scans/`;
 
+/** The files of unread tables whose chunks `rebuild` has indexed, and where a pass moves them. */
+export const ADOPTED_PREFIX = `${STATE_PREFIX}adopted-index/`;
+export const RETIRED_PREFIX = `${STATE_PREFIX}retired-index/`;
+
 /** When lokits took the bucket over from Loki's compactor. */
 export const TAKEOVER_KEY = `${STATE_PREFIX}takeover.json`;
 

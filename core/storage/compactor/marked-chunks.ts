@@ -1,7 +1,13 @@
 /** Selects marked chunks by their verdict, for the tools that run beside the compactor. */
 import { Corrupt } from "../../model/errors.ts";
 import type { ChunkName } from "../chunk/keys.ts";
-import { Evidence, type EvidenceOptions, type SkipRule, type Verdict } from "./evidence.ts";
+import {
+  Evidence,
+  type EvidenceOptions,
+  type Judgement,
+  type SkipRule,
+  type Verdict,
+} from "./evidence.ts";
 import { readMarkBatches } from "./mark-batches.ts";
 import { listMarkKeys } from "./marks.ts";
 
@@ -14,9 +20,18 @@ export interface MarkSelection {
 }
 
 export async function* selectMarkedChunks(
-  { kinds, skip, onDamaged, onJudged }: MarkSelection,
+  selection: MarkSelection,
   options: EvidenceOptions,
 ): AsyncGenerator<ChunkName> {
+  for await (const judgements of judgeMarkedChunks(selection, options))
+    for (const { mark, verdict } of judgements)
+      if (selection.kinds.includes(verdict.kind)) yield mark;
+}
+
+export async function* judgeMarkedChunks(
+  { skip, onDamaged, onJudged }: Omit<MarkSelection, "kinds">,
+  options: EvidenceOptions,
+): AsyncGenerator<Judgement[]> {
   const evidence = new Evidence(options);
   const { due } = await listMarkKeys(options.objects);
   for await (const { files, marks } of readMarkBatches(due, options)) {
@@ -26,7 +41,7 @@ export async function* selectMarkedChunks(
     }
     for await (const judgements of evidence.judge(marks, skip)) {
       onJudged?.(judgements.length);
-      for (const { mark, verdict } of judgements) if (kinds.includes(verdict.kind)) yield mark;
+      yield judgements;
     }
   }
 }

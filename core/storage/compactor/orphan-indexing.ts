@@ -12,18 +12,17 @@ import type { Tenant } from "../../model/tenant.ts";
 import type { Random } from "../../ports/clock.ts";
 import { type DeleteFilter, filtersByTenant } from "../deletes/filter.ts";
 import { isObjectRefused } from "../objstore/failure.ts";
-import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
+import { findMatchingDeletes } from "../repair/rewrite-chunk.ts";
+import { prepareStrayChunk } from "../repair/stray-chunk.ts";
 import { buildHeadFile, IndexHead } from "../store/index/index-head.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { objectExists } from "../store/objects/visibility.ts";
 import type { IndexEntry } from "../store/sink.ts";
 import type { IndexLocation } from "./compact-table.ts";
-import type { DeleteRun } from "./delete-run.ts";
 import { readAppliedDeletes } from "./evidence.ts";
 import { compressIndexFile, uploadIndex } from "./index-io.ts";
 import { type Mark, Marker } from "./marks.ts";
 import { type Orphan, type OrphanSearchOptions, tablesForChunk } from "./orphan-search.ts";
-import { findMatchingDeletes, rewriteSelected } from "./rewrite-chunk.ts";
 
 export interface OrphanIndexingOptions extends OrphanSearchOptions {
   readonly random: Random;
@@ -33,7 +32,7 @@ const CONCURRENT_READS = 8;
 
 interface Recovery {
   /** The orphan or its copy. Absent if all of its lines were deleted. */
-  readonly toIndex?: IndexEntry;
+  readonly toIndex: IndexEntry | undefined;
   /** The orphan, if it has deleted lines. */
   readonly toDelete?: Mark;
 }
@@ -77,18 +76,25 @@ async function prepareRecovery(
   appliedFilter: DeleteFilter | undefined,
   options: OrphanIndexingOptions,
 ): Promise<Recovery | undefined> {
-  const { deleteRun, chunks, logger } = options;
-  const entry = await readIndexEntry(orphan, options);
-  if (entry === undefined) return undefined;
-  if (deleteRun && !(await hasLinesToDelete(entry, deleteRun, options))) return undefined;
-  const rewrite = await rewriteSelected(entry, appliedFilter, options);
-  if (rewrite.kind === "absent") return undefined;
-  if (rewrite.kind === "unchanged") return { toIndex: entry };
+  const { deleteRun, objects, chunks, codecs, logger, signal } = options;
+  signal?.throwIfAborted();
+  // A deleted chunk may still be in a shared cache and appear in a stale listing.
+  const bytes = (await objectExists(objects, orphan.key)) && (await objects.get(orphan.key));
+  if (!bytes) return undefined;
+  const { chunk, entry, copy, requests } = await prepareStrayChunk(orphan, bytes, {
+    codecs,
+    findDeletes: ({ labels }) => appliedFilter?.forChunk(labels, orphan),
+  });
+  if (deleteRun !== undefined) {
+    const filter = deleteRun.getFilter(orphan.tenant, orphan.fromMs, orphan.throughMs);
+    const deletes = filter?.forChunk(chunk.labels, orphan);
+    if (!deletes || (await findMatchingDeletes(chunk.chunk, [deletes], codecs)).length === 0)
+      return undefined;
+  }
+  if (requests.length === 0) return { toIndex: entry };
   // If the chunk was stored after a request was applied, its lines may have been pushed again on
   // purpose, or the bucket may be a copy. Only a new request may remove them.
-  const earlierRequest = [...rewrite.counts.keys()].find(
-    (request) => appliedMs(request) < orphan.modifiedMs,
-  );
+  const earlierRequest = requests.find((request) => appliedMs(request) < orphan.modifiedMs);
   if (earlierRequest !== undefined && deleteRun === undefined) {
     logger.log("warn", "orphaned chunk is newer than a delete request that matches its lines", {
       key: orphan.key,
@@ -97,25 +103,11 @@ async function prepareRecovery(
     });
     return undefined;
   }
-  const requests = [...rewrite.counts.keys()];
-  const toDelete: Mark = { ...orphan, reason: { kind: "deleted", labels: entry.labels, requests } };
-  if (rewrite.kind === "emptied") return { toDelete };
-  const copy = { ...entry, ref: rewrite.ref };
-  await chunks.put({ ...copy, object: rewrite.object });
-  return { toIndex: copy, toDelete };
-}
-
-async function hasLinesToDelete(
-  entry: IndexEntry,
-  deleteRun: DeleteRun,
-  { chunks, codecs, signal }: OrphanIndexingOptions,
-): Promise<boolean> {
-  const { tenant, labels, ref } = entry;
-  const deletes = deleteRun.getFilter(tenant, ref.fromMs, ref.throughMs)?.forChunk(labels, ref);
-  if (deletes === undefined) return false;
-  const object = await chunks.get(entry, signal);
-  if (object === undefined) return false;
-  return (await findMatchingDeletes(object.chunk, [deletes], codecs)).length > 0;
+  if (copy !== undefined) await chunks.put(copy);
+  return {
+    toIndex: entry,
+    toDelete: { ...orphan, reason: { kind: "deleted", labels: chunk.labels, requests } },
+  };
 }
 
 /**
@@ -127,23 +119,6 @@ async function loadAppliedFilters(
 ): Promise<Map<Tenant, DeleteFilter>> {
   const requests = await readAppliedDeletes(options);
   return filtersByTenant(requests.toSorted((a, b) => appliedMs(b) - appliedMs(a)));
-}
-
-/** Returns undefined if the chunk no longer exists. Throws Corrupt. */
-async function readIndexEntry(
-  { key, tenant, fingerprint, checksum }: Orphan,
-  options: OrphanIndexingOptions,
-): Promise<IndexEntry | undefined> {
-  const { objects, codecs, signal } = options;
-  signal?.throwIfAborted();
-  // A deleted chunk may still be in a shared cache and appear in a stale listing.
-  if (!(await objectExists(objects, key))) return undefined;
-  const bytes = await objects.get(key);
-  if (bytes === undefined) return undefined;
-  const chunk = await openChunk(bytes, codecs);
-  if (chunk.checksum !== checksum || chunk.tenant !== tenant || chunk.fingerprint !== fingerprint)
-    throw new Corrupt("its content does not match its key");
-  return { tenant, fingerprint, labels: chunk.labels, ref: await computeChunkRef(chunk, codecs) };
 }
 
 /** Uploads one new index file to each table that the entries belong in. */

@@ -7,7 +7,7 @@
  * them, and orphan-indexing.ts indexes them.
  */
 
-import { DELETE_REQUESTS, type Table } from "../tsdb/table.ts";
+import type { Table } from "../tsdb/table.ts";
 import { listSchemaTables } from "./compact-table.ts";
 import type { DeleteRun } from "./delete-run.ts";
 import { findForeignIndex } from "./foreign-index.ts";
@@ -109,22 +109,14 @@ async function* filterIntoBatches(
  * deletion mark. Either Loki's compactor removed them before lokits took over, or the operator
  * deletes old tables instead of enabling retention.
  */
-async function findOldestRecoverableMs({
-  indexes,
-  schema,
-  retention,
-  objects,
-  clock,
-}: OrphanOptions): Promise<number> {
-  let untilMs = 0;
+async function findOldestRecoverableMs(options: OrphanOptions): Promise<number> {
+  const { indexes, schema, retention } = options;
   const tables: Table[] = [];
   for (const { store, prefix } of indexes) {
-    for await (const { modifiedMs = Infinity } of store.list(`${prefix}${DELETE_REQUESTS}/`))
-      untilMs = Math.max(untilMs, modifiedMs);
     if (!retention.enabled && retention.sizeBytes <= 0)
       tables.push(...(await listSchemaTables({ store, prefix, schema })));
   }
-  if (untilMs > 0) untilMs = await findTakeoverMs(untilMs, objects, clock);
+  const untilMs = await findTakeoverMs(options);
   if (tables.length === 0) return untilMs;
   return Math.max(untilMs, Math.min(...tables.map(({ fromMs }) => fromMs)));
 }

@@ -37,6 +37,7 @@ import type { TableFailure } from "./failure.ts";
 import { findMissedIndex } from "./foreign-index.ts";
 import { redateMarks, redateReceipts } from "./future-dates.ts";
 import type { IndexDeps } from "./index-io.ts";
+import { overlaps } from "./index-lookup.ts";
 import {
   type ChunkMergeOptions,
   type ChunkMergeReport,
@@ -71,6 +72,7 @@ import { useSharedListing, withSharedListings } from "./shared-listing.ts";
 import { isStoreFull } from "./spare-space.ts";
 import { findWaitingRequests, type SweepOptions, type SweepReport, sweep } from "./sweep.ts";
 import { reportProcessed, reportRetention } from "./telemetry.ts";
+import { findUnreadTables, retireAdoptedTables } from "./unread-tables.ts";
 import { verifyUnknownTables } from "./verify-indexes.ts";
 
 export interface PassOptions
@@ -192,6 +194,7 @@ export async function runCompaction(options: PassOptions): Promise<CompactAllRep
   const { meter, clock, locations, onMerged, ...rest } = options;
   const name = "loki_boltdb_shipper_compact_tables_operation";
   const startMs = clock.ticksMs();
+  if (!options.dryRun && !options.retention.isUnknown) await retireAdoptedTables(options);
   const reports: CompactAllReport[] = [];
   for (const [number, { store, prefix }] of [
     ...locations.map(useSharedListing).entries(),
@@ -250,12 +253,14 @@ export async function runRetention(
   const purgeFailures = appliesDeletes
     ? (await purgeSegments(options, deletes.tenants)).failures
     : [];
+  const unread = appliesDeletes ? await findTablesHoldingBack(deletes.ranges, options) : [];
   const finished =
-    (await deletes?.finish([...sum.failures, ...scanFailures, ...purgeFailures])) ?? [];
+    (await deletes?.finish([...sum.failures, ...scanFailures, ...purgeFailures, ...unread])) ?? [];
   const failures = [
     // A damaged table fails the scan and the purge too, and is reported once.
     ...(sum.failures.length > 0 ? sum.failures : [...scanFailures, ...purgeFailures]),
     ...(deletes?.unreadableChunks ?? []),
+    ...unread,
   ];
   const report = { ...sum, ...removalStats, failures, finished };
   reportRetention(report, { ...options, tookMs: options.clock.ticksMs() - startMs });
@@ -446,13 +451,43 @@ async function completeDeletes(
           objects,
         })),
       );
-    for (const request of run) {
-      if (waiting.includes(request)) continue;
+    const swept = run.filter((request) => !waiting.includes(request));
+    const toRange = ({ startMs, endMs }: RewrittenRequest) => ({
+      fromMs: startMs,
+      throughMs: endMs,
+    });
+    const unread = await findTablesHoldingBack(swept.map(toRange), options);
+    for (const request of swept) {
+      if (unread.some(({ range }) => overlaps(range!, toRange(request)))) continue;
       const receipt = { ...request.receipt, processedMs: options.clock.nowMs() };
       await requests.process(request.tenant, request.id, request.part, receipt);
       reportProcessed({ request, receipt }, options);
     }
   }
+}
+
+/** Returns a failure for each table in these ranges that a delete run does not visit. */
+async function findTablesHoldingBack(
+  ranges: DeleteRun["ranges"],
+  options: PassOptions,
+): Promise<TableFailure[]> {
+  if (ranges.length === 0) return [];
+  const tables = (await findUnreadTables(options)).filter((table) =>
+    ranges.some((range) => overlaps(range, table.range)),
+  );
+  if (tables.length > 0) {
+    const { folder, problem } = tables[0]!;
+    options.logger.log("error", "delete requests wait for tables outside the schema", {
+      count: tables.length,
+      first: folder,
+      err: problem,
+    });
+  }
+  return tables.map(({ folder, range, problem }) => ({
+    table: folder,
+    range,
+    error: new Unavailable(problem),
+  }));
 }
 
 /** Deletes the skip files (a retired per-chunk search index) of chunks that no longer exist. */

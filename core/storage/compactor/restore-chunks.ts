@@ -4,9 +4,8 @@
  */
 
 import { mapConcurrent } from "../../lib/concurrency/map-concurrent.ts";
-import { Corrupt, Unavailable } from "../../model/errors.ts";
-import type { Tenant } from "../../model/tenant.ts";
-import { computeChunkRef, openChunk } from "../repair/open-chunk.ts";
+import { Unavailable } from "../../model/errors.ts";
+import { prepareStrayChunk } from "../repair/stray-chunk.ts";
 import type { IndexEntry } from "../store/sink.ts";
 import { Evidence, SKIP_PROBABLY_REPLACED } from "./evidence.ts";
 import { type ObjectFailure, toChunkLocation } from "./index-lookup.ts";
@@ -14,7 +13,6 @@ import { readMarkBatches } from "./mark-batches.ts";
 import { CREATED, listMarkKeys, Marker, type StoredMark } from "./marks.ts";
 import { addToIndex, type OrphanIndexingOptions } from "./orphan-indexing.ts";
 import { tablesForChunk } from "./orphan-search.ts";
-import { rewriteChunk } from "./rewrite-chunk.ts";
 import type { RestoreResult } from "./sweep.ts";
 import { limitToShare, reserveForTask, withTaskMemory } from "./task-memory.ts";
 
@@ -23,7 +21,7 @@ export interface RestoreOptions extends OrphanIndexingOptions {
 }
 
 const CONCURRENT_READS = 4;
-/** A chunk of the usual target size is downloaded twice, and may be copied without some lines. */
+/** A chunk of the usual target size is downloaded, decoded, and may be copied without some lines. */
 const BYTES_PER_CHUNK = 6 << 20;
 const MEMORY_SHARE = 1 / 4;
 
@@ -107,25 +105,16 @@ async function prepareEntry(
   const { chunks, codecs, objects, signal } = options;
   const bytes = await chunks.readRange(toChunkLocation(mark), undefined, signal);
   if (bytes === undefined) return undefined;
-  const chunk = await openChunk(bytes, codecs);
-  if (chunk.checksum !== mark.checksum) throw new Corrupt("its content does not match its key");
-  const { labels, fingerprint } = chunk;
-  const entry = {
-    tenant: mark.tenant as Tenant,
-    fingerprint,
-    labels,
-    ref: await computeChunkRef(chunk, codecs),
-  };
-  const deletes = await evidence.findDeletes(mark, labels);
-  const rewrite = deletes && (await rewriteChunk(entry, deletes, options));
-  if (rewrite === undefined || rewrite.kind === "unchanged") return entry;
-  if (rewrite.kind !== "rewritten") return undefined;
-  const { ref, object } = rewrite;
+  const { entry, copy } = await prepareStrayChunk(mark, bytes, {
+    codecs,
+    findDeletes: ({ labels }) => evidence.findDeletes(mark, labels),
+  });
+  if (copy === undefined) return entry;
   // With the original's time, delete requests that wait for the original also wait for the copy.
   await new Marker({ ...options, store: objects }).mark(
-    [{ ...mark, ...ref, reason: CREATED }],
+    [{ ...mark, ...copy.ref, reason: CREATED }],
     mark.markedMs,
   );
-  await chunks.put({ ...entry, ref, object });
-  return { ...entry, ref };
+  await chunks.put(copy);
+  return entry;
 }

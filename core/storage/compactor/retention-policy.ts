@@ -231,6 +231,8 @@ export interface PolicyInForceDeps {
   /** Without these, only the recorded policy counts. */
   readonly retention?: ConfiguredRetention & { readonly isUnknown?: boolean };
   readonly tenantLimits?: LimitsProvider;
+  /** Nothing counts as expired. */
+  readonly ignoresExpiry?: boolean;
 }
 
 /**
@@ -241,6 +243,7 @@ export async function readPolicyInForce(
   deps: PolicyInForceDeps,
 ): Promise<Pick<RetentionPlan, "enforced" | "sizeBytes">> {
   const { objects, clock, retention, tenantLimits } = deps;
+  if (deps.ignoresExpiry) return RETENTION_DISABLED;
   const policies: { rules: (tenant: Tenant) => RetentionRules; sizeBytes: number }[] = [];
   if (retention !== undefined && !retention.isUnknown && tenantLimits !== undefined) {
     const { enabled, sizeBytes } = retention;

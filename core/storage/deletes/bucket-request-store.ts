@@ -270,10 +270,16 @@ export async function appliedRequests(requests: DeleteRequests): Promise<DeleteR
   // Read in this order, so that a request that becomes processed between the two calls is not
   // missed.
   const rewritten = await requests.rewritten();
+  const all = await listAllRequests(requests);
+  return [...rewritten, ...all.filter(({ status }) => status === "processed")];
+}
+
+/** Throws Corrupt if a request cannot be read. */
+export async function listAllRequests(requests: DeleteRequests): Promise<DeleteRequest[]> {
   const all = await requests.list();
   const [damaged] = requests.listUnreadable();
   if (damaged !== undefined) throw new Corrupt(`delete request cannot be read: ${damaged.why}`);
-  return [...rewritten, ...all.filter(({ status }) => status === "processed")];
+  return all;
 }
 
 /** Orders requests oldest first, and the parts of a request by number. */

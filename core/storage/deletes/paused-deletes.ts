@@ -1,9 +1,11 @@
 /**
  * Hides the lines of requests that were pending when retention was turned off. Most such servers
- * never had a request, so a store that cannot be read gives their queries a warning, not an error.
+ * never had a request, so a store that cannot be read gives their queries a note, not an error.
  */
+
 import { Unavailable } from "../../model/errors.ts";
 import type { Tenant } from "../../model/tenant.ts";
+import { asNote } from "../../model/warnings.ts";
 import type { ActiveDeletes } from "./active-deletes.ts";
 import type { DeleteFilter } from "./filter.ts";
 import type { DeleteFilters } from "./filtered-source.ts";
@@ -30,6 +32,8 @@ export class PausedDeletes implements DeleteFilters {
   }
 
   async listProblems(tenant: Tenant): Promise<readonly string[]> {
-    return this.#failure ? [this.#failure.message] : await this.#active.listProblems(tenant);
+    return this.#failure
+      ? [asNote(this.#failure.message)]
+      : await this.#active.listProblems(tenant);
   }
 }

@@ -5,7 +5,7 @@
  * - `truncated`: an object is empty or shorter than its declared length.
  * - `damaged`: an object is corrupt.
  * - `differs`: an intact chunk disagrees with its index entry.
- * - `orphaned`: a chunk is not indexed, so queries cannot find it.
+ * - `orphaned`: a chunk is not indexed, or a table is outside the schema, so queries cannot find it.
  * - `foreign`: an unrelated object, which lokits neither reads nor deletes.
  * - `unusual`: no data is lost, but no known writer produces these bytes.
  */

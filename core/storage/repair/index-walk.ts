@@ -4,7 +4,7 @@
  */
 
 import type { ChunkRef } from "../../model/chunk-ref.ts";
-import { Corrupt } from "../../model/errors.ts";
+import { Corrupt, Unavailable } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
 import { groupBy } from "../../model/maps.ts";
 import { DAY_MS } from "../../model/schema.ts";
@@ -43,6 +43,8 @@ export interface IndexFolder {
   /** The key prefix of the tables, such as `index/`. */
   readonly indexPrefix: string;
   readonly signal?: AbortSignal;
+  /** Whether queries read a table. The others are left out. By default they read all. */
+  readonly owns?: (table: string) => boolean;
   /** Called for each object under the prefix that is not an index file. */
   readonly onUnrecognized?: (object: string) => void;
 }
@@ -55,18 +57,14 @@ export interface TenantSeries {
   readonly chunks: readonly ChunkRef[];
 }
 
-/** Lists all index files in key order. */
-export async function listIndex({
-  store,
-  indexPrefix,
-  signal,
-  onUnrecognized,
-}: IndexFolder): Promise<IndexObject[]> {
+/** Lists the index files of all tables, or of one, in key order. */
+export async function listIndex(
+  { store, indexPrefix, signal, owns, onUnrecognized }: IndexFolder,
+  table?: string,
+): Promise<IndexObject[]> {
   const indexFiles: IndexObject[] = [];
-  for await (const { key, size } of store.list(
-    indexPrefix,
-    signal === undefined ? {} : { signal },
-  )) {
+  const folder = table === undefined ? indexPrefix : `${indexPrefix}${table}/`;
+  for await (const { key, size } of store.list(folder, signal === undefined ? {} : { signal })) {
     const parsedKey = parseIndexKey(indexPrefix, key);
     const number = parsedKey === undefined ? undefined : tableNumber(parsedKey.table);
     if (
@@ -77,6 +75,7 @@ export async function listIndex({
       onUnrecognized?.(key);
       continue;
     }
+    if (owns?.(parsedKey.table) === false) continue;
     const days = tableDays(key, number);
     indexFiles.push({ key, size, day: number * days, days, ...parsedKey });
   }
@@ -116,22 +115,71 @@ export class PrimaryTables {
   }
 }
 
+class IndexFileGone extends Unavailable {
+  constructor(key: string) {
+    super(`index file ${key} was removed after it was listed; run the command again`);
+  }
+}
+
 /**
- * Downloads and verifies an index file. Returns undefined if it was deleted after listing. Throws
- * Corrupt.
+ * Visits listed files while a compactor may replace them. If one is gone, the new files of its table
+ * are visited instead. Returns the files that were there.
+ */
+export async function visitIndexFiles(
+  listed: readonly IndexObject[],
+  folder: IndexFolder,
+  visit: (indexFile: IndexObject) => Promise<void>,
+): Promise<IndexObject[]> {
+  const visited: IndexObject[] = [];
+  for (const [table, files] of groupBy(listed, (indexFile) => indexFile.table)) {
+    const seen = new Set<string>();
+    for (let pending = files; pending.length > 0; ) {
+      let hasChanged = false;
+      for (const indexFile of pending) {
+        folder.signal?.throwIfAborted();
+        seen.add(indexFile.key);
+        try {
+          await visit(indexFile);
+          visited.push(indexFile);
+        } catch (error) {
+          if (!(error instanceof IndexFileGone)) throw error;
+          hasChanged = true;
+        }
+      }
+      pending = hasChanged
+        ? (await listIndex(folder, table)).filter(({ key }) => !seen.has(key))
+        : [];
+    }
+  }
+  return visited;
+}
+
+/** Returns an index file as it is stored. Throws Unavailable if it was deleted after listing. */
+export async function readIndexBytes(
+  { key }: IndexObject,
+  { store }: IndexFolder,
+): Promise<Uint8Array> {
+  const bytes = await store.get(key);
+  if (bytes === undefined) throw new IndexFileGone(key);
+  return bytes;
+}
+
+/**
+ * Downloads and verifies an index file. Throws Corrupt, or Unavailable if it was deleted after
+ * listing.
  */
 export async function readIndex(
   indexFile: Pick<IndexObject, "key" | "tenant" | "isBolt">,
   { store: objects, codecs, signal }: IndexFolder,
-): Promise<IndexReader | undefined> {
+): Promise<IndexReader> {
   try {
     const found = await fetchStoredIndex(indexFile, { objects, codecs, signal });
-    if (found === undefined) return undefined;
+    if (found === undefined) throw new IndexFileGone(indexFile.key);
     const reader = IndexReader.open(found.bytes);
     reader.verify();
     return reader;
   } catch (error) {
-    throw annotateIndexError(indexFile.key, error);
+    throw error instanceof IndexFileGone ? error : annotateIndexError(indexFile.key, error);
   }
 }
 

@@ -103,8 +103,7 @@ async function migrateTable(
       ...options,
       store: storeForFile(indexFile, options),
     });
-    for (const series of reader === undefined ? [] : readTenantSeries(reader, indexFile))
-      collector.add(series);
+    for (const series of readTenantSeries(reader, indexFile)) collector.add(series);
   }
   const missing: Finding[] = [];
   const series = await fillChunkSizes(collector.all(), {
@@ -205,7 +204,7 @@ async function writeAndVerify(target: Target, options: MigrateIndexOptions): Pro
   const key = indexKey(indexPrefix, table, file, tenant);
   await store.put(key, await codecs.compress(ENCODINGS.gzip, bytes));
   const stored = await readIndex({ key, tenant }, options);
-  if (stored === undefined || !matchesTarget(stored, target)) {
+  if (!matchesTarget(stored, target)) {
     throw new Corrupt(`${key} differs from the old index`);
   }
 }

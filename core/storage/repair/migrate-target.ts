@@ -1,5 +1,5 @@
 /**
- * Writes the index for the chunks that a migration (see migrate.ts) has copied to its target
+ * Writes the index for the chunks that a migration has copied to its target
  * bucket. Repeating the step writes nothing new, and never overwrites another index file.
  */
 import { bytesEqual } from "../../lib/bytes/equal.ts";
@@ -63,7 +63,7 @@ export async function writeTargetIndex(
     // not use.
     const indexFile = { key, size: 0, table, tenant, day, days: 1 as const, file: key };
     const reader = await readIndex(indexFile, { ...target, store: target.objects, codecs });
-    for (const { chunks } of reader === undefined ? [] : readTenantSeries(reader, indexFile)) {
+    for (const { chunks } of readTenantSeries(reader, indexFile)) {
       // A chunk that spans several tables is counted on the day when it starts.
       for (const { fromMs, entries } of chunks)
         if (Math.floor(fromMs / DAY_MS) === day) lines += entries;

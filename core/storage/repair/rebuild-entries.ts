@@ -3,24 +3,28 @@
  * count and size. rebuild.ts writes the new index from these entries. A chunk that extends into the
  * next day's table is read only once.
  */
+
 import { forEachConcurrent } from "../../lib/concurrency/for-each-concurrent.ts";
 import { labelsEqual } from "../../lib/labels/labels.ts";
 import type { ChunkRef } from "../../model/chunk-ref.ts";
 import { Corrupt } from "../../model/errors.ts";
 import type { Labels } from "../../model/labels.ts";
+import type { DeleteFilter } from "../deletes/filter.ts";
+import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { readChunkName } from "./chunk-name.ts";
-import { computeChunkRef, openChunk } from "./open-chunk.ts";
 import type { PlanOptions, RebuildJob, RebuildPlan } from "./rebuild-plan.ts";
+import { prepareStrayChunk } from "./stray-chunk.ts";
 
 const CONCURRENT_READS = 8;
 const MAX_BYTES_IN_FLIGHT = 64 << 20;
 
 export interface EntriesOptions extends PlanOptions {
-  /**
-   * Applies deletes to an unindexed chunk. Returns its reference, that of a rewritten copy, or
-   * undefined if no line remains.
-   */
-  readonly applyDeletes?: (tenant: string, entry: IndexEntry) => Promise<ChunkRef | undefined>;
+  /** An unindexed chunk with lines that its tenant's filter matches is copied without them. */
+  readonly deletes?: {
+    readonly filters: ReadonlyMap<string, DeleteFilter>;
+    readonly chunks: ChunkStore;
+    readonly onDeleted?: (lines: number) => void;
+  };
   readonly onObject?: (bytes: number, total: number) => void;
 }
 
@@ -85,7 +89,7 @@ export class EntryReader {
 
   /** Returns undefined if the chunk is missing, too corrupt to index, or fully deleted. */
   async #read(row: number): Promise<IndexEntry | undefined> {
-    const { codecs, onFinding, onObject, applyDeletes } = this.#options;
+    const { codecs, onFinding, onObject, deletes } = this.#options;
     const { chunks } = this.#plan;
     const id = chunks.idAt(row);
     const object = chunks.objectAt(row);
@@ -94,31 +98,17 @@ export class EntryReader {
     onObject?.(bytes.length, chunks.bytes);
     const key = readChunkName(object)!.key;
     try {
-      const chunk = await openChunk(bytes, codecs);
-      const { tenant, fingerprint, fromMs, throughMs, labels } = chunk;
-      if (
-        tenant !== id.tenant ||
-        fingerprint !== id.fingerprint ||
-        fromMs !== id.fromMs ||
-        throughMs !== id.throughMs
-      ) {
-        throw new Corrupt(`object belongs to tenant ${tenant}, stream ${fingerprint.toString(16)}`);
-      }
-      // The index must hold the key's checksum even if the content differs, because readers build
-      // the key from it.
-      const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: id.checksum };
-      if (chunk.checksum !== id.checksum) {
-        // Blocks have their own checksums, so queries return the intact ones and warn about the
-        // rest.
-        const what =
-          "some of its bytes are damaged; the index names it for the blocks that are not";
-        await onFinding({ kind: "damaged", key, what });
-      }
-      const entry = { labels, fingerprint, ref, format: chunk.table.format };
-      if (applyDeletes === undefined || this.#plan.indexedChunks.find(id) !== undefined)
-        return entry;
-      const remainingRef = await applyDeletes(tenant, entry);
-      return remainingRef && { ...entry, ref: remainingRef };
+      const isIndexed = this.#plan.indexedChunks.find(id) !== undefined;
+      const filter = isIndexed ? undefined : deletes?.filters.get(id.tenant);
+      const what = "some of its bytes are damaged; the index names it for the blocks that are not";
+      const { chunk, entry, copy, deletedLines } = await prepareStrayChunk(id, bytes, {
+        codecs,
+        findDeletes: ({ labels }) => filter?.forChunk(labels, id),
+        onDamaged: () => onFinding({ kind: "damaged", key, what }),
+      });
+      if (copy !== undefined) await deletes!.chunks.put(copy);
+      deletes?.onDeleted?.(deletedLines);
+      return entry && { ...entry, format: chunk.table.format };
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       this.#unreadable.add(row);

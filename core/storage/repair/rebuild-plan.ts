@@ -24,6 +24,7 @@ import {
   listIndex,
   readIndex,
   readTenantSeries,
+  visitIndexFiles,
 } from "./index-walk.ts";
 import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
 
@@ -80,8 +81,6 @@ export interface PlanOptions extends IndexFolder {
   /** Without a schema, table names follow the existing tables or `tablePrefix`. */
   readonly schema?: Schema | undefined;
   readonly tablePrefix: string;
-  /** Whether a table belongs to this store, for schemas that span several stores. */
-  readonly owns?: (table: string) => boolean;
   readonly tenants?: readonly string[] | undefined;
   /** Also rebuilds tables that already have an index. */
   readonly replace: boolean;
@@ -103,7 +102,7 @@ export interface RebuildPlan {
   readonly indexedChunks: ChunkRefTable;
   /** Sorted by tenant and then by day, so that a chunk crossing midnight is read once. */
   readonly jobs: readonly RebuildJob[];
-  /** Index files as they were listed. */
+  /** The index files that were read. */
   readonly indexFiles: readonly IndexObject[];
   /** The number of tenant tables whose index is already complete. */
   readonly kept: number;
@@ -117,12 +116,12 @@ export interface RebuildPlan {
 const MAX_CHUNK_SPAN_DAYS = 400;
 
 export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
-  const indexFiles = await listIndex(options);
-  const tables = new TableNames(options, indexFiles);
+  const listed = await listIndex(options);
+  const tables = new TableNames(options, listed);
   const markedForDeletion = new ChunkRefTable();
   for await (const id of options.marked ?? []) markedForDeletion.add(id, { kb: 0, entries: 0 });
-  const { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles } =
-    await scanExistingIndex(indexFiles, options);
+  const { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles, indexFiles } =
+    await scanExistingIndex(listed, options);
   const { chunks, jobs } = await groupChunksIntoJobs(
     tables,
     indexedChunks,
@@ -153,7 +152,7 @@ export async function planRebuild(options: PlanOptions): Promise<RebuildPlan> {
   // A store without any chunk is more likely the wrong one, or not restored yet.
   const replaced = options.replace && chunks.count > 0 ? [...indexedTenantTables] : [];
   const emptyJobs = replaced.flatMap(([name, { table, day, tenant }]) =>
-    jobs.has(name) || options.tenants?.includes(tenant) === false || options.owns?.(table) === false
+    jobs.has(name) || options.tenants?.includes(tenant) === false
       ? []
       : [{ table, day, tenant, schemaTable: undefined, rows: [] }],
   );
@@ -240,9 +239,10 @@ async function* storedChunks(
  * reference. Corrupt files are reported and ignored.
  */
 async function scanExistingIndex(
-  indexFiles: readonly IndexObject[],
+  listed: readonly IndexObject[],
   options: PlanOptions,
 ): Promise<{
+  indexFiles: IndexObject[];
   indexedChunks: ChunkRefTable;
   indexedTenantTables: Map<string, TenantTable>;
   /** The table and the row in `indexedChunks` of each entry whose chunk crosses midnight. */
@@ -253,11 +253,9 @@ async function scanExistingIndex(
   const indexedChunks = new ChunkRefTable();
   let damagedFiles = 0;
   const indexedTenantTables = new Map<string, TenantTable>();
-  for (const indexFile of indexFiles) {
-    options.signal?.throwIfAborted();
+  const indexFiles = await visitIndexFiles(listed, options, async (indexFile) => {
     try {
       const reader = await readIndex(indexFile, options);
-      if (reader === undefined) continue;
       for (const series of readTenantSeries(reader, indexFile)) {
         const { table, day } = indexFile;
         indexedTenantTables.set(`${table}/${series.tenant}`, { table, day, tenant: series.tenant });
@@ -269,12 +267,12 @@ async function scanExistingIndex(
     } catch (error) {
       if (!(error instanceof Corrupt)) throw error;
       // Damaged files that are about to be replaced are not reported.
-      if (options.replace) continue;
+      if (options.replace) return;
       damagedFiles++;
       await options.onFinding({ kind: "damaged", key: indexFile.key, what: error.message });
     }
-  }
-  return { indexedChunks, indexedTenantTables, crossingEntries, damagedFiles };
+  });
+  return { indexFiles, indexedChunks, indexedTenantTables, crossingEntries, damagedFiles };
 }
 
 function crossesMidnight({ fromMs, throughMs }: Pick<ChunkId, "fromMs" | "throughMs">): boolean {

@@ -3,6 +3,7 @@
  * chunks are those that the compactor is about to delete. In a report, `kept` counts the indexes
  * that needed no rebuild, and `leftOut` counts the chunks too corrupt to index.
  */
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -26,6 +27,7 @@ import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
+import { filtersByTenant } from "../deletes/filter.ts";
 import { listKeys } from "../store/objects/list-keys.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { withTenant } from "../tsdb/table.ts";
@@ -378,15 +380,28 @@ test("rebuildIndex() puts a rewritten chunk only into the tables of its remainin
     for (const day of [DAY, DAY + 1]) {
       const { objects } = await smallBucket();
       await deleteIndex(objects);
-      const bounds = day === DAY ? { throughMs: midnightMs - 1 } : { fromMs: midnightMs };
+      const request = {
+        tenant: literalTenant("team-a"),
+        id: "00000001",
+        part: 0,
+        query: '{app=~".+"}',
+        ...(day === DAY
+          ? { startMs: midnightMs - 1, endMs: midnightMs + DAY_MS }
+          : { startMs: 0, endMs: midnightMs }),
+        createdMs: 0,
+        status: "processed",
+      } as const;
+      const before = await listKeys(objects, "team-a/");
+      const { chunks } = openTestBucket(objects, { schema });
       await runRebuild(objects, {
         ...options,
-        applyDeletes: async (_, { ref }) =>
-          ref.fromMs < midnightMs && ref.throughMs >= midnightMs
-            ? { ...ref, ...bounds, checksum: 7 }
-            : ref,
+        deletes: { filters: filtersByTenant([request]), chunks },
       });
-      const copies = (await readRefs(objects)).filter((text) => /"checksum":7\b/.test(text));
+      const copy = (await listKeys(objects, "team-a/")).find((key) => !before.includes(key))!;
+      const { checksum } = readChunkName(copy)!.name;
+      const copies = (await readRefs(objects)).filter((text) =>
+        text.includes(`"checksum":${checksum}`),
+      );
       assert.deepEqual(
         copies.map((text) => text.split(" ")[0]),
         [`index_${day}`],

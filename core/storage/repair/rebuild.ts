@@ -14,6 +14,7 @@ import type { Clock } from "../../ports/clock.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { encodeStoredIndex } from "../store/index/stored-index.ts";
+import { objectExists } from "../store/objects/visibility.ts";
 import { IndexReader } from "../tsdb/reader.ts";
 import { boltCompactedName, compactedFileName, indexKey } from "../tsdb/table.ts";
 import { IndexWriter } from "../tsdb/writer.ts";
@@ -170,7 +171,8 @@ class Rebuild {
   /** Deletes each multi-tenant file once all its tenants have their own file. */
   async #removeMultiTenantFiles(): Promise<void> {
     for (const indexFile of this.#plan.indexFiles) {
-      if (indexFile.tenant !== undefined) continue;
+      if (indexFile.tenant !== undefined || !(await objectExists(this.#store, indexFile.key)))
+        continue;
       const tenants = await this.#readTenants(indexFile);
       const written = tenants.every((tenant) => this.#done.has(`${indexFile.table}/${tenant}`));
       if (tenants.length > 0 && written) await this.#remove(indexFile);
@@ -184,7 +186,6 @@ class Rebuild {
   async #readTenants(indexFile: IndexObject): Promise<string[]> {
     try {
       const reader = await readIndex(indexFile, this.#options);
-      if (reader === undefined) return [];
       const tenants = new Set<string>();
       for (const { tenant } of readTenantSeries(reader, indexFile)) tenants.add(tenant);
       return [...tenants];

@@ -30,7 +30,6 @@ export interface Reencoded {
   readonly ref: ChunkRef | undefined;
   /** The number of readable lines in the time range. */
   readonly linesIn: number;
-  readonly linesOut: number;
   /** An error message for each block that could not be read. */
   readonly blockErrors: readonly string[];
 }
@@ -58,12 +57,11 @@ export async function reencode(
     const isSameTenant = chunk.tenant === target.tenant;
     const object = isSameTenant ? bytes : encodeObject({ ...chunk, tenant: target.tenant });
     const ref = { ...(await computeChunkRef(chunk, codecs)), checksum: crc32c(object) };
-    return { object, ref, linesIn: ref.entries, linesOut: ref.entries, blockErrors: [] };
+    return { object, ref, linesIn: ref.entries, blockErrors: [] };
   }
   const { keptBlocks, blockErrors } = await readBlocksInRange(chunk, target, codecs);
   const linesIn = keptBlocks.reduce((sum, { rows }) => sum + rows, 0);
-  if (linesIn === 0)
-    return { object: undefined, ref: undefined, linesIn, linesOut: 0, blockErrors };
+  if (linesIn === 0) return { object: undefined, ref: undefined, linesIn, blockErrors };
   if (target.format < 4 && keptBlocks.some(({ metadata }) => (metadata?.pairs.length ?? 0) > 0)) {
     throw new BadRequest(
       `chunk of stream ${chunk.fingerprint.toString(16)} has structured metadata, which only schema v13 keeps`,
@@ -83,7 +81,7 @@ export async function reencode(
   // Reading the new chunk validates it and yields its index entry.
   const ref = await computeChunkRef(await openChunk(object, codecs), codecs);
   assert(ref.entries <= linesIn, `${ref.entries} lines were made of ${linesIn}`);
-  return { object, ref, linesIn, linesOut: ref.entries, blockErrors };
+  return { object, ref, linesIn, blockErrors };
 }
 
 async function readBlocksInRange(

@@ -22,6 +22,7 @@ import {
   readIndex,
   readTenantSeries,
   type TenantSeries,
+  visitIndexFiles,
 } from "./index-walk.ts";
 import { ChunkRefTable } from "./ref-table.ts";
 
@@ -131,23 +132,19 @@ class StatsCollector {
     const streams = new DistinctCount();
     let files = 0;
     let indexBytes = 0;
-    for (const indexFile of indexFiles) {
-      this.#options.signal?.throwIfAborted();
-      if (!this.#includesTenant(indexFile.tenant)) continue;
-      files++;
-      indexBytes += indexFile.size;
+    await visitIndexFiles(indexFiles, this.#options, async (indexFile) => {
+      if (!this.#includesTenant(indexFile.tenant)) return;
       try {
-        const reader = await readIndex(indexFile, this.#options);
-        if (reader !== undefined) {
-          const series = await this.#readSeries(reader, indexFile);
-          this.#addFile(series, indexFile, { sum, countedChunks, streams });
-        }
+        const series = await this.#readSeries(await readIndex(indexFile, this.#options), indexFile);
+        this.#addFile(series, indexFile, { sum, countedChunks, streams });
       } catch (error) {
         if (!(error instanceof Corrupt)) throw error;
         this.problems.push({ key: indexFile.key, problem: error.message });
       }
+      files++;
+      indexBytes += indexFile.size;
       this.#options.onFile?.(indexFile, totalIndexBytes);
-    }
+    });
     const count = { streams: streams.count(), exact: streams.isExact };
     return { table, dayMs: indexFiles[0]!.day * DAY_MS, ...sum, ...count, files, indexBytes };
   }

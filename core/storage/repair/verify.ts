@@ -17,7 +17,13 @@ import { checkIndex } from "./check-index.ts";
 import { checkSegments, type SegmentCheckResult } from "./check-segments.ts";
 import { candidateNames, listChunks, readChunkName, type StoredChunkInfo } from "./chunk-name.ts";
 import { type Finding, isFailure } from "./finding.ts";
-import { type IndexFolder, type IndexObject, listIndex } from "./index-walk.ts";
+import {
+  type IndexFolder,
+  type IndexObject,
+  listIndex,
+  readIndexBytes,
+  visitIndexFiles,
+} from "./index-walk.ts";
 import { type ChunkId, ChunkRefTable } from "./ref-table.ts";
 import {
   isSampled,
@@ -41,6 +47,8 @@ export interface VerifyOptions extends IndexFolder, ProgressOptions {
   readonly schemaFromMs?: number | undefined;
   /** The marked chunks that have no needed lines, and so are not orphans. */
   readonly marked?: AsyncIterable<ChunkId>;
+  /** The tables in the store that queries do not read. */
+  readonly unreadTables?: readonly { readonly folder: string; readonly problem: string }[];
   readonly onFinding: (finding: Finding) => Promise<void> | void;
 }
 
@@ -97,6 +105,8 @@ class Verification {
 
   async run(): Promise<VerifyReport> {
     for (const finding of this.#options.state?.findings ?? []) await this.#report(finding);
+    for (const { folder, problem } of this.#options.unreadTables ?? [])
+      await this.#report({ kind: "orphaned", key: folder, what: problem });
     this.#indexed = await readIndexedChunks(this.#options, (finding) => this.#report(finding));
     // Marks are read second, because a chunk is marked before it leaves the index.
     for await (const id of this.#options.marked ?? [])
@@ -276,9 +286,6 @@ function isForeign(object: string, indexPrefix: string): boolean {
   return !EXPECTED_KEY_PATTERNS.some((name) => name.test(object));
 }
 
-/** The index is listed up to this many times if files disappear while being read. */
-const MAX_LISTINGS = 4;
-
 interface IndexedChunks {
   readonly refs: ChunkRefTable;
   readonly files: readonly IndexObject[];
@@ -290,26 +297,14 @@ async function readIndexedChunks(
   report: (finding: Finding) => Promise<void>,
 ): Promise<IndexedChunks> {
   const refs = new ChunkRefTable();
-  const seen = new Set<string>();
-  for (let attempt = 1; ; attempt++) {
-    const files = await listIndex(folder);
-    let missing = 0;
-    for (const indexFile of files) {
-      if (seen.has(indexFile.key)) continue;
-      folder.signal?.throwIfAborted();
-      const stored = await folder.store.get(indexFile.key);
-      if (stored === undefined) {
-        missing++;
-        continue;
-      }
-      seen.add(indexFile.key);
-      const findings = await checkIndex(indexFile, stored, folder.codecs, (series) => {
-        for (const ref of series.chunks) refs.add({ ...series, ...ref }, ref);
-      });
-      for (const finding of findings) await report(finding);
-    }
-    if (missing === 0 || attempt === MAX_LISTINGS) return { refs, files };
-  }
+  const files = await visitIndexFiles(await listIndex(folder), folder, async (indexFile) => {
+    const stored = await readIndexBytes(indexFile, folder);
+    const findings = await checkIndex(indexFile, stored, folder.codecs, (series) => {
+      for (const ref of series.chunks) refs.add({ ...series, ...ref }, ref);
+    });
+    for (const finding of findings) await report(finding);
+  });
+  return { refs, files };
 }
 
 /** Returns the current references, rereading the index only if its file list has changed. */

@@ -3,7 +3,7 @@ import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
 import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
-import { literalTenant, type Tenant } from "../../../core/model/tenant.ts";
+import { literalTenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
@@ -11,7 +11,6 @@ import { encodeChunk } from "../../../core/storage/chunk/builder.ts";
 import { encodeObject } from "../../../core/storage/chunk/object.ts";
 import { backUp } from "../../../core/storage/compactor/backup.ts";
 import { selectMarkedChunks } from "../../../core/storage/compactor/marked-chunks.ts";
-import { storeWithoutDeleted } from "../../../core/storage/compactor/rewrite-chunk.ts";
 import { appliedRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
@@ -43,10 +42,7 @@ export async function runRebuild(
     tablePrefix: "index_",
     replace,
     marked: selectMarkedChunks({ kinds: ["obsolete"] }, options),
-    applyDeletes: async (tenant, entry) => {
-      const chunk = { ...entry, tenant: tenant as Tenant };
-      return (await storeWithoutDeleted(chunk, filters.get(chunk.tenant), options)).ref;
-    },
+    deletes: { filters, chunks: options.chunks },
     onFinding: () => {},
   });
 }

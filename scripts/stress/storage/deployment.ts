@@ -190,6 +190,7 @@ function openCommandContext(
     schema: SIM_SCHEMA,
     limits: createLimits(retention),
     meter: NOOP_METER,
+    random: process.random,
   };
   const bucket = new Bucket({
     ...deps,

@@ -178,6 +178,10 @@ export class SimProcess {
     this.logger = trace ? { log } : NOOP_LOGGER;
   }
 
+  get random(): Random {
+    return this.#env.random;
+  }
+
   get isAlive(): boolean {
     return this.#isAlive;
   }

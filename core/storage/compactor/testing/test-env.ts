@@ -144,7 +144,15 @@ export class CompactorTestEnv {
   ): PassOptions {
     const chunks = this.openBucket("compactor").chunks.withStore(store);
     return {
-      locations: [{ store, prefix: "index/", objects: store, chunks }],
+      locations: [
+        {
+          store,
+          prefix: "index/",
+          objects: store,
+          chunks,
+          readsTable: (name) => name.startsWith("index_"),
+        },
+      ],
       schema: SCHEMA,
       codecs: CODECS,
       clock: this.clock,

@@ -3,6 +3,7 @@
  * In a report, `linesNamed` counts the lines that the new index references, and `isWhole` means
  * that it references every line written.
  */
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import {
@@ -18,12 +19,13 @@ import { BadRequest } from "../../model/errors.ts";
 import { DAY_MS, type Schema, type SchemaVersion } from "../../model/schema.ts";
 import { msToNs } from "../../model/time.ts";
 import { ENCODINGS } from "../../ports/codecs.ts";
+import { NOOP_LOGGER } from "../../ports/logger.ts";
 import type { ObjectStore } from "../../ports/object-store.ts";
 import { SimClock } from "../../sim/clock.ts";
 import { MemoryObjectStore } from "../../sim/store.ts";
-import type { Finding } from "./finding.ts";
+import type { Finding } from "../repair/finding.ts";
+import { verifyBucket } from "../repair/verify.ts";
 import { type MigrateOptions, type MigrateState, migrateBucket } from "./migrate.ts";
-import { verifyBucket } from "./verify.ts";
 
 const ALL_TIME = { from: -(2n ** 62n), to: 2n ** 62n };
 
@@ -45,9 +47,13 @@ async function runMigration(
   }));
   const findings: Finding[] = [];
   const report = await migrateBucket({
-    store: objects,
+    objects,
+    chunks: openTestBucket(objects, { schema }).chunks,
+    indexes: [{ store: objects, prefix: "index/" }],
     codecs: portableCodecs,
-    indexPrefix: "index/",
+    clock: new SimClock(msToNs(WRITTEN_MS)),
+    logger: NOOP_LOGGER,
+    listDeletes: async () => [],
     target: {
       objects: targetStore,
       chunks: openTestBucket(targetStore, { schema: targetSchema }).chunks,
@@ -102,10 +108,24 @@ test("migrateBucket() preserves every line when converting between encodings and
     });
     assert.deepEqual(findings, [], context);
     // The fixture has five chunks with 180 lines in total.
-    const expected = { complete: true, isWhole: true, damaged: 0, chunks: 5 };
+    const expected = {
+      complete: true,
+      isWhole: true,
+      damaged: 0,
+      chunks: 5,
+      unindexed: 0,
+      skipped: 0,
+    };
     assert.deepEqual(
       report,
-      { ...expected, linesIn: 180, linesOut: 180, linesNamed: 180 },
+      {
+        ...expected,
+        linesExpected: 180,
+        linesIn: 180,
+        linesDeleted: 0,
+        linesOut: 180,
+        linesNamed: 180,
+      },
       context,
     );
     for (const tenant of ["team-a", "team-b"])

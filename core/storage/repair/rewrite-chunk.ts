@@ -8,11 +8,11 @@ import { nsToMs, nsToMsCeil } from "../../model/time.ts";
 import type { Codecs } from "../../ports/codecs.ts";
 import { ChunkBuilder } from "../chunk/builder.ts";
 import { readBlock, readSymbols, readTable } from "../chunk/decode.ts";
-import { encodeObject } from "../chunk/object.ts";
-import type { DeleteCounts, DeleteFilter, StreamDeletes } from "../deletes/filter.ts";
+import { type ChunkObject, encodeObject } from "../chunk/object.ts";
+import type { DeleteCounts, StreamDeletes } from "../deletes/filter.ts";
 import type { ChunkStore } from "../store/chunks/chunk-store.ts";
 import { roundToKb } from "../store/index/estimate-volume.ts";
-import type { ChunkLocation, IndexEntry } from "../store/sink.ts";
+import type { ChunkLocation } from "../store/sink.ts";
 
 /**
  * - `unchanged`: no line matched.
@@ -45,9 +45,17 @@ export async function rewriteChunk(
     readonly signal?: AbortSignal;
   },
 ): Promise<RewriteResult> {
-  const { codecs } = deps;
   const object = await deps.chunks.get(location, deps.signal);
-  if (object === undefined) return { kind: "absent" };
+  return object ? await rewriteObject(object, deletes, deps.codecs) : { kind: "absent" };
+}
+
+/** Like `rewriteChunk`, for a chunk that has been read. */
+export async function rewriteObject(
+  object: ChunkObject,
+  deletes: StreamDeletes | undefined,
+  codecs: Codecs,
+): Promise<Exclude<RewriteResult, { kind: "absent" }>> {
+  if (deletes === undefined) return { kind: "unchanged" };
   const matching = await findMatchingDeletes(object.chunk, [deletes], codecs);
   if (matching.length === 0) return { kind: "unchanged" };
 
@@ -82,34 +90,6 @@ export async function rewriteChunk(
     entries: builder.rows,
   };
   return { kind: "rewritten", counts, ref, object: bytes };
-}
-
-/** Like `rewriteChunk`, but skips reading a chunk that no request selects. */
-export async function rewriteSelected(
-  chunk: IndexEntry,
-  filter: DeleteFilter | undefined,
-  deps: Parameters<typeof rewriteChunk>[2],
-): Promise<RewriteResult> {
-  const deletes = filter?.forChunk(chunk.labels, chunk.ref);
-  return deletes === undefined ? { kind: "unchanged" } : await rewriteChunk(chunk, deletes, deps);
-}
-
-/**
- * Stores a copy of a chunk without its deleted lines, if it has any. `ref` is the reference to
- * index, and undefined if no line remains.
- */
-export async function storeWithoutDeleted(
-  chunk: IndexEntry,
-  filter: DeleteFilter | undefined,
-  deps: { readonly chunks: ChunkStore; readonly codecs: Codecs },
-): Promise<{ ref: ChunkRef | undefined; deletedLines: number }> {
-  const rewrite = await rewriteSelected(chunk, filter, deps);
-  if (rewrite.kind === "unchanged") return { ref: chunk.ref, deletedLines: 0 };
-  if (rewrite.kind === "absent") return { ref: undefined, deletedLines: 0 };
-  const deletedLines = [...rewrite.counts.values()].reduce((sum, count) => sum + count, 0);
-  if (rewrite.kind === "emptied") return { ref: undefined, deletedLines };
-  await deps.chunks.put({ ...chunk, ref: rewrite.ref, object: rewrite.object });
-  return { ref: rewrite.ref, deletedLines };
 }
 
 /** Returns the candidates that match at least one line of the chunk. Throws Corrupt. */
