@@ -37,6 +37,13 @@ export class SimDisk implements WalDisk {
     this.faults = options.faults ?? new Faults();
   }
 
+  /** Returns a disk with the files as they are now, as a snapshot of a volume has them. */
+  snapshot(): SimDisk {
+    const copy = new SimDisk({ seed: this.#random.int(0, 2 ** 31) });
+    copy.#files = structuredClone(this.#files);
+    return copy;
+  }
+
   /** Simulates a crash and a restart. It also revives a disk that a fault has stopped. */
   crash(kind: "process" | "power"): void {
     this.#bootCount++;

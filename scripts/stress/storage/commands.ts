@@ -1,4 +1,5 @@
 /** The commands that the operator of the storage simulation runs on the bucket. */
+
 import { crc32c } from "../../../core/lib/bytes/crc32c.ts";
 import { fingerprint } from "../../../core/lib/labels/fingerprint.ts";
 import { createLabels } from "../../../core/lib/labels/labels.ts";
@@ -6,11 +7,14 @@ import { blockOf } from "../../../core/logql/stages/testing/blocks.ts";
 import { literalTenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { ENCODINGS } from "../../../core/ports/codecs.ts";
+import { listIndexLocations } from "../../../core/server/roles/compactor.ts";
 import { MemoryObjectStore } from "../../../core/sim/store.ts";
 import { encodeChunk } from "../../../core/storage/chunk/builder.ts";
 import { encodeObject } from "../../../core/storage/chunk/object.ts";
 import { backUp } from "../../../core/storage/compactor/backup.ts";
 import { selectMarkedChunks } from "../../../core/storage/compactor/marked-chunks.ts";
+import { migrateBucket } from "../../../core/storage/compactor/migrate.ts";
+import { adoptTables, findUnreadTables } from "../../../core/storage/compactor/unread-tables.ts";
 import { appliedRequests } from "../../../core/storage/deletes/bucket-request-store.ts";
 import { filtersByTenant } from "../../../core/storage/deletes/filter.ts";
 import { rebuildIndex } from "../../../core/storage/repair/rebuild.ts";
@@ -29,22 +33,36 @@ export async function runBackup(context: CommandContext): Promise<Map<string, Ui
   return objects;
 }
 
+export async function runMigrate(source: CommandContext, target: CommandContext): Promise<void> {
+  await migrateBucket({
+    ...withIndex(source),
+    target: { ...withIndex(target), indexPrefix: INDEX_PREFIX },
+    listDeletes: () => source.requests.list(),
+    from: 0n,
+    to: 2n ** 62n,
+    onFinding: () => {},
+  });
+}
+
 export async function runRebuild(
   context: CommandContext,
   { replace }: { replace: boolean },
 ): Promise<void> {
   const options = withIndex(context);
   const filters = filtersByTenant(await appliedRequests(context.requests));
+  const unread = await findUnreadTables({ ...context, locations: options.indexes });
   await rebuildIndex({
     ...context,
     store: context.objects,
     indexPrefix: INDEX_PREFIX,
     tablePrefix: "index_",
+    owns: options.indexes[0]!.ownsTable!,
     replace,
     marked: selectMarkedChunks({ kinds: ["obsolete"] }, options),
     deletes: { filters, chunks: options.chunks },
     onFinding: () => {},
   });
+  await adoptTables(unread);
 }
 
 /** Stores two small chunks for each of some streams. Returns a function that indexes them. */
@@ -70,10 +88,10 @@ export async function storeHistory(
 }
 
 function withIndex(context: CommandContext) {
-  const { objects, buckets } = context;
+  const { buckets } = context;
   return {
     ...context,
     chunks: buckets.all[0]!.chunks,
-    indexes: [{ store: objects, prefix: INDEX_PREFIX }],
+    indexes: listIndexLocations(buckets),
   };
 }

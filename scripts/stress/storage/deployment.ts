@@ -8,7 +8,10 @@ import type { Ingester } from "../../../core/ingest/ingester/ingester.ts";
 import type { IngesterLifecycle } from "../../../core/ingest/ingester/lifecycle.ts";
 import { portableSearch as search } from "../../../core/lib/bytes/search.ts";
 import { DEFAULT_LIMITS } from "../../../core/model/default-limits.ts";
-import type { LimitsProvider } from "../../../core/model/limits.ts";
+import type { Limits, LimitsProvider } from "../../../core/model/limits.ts";
+import { getOrInsert } from "../../../core/model/maps.ts";
+import type { Schema } from "../../../core/model/schema.ts";
+import type { Tenant } from "../../../core/model/tenant.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import type { Logger } from "../../../core/ports/logger.ts";
 import { NOOP_METER } from "../../../core/ports/meter.ts";
@@ -44,6 +47,7 @@ import {
   type FaultRates,
   HOUR_MS,
   INDEX_PREFIX,
+  type LaggingBucket,
   MINUTE_MS,
   NO_FAULTS,
   type SimEnvironment,
@@ -94,6 +98,14 @@ export interface Setup {
 /** Undefined turns retention and deletes off. */
 type Retention = { readonly periodMs: number; readonly confirmed: boolean } | undefined;
 
+/** Where a configuration keeps its index. */
+export interface IndexConfig {
+  readonly indexPrefix: string;
+  readonly schema: Schema;
+}
+
+export const RIGHT_INDEX: IndexConfig = { indexPrefix: INDEX_PREFIX, schema: SIM_SCHEMA };
+
 export type CommandContext = ReturnType<typeof openCommandContext>;
 
 export interface Server {
@@ -106,6 +118,10 @@ export interface Server {
   cacheFolder: MemoryObjectStore;
   /** The time of the last WAL write, standing in for the files' modification time. */
   walWrittenMs: number;
+  /** Read when it starts. */
+  index: IndexConfig;
+  /** Set while it cannot start. */
+  isDisabled?: boolean;
   /** The server's components, or undefined while it is down or starting. */
   running?: RunningComponents | undefined;
 }
@@ -119,13 +135,22 @@ interface RunningComponents {
   readonly server: SimServer;
 }
 
-function createLimits(retention: Retention): LimitsProvider {
-  const limits = {
-    ...DEFAULT_LIMITS,
-    retentionPeriodMs: retention?.periodMs ?? 0,
-    deletionMode: "filter-and-delete",
-  } as const;
-  return { forTenant: () => limits };
+function createLimits(
+  retention: Retention,
+  overrides: ReadonlyMap<Tenant, number>,
+): LimitsProvider {
+  const byPeriod = new Map<number, Limits>();
+  return {
+    forTenant(tenant) {
+      const retentionPeriodMs = overrides.get(tenant) ?? retention?.periodMs ?? 0;
+      return getOrInsert(
+        byPeriod,
+        retentionPeriodMs,
+        (): Limits => ({ ...DEFAULT_LIMITS, retentionPeriodMs, deletionMode: "filter-and-delete" }),
+      );
+    },
+    overridden: () => overrides.keys(),
+  };
 }
 
 /** The delete delay is just above the documented minimum. */
@@ -176,8 +201,12 @@ function createConfig(setup: Setup, retention: Retention): Record<string, Value>
 function openCommandContext(
   process: SimProcess,
   setup: Setup,
-  retention: Retention,
-  location: Pick<BucketOptions, "indexPrefix" | "measureDisk">,
+  {
+    objects,
+    limits,
+    schema,
+    ...location
+  }: IndexConfig & Pick<BucketOptions, "objects" | "limits" | "measureDisk">,
 ) {
   const { clock, logger, name } = process;
   const id = `${name}-${clock.now()}`;
@@ -185,10 +214,10 @@ function openCommandContext(
     clock,
     logger,
     search,
-    objects: process.store(),
+    objects,
     codecs: CODECS,
-    schema: SIM_SCHEMA,
-    limits: createLimits(retention),
+    schema,
+    limits,
     meter: NOOP_METER,
     random: process.random,
   };
@@ -218,6 +247,10 @@ export class Deployment {
   onReady: () => void = () => {};
   /** Read by each process when it starts. */
   retention: Retention = { periodMs: RETENTION_MS, confirmed: false };
+  /** The retention periods of the overrides file, which running processes see at once. */
+  readonly overrides = new Map<Tenant, number>();
+  /** The error of the wall clock, by process name. */
+  #getSkewMs: (name: string) => number = () => 0;
   readonly deleteDelayMs: number;
   /** The processes since the last `start`, or undefined while the deployment is stopped. */
   #processes: SimProcess[] | undefined;
@@ -245,6 +278,7 @@ export class Deployment {
         indexCopies: new MemoryObjectStore(),
         cacheFolder: new MemoryObjectStore(),
         walWrittenMs: 0,
+        index: RIGHT_INDEX,
       };
     });
   }
@@ -261,8 +295,19 @@ export class Deployment {
     for (const process of processes) process.kill();
   }
 
-  eraseDisks(): void {
-    for (const server of this.servers) {
+  setClocks(getSkewMs: (name: string) => number): void {
+    this.#getSkewMs = getSkewMs;
+    for (const { clock, name } of this.#processes ?? []) clock.skewMs = getSkewMs(name);
+  }
+
+  #createProcess(name: string, onKill?: () => void): SimProcess {
+    const process = new SimProcess(this.#env, name, onKill);
+    process.clock.skewMs = this.#getSkewMs(name);
+    return process;
+  }
+
+  eraseDisks(servers = this.servers): void {
+    for (const server of servers) {
       server.disk = new SimDisk({ seed: this.#env.random.int(0, 2 ** 31) });
       server.indexCopies = new MemoryObjectStore();
       server.cacheFolder = new MemoryObjectStore();
@@ -271,15 +316,25 @@ export class Deployment {
   }
 
   /** Opens the bucket for a command that has only the given faults. */
-  openCommand(name: string, faults: Partial<FaultRates> = {}): CommandContext {
+  openCommand(
+    name: string,
+    faults: Partial<FaultRates> = {},
+    bucket?: LaggingBucket,
+  ): CommandContext {
     const process = new SimProcess(this.#env, name);
     process.faults = { ...NO_FAULTS, ...faults };
-    return this.#openContext(process);
+    return this.#openContext(process, INDEX_PREFIX, bucket);
   }
 
-  #openContext(process: SimProcess, indexPrefix = INDEX_PREFIX): CommandContext {
+  #openContext(process: SimProcess, indexPrefix: string, bucket?: LaggingBucket): CommandContext {
     const { measureDisk } = this.#env.bucket;
-    return openCommandContext(process, this.#setup, this.retention, { indexPrefix, measureDisk });
+    return openCommandContext(process, this.#setup, {
+      ...RIGHT_INDEX,
+      indexPrefix,
+      measureDisk,
+      objects: process.store(bucket),
+      limits: createLimits(this.retention, this.overrides),
+    });
   }
 
   withRole(role: Role): Server[] {
@@ -289,7 +344,7 @@ export class Deployment {
   /** Simulates one run of `lokits compact`. The promise never resolves if the process is killed. */
   async compact(): Promise<void> {
     if (this.#processes === undefined) return;
-    const process = new SimProcess(this.#env, "compact");
+    const process = this.#createProcess("compact");
     this.#processes.push(process);
     await this.#runPass(process);
   }
@@ -368,7 +423,8 @@ export class Deployment {
 
   async #start(server: Server): Promise<void> {
     const { name, roles } = server;
-    const process = new SimProcess(this.#env, name, () => this.#restart(server));
+    if (server.isDisabled) return;
+    const process = this.#createProcess(name, () => this.#restart(server));
     this.#processes?.push(process);
     server.disk.crash("process");
     await this.#damageCache(server);
@@ -380,7 +436,8 @@ export class Deployment {
       logger,
       config: createConfig(this.#setup, this.retention),
       ingester: INGESTER_OVERRIDES,
-      limits: createLimits(this.retention),
+      ...server.index,
+      limits: createLimits(this.retention, this.overrides),
       measureDisk: this.#env.bucket.measureDisk,
       budgetBytes: this.#setup.budgetBytes,
       random: this.#env.random,

@@ -3,7 +3,7 @@
  * bucket whose listings lag behind writes, and processes whose I/O can fail, stall or end in a
  * kill. One seed determines every fault.
  */
-import { Unavailable } from "../../../core/model/errors.ts";
+import { StoreUnreachable, Unavailable } from "../../../core/model/errors.ts";
 import { msToNs } from "../../../core/model/time.ts";
 import { type Logger, NOOP_LOGGER } from "../../../core/ports/logger.ts";
 import type {
@@ -48,6 +48,8 @@ export class SimEnvironment {
   readonly clock = new SimClock(msToNs(START_MS), () => new Promise((done) => setImmediate(done)));
   readonly random: Random;
   readonly bucket = new LaggingBucket(this);
+  /** What processes find at the address of the bucket. Undefined does not respond. */
+  mounted: LaggingBucket | undefined = this.bucket;
   readonly counts = { requests: 0, failedRequests: 0, kills: 0, staleListings: 0 };
   readonly trace: ((text: string) => void) | undefined;
   faults = NO_FAULTS;
@@ -73,7 +75,7 @@ interface ListingEntry {
 }
 
 /** A bucket with consistent reads and writes, but eventually consistent listings. */
-class LaggingBucket {
+export class LaggingBucket {
   readonly objects = new Map<string, Uint8Array>();
   onPut: (key: string) => void = () => {};
   /** Limits the total size of the objects under a prefix. */
@@ -151,6 +153,8 @@ class LaggingBucket {
   }
 }
 
+type Method = "GET" | "LIST" | "PUT" | "DELETE";
+
 /**
  * One run of a process. After it exits, its pending operations never resolve, so no cleanup code
  * runs.
@@ -199,25 +203,36 @@ export class SimProcess {
     this.#onKill();
   }
 
-  store(): ObjectStore {
-    const { bucket } = this.#env;
-    const request = this.#request.bind(this);
+  /** Opens the given bucket, or whichever is mounted at the time of each request. */
+  store(fixed?: LaggingBucket): ObjectStore {
+    const request = <T>(
+      method: Method,
+      key: string,
+      options: CallOptions | undefined,
+      apply: (bucket: LaggingBucket) => T,
+    ) =>
+      this.#request(method, key, options, () => {
+        const bucket = fixed ?? this.#env.mounted;
+        if (bucket === undefined) throw new StoreUnreachable("the simulated store is absent");
+        return apply(bucket);
+      });
     return {
       get: (key, options) =>
-        request("GET", key, options, () => {
+        request("GET", key, options, (bucket) => {
           const { offset = 0, size = Infinity } = options?.range ?? {};
           return bucket.objects.get(key)?.slice(offset, offset + size);
         }),
       put: (key, bytes, options) =>
-        request("PUT", key, options, () => {
+        request("PUT", key, options, (bucket) => {
           if (options?.ifAbsent && bucket.objects.has(key)) return false;
           bucket.put(key, bytes);
           return true;
         }),
-      delete: (key, options) => request("DELETE", key, options, () => bucket.delete(key)),
-      folders: (prefix, options) => request("LIST", prefix, options, () => bucket.folders(prefix)),
+      delete: (key, options) => request("DELETE", key, options, (bucket) => bucket.delete(key)),
+      folders: (prefix, options) =>
+        request("LIST", prefix, options, (bucket) => bucket.folders(prefix)),
       async *list(prefix, options) {
-        const listed = await request("LIST", prefix, options, () => bucket.list(prefix));
+        const listed = await request("LIST", prefix, options, (bucket) => bucket.list(prefix));
         yield* listed.filter(({ key }) => key > (options?.startAfter ?? ""));
       },
     };
@@ -253,7 +268,7 @@ export class SimProcess {
    * or the request reports a failure.
    */
   async #request<T>(
-    method: "GET" | "LIST" | "PUT" | "DELETE",
+    method: Method,
     key: string,
     options: CallOptions | undefined,
     apply: () => T,
@@ -278,7 +293,12 @@ export class SimProcess {
     await (simulateTransit() ?? (method === "PUT" ? clock.sleep(random.int(1, 20)) : undefined));
     const lostMessage = arrives ? "response" : "request";
     trace?.(`${this.name} ${method} ${key}${fails ? ` (${lostMessage} lost)` : ""}`);
-    const result = arrives ? apply() : undefined;
+    let result: T | undefined;
+    try {
+      if (arrives) result = apply();
+    } catch (error) {
+      if (this.#isAlive) throw error;
+    }
     await simulateTransit();
     if (!this.#isAlive) return await never();
     options?.signal?.throwIfAborted();

@@ -3,6 +3,7 @@
  * detects them. `storage-seeds.ts --mistakes` runs this check.
  */
 
+import { StoreBinding } from "../../../core/ingest/ingester/store-binding.ts";
 import { fromUtf8 } from "../../../core/lib/bytes/text.ts";
 import type { ObjectStore } from "../../../core/ports/object-store.ts";
 import { patch } from "../../../core/server/roles/testing/patch.ts";
@@ -11,9 +12,11 @@ import { ChunkReplacement } from "../../../core/storage/compactor/chunk-replacem
 import { ConsistentListingStore } from "../../../core/storage/compactor/consistent-listing.ts";
 import { Evidence } from "../../../core/storage/compactor/evidence.ts";
 import { SpaceReclaimer } from "../../../core/storage/compactor/full-store.ts";
-import { RETENTION_POLICY_KEY } from "../../../core/storage/compactor/keys.ts";
+import { RETENTION_CLOCK_KEY, RETENTION_POLICY_KEY } from "../../../core/storage/compactor/keys.ts";
 import { Lease } from "../../../core/storage/compactor/lease.ts";
 import { SpareSpace } from "../../../core/storage/compactor/spare-space.ts";
+import { StoreCopy } from "../../../core/storage/compactor/store-copy.ts";
+import { StoreIdentity } from "../../../core/storage/store/identity.ts";
 import { IndexFiles } from "../../../core/storage/store/index/index-files.ts";
 import { SegmentCatalog } from "../../../core/storage/store/segments/catalog.ts";
 import { PartitionSummaries } from "../../../core/storage/store/segments/summaries.ts";
@@ -164,6 +167,65 @@ export const INJECTED_BUGS: readonly InjectedBug[] = [
     violates: "filled disk",
     setup: { action: "tight disk", mergesChunks: true },
     install: () => [patch(SpareSpace.prototype, { take: () => true })],
+  },
+  {
+    name: "migrate takes an index file that has vanished for an empty one",
+    violates: "lost line",
+    setup: {
+      action: "migrate",
+      topology: "cron",
+      lagMs: 0,
+      killChance: 0,
+      failureChance: 0,
+      delayChance: 0,
+    },
+    install() {
+      const { readFiles } = StoreCopy.prototype;
+      return [
+        patch(StoreCopy.prototype, {
+          async readFiles(store, keys) {
+            const files: [string, Uint8Array][] = [];
+            for (const key of keys)
+              files.push(...((await readFiles.call(this, store, [key])) ?? []));
+            return new Map(files);
+          },
+          // This step would make up for the bug.
+          copyUnindexed: async () => {},
+        }),
+      ];
+    },
+  },
+  {
+    name: "a replica drops its copy although the owner has written to another index",
+    violates: "incomplete result",
+    setup: {
+      action: "older configuration",
+      topology: "replicated",
+      killChance: 0,
+      failureChance: 0,
+    },
+    install: () => [patch(StoreBinding.prototype, { readsIndex: async () => true })],
+  },
+  {
+    name: "an empty mount point is taken for the store",
+    violates: "lost line",
+    setup: { action: "empty store", topology: "single" },
+    install: () => [patch(StoreIdentity.prototype, { has: async () => true })],
+  },
+  {
+    name: "retention believes a clock that is a year ahead",
+    violates: "lost line",
+    setup: { action: "someone else's clock", topology: "single" },
+    install() {
+      const { put } = ConsistentListingStore.prototype;
+      return [
+        patch(ConsistentListingStore.prototype, {
+          async put(key, bytes, options) {
+            return key === RETENTION_CLOCK_KEY || (await put.call(this, key, bytes, options));
+          },
+        }),
+      ];
+    },
   },
 ];
 

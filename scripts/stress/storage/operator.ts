@@ -2,11 +2,19 @@
  * The operator of the storage simulation. Each action is a mistake or a mishap, followed by the
  * recovery that the manual describes. The other faults continue meanwhile.
  */
+import type { Tenant } from "../../../core/model/tenant.ts";
 import { parseChunkKey } from "../../../core/storage/chunk/keys.ts";
 import { MARKS_PREFIX } from "../../../core/storage/compactor/keys.ts";
-import { HISTORY_TENANT, runBackup, runRebuild, storeHistory } from "./commands.ts";
+import { HISTORY_TENANT, runBackup, runMigrate, runRebuild, storeHistory } from "./commands.ts";
 import { type Deployment, PASS_INTERVAL_MS, RETENTION_MS } from "./deployment.ts";
-import { HOUR_MS, INDEX_PREFIX, MINUTE_MS, NO_FAULTS, type SimEnvironment } from "./environment.ts";
+import {
+  HOUR_MS,
+  INDEX_PREFIX,
+  LaggingBucket,
+  MINUTE_MS,
+  NO_FAULTS,
+  type SimEnvironment,
+} from "./environment.ts";
 
 /** What an action tells the run about the lines to expect. */
 export interface Ledger {
@@ -20,10 +28,19 @@ export interface Ledger {
     objects: ReadonlyMap<string, Uint8Array>,
     options: { isConsistent: boolean },
   ): void;
+  /** Adds pushes, queries and a pass over this time, and resolves at its end. */
+  keepBusy(durationMs: number, options?: { pushes: boolean }): Promise<void>;
+  /** Resolves when the last of the run's own pushes has been sent. */
+  outlastPushes(): Promise<void>;
+  /** No delete request is made from now on. */
+  endDeletes(): void;
+  /** Returns a check that objects have no line of the requests that are stored now. */
+  expectDeleted(): (objects: ReadonlyMap<string, Uint8Array>) => void;
+  readonly tenants: readonly Tenant[];
   report(invariant: "no recovery" | "filled disk", detail: string): void;
 }
 
-interface Operator {
+export interface Operator {
   readonly env: SimEnvironment;
   readonly deployment: Deployment;
   readonly ledger: Ledger;
@@ -41,6 +58,25 @@ export const OPERATOR_ACTIONS = {
     await stop(operator);
     ledger.rewind(lines, objects, { isConsistent: true });
     await restore(operator, objects);
+    deployment.start();
+  },
+
+  /** The servers move to a store that was migrated while they ran and compacted. */
+  async migrate(operator) {
+    const { env, deployment, ledger } = operator;
+    const checkDeleted = ledger.expectDeleted();
+    await env.clock.sleep(MINUTE_MS);
+    const lines = await ledger.readStoredLines();
+    const target = new LaggingBucket(env);
+    env.clock.after(env.random.int(0, 40_000), () => deployment.compact());
+    await runMigrate(
+      deployment.openCommand("migrate", { delayChance: 0.5 }),
+      deployment.openCommand("target", {}, target),
+    );
+    checkDeleted(target.objects);
+    await stop(operator);
+    ledger.rewind(lines, target.objects, { isConsistent: true });
+    await restore(operator, target.objects);
     deployment.start();
   },
 
@@ -168,15 +204,16 @@ export const OPERATOR_ACTIONS = {
   },
 } satisfies Record<string, (operator: Operator) => Promise<void>>;
 
-export type OperatorAction = keyof typeof OPERATOR_ACTIONS;
-
 /** Stops every process, and waits for requests in flight and for lagging listings. */
-async function stop({ env, deployment }: Operator): Promise<void> {
+export async function stop({ env, deployment }: Operator): Promise<void> {
   deployment.stop();
   await env.clock.sleep(MINUTE_MS);
 }
 
-async function restartWith(operator: Operator, retention: Deployment["retention"]): Promise<void> {
+export async function restartWith(
+  operator: Operator,
+  retention: Deployment["retention"],
+): Promise<void> {
   await stop(operator);
   operator.deployment.retention = retention;
   operator.deployment.start();
@@ -193,7 +230,7 @@ async function restore(
   await env.clock.sleep(MINUTE_MS);
 }
 
-async function rebuildAndStart(
+export async function rebuildAndStart(
   { env, deployment }: Operator,
   options: { replace: boolean },
 ): Promise<void> {

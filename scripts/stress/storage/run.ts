@@ -31,7 +31,11 @@ import {
   NO_FAULTS,
   SimEnvironment,
 } from "./environment.ts";
-import { type Ledger, OPERATOR_ACTIONS, type OperatorAction } from "./operator.ts";
+import { type Ledger, OPERATOR_ACTIONS } from "./operator.ts";
+import { SURROUNDING_FAULTS } from "./surroundings.ts";
+
+export const ACTIONS = { ...OPERATOR_ACTIONS, ...SURROUNDING_FAULTS };
+export type OperatorAction = keyof typeof ACTIONS;
 
 const FAULT_PHASE_MS = 40 * MINUTE_MS;
 const MAX_RECOVERY_MS = 6 * HOUR_MS;
@@ -139,6 +143,7 @@ class StorageRun {
   readonly #lines = new Map<string, Line>();
   readonly #violations: Violation[] = [];
   #allowsIncompleteResults = false;
+  #makesDeletes: boolean;
   /** Chunks of an inconsistent copy that have deleted lines. No recovery promises to remove them. */
   readonly #strayChunks = new Set<string>();
   readonly #counts = {
@@ -165,8 +170,12 @@ class StorageRun {
       delayChance: random.pick([0, 0.01, 0.05]),
       lagMs: random.pick([0, 0, 5000, 30_000]),
       lagPrefix: random.pick([INDEX_PREFIX, ""]),
-      action: random.chance(0.6)
-        ? random.pick(Object.keys(OPERATOR_ACTIONS) as OperatorAction[])
+      action: random.chance(0.8)
+        ? random.pick(
+            Object.keys(
+              random.pick<object>([OPERATOR_ACTIONS, SURROUNDING_FAULTS]),
+            ) as OperatorAction[],
+          )
         : undefined,
       ...overrides,
     };
@@ -176,6 +185,8 @@ class StorageRun {
       this.#recordViolation("no recovery", `a server did not start: ${error}`),
     );
     if (this.#setup.action === "first retention") this.#deployment.retention = undefined;
+    // A directory that is away misses deletes, and keeps their text until it has repeated them.
+    this.#makesDeletes = !this.#setup.action?.endsWith("data directory");
     this.#deployment.start();
     // Each tenant starts with three users.
     for (const tenant of [...TENANTS, ...TENANTS, ...TENANTS]) this.#addUser(tenant);
@@ -238,11 +249,37 @@ class StorageRun {
       allowIncompleteResults: () => {
         this.#allowsIncompleteResults = true;
       },
+      tenants: TENANTS,
+      keepBusy: (durationMs, { pushes } = { pushes: true }) => {
+        this.#scheduleRandomly(pushes ? 6 : 0, () => this.#push(), durationMs);
+        this.#scheduleRandomly(6, () => this.#queryServer(), durationMs);
+        this.#scheduleRandomly(1, () => this.#deployment.compact(), durationMs);
+        return env.clock.sleep(durationMs);
+      },
+      outlastPushes: () =>
+        env.clock.sleep(Math.max(0, FAULT_PHASE_MS - env.clock.ticksMs()) + MINUTE_MS),
+      endDeletes: () => {
+        this.#makesDeletes = false;
+      },
+      expectDeleted: () => {
+        const users = this.#users.filter(
+          ({ state }) => state === "delete stored" || state === "delete processed",
+        );
+        return (objects) => {
+          for (const [key, bytes] of objects) {
+            const line = this.#linesIn(key, bytes).find(
+              ({ user, isAcknowledged }) => isAcknowledged && users.includes(user),
+            );
+            if (line)
+              this.#recordViolation("surviving text", `the copy's ${key} has "${line.text}"`);
+          }
+        };
+      },
       readStoredLines: () => this.#readStoredLines(),
       rewind: (lines, objects, { isConsistent }) => this.#rewind(lines, objects, isConsistent),
       report: (invariant, detail) => this.#recordViolation(invariant, detail),
     };
-    await OPERATOR_ACTIONS[action]({ env, deployment: this.#deployment, ledger });
+    await ACTIONS[action]({ env, deployment: this.#deployment, ledger });
     env.trace?.("OPERATOR ends");
   }
 
@@ -280,9 +317,9 @@ class StorageRun {
         this.#strayChunks.add(key);
   }
 
-  #scheduleRandomly(times: number, action: () => unknown): void {
+  #scheduleRandomly(times: number, action: () => unknown, withinMs = FAULT_PHASE_MS): void {
     const { clock, random } = this.#env;
-    for (let count = 0; count < times; count++) clock.after(random.int(1, FAULT_PHASE_MS), action);
+    for (let count = 0; count < times; count++) clock.after(random.int(1, withinMs), action);
   }
 
   #addUser(tenant: Tenant): void {
@@ -384,7 +421,7 @@ class StorageRun {
   async #delete(): Promise<void> {
     const { clock, random } = this.#env;
     const { running } = random.pick(this.#deployment.withRole("querier"));
-    if (running === undefined) return;
+    if (running === undefined || !this.#makesDeletes) return;
     const user = random.pick(this.#activeUsers());
     user.state = "delete sent";
     this.#addUser(user.tenant);

@@ -11,6 +11,7 @@ import type { IngesterSettings } from "../../../ingest/ingester/settings.ts";
 import { portableSearch } from "../../../lib/bytes/search.ts";
 import { MemoryCache } from "../../../lib/cache/cache.ts";
 import type { LimitsProvider } from "../../../model/limits.ts";
+import type { Schema } from "../../../model/schema.ts";
 import type { Clock, Random } from "../../../ports/clock.ts";
 import type { Codecs } from "../../../ports/codecs.ts";
 import type { Logger } from "../../../ports/logger.ts";
@@ -66,6 +67,7 @@ export interface SimServerOptions {
   readonly logger: Logger;
   readonly meter: Meter;
   readonly objects: ObjectStore;
+  readonly schema?: Schema | undefined;
   readonly indexPrefix?: string | undefined;
   readonly measureDisk?: BucketOptions["measureDisk"];
   readonly walDisk: WalDisk;
@@ -247,9 +249,10 @@ export function createSimContext(options: SimContextOptions): RoleContext {
       budgetBytes,
       isSet: (path) => layer.has(path),
       instanceName: options.name,
-      schema: SIM_SCHEMA,
+      schema: options.schema ?? SIM_SCHEMA,
       limits: {
         forTenant: (tenant) => options.limits.forTenant(tenant),
+        overridden: () => options.limits.overridden?.() ?? [],
         anyTenantShardsStreams: false,
       },
       ingesterSettings: { ...readIngesterSettings(config), ...options.ingester },
