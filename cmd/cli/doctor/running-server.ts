@@ -203,8 +203,8 @@ const SYMPTOMS_BY_METRIC: Readonly<Record<string, Symptom>> = {
     fix: "see lastError in /prometheus/api/v1/rules",
   },
   lokits_retention_unconfirmed: {
-    message: "a shorter retention period is not applied yet",
-    fix: "review it, then set compactor.retention_confirm",
+    message: "a shorter retention period, or a jump of the clock, is not applied yet",
+    fix: "review it in the log, then set compactor.retention_confirm for one start",
   },
   loki_runtime_config_last_reload_successful: {
     message: "tenant overrides cannot be reloaded",
