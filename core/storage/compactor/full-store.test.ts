@@ -193,3 +193,18 @@ test("a full store loses no chunk to a period that is not confirmed", async () =
   await assert.rejects(runCompactor(), /no space can be freed/);
   assert.equal((await env.indexedLines()).length, 9);
 });
+
+test("a full store keeps a chunk whose last line is at the cutoff", async () => {
+  const env = new CompactorTestEnv({ nowMs: NOW }).setLimits("t", { retentionPeriodMs: HOUR_MS });
+  const lines = [2, 1].map((hours) => ({ timeMs: NOW - hours * HOUR_MS, line: "kept" }));
+  await env.storeChunks([{ tenant: "t", labels: { app: "a" }, lines }]);
+  const store = new BoundedStore(env.objects);
+  store.maxObjects = await store.count("");
+  const options = { ...env.passOptions({}, { store }), holder: "a" };
+  await assert.rejects(
+    withLease(options, async () => {}),
+    /no space can be freed/,
+  );
+  await runRetention(env.passOptions());
+  assert.equal((await env.indexedLines()).length, 2);
+});
