@@ -48,6 +48,17 @@ export interface FieldOutlier extends FieldValue, SideCounts {
 export interface PatternOutlier extends SideCounts {
   /** In the syntax of the `|>` filter. */
   readonly pattern: string;
+  /**
+   * Set for a stack trace, which counts as one line: its innermost frame in the program's own code.
+   * The pattern is then that of its exception.
+   */
+  readonly frame?: string;
+  /** Set for a rare message that first appears around the selection's start. `lines` is exact. */
+  readonly onset?: {
+    readonly timeMs: number;
+    readonly lines: number;
+    readonly stream: Readonly<Record<string, string>>;
+  };
 }
 
 /** Bytes are those of the lines' text, before compression. Each list begins with its largest item. */

@@ -180,6 +180,7 @@ export const SLOW_TESTS: ReadonlySet<string> = new Set([
   "core/server/grpc/ingester-server/rows.test.ts",
   "core/server/routes/count-routes.test.ts",
   "core/server/routes/outliers.test.ts",
+  "core/server/routes/outlier-causes.test.ts",
   "core/server/routes/push-bodies.test.ts",
   "core/server/routes/push-corruption.test.ts",
   "core/server/routes/push-deduplication.test.ts",

@@ -1,7 +1,8 @@
 /** Two sides whose lines are compared. outliers.ts searches either kind of comparison. */
 
 import { labelValue } from "../../lib/labels/labels.ts";
-import type { FieldValue, SideCounts } from "../../ports/analysis.ts";
+import type { FieldValue, PatternOutlier, SideCounts } from "../../ports/analysis.ts";
+import type { EventGroup } from "../patterns/group-events.ts";
 import { chooseReadChance } from "../sampling/block-picker.ts";
 import type { SampledLine } from "../sampling/line-set.ts";
 import type { TestResult } from "./significance.ts";
@@ -25,8 +26,19 @@ export interface Comparison {
     values: readonly FieldValue[],
     getField: (name: string) => SampledField,
   ): Promise<TestResult[]>;
-  /** Returns those of the patterns that differ in the sample whose difference is real. */
-  confirmPatterns(patterns: readonly string[]): Promise<readonly string[]>;
+  /** Returns, for each pattern that differs in the sample, whether the difference is real. */
+  confirmPatterns(groups: readonly EventGroup<ComparedLine>[]): Promise<boolean[]>;
+  readonly onset?: OnsetSearch | undefined;
+}
+
+export interface OnsetSearch {
+  /** To be grouped together with the sample, which shows the patterns that are not new. */
+  readonly lines: readonly SampledLine[];
+  listNew(groups: readonly EventGroup<SampledLine>[]): Promise<PatternOutlier[]>;
+}
+
+export function isCompared(line: SampledLine): line is ComparedLine {
+  return "bucket" in line;
 }
 
 /** The sampled lines of each value of a field. */

@@ -36,7 +36,7 @@ export async function compareMatches(
   return {
     totals,
     sample,
-    confirmPatterns: async (patterns) => patterns,
+    confirmPatterns: async (groups) => groups.map(() => true),
     testSample: (lines) => test(countSides(lines), sampleTotals),
     async testExactly(values) {
       const matchCounts = await matching.countValues(values, [range]);

@@ -60,6 +60,10 @@ function toLineSet(lines: readonly GeneratedLine[], isThinned = false): LineSet 
             select(interval).filter(({ fields }) => `${fields["app"]} event` === pattern).length,
         ),
       ),
+    sampleFirstLines: async (stratum) =>
+      Array.from(groupBy(select(stratum), ({ fields }) => fields["app"]).values(), ([line]) =>
+        toSampled(line!, 1),
+      ),
     sample: async (strata) =>
       strata.flatMap((stratum) => {
         const random = new Random(1);

@@ -5,18 +5,21 @@
  * A uniform sample therefore nominates values, and shows which of them occur together. Only the
  * nominees are counted in all lines, and those counts decide what is reported and in which order.
  */
+
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { getOrInsert } from "../../model/maps.ts";
-import type { FieldValue, Outliers, SideCounts } from "../../ports/analysis.ts";
-import { groupByPattern } from "../patterns/group-lines.ts";
+import type { FieldValue, Outliers, PatternOutlier, SideCounts } from "../../ports/analysis.ts";
+import { type EventGroup, groupEvents } from "../patterns/group-events.ts";
+import type { SampledLine } from "../sampling/line-set.ts";
 import {
   type ComparedLine,
   type Comparison,
   countSides,
+  isCompared,
   type SampledField,
   toFieldValue,
 } from "./comparison.ts";
-import { SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
+import { compareShares, SIGNIFICANT, type TestResult, testShare } from "./significance.ts";
 
 const MAX_ROWS = 10;
 /** More rows are counted than shown, since the counts refute some. */
@@ -31,6 +34,8 @@ const NOMINATING_SIGNIFICANCE = 10;
 const MIN_OVERLAP = 0.9;
 const MIN_LINES_TO_JUDGE = 100;
 const MAX_DETAIL_SHARE = 0.2;
+/** An exception says more than the errors that it causes in other services. */
+const TRACE_WEIGHT = 4;
 const SIDES = ["lines", "baselineLines"] as const;
 /** Dates and times differ between any two periods. */
 const TIME_VALUE = /^(\d{4}[-/]\d\d[-/]\d\d|\d\d?:\d\d)[\d:.,TZ +-]*$/;
@@ -51,12 +56,12 @@ export async function findOutliers(
   const nominees = await nominateValues(comparison, linesByField, ignoredFields, pacer);
   const rows = await groupCorrelated(nominees, pacer);
   // The patterns are found while the counts wait for the store.
-  const [results, patterns] = await Promise.all([
+  const [results, groups] = await Promise.all([
     comparison.testExactly(
       rows.map(([leader]) => leader!),
       (name) => linesByField.get(name)!,
     ),
-    nominatePatterns(comparison, pacer),
+    groupEvents([...sample, ...(comparison.onset?.lines ?? [])], pacer),
   ]);
   const fields = rows.map((row, index) => {
     const [leader, ...others] = row.map(({ name, value, isStreamLabel }) => ({
@@ -66,21 +71,35 @@ export async function findOutliers(
     }));
     return { ...leader!, ...results[index]!, correlated: others.slice(0, MAX_CORRELATED) };
   });
-  const confirmed = await comparison.confirmPatterns(patterns.map(({ pattern }) => pattern));
   return {
     ...totals,
     fields: rankSignificant(fields),
     sample: countSides(sample),
-    patterns: patterns.filter(({ pattern }) => confirmed.includes(pattern)),
+    patterns: await rankPatterns(comparison, groups),
   };
 }
 
-async function nominatePatterns(comparison: Comparison, pacer: Pacer) {
-  return rankSignificant(
-    [...(await groupByPattern(comparison.sample, pacer))]
-      .filter(([, lines]) => lines.length >= MIN_SAMPLED_LINES)
-      .map(([pattern, lines]) => ({ pattern, ...comparison.testSample(lines) })),
+async function rankPatterns(
+  comparison: Comparison,
+  groups: readonly EventGroup<SampledLine>[],
+): Promise<PatternOutlier[]> {
+  const totals = countSides(comparison.sample);
+  const nominees = rankSignificant(
+    groups.flatMap((group) => {
+      const events = group.events.filter(isCompared);
+      if (events.length < MIN_SAMPLED_LINES) return [];
+      const result = comparison.testSample(events);
+      const weight =
+        group.frame !== undefined && compareShares(result, totals) > 0 ? TRACE_WEIGHT : 1;
+      return [{ ...group, ...result, events, score: weight * result.score }];
+    }),
   );
+  const isConfirmed = await comparison.confirmPatterns(nominees);
+  const frequent = nominees.flatMap(({ events: _, ...row }, index) =>
+    isConfirmed[index] ? [row] : [],
+  );
+  const others = groups.filter(({ pattern }) => !frequent.some((row) => row.pattern === pattern));
+  return [...frequent, ...((await comparison.onset?.listNew(others)) ?? [])];
 }
 
 function rankSignificant<Row extends TestResult>(rows: readonly Row[]) {

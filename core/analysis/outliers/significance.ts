@@ -95,6 +95,20 @@ export function testOverTime(
   return { ...best, ...splitCounts(counts, timeline) };
 }
 
+/** Tests for an increase in the selection, however many such bursts the baseline has. */
+export function testBurst(
+  counts: readonly number[],
+  timeline: Timeline,
+  minDispersion: number,
+): TestResult {
+  const value = splitCounts(counts, timeline);
+  if (compareShares(value, splitCounts(timeline.totals, timeline)) <= 0)
+    return { ...value, significance: 0, score: 0 };
+  // Blaming all of the baseline's dispersion on the sampling leaves it out of the test.
+  const steady = { ...timeline, samplingDispersion: Infinity };
+  return { ...value, ...testSelection(counts, steady, () => minDispersion) };
+}
+
 /** A quick check before `testOverTime`: whether the share differs from that before or elsewhere. */
 export function mayDiffer(counts: readonly number[], { totals, first, end }: Timeline): boolean {
   const value = { lines: 0, baselineLines: 0 };

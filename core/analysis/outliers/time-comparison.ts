@@ -1,7 +1,10 @@
 /** Compares the lines of a time selection with those of a baseline. */
 
 import { lowerBound } from "../../lib/bytes/lower-bound.ts";
+import { fromUtf8 } from "../../lib/bytes/text.ts";
+import { lineLevel } from "../../lib/log-format/line-level.ts";
 import { BadRequest } from "../../model/errors.ts";
+import { LEVEL_LABELS } from "../../model/line-level.ts";
 import type { FieldValue } from "../../ports/analysis.ts";
 import { type Interval, type LineSet, lengthMs, sum } from "../sampling/line-set.ts";
 import {
@@ -12,11 +15,22 @@ import {
   type SampledField,
   toFieldValue,
 } from "./comparison.ts";
-import { mayDiffer, SIGNIFICANT, splitCounts, testOverTime } from "./significance.ts";
+import { searchOnset } from "./onset.ts";
+import {
+  mayDiffer,
+  SIGNIFICANT,
+  splitCounts,
+  type TestResult,
+  type Timeline,
+  testBurst,
+  testOverTime,
+} from "./significance.ts";
 
 const WANTED_BUCKETS = 120;
 const MAX_BUCKETS = 720;
 const MAX_TURNOVER_CANDIDATES = 30;
+const LEVEL_PROBES = 10;
+const ERROR_LEVELS = ["error", "critical", "fatal"];
 
 /** The part of `baseline` that overlaps the selection is left out. */
 export async function compareTimes(
@@ -106,10 +120,11 @@ export async function compareTimes(
   return {
     totals,
     sample,
+    onset: sample.length > 0 ? await searchOnset(lineSet, buckets, exactTimeline) : undefined,
     testSample(lines) {
       const counts = countByBucket(lines);
       return mayDiffer(counts, sampleTimeline)
-        ? testOverTime(counts, sampleTimeline, 0)
+        ? testLines(lines, counts, sampleTimeline, 0)
         : { ...splitCounts(counts, sampleTimeline), significance: 0, score: 0 };
     },
     async testExactly(values, getField) {
@@ -117,20 +132,50 @@ export async function compareTimes(
       const others = [...names].flatMap((name) => listShortLived(name, getField(name)));
       const counts = await lineSet.countValues([...values, ...others], buckets);
       const otherCounts = counts.slice(values.length);
-      return values.map(({ name }, index) => {
+      return values.map(({ name, value }, index) => {
         const turnover = measureTurnover(otherCounts.filter((_, at) => others[at]!.name === name));
-        return testOverTime(counts[index]!, exactTimeline, turnover);
+        return testLines(getField(name).get(value)!, counts[index]!, exactTimeline, turnover);
       });
     },
-    async confirmPatterns(patterns) {
-      if (samplingDispersion === 1) return patterns;
+    async confirmPatterns(groups) {
+      if (samplingDispersion === 1) return groups.map(() => true);
       // The blocks that were not read may have the pattern's earlier bursts.
-      const counts = await lineSet.countPatterns(patterns, buckets);
-      return patterns.filter(
-        (_, index) => testOverTime(counts[index]!, exactTimeline, 0).significance >= SIGNIFICANT,
+      const counts = await lineSet.countPatterns(
+        groups.map(({ pattern }) => pattern),
+        buckets,
+      );
+      return groups.map(
+        ({ events }, index) =>
+          testLines(events, counts[index]!, exactTimeline, 0).significance >= SIGNIFICANT,
       );
     },
   };
+}
+
+/** Recurring bursts are usually jobs. But whoever selects a burst of errors wants to see them. */
+function testLines(
+  sampled: readonly ComparedLine[],
+  counts: readonly number[],
+  timeline: Timeline,
+  minDispersion: number,
+): TestResult {
+  const result = testOverTime(counts, timeline, minDispersion);
+  if (result.significance >= SIGNIFICANT) return result;
+  const burst = testBurst(counts, timeline, minDispersion);
+  return burst.significance > result.significance && areMostlyErrors(sampled) ? burst : result;
+}
+
+function areMostlyErrors(sampled: readonly ComparedLine[]): boolean {
+  const selected = sampled.filter(({ isSelected }) => isSelected);
+  const stride = Math.ceil(selected.length / LEVEL_PROBES);
+  const probes = selected.filter((_, index) => index % stride === 0);
+  const errors = probes.filter(({ trace, prefix, fields }) => {
+    const levels = LEVEL_LABELS.map((label) => fields.find(([name]) => name === label)?.[1]);
+    // A label that says "unknown", or pino's number, leaves the decision to the text.
+    const stated = levels.filter((level) => level && !/^(unknown|\d+)$/.test(level));
+    return trace !== undefined || ERROR_LEVELS.includes(lineLevel(fromUtf8(prefix), stated));
+  });
+  return 2 * errors.length > probes.length;
 }
 
 /** Buckets have the same length where possible, so that one scan can count them all. */

@@ -3,6 +3,7 @@
  * and those that `json` or `logfmt` would extract. It runs the real stages, so a filter on a
  * detected field matches the lines in which it was detected.
  */
+
 import { utf8 } from "../../lib/bytes/text.ts";
 import type { Pacer } from "../../lib/concurrency/pacer.ts";
 import { ERROR } from "../../logql/stages/error-labels.ts";
@@ -14,6 +15,7 @@ import type { Labels } from "../../model/labels.ts";
 import type { ResultEntry, ResultStream } from "../../model/result.ts";
 import type { ByteSearch } from "../../ports/byte-search.ts";
 import { type FieldType, inferFieldType, mergeFieldTypes } from "./field-type.ts";
+import { isProsePair } from "./prose-pairs.ts";
 
 export interface DetectedField {
   readonly label: string;
@@ -120,7 +122,9 @@ export class FieldDetector {
     const json = /^\s*\{/.test(line) ? this.#runParser(this.#json, line, labels) : undefined;
     if (json !== undefined) return { parser: "json", values: json };
     const logfmt = line.includes("=") ? this.#runParser(this.#logfmt, line, labels) : undefined;
-    const values = new Map([...(logfmt ?? [])].filter(([name]) => isPlausibleKey(name, line)));
+    const values = new Map(
+      [...(logfmt ?? [])].filter(([name, value]) => !isProsePair(name, value, line)),
+    );
     return { parser: "logfmt", values };
   }
 
@@ -156,13 +160,6 @@ function compileParser(stage: Stage, { search }: DetectorOptions): Pipeline {
     { kind: "log", matchers: [], stages: [stage] },
     { search, categorize: true },
   );
-}
-
-/**
- * Rejects accidental keys such as `_a_b` from `/a?b=c`, but accepts `__quota` from `--quota=5%`.
- */
-function isPlausibleKey(name: string, line: string): boolean {
-  return !name.startsWith("_") || new RegExp(`${name.replaceAll("_", "[-._]")}=`).test(line);
 }
 
 function createBlock(line: string): Block {

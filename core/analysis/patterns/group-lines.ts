@@ -11,13 +11,14 @@ export interface LinePrefix {
   readonly sizeBytes: number;
 }
 
+const MAX_PREFIX_BYTES = 512;
 /** A line that was cut goes on anyway, so one wildcard stands for these too. */
 const FINAL_WILDCARDS = /(<_>[^\w<]*)+$/;
 
 /** Returns the lines of each pattern. Lines of different levels are clustered separately. */
 export async function groupByPattern<Line extends LinePrefix>(
   lines: readonly Line[],
-  pacer: Pacer,
+  pacer: Pick<Pacer, "step">,
 ): Promise<Map<string, Line[]>> {
   const drains = new Map<string | undefined, Drain>();
   const clusters = new Map<Cluster, Line[]>();
@@ -37,4 +38,13 @@ export async function groupByPattern<Line extends LinePrefix>(
     groups.set(key, groups.get(key)?.concat(members) ?? members);
   }
   return groups;
+}
+
+/** The prefix is a copy. */
+export function toLinePrefix(bytes: Uint8Array): LinePrefix {
+  let end = Math.min(bytes.length, MAX_PREFIX_BYTES);
+  // Bytes of the form 10xxxxxx continue a UTF-8 character.
+  while (end > 0 && end < bytes.length && bytes[end]! >> 6 === 2) end--;
+  const prefix = new Uint8Array(end < bytes.length ? bytes.subarray(0, end) : bytes);
+  return { prefix, sizeBytes: bytes.length };
 }

@@ -1,7 +1,7 @@
 /** What the analyses need from the query engine: exact counts and uniform samples of a query's lines. */
 import type { Labels } from "../../model/labels.ts";
 import type { FieldValue } from "../../ports/analysis.ts";
-import type { LinePrefix } from "../patterns/group-lines.ts";
+import type { LogEvent } from "../patterns/group-events.ts";
 
 /** Covers `startMs <= time < endMs`. */
 export interface Interval {
@@ -16,7 +16,7 @@ export interface Stratum extends Interval {
   readonly maySkipBlocks?: boolean;
 }
 
-export interface SampledLine extends LinePrefix {
+export interface SampledLine extends LogEvent {
   readonly timeMs: number;
   readonly stream: Labels;
   /** Labels, structured metadata and parsed fields. */
@@ -33,6 +33,8 @@ export interface LineSet {
   /** The same for patterns. */
   countPatterns(patterns: readonly string[], intervals: readonly Interval[]): Promise<number[][]>;
   sample(strata: readonly Stratum[]): Promise<SampledLine[]>;
+  /** Returns the earliest line of each wording, however rare, and possibly others. */
+  sampleFirstLines(stratum: Stratum): Promise<SampledLine[]>;
 }
 
 export function lengthMs({ startMs, endMs }: Interval): number {

@@ -3,6 +3,7 @@
 import { compareMatches } from "../../../analysis/outliers/filter-comparison.ts";
 import { findOutliers } from "../../../analysis/outliers/outliers.ts";
 import { compareTimes } from "../../../analysis/outliers/time-comparison.ts";
+import { createFirstLineFilter } from "../../../analysis/sampling/first-lines.ts";
 import type { Interval, LineSet } from "../../../analysis/sampling/line-set.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import { labelValue } from "../../../lib/labels/labels.ts";
@@ -53,7 +54,8 @@ export async function analyzeOutliers(
     {
       matching,
       all: openLineSet(unfiltered, context),
-      sampleOthers: (strata) => sampleLines(addParsers(unfiltered), strata, context, { excludes }),
+      sampleOthers: (strata) =>
+        sampleLines(addParsers(unfiltered), strata, context, { excludes, traces: "once" }),
     },
     range,
   );
@@ -109,7 +111,12 @@ function openLineSet(log: LogExpr, context: AnalysisContext): LineSet {
       const counts = await countInIntervals(builders, intervals, context);
       return counts.map((ofPattern) => sumByInterval(ofPattern, intervals));
     },
-    sample: (strata) => sampleLines(parsing, strata, context),
+    sample: (strata) => sampleLines(parsing, strata, context, { traces: "once" }),
+    sampleFirstLines(stratum) {
+      const isFirst = createFirstLineFilter();
+      const excludes = (input: StreamBlock, row: number) => !isFirst(input, row);
+      return sampleLines(log, [stratum], context, { excludes, traces: "any line" });
+    },
   };
 }
 

@@ -1,5 +1,9 @@
 /** Draws a uniform sample from the lines of a log query. Only the sampled lines are parsed. */
 
+import { toLinePrefix } from "../../../analysis/patterns/group-lines.ts";
+import { isProsePair, mayBeProse } from "../../../analysis/patterns/prose-pairs.ts";
+import type { LineRange } from "../../../analysis/patterns/trace-locator.ts";
+import type { TraceName } from "../../../analysis/patterns/trace-name.ts";
 import {
   type Interval,
   lengthMs,
@@ -9,11 +13,13 @@ import {
 import { StrideSampler } from "../../../analysis/sampling/stride-sampler.ts";
 import { BufferLease } from "../../../lib/bytes/buffer-pool.ts";
 import { Random } from "../../../lib/bytes/random.ts";
+import { fromUtf8 } from "../../../lib/bytes/text.ts";
 import { Pacer } from "../../../lib/concurrency/pacer.ts";
 import type { MatchedRows } from "../../../logql/stages/matched-rows.ts";
 import { TRAITS } from "../../../logql/stages/traits.ts";
 import type { LogExpr } from "../../../logql/syntax/ast.ts";
 import type { StreamBlock } from "../../../model/block.ts";
+import type { Label } from "../../../model/labels.ts";
 import { msToNs, nsToMs } from "../../../model/time.ts";
 import { rowsWithin } from "../../../storage/chunk/merge.ts";
 import { pickRows } from "../../../storage/chunk/sort.ts";
@@ -24,6 +30,7 @@ import { planLogScan } from "../plan/physical.ts";
 import { logPlan } from "../plan/plan.ts";
 import type { ListedSpan, QueryContext } from "../runtime/context.ts";
 import { BlockSelection, MAX_STRIDE } from "./block-selection.ts";
+import { type BlockTraces, withTraces } from "./block-traces.ts";
 
 export interface AnalysisContext extends QueryContext {
   /** Those of the log query. */
@@ -35,13 +42,17 @@ export interface SampleOptions {
   readonly excludes?: (input: StreamBlock, row: number) => boolean;
   /** Samples bytes instead of lines, given the mean size of a line. A long line can then repeat. */
   readonly meanLineBytes?: number;
+  /**
+   * Names stack traces. With "once", only the first matching line of a split trace can be sampled,
+   * so that the trace has the chance of one line.
+   */
+  readonly traces?: "once" | "any line";
 }
 
 interface SampledStratum extends Stratum {
   readonly sampler: StrideSampler;
 }
 
-const MAX_PREFIX_BYTES = 512;
 const MAX_FIELDS = 100;
 const MAX_VALUE_CHARS = 256;
 /** The estimated heap sizes, including what the analyses build from a sample. */
@@ -56,7 +67,7 @@ export async function sampleLines(
   log: LogExpr,
   strata: readonly Stratum[],
   context: AnalysisContext,
-  { excludes, meanLineBytes }: SampleOptions = {},
+  { excludes, meanLineBytes, traces }: SampleOptions = {},
 ): Promise<SampledLine[]> {
   const random = new Random(1);
   const pacer = new Pacer(context.clock, context.signal);
@@ -67,9 +78,24 @@ export async function sampleLines(
     filterCount > 0 ? new LinePipeline(consumer.log, context, groupingForLabels([])) : undefined;
   const parser = new LinePipeline(log, context);
   const { matchers } = logPlan(log, context.params);
+  // Traces are found in the stored text, whose patterns would not match rewritten lines.
+  const findsTraces =
+    traces && !log.stages.some(({ kind }) => kind === "line-format" || kind === "unpack");
   const sample: SampledLine[] = [];
 
-  async function addBlock(input: StreamBlock, part: SampledStratum, selection: BlockSelection) {
+  /** A trace is one event, so it is left out with any of its lines. */
+  function excludesAny(input: StreamBlock, { start, end }: LineRange): boolean {
+    for (let row = Math.max(0, start); excludes && row < Math.min(end, input.block.rows); row++)
+      if (excludes(input, row)) return true;
+    return false;
+  }
+
+  async function addBlock(
+    input: StreamBlock,
+    part: SampledStratum,
+    selection: BlockSelection,
+    blockTraces: BlockTraces | undefined,
+  ) {
     const { starts, ends } = input.block;
     const range = rowsWithin(input.block, msToNs(part.startMs), msToNs(part.endMs));
     if (range.first === range.end) return;
@@ -77,11 +103,21 @@ export async function sampleLines(
     const count = matches?.length ?? range.end - range.first;
     const chance = selection.findChance(input);
     const rows: number[] = [];
+    const names = new Map<number, TraceName>();
     for (let index = 0; index < count; index++) {
       const row = matches === undefined ? range.first + index : matches[index]!;
       const units = meanLineBytes === undefined ? 1 : ends[row]! - starts[row]!;
       const copies = part.sampler.advance(units / chance);
       if (copies === 0 || excludes?.(input, row)) continue;
+      const trace = blockTraces?.locate(row, { isFiltered: matches !== undefined });
+      const previousRow = matches === undefined ? row - 1 : (matches[index - 1] ?? -Infinity);
+      const isRepeat = traces === "once" && trace !== undefined && previousRow >= trace.start;
+      if (isRepeat && matches === undefined) continue;
+      const name = blockTraces?.name(row, trace);
+      // Frames without an exception are the rest of a trace that was not read, unless a filter chose them.
+      if (name ? isRepeat : trace && matches === undefined) continue;
+      if (name && trace && traces === "once" && excludesAny(input, trace)) continue;
+      if (name) names.set(row, name);
       for (let copy = 0; copy < copies; copy++) rows.push(row);
     }
     await pacer.step();
@@ -92,11 +128,18 @@ export async function sampleLines(
     const parsed = await parser.run(picked, { first: 0, end: distinct.length });
     const lines = new Map<number, SampledLine>();
     for (let index = 0; index < parsed.count; index++) {
-      const line = toSampledLine(parsed, index, input, clusterSize);
+      const row = distinct[parsed.rows[index]!]!;
+      const trace = names.get(row);
+      const line = toSampledLine(parsed, index, {
+        stream: input.stream.labels,
+        clusterSize,
+        trace,
+      });
+      const traceChars = trace ? trace.exception.length + trace.frame.length + trace.key.length : 0;
       context.memory.reserve(
-        LINE_BYTES + 2 * line.prefix.length + FIELD_BYTES * line.fields.length,
+        LINE_BYTES + 2 * (line.prefix.length + traceChars) + FIELD_BYTES * line.fields.length,
       );
-      lines.set(distinct[parsed.rows[index]!]!, line);
+      lines.set(row, line);
     }
     for (const row of rows) if (lines.has(row)) sample.push(lines.get(row)!);
   }
@@ -126,8 +169,9 @@ export async function sampleLines(
       selectSpans,
     } as const;
     try {
-      for await (const input of context.scanner.scan(request, context))
-        for (const part of parts) await addBlock(input, part, selection);
+      for await (const [input, blockTraces] of withTraces(context.scanner.scan(request, context)))
+        for (const part of parts)
+          await addBlock(input, part, selection, findsTraces ? blockTraces : undefined);
     } finally {
       lease.end();
     }
@@ -180,22 +224,28 @@ export function sliceIfLarge(stratum: Stratum, random: Random): Stratum[] {
 function toSampledLine(
   parsed: MatchedRows,
   index: number,
-  { stream }: StreamBlock,
-  clusterSize: number,
+  { stream, clusterSize, trace }: Pick<SampledLine, "stream" | "clusterSize" | "trace">,
 ): SampledLine {
   const bytes = parsed.bytes(index);
-  let end = Math.min(bytes.length, MAX_PREFIX_BYTES);
-  // Bytes of the form 10xxxxxx continue a UTF-8 character.
-  while (end > 0 && end < bytes.length && bytes[end]! >> 6 === 2) end--;
+  const { prefix, sizeBytes } = toLinePrefix(bytes);
+  let text: string | undefined;
+  const isProse = ([name, value]: Label) => {
+    if (!mayBeProse(name, value) || name.startsWith("__")) return false;
+    text ??= fromUtf8(bytes);
+    // Labels and structured metadata are not in the text.
+    return text.includes(`=${value}`) && isProsePair(name, value, text);
+  };
   const fields = parsed
     .labelsOf(index)
-    .labels.filter((label) => label[1] !== "" && label[1].length <= MAX_VALUE_CHARS);
+    .labels.filter((label) => label[1] !== "" && label[1].length <= MAX_VALUE_CHARS)
+    .filter((label, position) => position < MAX_FIELDS && !isProse(label));
   return {
     timeMs: nsToMs(parsed.time(index)),
-    prefix: new Uint8Array(end < bytes.length ? bytes.subarray(0, end) : bytes),
-    sizeBytes: bytes.length,
-    stream: stream.labels,
+    prefix,
+    sizeBytes,
+    stream,
+    trace,
     clusterSize,
-    fields: fields.length > MAX_FIELDS ? fields.slice(0, MAX_FIELDS) : fields,
+    fields,
   };
 }
