@@ -14,3 +14,4 @@ import "./cases/operations.ts";
 import "./cases/escaping.ts";
 import "./cases/behind-proxy.ts";
 import "./cases/trial.ts";
+import "./cases/traces.ts";

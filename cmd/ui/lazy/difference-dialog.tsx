@@ -1,14 +1,17 @@
 /** Lists the field values and patterns that set the selected bars, or the matching lines, apart. */
+
 import type { ComponentChildren } from "preact";
 import { quote } from "../../../core/lib/go/quote.ts";
 import type { FieldOutlier, PatternOutlier, SideCounts } from "../../../core/ports/analysis.ts";
 import { addStage } from "../state/actions.ts";
 import type { Field } from "../state/line-fields.ts";
 import { fetchOutliers } from "../state/outliers.ts";
+import { SERVICE_LABELS } from "../state/overview.ts";
+import { formatSelector } from "../state/query-edit.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, formatPercent, pluralize } from "../text/format-number.ts";
 import { formatPattern } from "../text/format-pattern.ts";
-import { displayRange } from "../text/time-zone.ts";
+import { displayRange, displayTime } from "../text/time-zone.ts";
 import { Button, FilterButton } from "../view/controls.tsx";
 import { useAsync } from "../view/use-async.ts";
 import { AsyncContent, Meter, Table } from "./components.tsx";
@@ -40,12 +43,13 @@ export function DifferenceDialog() {
             ))}
             {totals.lines > 0 && totals.baselineLines > 0 ? (
               <>
+                <FirstSeen patterns={patterns.filter(({ onset }) => onset)} />
                 <Differences title="Field value" rows={fields.map(toFieldRow)} totals={totals} />
                 <Differences
                   title="Pattern"
-                  rows={patterns.map((pattern) =>
-                    toPatternRow(pattern, sample, selected !== undefined),
-                  )}
+                  rows={patterns
+                    .filter(({ onset }) => !onset)
+                    .map((pattern) => toPatternRow(pattern, sample, selected !== undefined))}
                   totals={sample}
                 />
                 <small>
@@ -88,7 +92,7 @@ function Differences({
               <code>
                 <span class="muted">{row.prefix}</span> {abbreviate(row.text, 300)}
               </code>
-              {row.note && <small> with {abbreviate(row.note, 300)}</small>}
+              {row.note && <small> {abbreviate(row.note, 300)}</small>}
             </td>
             <td class="share">
               <Meter share={here / largest} />
@@ -128,7 +132,9 @@ function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: Field
     ...counts,
     prefix: name,
     text: value,
-    note: correlated.map((other) => `${other.name}=${other.value}`).join(", "),
+    note: correlated
+      .map((other, index) => `${index === 0 ? "with " : ""}${other.name}=${other.value}`)
+      .join(", "),
     filters: (
       <>
         <FilterButton field={field} />
@@ -139,7 +145,7 @@ function toFieldRow({ name, value, isStreamLabel, correlated, ...counts }: Field
 }
 
 function toPatternRow(
-  { pattern, ...counts }: PatternOutlier,
+  { pattern, frame, ...counts }: PatternOutlier,
   sample: SideCounts,
   isOverTime: boolean,
 ): Row {
@@ -150,19 +156,51 @@ function toPatternRow(
     ...counts,
     prefix: here === 0 || elsewhere === 0 ? ifAbsent : otherwise,
     text: formatPattern(pattern),
-    filters: (
-      <>
-        <Button
-          icon="equal"
-          name="Only this pattern"
-          onClick={() => addStage(`|> ${quote(pattern)}`)}
-        />
-        <Button
-          icon="equalNot"
-          name="Exclude this pattern"
-          onClick={() => addStage(`!> ${quote(pattern)}`)}
-        />
-      </>
-    ),
+    note: frame ? `at ${frame}` : "",
+    filters: <PatternFilters pattern={pattern} />,
   };
+}
+
+function FirstSeen({ patterns }: { patterns: readonly PatternOutlier[] }) {
+  if (patterns.length === 0) return null;
+  return (
+    <section aria-label="First seen near the start">
+      <small>First seen near the start</small>
+      {patterns.map(({ pattern, frame, onset }, index) => {
+        const { timeMs, lines, stream } = onset!;
+        const source =
+          SERVICE_LABELS.map((name) => stream[name]).find(Boolean) ?? formatSelector(stream);
+        return (
+          <div class="row" key={index}>
+            <p class="grow">
+              <code>{abbreviate(formatPattern(pattern), 300)}</code>{" "}
+              <small>
+                {frame && `at ${abbreviate(frame, 300)} · `}
+                {abbreviate(source)} · {displayTime(BigInt(timeMs) * 1_000_000n)} ·{" "}
+                {pluralize(lines, "line")}
+              </small>
+            </p>
+            <PatternFilters pattern={pattern} />
+          </div>
+        );
+      })}
+    </section>
+  );
+}
+
+function PatternFilters({ pattern }: { pattern: string }) {
+  return (
+    <>
+      <Button
+        icon="equal"
+        name="Only this pattern"
+        onClick={() => addStage(`|> ${quote(pattern)}`)}
+      />
+      <Button
+        icon="equalNot"
+        name="Exclude this pattern"
+        onClick={() => addStage(`!> ${quote(pattern)}`)}
+      />
+    </>
+  );
 }

@@ -23,6 +23,7 @@ import {
   formatNumericField,
   type NumericField,
 } from "../state/numeric-field.ts";
+import { findProseFields } from "../state/prose-fields.ts";
 import { buildCountQuery, withAnyValue, withParser } from "../state/query-edit.ts";
 import { activeSearch, isLive, isTruncated, lineSample, lines } from "../state/search.ts";
 import { mayRunUnconfirmed } from "../state/session.ts";
@@ -98,9 +99,14 @@ function FieldList() {
     async (signal) => {
       // The unnamed field only serves to add the JSON and logfmt parsers to the query.
       const { query } = withParser(request.query, { name: "", origin: "json-or-logfmt" });
-      return listsAll.value
-        ? await fetchCounts("field_counts", request, { query }, signal)
-        : undefined;
+      if (!listsAll.value) return undefined;
+      const counts = await fetchCounts("field_counts", request, { query }, signal);
+      const loaded = new Set(fields.peek().map(({ name }) => name));
+      const unseen = counts.fields
+        .filter(({ name, sources }) => !loaded.has(name) && String(sources) === "parsed")
+        .map(({ name }) => name);
+      const prose = await findProseFields(unseen, { ...request, query }, signal);
+      return { ...counts, fields: counts.fields.filter(({ name }) => !prose.has(name)) };
     },
     [listsAll.value],
   );

@@ -2,8 +2,14 @@
  * Renders a log line for reading: its message, then its fields, then its blocks, which are
  * multi-line values such as stack traces.
  */
+
 import { useMemo } from "preact/hooks";
-import { type LineLayout, layoutLine } from "../../../core/analysis/logfile/line-layout.ts";
+import {
+  type LineLayout,
+  layoutLine,
+  stripTimestamp,
+} from "../../../core/analysis/logfile/line-layout.ts";
+import { nameJoinedTrace } from "../../../core/analysis/patterns/trace-name.ts";
 import type { Line } from "../state/line.ts";
 import { MAX_PARSED_LENGTH } from "../state/line-fields.ts";
 import { showsRawLines } from "../state/preferences.ts";
@@ -35,7 +41,23 @@ interface LineContentProps {
 export function LineContent({ line: { text, level }, extent }: LineContentProps) {
   const isRaw = showsRawLines.value || text.length > MAX_PARSED_LENGTH;
   const layout = useMemo(() => (isRaw ? undefined : layoutLine(text, level)), [text, level, isRaw]);
+  const trace = useMemo(() => (isRaw ? undefined : nameJoinedTrace(text)), [text, isRaw]);
   const isOpen = extent !== "preview";
+  if (trace && !isOpen)
+    return (
+      <span class="stack-trace">
+        <span class="headline">
+          <LineText text={stripTimestamp(trace.exception)} isOpen={false} />
+        </span>
+        <span class="pairs">
+          <em>+{pluralize(countLineBreaks(text), "line")}</em>
+          {trace.frame && <span>{renderHighlights(` at ${trace.frame}`)}</span>}
+          {trace.isPreceded &&
+            layout?.message &&
+            renderHighlights(` · ${abbreviate(layout.message, 300)}`)}
+        </span>
+      </span>
+    );
   if (layout === undefined || isEmpty(layout))
     return (
       <span class="raw">

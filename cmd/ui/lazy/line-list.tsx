@@ -7,9 +7,11 @@
  * measures them, corrects its scroll position, and renders again until the heights are stable.
  * During live tail, it sticks to the bottom until the user scrolls up.
  */
+
 import { useLayoutEffect, useMemo, useReducer, useRef } from "preact/hooks";
+import { foldTraces } from "../state/fold-traces.ts";
 import { gapMsBefore, sourceColumn, timestampsNeedDate } from "../state/list-layout.ts";
-import { foldsRepeats } from "../state/preferences.ts";
+import { foldsRepeats, showsRawLines } from "../state/preferences.ts";
 import { ROW_HEIGHT, RowHeights } from "../state/row-heights.ts";
 import {
   collapsedLines,
@@ -19,6 +21,7 @@ import {
   linkedLine,
   rows,
   scrollRequestCount,
+  traceFolder,
 } from "../state/rows.ts";
 import { isLive, isPaused, loadMore, searchPhase } from "../state/search.ts";
 import { view } from "../state/view.ts";
@@ -31,6 +34,8 @@ const OVERSCAN_ROWS = 3;
 const MAX_CONTENT_HEIGHT = 15_000_000;
 /** The next page is requested this many rows before the end. */
 const PREFETCH_ROWS = 200;
+
+traceFolder.value = foldTraces;
 
 export function LineList() {
   const container = useRef<HTMLDivElement>(null);
@@ -48,7 +53,10 @@ export function LineList() {
   const scrollRequest = scrollRequestCount.value;
   const isFollowingTail = isLive.value && !isPaused.value;
   // Heights are stored by row index, so they are reset when the first row or the folding changes.
-  const heights = useMemo(() => new RowHeights(ROW_HEIGHT), [allRows[0]?.time, foldsRepeats.value]);
+  const heights = useMemo(
+    () => new RowHeights(ROW_HEIGHT),
+    [allRows[0]?.time, foldsRepeats.value, showsRawLines.value],
+  );
   heights.resize(allRows.length);
 
   const { total } = heights;

@@ -4,11 +4,13 @@ import { quote } from "../../../core/lib/go/quote.ts";
 import { toLogQl } from "../state/actions.ts";
 import { fetchLines } from "../state/fetch-lines.ts";
 import type { Line } from "../state/line.ts";
+import { formatLineRef, toLineRef } from "../state/line-ref.ts";
 import { sampleMessages } from "../state/message-sample.ts";
 import { incidentBounds, type Overview, type Service } from "../state/overview.ts";
 import { loadRules } from "../state/rules.ts";
 import { withLevels } from "../state/search-terms.ts";
 import { hasMultipleTenants } from "../state/session.ts";
+import { secondsToNs, toTimeRange } from "../state/time-range.ts";
 import { searchUrl, viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
 import { formatCount, pluralize } from "../text/format-number.ts";
@@ -83,20 +85,26 @@ function TopMessages({ service, overview }: Props) {
     <AsyncContent result={result}>
       {({ lines: sampledLines, patterns }) => (
         <>
-          {patterns.slice(0, MESSAGES_SHOWN).map(({ pattern, example, level, count }) => (
-            <a
-              class={`message ${level}`}
-              key={level + pattern}
-              href={searchUrl(`${selector} |> ${quote(pattern)} ${words}`)}
-            >
-              <b>
-                {formatCount(count)}× {level}
-              </b>
-              <code class="text">
-                <LineContent line={findExample(sampledLines, example)} extent="preview" />
-              </code>
-            </a>
-          ))}
+          {patterns
+            .slice(0, MESSAGES_SHOWN)
+            .map(({ pattern, example, example: { level }, count, trace }, index) => (
+              <a
+                class={`message ${level}`}
+                key={index}
+                href={
+                  trace?.line.parts
+                    ? traceUrl(selector, trace.line)
+                    : searchUrl(`${selector} |> ${quote(pattern)} ${words}`)
+                }
+              >
+                <b>
+                  {formatCount(count)}× {level}
+                </b>
+                <code class="text">
+                  <LineContent line={trace?.line ?? example} extent="preview" />
+                </code>
+              </a>
+            ))}
           <small>
             The most frequent messages in a sample of {pluralize(sampledLines.length, "line")}.{" "}
             <a href={searchUrl(`${selector} ${words}`)}>
@@ -109,7 +117,10 @@ function TopMessages({ service, overview }: Props) {
   );
 }
 
-/** A pattern's example is cut off after a kilobyte, which would leave a JSON line unparsable. */
-function findExample(lines: readonly Line[], example: string): Pick<Line, "text" | "level"> {
-  return lines.find(({ text }) => text.startsWith(example)) ?? { text: example, level: "none" };
+/** A pattern filter would drop the frames of a split trace, so this links to it among its neighbours. */
+function traceUrl(query: string, trace: Line): string {
+  const time = BigInt(trace.time);
+  const range = toTimeRange({ start: time - secondsToNs(300), end: time + secondsToNs(2) });
+  const line = formatLineRef(toLineRef(trace));
+  return viewUrl({ screen: "search", query, range, line, oldestFirst: false, by: "", chart: "" });
 }

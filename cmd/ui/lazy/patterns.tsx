@@ -6,6 +6,7 @@
 import { quote } from "../../../core/lib/go/quote.ts";
 import { addStage } from "../state/actions.ts";
 import { loadPatterns } from "../state/patterns.ts";
+import { foldedLines } from "../state/rows.ts";
 import { activeSearch, lineSample } from "../state/search.ts";
 import { viewUrl } from "../state/view.ts";
 import { abbreviate } from "../text/escape.ts";
@@ -20,7 +21,7 @@ const PATTERNS_SHOWN = 50;
 export function Patterns() {
   const { value: request } = activeSearch;
   const result = useAsync(
-    async (signal) => request && (await loadPatterns(request, lineSample.value, signal)),
+    async (signal) => request && (await loadPatterns(request, getFoldedSample(), signal)),
     [lineSample.value],
   );
   // The operator `|>` keeps the lines that match a pattern, and `!>` drops them.
@@ -30,34 +31,41 @@ export function Patterns() {
       {(found) =>
         found && (
           <>
-            {found.patterns.slice(0, PATTERNS_SHOWN).map(({ pattern, share, counts }) => (
-              <div class="pattern" role="group" aria-label={abbreviate(pattern, 80)} key={pattern}>
-                <code>{highlightWildcards(abbreviate(formatPattern(pattern)))}</code>
-                <div class="row">
-                  <b>{formatPercent(share)}</b>
-                  <Sparkline counts={counts} />
-                  <Button className="link end" onClick={() => filter("|>", pattern)}>
-                    Only these
-                  </Button>
-                  <Button className="link" onClick={() => filter("!>", pattern)}>
-                    Hide
-                  </Button>
+            {found.patterns
+              .slice(0, PATTERNS_SHOWN)
+              .map(({ pattern, frame, share, counts }, index) => (
+                <div class="pattern" role="group" aria-label={abbreviate(pattern, 80)} key={index}>
+                  <code>{highlightWildcards(abbreviate(formatPattern(pattern)))}</code>
+                  {frame && <code class="muted"> at {abbreviate(frame)}</code>}
+                  <div class="row">
+                    <b>{formatPercent(share)}</b>
+                    <Sparkline counts={counts} />
+                    <Button className="link end" onClick={() => filter("|>", pattern)}>
+                      Only these
+                    </Button>
+                    <Button className="link" onClick={() => filter("!>", pattern)}>
+                      Hide
+                    </Button>
+                  </div>
                 </div>
-              </div>
-            ))}
+              ))}
             <small>
               {pluralize(found.patterns.length, "pattern")} in{" "}
               {found.fromServer
-                ? "recently ingested lines"
+                ? "recently ingested lines, without very long ones"
                 : pluralize(lineSample.value.length, "loaded line")}
-              , without very long ones.{" "}
-              <a href={viewUrl({ screen: "storage" })}>Rank all by size</a>
+              . <a href={viewUrl({ screen: "storage" })}>Rank all by size</a>
             </small>
           </>
         )
       }
     </AsyncContent>
   );
+}
+
+function getFoldedSample() {
+  const sample = new Set(lineSample.peek());
+  return foldedLines.peek().filter((line) => sample.has(line.parts?.[0] ?? line));
 }
 
 function highlightWildcards(pattern: string) {

@@ -1,4 +1,5 @@
 /** Extracts the fields of a line, with the names that LogQL's parsers would give them. */
+import { isProsePair } from "../../../core/analysis/patterns/prose-pairs.ts";
 import { isJson, scanLogfmtPairs } from "../../../core/lib/log-format/line-fields.ts";
 import { nestedLabelName, sanitizeName } from "../../../core/logql/stages/sanitize.ts";
 import type { Line } from "./line.ts";
@@ -28,7 +29,10 @@ export function extractFields(line: Line): readonly Field[] {
   const labelFields = [
     ...labelsToFields(stream, "stream"),
     ...labelsToFields(metadata, "metadata"),
-    ...labelsToFields(parsed, "parsed"),
+    ...labelsToFields(parsed, "parsed").filter(
+      ({ name, value }) =>
+        !(isProsePair(name, value, line.text) && line.text.includes(`=${value}`)),
+    ),
   ];
   const labelNames = new Set(labelFields.map(({ name }) => name));
   return [...labelFields, ...parseFields(line.text).filter(({ name }) => !labelNames.has(name))];
@@ -44,7 +48,9 @@ export function parseFields(text: string): readonly Field[] {
   if (text.length > MAX_PARSED_LENGTH) return [];
   if (isJson(text)) return parseJsonFields(text);
   const pairs = [...new Map(scanLogfmtPairs(text))].slice(0, MAX_FIELDS);
-  return pairs.map(([name, value]) => ({ name: sanitizeName(name), value, origin: "logfmt" }));
+  return pairs
+    .map(([name, value]): Field => ({ name: sanitizeName(name), value, origin: "logfmt" }))
+    .filter(({ name, value }) => !isProsePair(name, value, text));
 }
 
 /**

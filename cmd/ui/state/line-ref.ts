@@ -10,8 +10,8 @@ export interface LineRef {
   readonly hash: string;
 }
 
-export function toLineRef({ time, text }: Pick<Line, "time" | "text">): LineRef {
-  const hash = fnv1(new TextEncoder().encode(text));
+export function toLineRef({ time, text, parts }: Pick<Line, "time" | "text" | "parts">): LineRef {
+  const hash = fnv1(new TextEncoder().encode(parts?.[0]?.text ?? text));
   return { time, hash: hash.toString(16).padStart(8, "0") };
 }
 

@@ -19,6 +19,8 @@ export interface Line {
   readonly level: Level;
   /** Set on a marker that the user inserted into a tail; it exists only in the browser. */
   readonly isMark?: true;
+  /** Set on a stack trace that the browser has folded: its stored lines, oldest first. */
+  readonly parts?: readonly Line[];
 }
 
 export function compareByTime({ time: a }: Line, { time: b }: Line): number {

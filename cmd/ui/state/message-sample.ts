@@ -1,10 +1,15 @@
 /** Fetches some lines from each part of a time range, for the overview's list of messages. */
-import { PatternComparison } from "../../../core/analysis/patterns/comparison.ts";
+
+import { groupBy } from "../../../core/model/maps.ts";
 import { fetchLines } from "./fetch-lines.ts";
+import { groupLines } from "./patterns.ts";
 import { SAMPLE_LINES } from "./search.ts";
 import type { TimeBounds } from "./time-range.ts";
+import { fetchTraceAround, keepOneRowPerTrace } from "./trace-patterns.ts";
 
 const SLICES = 5;
+/** A trace can take several of these, and its frames cost two requests for each. */
+const MAX_PATTERNS = 12;
 
 /** The patterns are ordered by their frequency in `lines`. */
 export async function sampleMessages(
@@ -19,7 +24,19 @@ export async function sampleMessages(
     fetchLines({ ...request, start: getBoundary(index), end: getBoundary(index + 1) }, signal),
   );
   const lines = (await Promise.all(slices)).flat();
-  const patterns = new PatternComparison();
-  for (const { text, level } of lines) patterns.add("current", { line: text, level });
-  return { lines, patterns: patterns.patterns() };
+  const byLevel = Array.from(groupBy(lines, ({ level }) => level).values(), groupLines);
+  const rows = (await Promise.all(byLevel))
+    .flat()
+    .sort((a, b) => b.events.length - a.events.length)
+    .slice(0, MAX_PATTERNS)
+    .map(async ({ pattern, events }) => {
+      const example = events[0]!.line;
+      return {
+        pattern,
+        example,
+        count: events.length,
+        trace: await fetchTraceAround(example, signal),
+      };
+    });
+  return { lines, patterns: keepOneRowPerTrace(await Promise.all(rows)) };
 }

@@ -27,7 +27,7 @@ export interface Overview extends TimeBounds {
 }
 
 /** A stream's service name is the value of the first label in this list that the stream has. */
-const SERVICE_LABELS = [
+export const SERVICE_LABELS = [
   "service_name",
   "service",
   "app",

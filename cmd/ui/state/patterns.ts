@@ -3,18 +3,24 @@
  * lines share, such as `paid by card <_>`. They come from the server if it detects patterns, and
  * are otherwise detected in the browser from the loaded lines.
  */
-import type { Cluster } from "../../../core/analysis/patterns/cluster.ts";
-import { Drain } from "../../../core/analysis/patterns/drain.ts";
-import { Tokens } from "../../../core/analysis/patterns/tokens.ts";
+import { groupEvents } from "../../../core/analysis/patterns/group-events.ts";
+import { toLinePrefix } from "../../../core/analysis/patterns/group-lines.ts";
+import { nameJoinedTrace } from "../../../core/analysis/patterns/trace-name.ts";
+import { quote } from "../../../core/lib/go/quote.ts";
+import { isStackFrame } from "../../../core/lib/log-format/stack-trace.ts";
 import { fetchData } from "./api.ts";
+import { fetchLines } from "./fetch-lines.ts";
 import { type Line, lineTimeMs } from "./line.ts";
 import { MAX_PARSED_LENGTH } from "./line-fields.ts";
 import { extractSelector } from "./query-edit.ts";
 import type { SearchRequest } from "./search.ts";
 import { settingToEnable } from "./session.ts";
+import { fetchTraceAround, keepOneRowPerTrace } from "./trace-patterns.ts";
 
 export interface Pattern {
   readonly pattern: string;
+  /** Set for a stack trace, whose exception the pattern is. */
+  readonly frame?: string | undefined;
   /** The fraction of all lines that match, from 0 to 1. */
   readonly share: number;
   /** The number of matching lines in each time step. */
@@ -23,44 +29,88 @@ export interface Pattern {
 
 interface PatternSamples {
   readonly pattern: string;
+  readonly frame?: string | undefined;
   readonly samples: readonly (readonly [time: number, count: number])[];
 }
 
 const STEPS = 20;
+/** By default the server has no patterns for longer lines. */
+const MAX_SERVER_LINE_BYTES = 3000;
+const EXCEPTION = /^(?![\s{]|Caused by).*(?:Error|Exception|panic)/;
+/** Naming a trace takes three requests. */
+const MAX_NAMED_TRACES = 8;
+const encoder = new TextEncoder();
 
 export async function loadPatterns(
-  { query, start, end, kind }: SearchRequest,
+  request: SearchRequest,
   lines: readonly Line[],
   signal: AbortSignal,
 ): Promise<{ fromServer: boolean; patterns: Pattern[] }> {
+  const { query, start, end, kind } = request;
   // The server has patterns only for whole streams, not for filtered lines.
   const usesServer =
     kind === "lines" &&
     settingToEnable("patterns") === undefined &&
-    query === extractSelector(query);
+    query === extractSelector(query) &&
+    !lines.some(({ text, parts }) => !parts && encodeStart(text).length > MAX_SERVER_LINE_BYTES);
   const serverPatterns = usesServer
     ? await fetchData<PatternSamples[]>("patterns", { query, start, end }, signal)
     : [];
   return {
     fromServer: serverPatterns.length > 0,
-    patterns: aggregatePatterns(serverPatterns.length > 0 ? serverPatterns : detectPatterns(lines)),
+    patterns: aggregatePatterns(
+      serverPatterns.length > 0
+        ? await nameTraces(serverPatterns, request, signal)
+        : await detectPatterns(lines),
+    ),
   };
 }
 
-function detectPatterns(lines: readonly Line[]): PatternSamples[] {
-  // Drain is the pattern detection algorithm. Its own time buckets are not used here.
-  const drain = new Drain({ maxBuckets: 1 });
-  const tokens = new Tokens();
-  const encoder = new TextEncoder();
-  const assignments: [Cluster, Line][] = [];
-  for (const line of lines) {
-    if (line.isMark || line.text === "" || line.text.length > MAX_PARSED_LENGTH) continue;
-    const text = encoder.encode(line.text);
-    tokens.read(text, 0, text.length);
-    assignments.push([drain.add(tokens, text, { start: 0, end: text.length }).cluster, line]);
-  }
-  // Read the patterns only now, because later lines can make a cluster's pattern more general.
-  return assignments.map(([{ pattern }, line]) => ({ pattern, samples: [[lineTimeMs(line), 1]] }));
+/** Lines of any length get a pattern, and each stack trace that of its exception. */
+export function groupLines(lines: readonly Line[]) {
+  const events = lines.map((line) => {
+    const name = nameJoinedTrace(line.text.slice(0, MAX_PARSED_LENGTH));
+    // The exception of a folded trace is an entry of its own.
+    const trace = name && line.parts ? { ...name, isPreceded: false, isFollowed: false } : name;
+    return { ...toLinePrefix(encodeStart(line.text)), trace, line };
+  });
+  return groupEvents(events, { step: async () => {} });
+}
+
+function encodeStart(text: string): Uint8Array {
+  return encoder.encode(text.slice(0, MAX_SERVER_LINE_BYTES + 1));
+}
+
+async function detectPatterns(lines: readonly Line[]): Promise<PatternSamples[]> {
+  const groups = await groupLines(lines.filter(({ isMark, text }) => !isMark && text !== ""));
+  return groups.map(({ events, ...name }) => ({
+    ...name,
+    samples: events.map(({ line }) => [lineTimeMs(line), 1]),
+  }));
+}
+
+/** The server has a pattern for each line of a split trace. */
+async function nameTraces(
+  patterns: readonly PatternSamples[],
+  { query, start, end }: SearchRequest,
+  signal: AbortSignal,
+): Promise<PatternSamples[]> {
+  const others = patterns.filter(
+    ({ pattern }) =>
+      !/^\s+(at |File ")/.test(pattern) && !isStackFrame(pattern.replaceAll("<_>", "1")),
+  );
+  if (others.length === patterns.length) return others;
+  const exceptions = others
+    .filter(({ pattern }) => EXCEPTION.test(pattern))
+    .slice(0, MAX_NAMED_TRACES);
+  const rows = others.map(async (row) => {
+    if (!exceptions.includes(row)) return row;
+    const matching = `${query} |> ${quote(row.pattern)}`;
+    const [example] = await fetchLines({ query: matching, start, end, limit: 1 }, signal);
+    const trace = example && (await fetchTraceAround(example, signal));
+    return { ...row, trace, frame: trace?.frame };
+  });
+  return keepOneRowPerTrace(await Promise.all(rows));
 }
 
 function aggregatePatterns(found: readonly PatternSamples[]): Pattern[] {
@@ -72,14 +122,19 @@ function aggregatePatterns(found: readonly PatternSamples[]): Pattern[] {
     lastTime = Math.max(lastTime, time);
     total += count;
   }
-  const patterns = new Map<string, { pattern: string; share: number; counts: number[] }>();
-  for (const { pattern, samples } of found) {
-    const aggregate = patterns.get(pattern) ?? {
+  const patterns = new Map<
+    string,
+    { pattern: string; frame: string | undefined; share: number; counts: number[] }
+  >();
+  for (const { pattern, frame, samples } of found) {
+    const key = `${frame} ${pattern}`;
+    const aggregate = patterns.get(key) ?? {
       pattern,
+      frame,
       share: 0,
       counts: Array<number>(STEPS).fill(0),
     };
-    patterns.set(pattern, aggregate);
+    patterns.set(key, aggregate);
     for (const [time, count] of samples) {
       aggregate.share += count / total;
       const step = Math.floor((STEPS * (time - firstTime)) / (lastTime - firstTime + 1));

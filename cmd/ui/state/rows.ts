@@ -3,20 +3,33 @@
  * current (selected by a click or the keyboard), and which are expanded. It also moves between the
  * rows.
  */
+
 import { computed, signal } from "@preact/signals";
+import type { foldTraces } from "./fold-traces.ts";
 import type { Line } from "./line.ts";
 import { matchesLineRef, parseLineRef } from "./line-ref.ts";
-import { foldsRepeats } from "./preferences.ts";
+import { foldsRepeats, showsRawLines } from "./preferences.ts";
 import {
   activeSearch,
   canLoadMore,
   isLive,
   isPaused,
+  isSorted,
   lines,
   loadMore,
   searchPhase,
 } from "./search.ts";
 import { view } from "./view.ts";
+
+/** The list sets this when it loads, which keeps the detector out of the first download. */
+export const traceFolder = signal<typeof foldTraces>((unfolded) => unfolded);
+
+/** The loaded lines with each split stack trace as one. Sorting by a field tears traces apart. */
+export const foldedLines = computed(() =>
+  showsRawLines.value || isSorted.value
+    ? lines.value
+    : traceFolder.value(lines.value, isLive.value || activeSearch.value?.oldestFirst === true),
+);
 
 /**
  * Collapses consecutive identical lines, if the user enabled that. Holds the first line of each
@@ -24,9 +37,9 @@ import { view } from "./view.ts";
  */
 export const collapsedLines = computed(() => {
   const repeats = new Map<Line, number>();
-  if (!foldsRepeats.value) return { firstLines: lines.value, repeats };
+  if (!foldsRepeats.value) return { firstLines: foldedLines.value, repeats };
   const firstLines: Line[] = [];
-  for (const line of lines.value) {
+  for (const line of foldedLines.value) {
     const last = firstLines.at(-1);
     const isSame =
       last?.text === line.text &&
@@ -40,9 +53,11 @@ export const collapsedLines = computed(() => {
 export const rows = computed(() => collapsedLines.value.firstLines);
 export const currentLine = signal<Line | undefined>(undefined);
 /** The index of the current row, or −1. */
-export const currentRow = computed(() =>
-  currentLine.value ? rows.value.indexOf(currentLine.value) : -1,
-);
+export const currentRow = computed(() => {
+  // A line can become part of a trace, and a trace can grow, after it was selected.
+  const line = currentLine.value?.parts?.[0] ?? currentLine.value;
+  return line ? rows.value.findIndex((row) => row === line || row.parts?.includes(line)) : -1;
+});
 export const expandedLines = signal<ReadonlySet<Line>>(new Set());
 /** Incremented to scroll the current row into view. */
 export const scrollRequestCount = signal(0);
@@ -55,7 +70,12 @@ activeSearch.subscribe(() => {
 /** The line that the URL links to. */
 export const linkedLine = computed(() => {
   const lineRef = parseLineRef(view.value.line);
-  return lineRef && lines.value.find((line) => matchesLineRef(lineRef, line));
+  return (
+    lineRef &&
+    foldedLines.value.find((line) =>
+      (line.parts ?? [line]).some((part) => matchesLineRef(lineRef, part)),
+    )
+  );
 });
 
 /**

@@ -1,0 +1,31 @@
+/** Tests that folding hides no line while pages load or a tail moves on. */
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Random } from "../../../core/lib/bytes/random.ts";
+import { RECORDED_TRACES } from "../../../fixtures/traces/traces.ts";
+import { foldTraces } from "./fold-traces.ts";
+import { compareByTime, type Line } from "./line.ts";
+
+test("interleaved traces fold as they would without the results of earlier calls", () => {
+  for (let seed = 0; seed < 12; seed++) {
+    const random = new Random(seed);
+    const all = ["a", "b"]
+      .flatMap((pod) => {
+        const labels = { stream: { pod }, metadata: {}, parsed: {} };
+        return Array.from({ length: 20 }, () => [...random.pick(RECORDED_TRACES).lines, "INFO ok"])
+          .flat()
+          .map((text, row): Line => ({ time: `${1000 + row}000000`, text, labels, level: "none" }));
+      })
+      .sort(compareByTime);
+    assert.equal(foldTraces(structuredClone(all), true).length, 80);
+    const isTail = seed % 2 === 0;
+    if (!isTail) all.reverse();
+    for (let end = 1; end < all.length; end += random.int(1, 60)) {
+      const loaded = all.slice(isTail ? Math.max(0, end - 350) : 0, end);
+      const rows = foldTraces(loaded, isTail);
+      const shown = rows.flatMap((row) => row.parts ?? row);
+      assert.ok(shown.length === loaded.length && loaded.every((line) => shown.includes(line)));
+      assert.deepEqual(rows, foldTraces(structuredClone(loaded), isTail), `seed ${seed}`);
+    }
+  }
+});
