@@ -169,7 +169,19 @@ function wrapExample(line: string, width: number): string[] {
 /** The most used options of each command, which are shown first. */
 const COMMON_OPTIONS: Readonly<Record<string, readonly string[]>> = {
   cost: ["since", "stages", "output"],
-  compare: ["reference", "addr", "var", "since", "limit", "rate", "max-queries", "output"],
+  compare: [
+    "reference",
+    "addr",
+    "grafana",
+    "grafana-token",
+    "var",
+    "since",
+    "limit",
+    "rate",
+    "max-queries",
+    "fail-on-change",
+    "output",
+  ],
   query: [
     "search",
     "ignore-case",

@@ -15,6 +15,8 @@ const MIN_MARGIN_MS = 60_000;
 const MARGIN_FRACTION = 0.2;
 const MAX_READ_LINES = 2_000_000;
 const MAX_COUNTED = 10;
+/** An indented line only continues another. */
+const MESSAGE = /^(?!\s).*\p{L}/u;
 const MAX_ROWS = 3;
 /** A stream with this many unique lines in the sample of earlier times always has new messages. */
 const MAX_UNIQUE_LINES = 20;
@@ -65,7 +67,9 @@ function nominate(groups: readonly EventGroup<SampledLine>[], { startMs, endMs }
       ...group,
       earliest: group.events.reduce((a, b) => (b.timeMs < a.timeMs ? b : a)),
     }))
-    .filter(({ pattern, earliest }) => earliest.timeMs < endMs && /^(?!\s).*\p{L}/u.test(pattern))
+    .filter(
+      ({ pattern, frame, earliest }) => earliest.timeMs < endMs && (frame || MESSAGE.test(pattern)),
+    )
     .sort((a, b) => a.earliest.timeMs - b.earliest.timeMs);
   return [...groupBy(dated, ({ earliest }) => printLabels(earliest.stream)).values()]
     .flatMap((ofStream) => {

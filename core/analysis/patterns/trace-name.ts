@@ -70,6 +70,8 @@ function parseTrace(lines: readonly string[]): { row: number; frames: string[] }
   const head = firstFrame < 0 ? lines : lines.slice(0, firstFrame);
   const rows = [
     head.findIndex((line) => /^(?:panic|fatal error): |^\S+:\d+:in /.test(line)),
+    // The console logger of .NET indents the whole trace.
+    head.findIndex((line) => /^ {6}[\w.]+Exception(?::| \(|$)/.test(line)),
     head.findLastIndex((line) => !/^(?:[\s#;]|Caused by)/.test(line) && EXCEPTION_TYPE.test(line)),
     head.findLastIndex((line) => /^[A-Za-z][\w.$]*(?:: |$)/.test(line)),
     head.findIndex((line) => /^(?!goroutine )\S/.test(line)),

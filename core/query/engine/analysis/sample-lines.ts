@@ -51,6 +51,8 @@ export interface SampleOptions {
 
 interface SampledStratum extends Stratum {
   readonly sampler: StrideSampler;
+  /** The last row that passed the filter, counted from the start of the next block. */
+  lastMatch: number;
 }
 
 const MAX_FIELDS = 100;
@@ -110,7 +112,7 @@ export async function sampleLines(
       const copies = part.sampler.advance(units / chance);
       if (copies === 0 || excludes?.(input, row)) continue;
       const trace = blockTraces?.locate(row, { isFiltered: matches !== undefined });
-      const previousRow = matches === undefined ? row - 1 : (matches[index - 1] ?? -Infinity);
+      const previousRow = matches === undefined ? row - 1 : (matches[index - 1] ?? part.lastMatch);
       const isRepeat = traces === "once" && trace !== undefined && previousRow >= trace.start;
       if (isRepeat && matches === undefined) continue;
       const name = blockTraces?.name(row, trace);
@@ -120,6 +122,7 @@ export async function sampleLines(
       if (name) names.set(row, name);
       for (let copy = 0; copy < copies; copy++) rows.push(row);
     }
+    part.lastMatch = (matches?.[count - 1] ?? part.lastMatch) - input.block.rows;
     await pacer.step();
     if (rows.length === 0) return;
     const clusterSize = chance < 1 ? Math.max(1, count / chance / part.stride) : 1;
@@ -148,6 +151,7 @@ export async function sampleLines(
   async function addRun(run: readonly Stratum[], { mayGiveUp }: { mayGiveUp: boolean }) {
     const parts = run.map((stratum) => ({
       ...stratum,
+      lastMatch: -Infinity,
       sampler: new StrideSampler(stratum.stride * (meanLineBytes ?? 1), random),
     }));
     const selection = new BlockSelection(run, random);
