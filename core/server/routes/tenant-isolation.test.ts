@@ -6,6 +6,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { InMemoryServer } from "../../../fixtures/http/in-memory-server.ts";
 import { createAllRoutes } from "../../../fixtures/http/routes.ts";
+import { IDENTITY_PREFIX } from "../../storage/store/identity.ts";
+import { listKeys } from "../../storage/store/objects/list-keys.ts";
 
 const VICTIM = "victim";
 /** Appears in the victim's lines, labels and values. */
@@ -200,6 +202,7 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
   const body = JSON.stringify({
     streams: [{ stream: { app: "evil" }, values: [[START, "evil"]] }],
   });
+  const identityKeys = await listKeys(server.objects, IDENTITY_PREFIX);
   const accepted: string[] = [];
   for (const tenant of HOSTILE_TENANT_IDS) {
     const headers = { "X-Scope-OrgID": tenant, "Content-Type": "application/json" };
@@ -211,6 +214,7 @@ test("data pushed under a hostile tenant id stays under its own prefix", async (
   await server.flush();
   const folders = new Set<string>();
   for await (const { key } of server.objects.list("")) {
+    if (identityKeys.includes(key)) continue;
     const parts = key.split("/");
     assert.ok(!parts.includes("..") && !parts.includes(".") && !parts.includes(""), key);
     // Index segments are under `lokits/<kind>/<tenant>/`.
