@@ -36,7 +36,8 @@ const SUBJECTS = {
       await ledger.keepBusy(PASS_INTERVAL_MS);
       ledger.allowIncompleteResults();
     }
-    // Only a process with an ingester notices at once that its volume was swapped.
+    // Only a process with an ingester knows its store.
+    if (fault !== "absent" && deployment.servers.length > 1) ledger.allowIncompleteResults();
     const mayBeLive = fault === "absent" || (fault !== "older" && deployment.servers.length === 1);
     const mount = async (bucket: LaggingBucket | undefined) => {
       const isLive = mayBeLive && env.random.chance(0.5);
