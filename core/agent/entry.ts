@@ -48,7 +48,7 @@ export class Entry {
   /** Invalid UTF-8 bytes are represented as lone surrogates, so that they survive unchanged. */
   line: string;
   metadata: Label[] | undefined;
-  readonly origin: Origin | undefined;
+  origin: Origin | undefined;
   /** The initial labels count as extracted values. Labels added by stages do not. */
   readonly #initialLabels: LabelSet;
   /**

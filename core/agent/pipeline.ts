@@ -46,6 +46,7 @@ import {
 } from "./stages/output.ts";
 import { REGEX_SCHEMA, regexStage } from "./stages/regex.ts";
 import { REPLACE_SCHEMA, replaceStage } from "./stages/replace.ts";
+import { STACK_TRACES_SCHEMA, StackTracesStage } from "./stages/stack-traces.ts";
 import { TEMPLATE_SCHEMA, templateStage } from "./stages/template.ts";
 import { TENANT_SCHEMA, tenantStage } from "./stages/tenant.ts";
 import { TIMESTAMP_SCHEMA, timestampStage } from "./stages/timestamp.ts";
@@ -67,6 +68,10 @@ const STAGE_TYPES: Readonly<Record<string, StageType>> = {
   multiline: {
     schema: MULTILINE_SCHEMA,
     create: (config, deps) => new MultilineStage(config, deps),
+  },
+  stack_traces: {
+    schema: STACK_TRACES_SCHEMA,
+    create: (config, deps) => new StackTracesStage(config, deps),
   },
   template: { schema: TEMPLATE_SCHEMA, create: templateStage },
   timestamp: { schema: TIMESTAMP_SCHEMA, create: timestampStage },

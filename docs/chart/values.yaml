@@ -88,6 +88,8 @@ agent:
     - cri: {}
     # A line that got no `stream` label is in Docker's format.
     - match: {selector: '{filename=~".+", stream=""}', stages: [{docker: {}}]}
+  # Stores each stack trace as one entry. It runs after `pipelineStages`.
+  joinStackTraces: false
   # Where Docker keeps the files to which the logs of pods link. If empty, it is not mounted.
   dockerLogs: /var/lib/docker/containers
   extraRelabelConfigs: []

@@ -66,6 +66,8 @@ export class CriStage implements BufferingStage {
     }
     if (previous !== undefined) {
       entry.line = this.#join(previous.line, entry.line);
+      // A later stage may buffer the line, which must then be read again from its first part.
+      entry.origin = this.#firstPartials.get(key)?.origin;
       this.#latestPartials.delete(key);
       this.#firstPartials.delete(key);
     }

@@ -93,6 +93,10 @@ limits_config:
 {{- define "lokits.agentConfig" -}}
 {{- $pushUrl := printf "%s/loki/api/v1/push" (include "lokits.url" .) -}}
 {{- $client := dict "url" $pushUrl "bearer_token_file" "/etc/lokits/credentials/write-token" -}}
+{{- $stages := .Values.agent.pipelineStages -}}
+{{- if .Values.agent.joinStackTraces -}}
+{{- $stages = append (default list $stages) (dict "stack_traces" dict) -}}
+{{- end -}}
 server: {http_listen_port: 9080}
 positions: {filename: /var/lib/lokits-agent/positions.yaml}
 clients:
@@ -100,7 +104,7 @@ clients:
 scrape_configs:
   - job_name: pods
     kubernetes_sd_configs: [{role: pod}]
-    pipeline_stages: {{ toJson .Values.agent.pipelineStages }}
+    pipeline_stages: {{ toJson $stages }}
     relabel_configs:
       # `app` is the workload's name. Each rule that matches overrides those before it.
       - {target_label: app, source_labels: [__meta_kubernetes_pod_name]}

@@ -93,6 +93,16 @@ test("a Secret in secretMounts is mounted under its name", { skip }, () => {
   assert.deepEqual(spec.volumes.at(-1), { name: mount.name, secret: { secretName: "access" } });
 });
 
+test("the agent joins stack traces only on request, after its other stages", { skip }, () => {
+  const renderText = (agent: object) =>
+    JSON.stringify([...render({ agent: { enabled: true, ...agent } }).values()]).replaceAll(
+      "\\",
+      "",
+    );
+  assert.doesNotMatch(renderText({}), /stack_traces/);
+  assert.match(renderText({ joinStackTraces: true }), /\[\{"cri":.*,\{"stack_traces":\{\}\}\]/);
+});
+
 test("the agent takes the usual values, and a parent chart may set `enabled`", { skip }, () => {
   const agent = {
     enabled: true,
